@@ -6,7 +6,7 @@ mod world;
 use quorate_fixtures::Cluster;
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    Event, FailureBudget, Instruction, Job, MaxOut, NoLease, Outcome, Phase, Policy, Reason,
+    End, Event, FailureBudget, Instruction, Job, MaxOut, NoLease, Outcome, Phase, Policy, Reason,
     Standing, StopCause, Strategy, Transition,
 };
 use world::{Manner, World};
@@ -29,7 +29,7 @@ fn cut_off(mut world: World, policy: Policy, set_back: u64) -> World {
     assert_eq!(world.run(60_000), None);
     assert_eq!(world.job.nodes()[&NodeId(0)].phase, Phase::Running);
     let targets = world.job.nodes().keys().copied().collect();
-    let mut job = Job::new(world.topology(), &targets, policy).unwrap();
+    let mut job = Job::new(world.job.topology().clone(), &targets, policy).unwrap();
     let then = |at: &u64| at + set_back;
     world.record.iter().for_each(|(at, transition)| job.apply(transition, then(at)).unwrap());
     world.job = job;
@@ -67,6 +67,21 @@ fn it_goes_on_where_the_only_other_node_was_down_when_the_job_was_made() {
     world.down.clear();
     world.go_on(60_000);
     assert_eq!(world.gone_on.len(), 1);
+}
+
+#[test]
+fn a_node_that_stays_down_keeps_nobody_from_being_confirmed() {
+    // The node died before the map was read, or after.
+    for mapped in ["DN", "UN"] {
+        let (strategy, unguarded) = (Strategy::All, true);
+        let policy = Policy { ignore_down_nodes: true, strategy, unguarded, ..Policy::default() };
+        let mut world = World::new(Cluster::new(RACKS).shop().status(1, mapped), policy.clone());
+        world.down.insert(NodeId(1));
+        world.manner(2, Manner { takes: HOUR, ..Manner::default() });
+        let mut world = cut_off(world, policy, 0);
+        world.running.extend([0, 2].map(|node| (NodeId(node), world.now + 1000)));
+        assert_eq!(world.go_on(HOUR), Some(End::Completed), "{mapped}");
+    }
 }
 
 #[test]

@@ -163,6 +163,7 @@ impl Job {
     pub(super) fn round_failed(&mut self, why: String, now: u64) {
         self.rounds.made += 1;
         self.rounds.ended = now;
+        self.rounds.ever_failed = true;
         for (_, since) in self.watched.values_mut() {
             *since = None;
         }

@@ -24,6 +24,8 @@ pub(super) struct Rounds {
     pub(super) views: bool,
     /// The newest of those showed nothing.
     pub(super) viewless: bool,
+    /// A round of this process has failed, however long ago.
+    pub(super) ever_failed: bool,
     /// How long the one under way waits for who is late.
     pub(super) patience: Patience,
     /// Of those that wait for single nodes, and in which nobody would start, the newest was brief.
@@ -99,9 +101,9 @@ impl Job {
 
     /// So many nodes, at most, to ask about the cluster. Where nobody is known to be fit, those are
     /// asked that aren't out. Where everybody is out, the own views of those that have been started
-    /// have to do, and nobody is chosen; so too where those who aren't out were seen down, or gave
-    /// no view just now, and nobody waits for a start or to go on. Where none has been started, all
-    /// are asked, whether they serve or not.
+    /// have to do, and nobody is chosen; so too where those who aren't out were last seen down,
+    /// this process has asked for views, and nobody waits for a start or to go on. Where none has
+    /// been started, all are asked, whether they serve or not.
     pub(super) fn fittest(&self, down: &BTreeSet<NodeId>, most: usize) -> Vec<NodeId> {
         let out = self.out();
         let unfit = [&out | down, out, BTreeSet::new()];
@@ -110,12 +112,12 @@ impl Job {
         };
         let started = self.active().next().is_some();
         let waits = self.state.nodes.values().any(|run| run.phase == Phase::Waiting);
-        let is_seen = self.newest.is_some() || self.rounds.viewless;
-        let candidates = match started {
-            true if is_seen && !waits && self.asking.is_empty() => &unfit[..1],
-            true => &unfit[..2],
-            false => &unfit[..],
-        };
+        let has_asked = self.newest.is_some() || self.rounds.viewless || self.rounds.ever_failed;
+        let only_confirms = started && !waits && self.asking.is_empty();
+        if only_confirms && has_asked && pick(&(&unfit[0] | &self.state.down)).is_empty() {
+            return Vec::new();
+        }
+        let candidates = if started { &unfit[..2] } else { &unfit[..] };
         candidates.iter().map(pick).find(|chosen| !chosen.is_empty()).unwrap_or_default()
     }
 
