@@ -84,6 +84,8 @@ pub(crate) struct State {
     /// Targets that were down in the first round of this run of the job: they go first, each alone.
     /// Absent before that round.
     pub(crate) down_first: Option<BTreeSet<NodeId>>,
+    /// Targets that a person has asked to run again.
+    pub(crate) retried: BTreeSet<NodeId>,
     /// The groups of the strategy's component.
     pub(crate) proposed: Option<Proposed>,
     /// The job stops once the nodes of an earlier answer have ended.
@@ -220,6 +222,7 @@ impl State {
                 });
             }
             Transition::Retried { node } => {
+                self.retried.insert(*node);
                 let counts = self.nodes.get(node).is_some_and(|run| run.counts);
                 self.failed = self.failed.saturating_sub(counts.into());
                 self.change(*node, |run| {

@@ -220,6 +220,17 @@ fn down_nodes_are_left_so_also_where_nobody_observes() {
 }
 
 #[test]
+fn a_retry_in_the_first_run_is_not_undone_by_the_map() {
+    let policy = Policy { ignore_down_nodes: true, impact: Impact::None, ..policy() };
+    let mut world = World::new(meshed("dc1 r1 3").status(1, "DN"), policy);
+    assert_eq!(world.run(500), None);
+    assert_eq!(world.job.nodes()[&NodeId(1)].phase, Phase::Skipped);
+    world.instruct(Instruction::Retry(NodeId(1)));
+    assert_eq!(world.go_on(HOUR), Some(End::Completed));
+    assert_eq!(world.job.nodes()[&NodeId(1)].phase, Phase::Done);
+}
+
+#[test]
 fn a_down_target_runs_first_and_alone() {
     let mut world = World::new(racked("dc1 r1 3, dc1 r2 3, dc1 r3 3"), policy());
     world.down.insert(NodeId(7));

@@ -115,6 +115,8 @@ impl Job {
         let is_left = |id: &NodeId| self.is_waiting(*id) && (!nodes[id].stays_out || is_dead(id));
         let is_down = |id: &NodeId| match observes {
             true => self.state.down.contains(id),
+            // A person's retry is newer than the map.
+            false if self.state.retried.contains(id) => false,
             false => self.topology.node(*id).status.liveness == Liveness::Down,
         };
         let down = nodes.keys().copied().filter(|id| is_down(id) && is_left(id));
