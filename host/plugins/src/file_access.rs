@@ -1,6 +1,6 @@
 //! Reads files that decide what may run, and writes files whole or not at all.
 use crate::PluginError;
-use quorate_trust::{Fault, follow_links};
+use quorate_trust::Fault;
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, Read, Write},
@@ -23,15 +23,7 @@ pub(crate) fn read_trusted(path: &Path) -> Result<Option<String>, PluginError> {
         there => there.map_err(fault)?,
     };
     // A link that leads nowhere is a mistake, and no absence.
-    let real = follow_links(path).map_err(|fault| untrusted(path, &fault))?;
-    // A pipe would be waited for.
-    if !fs::metadata(&real).map_err(fault)?.is_file() {
-        return Err(PluginError::file(path, "it isn't a regular file"));
-    }
-    let mut file = File::open(&real).map_err(fault)?;
-    let mut text = String::new();
-    file.read_to_string(&mut text).map_err(fault)?;
-    Ok(Some(text))
+    io::read_to_string(open_regular(path)?).map(Some).map_err(fault)
 }
 
 /// Reads a file that was written here, and that nobody else can have put in its place; none where
@@ -50,8 +42,17 @@ pub(crate) fn read_own(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
         return Err(PluginError::file(path, "it isn't the regular file that was written there")
             .hint("remove it, and `quorate plugin update` takes it from its source again"));
     }
-    follow_links(path).map_err(|fault| untrusted(path, &fault))?;
-    fs::read(path).map(Some).map_err(fault)
+    let mut bytes = Vec::new();
+    open_regular(path)?.read_to_end(&mut bytes).map_err(fault)?;
+    Ok(Some(bytes))
+}
+
+fn open_regular(path: &Path) -> Result<File, PluginError> {
+    let file = quorate_trust::open(path).map_err(|fault| untrusted(path, &fault))?;
+    match file.metadata().map_err(|error| PluginError::file(path, error))?.is_file() {
+        true => Ok(file),
+        false => Err(PluginError::file(path, "it isn't a regular file")),
+    }
 }
 
 fn untrusted(path: &Path, fault: &Fault) -> PluginError {
@@ -116,6 +117,32 @@ mod tests {
         let directory = dir.path().join("directory");
         fs::create_dir(&directory).unwrap();
         assert!(read_trusted(&directory).unwrap_err().what.contains("regular file"));
+    }
+
+    #[test]
+    fn a_home_that_is_swapped_meanwhile_gives_no_file_of_others() {
+        let team = tempfile::tempdir().unwrap();
+        let homes = [("mine", 0o644), ("theirs", 0o666)].map(|(name, mode)| {
+            let home = team.path().join(name);
+            fs::create_dir(&home).unwrap();
+            fs::set_permissions(&home, Permissions::from_mode(0o755)).unwrap();
+            fs::write(home.join("file"), name).unwrap();
+            fs::set_permissions(home.join("file"), Permissions::from_mode(mode)).unwrap();
+            home
+        });
+        let (place, file) = (team.path().join("home"), team.path().join("home/file"));
+        std::thread::scope(|scope| {
+            let swaps = scope.spawn(|| {
+                for home in homes.iter().cycle().take(50_000) {
+                    fs::rename(home, &place).unwrap();
+                    fs::rename(&place, home).unwrap();
+                }
+            });
+            while !swaps.is_finished() {
+                assert_ne!(read_trusted(&file), Ok(Some("theirs".into())));
+                assert_ne!(read_own(&file), Ok(Some("theirs".into())));
+            }
+        });
     }
 
     #[test]

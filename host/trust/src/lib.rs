@@ -1,9 +1,10 @@
 //! Whether others could have written a file that decides what runs, or put another in its place.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+use rustix::fs::{Mode, OFlags};
 use std::{
     ffi::{OsStr, OsString},
-    fs::{self, Metadata},
+    fs::{self, File, Metadata},
     io,
     os::unix::fs::MetadataExt,
     path::{Component, Path, PathBuf},
@@ -65,14 +66,22 @@ pub fn follow(path: &Path) -> Result<PathBuf, Fault> {
     walk(path, true)
 }
 
-/// The same for a file in a directory that is known to be this user's, or root's. Above that only
+/// Opens a file to read, in a directory that is known to be this user's, or root's. Above that only
 /// links count, and where they lie: whoever moves a directory there can't make another that is this
 /// user's, and homes lie in directories that a whole team may write to.
 ///
 /// # Errors
 /// There is nothing, or others may write to it or lead a link elsewhere.
-pub fn follow_links(path: &Path) -> Result<PathBuf, Fault> {
-    walk(path, false)
+pub fn open(path: &Path) -> Result<File, Fault> {
+    let real = walk(path, false)?;
+    let fault = |error| Fault::Unreadable { step: real.clone(), error };
+    // Without `NONBLOCK` a pipe would be waited for.
+    let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK;
+    let opened = rustix::fs::open(&real, flags, Mode::empty());
+    let file = File::from(opened.map_err(|error| fault(error.into()))?);
+    // Others may have swapped a directory above the file since the walk.
+    check(&real, &file.metadata().map_err(fault)?)?;
+    Ok(file)
 }
 
 fn walk(path: &Path, each: bool) -> Result<PathBuf, Fault> {
@@ -159,7 +168,7 @@ mod tests {
         fs::set_permissions(&open, Permissions::from_mode(0o777)).unwrap();
         let fault = follow(&dir.join("far")).unwrap_err();
         assert_eq!(fault.cure(), Some(format!("chmod go-w {}", open.display())), "{fault}");
-        assert!(follow_links(&dir.join("far")).is_err());
+        assert!(super::open(&dir.join("far")).is_err());
         fs::set_permissions(&open, Permissions::from_mode(0o1777)).unwrap();
         assert_eq!(follow(&dir.join("far")).unwrap(), own.join("file"));
     }
@@ -174,9 +183,9 @@ mod tests {
         fs::set_permissions(home.join("file"), Permissions::from_mode(0o644)).unwrap();
         fs::set_permissions(&team, Permissions::from_mode(0o2775)).unwrap();
         assert!(follow(&home.join("file")).is_err());
-        assert!(follow_links(&home.join("file")).is_ok());
+        assert!(open(&home.join("file")).is_ok());
         fs::set_permissions(&home, Permissions::from_mode(0o775)).unwrap();
-        assert!(follow_links(&home.join("file")).is_err());
+        assert!(open(&home.join("file")).is_err());
     }
 
     #[test]
