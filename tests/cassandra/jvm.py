@@ -89,7 +89,8 @@ def server(node: Node, installation: Installation, extra: list[str]) -> list[str
         # Waits that protect large clusters and cost a small one seconds each.
         "-Dcassandra.ring_delay_ms=5000",
         "-Dcassandra.skip_wait_for_gossip_to_settle=0",
-        "-Dcassandra.superuser_setup_delay_ms=0",
+        # Also the pause between tries: with none, a node that sees no other yet tries without rest.
+        "-Dcassandra.superuser_setup_delay_ms=1000",
         "-Dcassandra.shutdown_announce_in_ms=500",
         "-Dcassandra.memtable_row_overhead_computation_step=1000",
         "-Dcassandra.available_processors=2",

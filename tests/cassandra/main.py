@@ -49,6 +49,8 @@ def arguments() -> argparse.Namespace:
 # Five minutes each, for what `a_node_killed_beside_a_job_holds_its_neighbours_alone` shows as
 # well, and what `tests/killed` shows over a real sshd without Cassandra.
 LONG = ["a_target_killed_mid_job_holds_its_neighbours_alone", "a_restart_that_was_killed_goes_on"]
+# Most of a minute, for a test of the harness alone.
+LONG += ["a_busy_machine_costs_no_request"]
 
 
 def chosen(names: list[str], short: bool) -> list[Scenario]:

@@ -87,10 +87,9 @@ class Node:
         self, installation: Installation, seeds: list[str], tokens: int, extra: dict[str, list[str]]
     ) -> None:
         """Writes everything that the node needs; `extra` adds JVM flags to `server` or `nodetool`."""
-        for name in ("bin", "conf", "home", "log", "tmp"):
+        for name in ("conf", "home", "log", "tmp"):
             (self.directory / name).mkdir(parents=True)
-        for name in ("service", "nodetool"):
-            shutil.copy(HERE / "bin" / name, self.directory / "bin" / name)
+        shutil.copytree(HERE / "bin", self.directory / "bin")
         (self.directory / "bin" / "java").symlink_to(installation.java)
         conf = self.directory / "conf"
         # JSON is YAML.

@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import concurrent.futures
+import os
 import re
+import subprocess
 import time
 from collections.abc import Callable
 from typing import NamedTuple
@@ -17,6 +19,9 @@ from watch import Watch
 # printed.
 RUN_TIMEOUT = 600
 RESTART_TIMEOUT = 1200
+
+# Processes that make a machine busy. A round of quorate's brings four to each of two cores.
+BUSY_PER_CORE = 25
 
 
 class Scenario(NamedTuple):
@@ -45,6 +50,20 @@ def both_stopped_costs_requests(cluster: Cluster, _: Quorate) -> None:
         report = traffic.report[name]
         assert report["failed"] > 0, f"two of three replicas were stopped and no {name} request failed"
         assert report["succeeded"] > 0, f"no {name} request succeeded before"
+
+
+def busy_machine_costs_nothing(cluster: Cluster, _: Quorate) -> None:
+    """Without this, a request that fails may be the machine's fault. A node that has just started suffers most."""
+    fresh, seconds = cluster.nodes[-1], 20
+    fresh.service("restart")
+    cluster.wait_up()
+    with Traffic(cluster, "busy") as traffic:
+        # Each in a session of its own, as a nodetool is that came over SSH.
+        words = ["timeout", str(seconds), "sh", "-c", "while :; do :; done"]
+        count = BUSY_PER_CORE * len(os.sched_getaffinity(0))
+        for process in [subprocess.Popen(words, start_new_session=True) for _ in range(count)]:
+            process.wait()
+    traffic.check_unharmed(seconds)
 
 
 def run_reaches_all(cluster: Cluster, quorate: Quorate) -> None:
@@ -174,6 +193,7 @@ def restart_revives(cluster: Cluster, quorate: Quorate) -> None:
 
 SCENARIOS = [
     Scenario("two_nodes_stopped_at_once_cost_requests", both_stopped_costs_requests),
+    Scenario("a_busy_machine_costs_no_request", busy_machine_costs_nothing),
     Scenario("run_reaches_every_node_and_costs_no_request", run_reaches_all),
     Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", restart_costs_nothing),
     Scenario("a_restart_that_was_killed_goes_on", killed_restart_goes_on),

@@ -48,6 +48,7 @@ class Traffic:
                 start_new_session=True,
             )
         try:
+            subprocess.run([HERE / "bin" / "prioritize", str(self.process.pid)], check=True)
             begun = self.next_report()["ready"]
             for name in ("retrying", "plain"):
                 if begun[name]["failed"] or begun[name]["stale"]:
