@@ -15,7 +15,7 @@ def make_archives(installation: Installation) -> None:
         server = installation.server_archive.with_suffix(".unfinished")
         nodetool = installation.nodetool_archive.with_suffix(".unfinished")
         flags = {"server": [f"-XX:ArchiveClassesAtExit={server}"]}
-        cluster = Cluster(installation, Shape(racks=1), flags)
+        cluster = Cluster(installation, Shape(racks=1, version=installation.version), flags)
         with cluster:
             node = cluster.nodes[0]
             args = node.directory / "conf" / "nodetool.args"

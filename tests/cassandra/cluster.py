@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import fcntl
 import itertools
+import json
 import os
 import random
 import shutil
@@ -15,38 +16,18 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import IO, NamedTuple
+from typing import IO
 
-from install import DEFAULT_CACHE, HERE, Installation, install
+from install import DEFAULT_CACHE, DEFAULT_VERSION, HERE, VERSIONS, Installation, install
 from jvm import JMX_PORT
-from node import CQL_PORT, STORAGE_PORT, Node, NodeFault
+from node import CQL_LOGIN, CQL_PORT, CQL_SUPERUSER, STORAGE_PORT, Node, NodeFault
+from shape import Shape
 from sshd import SSH_PORT, Sshd, make_key, write_client_config
+from tls import Authority
 
 NUMBERS = itertools.count(1)
 
 PORTS = (STORAGE_PORT, CQL_PORT, JMX_PORT, SSH_PORT)
-
-
-class Shape(NamedTuple):
-    """What a cluster consists of: in each data center one node in each of its racks."""
-
-    racks: int = 3
-    data_centers: int = 1
-    tokens: int = 4
-    jmx_login: bool = False
-    """Whether JMX wants a user and a password: those of `node.JMX_LOGIN`."""
-
-    def places(self) -> list[tuple[str, str]]:
-        """The data center and rack of each node."""
-        return [
-            (f"dc{center}", f"rack{rack}")
-            for center in range(1, self.data_centers + 1)
-            for rack in range(1, self.racks + 1)
-        ]
-
-    def __str__(self) -> str:
-        login = " whose JMX wants a login" if self.jmx_login else ""
-        return f"{self.data_centers} x {self.racks} nodes of {self.tokens} tokens{login}"
 
 
 def is_free(address: str) -> bool:
@@ -110,26 +91,60 @@ class Cluster:
     def __init__(
         self, installation: Installation, shape: Shape, extra: dict[str, list[str]] | None = None
     ):
+        if installation.version != shape.version:
+            installation = install(installation.cache, shape.version)
         runs = installation.cache / "runs"
         sweep(runs)
         self.installation = installation
+        self.shape = shape
         # Two clusters of one process may begin within a second.
         self.directory = runs / f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}-{next(NUMBERS)}"
         self.directory.mkdir(parents=True)
         self.owner = own(self.directory)
         places = shape.places()
+        members = len(places)
+        places += places[:1] * shape.spares
         addresses = free_addresses(len(places))
-        self.nodes = [
+        self.all_nodes = [
             Node(self.directory / f"node{n}", address, *place)
             for n, (address, place) in enumerate(zip(addresses, places, strict=True), start=1)
         ]
+        # `nodes` are those in the ring.
+        self.nodes, self.spares = self.all_nodes[:members], self.all_nodes[members:]
         login_key = self.directory / "login"
         make_key(login_key, "quorate test")
-        self.sshds = [Sshd(node, login_key) for node in self.nodes]
+        self.sshds = [Sshd(node, login_key, shape.forwarding) for node in self.all_nodes]
         self.ssh_config = self.directory / "ssh_config"
-        for node in self.nodes:
+        self.tls = Authority(self.directory / "tls", installation.java) if shape.tls else None
+        self.cql_access = self.directory / "cql-access.json"
+        self.write_nodes(extra or {})
+        self.write_cql_access()
+
+    def write_nodes(self, extra: dict[str, list[str]]) -> None:
+        shape = self.shape
+        # A node that leaves waits this long for batches, which nobody sends here.
+        pause = f"-Dcassandra.batchlog.replay_timeout_in_ms={shape.leaving_seconds * 1000}"
+        extra = extra | {"server": [pause, *extra.get("server", [])]}
+        certificates = iter(shape.tls)
+        for node in self.all_nodes:
             node.jmx_login = shape.jmx_login
-            node.write(installation, [self.nodes[0].address], shape.tokens, extra or {})
+            settings = node.settings([self.nodes[0].address], shape.tokens)
+            if node in self.spares:
+                settings["auto_bootstrap"] = True
+            if shape.cql_login:
+                settings |= {"authenticator": "PasswordAuthenticator", "authorizer": "CassandraAuthorizer"}
+            if self.tls:
+                settings |= self.tls.equip(node, next(certificates, "good"), shape.client_certificate)
+            node.write(self.installation, settings, extra)
+
+    def write_cql_access(self) -> None:
+        """Writes what `cql.driver_options` reads."""
+        access = {}
+        if self.shape.cql_login:
+            access["login"] = CQL_SUPERUSER
+        if self.tls:
+            access["tls"] = (str(self.tls.client_certificate), str(self.tls.client_key))
+        self.cql_access.write_text(json.dumps(access))
 
     def __enter__(self) -> Cluster:
         try:
@@ -139,9 +154,13 @@ class Cluster:
             # The others learn the ring from the first.
             self.nodes[0].service("start")
             self.wait_serving(self.nodes[:1])
+            if self.shape.cql_login:
+                self.make_roles()
             for node in self.nodes[1:]:
                 node.service("start")
             self.wait_up()
+            if self.shape.cql_login:
+                self.nodes[0].tell("repair", "--full", "system_auth")
         except BaseException:
             self.down()
             raise
@@ -150,21 +169,34 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self.down()
 
+    def make_roles(self) -> None:
+        """While the first node is alone: the others take over ranges without their data."""
+        self.nodes[0].wait_logged("Created default superuser role")
+        role, password = (text.replace("'", "''") for text in CQL_LOGIN)
+        everywhere = {"class": "SimpleStrategy", "replication_factor": len(self.nodes)}
+        self.execute(
+            f"CREATE ROLE '{role}' WITH LOGIN = true AND PASSWORD = '{password}'",
+            f"ALTER KEYSPACE system_auth WITH replication = {everywhere}",
+        )
+
+    def sshd(self, node: Node) -> Sshd:
+        return self.sshds[self.all_nodes.index(node)]
+
     def of(self, data_center: str) -> list[Node]:
         """The nodes of a data center."""
         return [node for node in self.nodes if node.data_center == data_center]
 
     def execute(self, *statements: str) -> None:
         """Carries out CQL statements, one after the other, through the first node."""
-        words = [self.installation.python, HERE / "cql.py", self.nodes[0].address, *statements]
+        words = [self.installation.python, HERE / "cql.py", self.cql_access, self.nodes[0].address, *statements]
         answer = subprocess.run(words, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=180)
         if answer.returncode != 0:
             raise NodeFault(f"{self.nodes[0]}: {statements}: {answer.stderr.strip()[-500:]}")
 
     def down(self) -> None:
         """Ends what was started for this cluster; logs stay, data goes."""
-        end_all(self.directory, self.nodes, self.sshds)
-        for node in self.nodes:
+        end_all(self.directory, self.all_nodes, self.sshds)
+        for node in self.all_nodes:
             for name in ("data", "commitlog", "hints", "caches", "cdc", "tmp"):
                 shutil.rmtree(node.directory / name, ignore_errors=True)
         (self.directory / "owner").unlink()
@@ -216,10 +248,12 @@ def main() -> int:
     parser.add_argument("--racks", type=int, default=3, help="of each data center, with one node each")
     parser.add_argument("--data-centers", type=int, default=1)
     parser.add_argument("--tokens", type=int, default=4, help="of each node")
+    parser.add_argument("--version", choices=VERSIONS, default=DEFAULT_VERSION, help="of Cassandra")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    cluster = Cluster(install(args.cache), Shape(args.racks, args.data_centers, args.tokens))
+    shape = Shape(args.racks, args.data_centers, args.tokens, version=args.version)
+    cluster = Cluster(install(args.cache, args.version), shape)
     try:
         with cluster:
             print(f"up. ssh -F {cluster.ssh_config} {cluster.nodes[0]} nodetool status", flush=True)

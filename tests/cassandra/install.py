@@ -10,7 +10,6 @@ import re
 import shutil
 import subprocess
 import sys
-import xml.etree.ElementTree
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -18,6 +17,9 @@ HERE = Path(__file__).resolve().parent
 POM = HERE / "pom.xml"
 REQUIREMENTS = HERE / "requirements.txt"
 DEFAULT_CACHE = HERE.parent.parent / "target" / "cassandra"
+
+VERSIONS = ("4.0.17", "4.1.9", "5.0.4")
+DEFAULT_VERSION = VERSIONS[-1]
 
 
 class Missing(Exception):
@@ -35,13 +37,6 @@ class Installation:
     python: Path
     server_archive: Path
     nodetool_archive: Path
-
-
-def cassandra_version() -> str:
-    found = xml.etree.ElementTree.parse(POM).findtext(".//{*}cassandra.version")
-    if not found:
-        raise Missing(f"{POM} names no cassandra.version")
-    return found
 
 
 def find_java() -> tuple[Path, str]:
@@ -87,14 +82,14 @@ def run(words: list[object], log: Path) -> None:
         raise Missing(f"{words[0]} ended with {code}; the end of {log}:\n{tail}")
 
 
-def fetch_jars(cache: Path) -> Path:
-    lib = cache / f"lib-{digest(POM.read_text())}"
+def fetch_jars(cache: Path, version: str) -> Path:
+    lib = cache / f"lib-{version}-{digest(POM.read_text())}"
     if not lib.is_dir():
-        print("fetching Cassandra with Maven", flush=True)
+        print(f"fetching Cassandra {version} with Maven", flush=True)
         unfinished = lib.with_suffix(".unfinished")
         shutil.rmtree(unfinished, ignore_errors=True)
         copy = ["dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={unfinished}"]
-        run([program("mvn", "Maven"), "-B", "-f", POM, *copy], cache / "maven.log")
+        run([program("mvn", "Maven"), "-B", "-f", POM, f"-Dcassandra.version={version}", *copy], cache / "maven.log")
         unfinished.rename(lib)
     return lib
 
@@ -111,7 +106,7 @@ def make_venv(cache: Path) -> Path:
     return venv / "bin" / "python"
 
 
-def install(cache: Path) -> Installation:
+def install(cache: Path, version: str = DEFAULT_VERSION) -> Installation:
     """Installs what isn't there yet.
 
     The archives of classes are made by `archive.py`; without them everything works, slower.
@@ -121,12 +116,12 @@ def install(cache: Path) -> Installation:
     java, java_version = find_java()
     cache = cache.absolute()
     with locked(cache):
-        lib, python = fetch_jars(cache), make_venv(cache)
+        lib, python = fetch_jars(cache, version), make_venv(cache)
     jars = tuple(sorted(lib.glob("*.jar")))
     suffix = digest(java_version, str(java), *map(str, jars), (HERE / "jvm.py").read_text())
     return Installation(
         cache=cache,
-        version=cassandra_version(),
+        version=version,
         java=java,
         jars=jars,
         python=python,

@@ -13,7 +13,7 @@ NODETOOL = "org.apache.cassandra.tools.NodeTool"
 
 JMX_PORT = 7199
 
-# What Cassandra 5.0 reaches of the JDK's insides on Java 17.
+# What Cassandra reaches of the JDK's insides on Java 17.
 EXPORTS = """
     java.base/java.lang.ref java.base/java.lang.reflect java.base/jdk.internal.misc java.base/jdk.internal.ref
     java.base/sun.nio.ch java.management.rmi/com.sun.jmx.remote.internal.rmi java.rmi/sun.rmi.registry
@@ -60,6 +60,14 @@ def common(node: Node) -> list[str]:
     ]
 
 
+def agent(installation: Installation) -> list[str]:
+    """Before 5.0 the server measures its objects with an agent."""
+    if not installation.version.startswith("4."):
+        return []
+    (jamm,) = (jar for jar in installation.jars if jar.name.startswith("jamm-"))
+    return [f"-javaagent:{jamm}", "-XX:+UnlockDiagnosticVMOptions", "-XX:+AllowArchivingWithJavaAgent"]
+
+
 def server(node: Node, installation: Installation, extra: list[str]) -> list[str]:
     """A small node that starts fast."""
     conf = node.directory / "conf"
@@ -67,6 +75,7 @@ def server(node: Node, installation: Installation, extra: list[str]) -> list[str
     return [
         *shared(installation, installation.server_archive),
         *common(node),
+        *agent(installation),
         "-Xms256M",
         "-Xmx256M",
         "-Xss512k",

@@ -1,6 +1,6 @@
 """Steady reads and writes at LOCAL_QUORUM by two kinds of client, in a process of its own, counted.
 
-    load.py --rate N --connected N ADDRESS...
+    load.py --rate N --connected N --access FILE ADDRESS...
 
 `retrying` sends a request a second time, to another node, only where its connection broke (`retried`) or where a
 node that is about to stop answered that it shuts down (`refused`). `plain` never sends a request again. Anything else
@@ -32,6 +32,8 @@ from cassandra.policies import (
     TokenAwarePolicy,
 )
 from cassandra.protocol import OverloadedErrorMessage
+
+from cql import driver_options
 
 KEYSPACE = "quorate_load"
 ROWS = 500
@@ -259,6 +261,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rate", type=float, required=True, help="requests per second of each kind of client")
     parser.add_argument("--connected", type=int, required=True, help="nodes that must be connected at first")
+    parser.add_argument("--access", required=True, help="the file that says how to log in")
     parser.add_argument("addresses", nargs="+")
     args = parser.parse_args()
     retry = OnceElsewhere()
@@ -274,6 +277,7 @@ def main() -> int:
         reconnection_policy=ConstantReconnectionPolicy(1.0, max_attempts=None),
         connect_timeout=30,
         max_schema_agreement_wait=60,
+        **driver_options(args.access),
     )
     session = cluster.connect()
     prepare(session)

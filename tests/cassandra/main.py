@@ -125,15 +125,17 @@ def main() -> int:
     try:
         tests, args.quorate = chosen(args.names, args.short), present(args.quorate)
         with timed("install"):
-            installation = install(args.cache)
-            make_archives(installation)
+            versions = sorted({test.shape.version for test in tests})
+            installations = {version: install(args.cache, version) for version in versions}
+            for installation in installations.values():
+                make_archives(installation)
     except (Missing, NodeFault) as fault:
         print(f"cannot test: {fault}", file=sys.stderr)
         return 2
     passed = 0
     for shape in dict.fromkeys(test.shape for test in tests):
         of_shape = [test for test in tests if test.shape == shape]
-        passed += sum(perform_on(shape, of_shape, installation, args))
+        passed += sum(perform_on(shape, of_shape, installations[shape.version], args))
     print(f"in all: {time.monotonic() - began:.1f} s", flush=True)
     print(f"{passed} passed, {len(tests) - passed} failed")
     return 0 if passed == len(tests) else 1

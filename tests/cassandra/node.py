@@ -19,6 +19,10 @@ CQL_PORT = 9042
 # space.
 JMX_LOGIN = ("ops", "Kx9vQ2mLw7-'\"$x\\#;*")
 
+# A role that was granted nothing, and the one that Cassandra brings.
+CQL_LOGIN = ("watcher", "Zt4hR8nPc3-'\"$y\\#;*")
+CQL_SUPERUSER = ("cassandra", "cassandra")
+
 # {file} is filled in; standard error of nodetool stays for what matters.
 SERVER_LOG = """<configuration>
   <appender name="file" class="ch.qos.logback.core.FileAppender">
@@ -83,9 +87,7 @@ class Node:
     def __str__(self) -> str:
         return self.address
 
-    def write(
-        self, installation: Installation, seeds: list[str], tokens: int, extra: dict[str, list[str]]
-    ) -> None:
+    def write(self, installation: Installation, settings: dict[str, object], extra: dict[str, list[str]]) -> None:
         """Writes everything that the node needs; `extra` adds JVM flags to `server` or `nodetool`."""
         for name in ("conf", "home", "log", "tmp"):
             (self.directory / name).mkdir(parents=True)
@@ -93,7 +95,7 @@ class Node:
         (self.directory / "bin" / "java").symlink_to(installation.java)
         conf = self.directory / "conf"
         # JSON is YAML.
-        (conf / "cassandra.yaml").write_text(json.dumps(self.settings(seeds, tokens), indent=2))
+        (conf / "cassandra.yaml").write_text(json.dumps(settings, indent=2))
         (conf / "rackdc.properties").write_text(f"dc={self.data_center}\nrack={self.rack}\n")
         (conf / "server-log.xml").write_text(SERVER_LOG.format(file=self.directory / "log" / "system.log"))
         (conf / "nodetool-log.xml").write_text(NODETOOL_LOG)
@@ -123,6 +125,7 @@ class Node:
             "class_name": "org.apache.cassandra.locator.SimpleSeedProvider",
             "parameters": [{"seeds": ",".join(seeds)}],
         }
+        # Sizes and times have the names of 4.0, which later versions understand too.
         return {
             "cluster_name": "quorate test",
             "partitioner": "org.apache.cassandra.dht.Murmur3Partitioner",
@@ -140,15 +143,15 @@ class Node:
             "saved_caches_directory": str(self.directory / "caches"),
             "cdc_raw_directory": str(self.directory / "cdc"),
             "commitlog_sync": "periodic",
-            "commitlog_sync_period": "10s",
-            "commitlog_segment_size": "4MiB",
-            "commitlog_total_space": "64MiB",
+            "commitlog_sync_period_in_ms": 10000,
+            "commitlog_segment_size_in_mb": 4,
+            "commitlog_total_space_in_mb": 64,
             "memtable_allocation_type": "heap_buffers",
-            "memtable_heap_space": "32MiB",
-            "memtable_offheap_space": "32MiB",
+            "memtable_heap_space_in_mb": 32,
+            "memtable_offheap_space_in_mb": 32,
             "memtable_flush_writers": 1,
-            "file_cache_size": "16MiB",
-            "key_cache_size": "4MiB",
+            "file_cache_size_in_mb": 16,
+            "key_cache_size_in_mb": 4,
             "concurrent_reads": 4,
             "concurrent_writes": 4,
             "concurrent_counter_writes": 2,
@@ -158,8 +161,8 @@ class Node:
             # A busy machine's pause is no missing replica: by default a coordinator gives up after
             # 2 s. One that is out fails a request at once, or after these 8 s; clients wait for
             # 10 s.
-            "read_request_timeout": "8s",
-            "write_request_timeout": "8s",
+            "read_request_timeout_in_ms": 8000,
+            "write_request_timeout_in_ms": 8000,
             "disk_access_mode": "standard",
             "auto_snapshot": False,
         }
@@ -183,6 +186,21 @@ class Node:
     def nodetool(self, *args: str, timeout: float = 120) -> subprocess.CompletedProcess[str]:
         words = [self.directory / "bin" / "nodetool", *self.jmx_words(), *args]
         return subprocess.run(words, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=timeout)
+
+    def tell(self, *args: str, timeout: float = 120) -> None:
+        """A call of nodetool that has to succeed."""
+        answer = self.nodetool(*args, timeout=timeout)
+        if answer.returncode != 0:
+            raise NodeFault(f"{self}: nodetool {' '.join(args)}: {(answer.stdout + answer.stderr).strip()[:500]}")
+
+    def wait_logged(self, text: str, timeout: float = 300) -> None:
+        """Until the server's log has this in it, from whichever start."""
+        log = self.directory / "log" / "system.log"
+        until = time.monotonic() + timeout
+        while not (log.is_file() and text.encode() in log.read_bytes()):
+            if self.pid() is None or time.monotonic() > until:
+                raise NodeFault(f"{self} didn't log {text!r}: {log}")
+            time.sleep(0.2)
 
     def jmx_words(self) -> list[str]:
         """What the harness's own calls log in with."""

@@ -6,13 +6,11 @@
   <artifactId>cassandra</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <properties>
-    <cassandra.version>5.0.4</cassandra.version>
-  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.cassandra</groupId>
       <artifactId>cassandra-all</artifactId>
+      <!-- install.py sets it. -->
       <version>${cassandra.version}</version>
     </dependency>
   </dependencies>

@@ -24,9 +24,10 @@ def make_key(path: Path, comment: str) -> None:
 class Sshd:
     """The sshd of one node. Logins are this user's, with the node's own PATH and HOME."""
 
-    def __init__(self, node: Node, login_key: Path):
+    def __init__(self, node: Node, login_key: Path, forwarding: bool = True):
         self.node = node
         self.login_key = login_key
+        self.forwarding = forwarding
         self.directory = node.directory / "ssh"
         self.config = self.directory / "sshd_config"
         self.pid_file = self.directory / "pid"
@@ -47,6 +48,19 @@ class Sshd:
                 raise NodeFault(f"{self.node}: no sshd: {self.directory / 'log'}")
             time.sleep(0.02)
 
+    def allow_forwarding(self, allowed: bool) -> None:
+        """Holds for logins from now on; those that are open keep what they had."""
+        self.forwarding = allowed
+        self.config.write_text(self.settings())
+        log = self.directory / "log"
+        known = log.stat().st_size
+        self.process.send_signal(signal.SIGHUP)
+        until = time.monotonic() + 60
+        while b"Server listening" not in log.read_bytes()[known:]:
+            if self.process.poll() is not None or time.monotonic() > until:
+                raise NodeFault(f"{self.node}: sshd doesn't listen again: {log}")
+            time.sleep(0.02)
+
     def settings(self) -> str:
         node = self.node
         return (
@@ -59,6 +73,7 @@ class Sshd:
             "StrictModes no\n"
             "UsePAM no\n"
             "UseDNS no\n"
+            f"AllowTcpForwarding {'yes' if self.forwarding else 'no'}\n"
             "PermitRootLogin prohibit-password\n"
             "PasswordAuthentication no\n"
             "KbdInteractiveAuthentication no\n"

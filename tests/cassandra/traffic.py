@@ -33,7 +33,7 @@ class Traffic:
         self.report: dict = {}
         self.log: Path = cluster.directory / "load" / f"{name}.log"
         self.words = [cluster.installation.python, HERE / "load.py", "--rate", str(rate)]
-        self.words += ["--connected", str(connected or len(cluster.nodes))]
+        self.words += ["--connected", str(connected or len(cluster.nodes)), "--access", cluster.cql_access]
         self.words += [node.address for node in cluster.nodes]
 
     def __enter__(self) -> Traffic:

@@ -1,0 +1,46 @@
+"""What a test may ask of its cluster."""
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from install import DEFAULT_VERSION
+from tls import Certificate
+
+
+class Shape(NamedTuple):
+    """What a cluster consists of: in each data center one node in each of its racks."""
+
+    racks: int = 3
+    data_centers: int = 1
+    tokens: int = 4
+    jmx_login: bool = False
+    """Whether JMX wants a user and a password: those of `node.JMX_LOGIN`."""
+    version: str = DEFAULT_VERSION
+    cql_login: bool = False
+    """Whether CQL wants a role and a password: `node.CQL_LOGIN` or `node.CQL_SUPERUSER`."""
+    tls: tuple[Certificate, ...] = ()
+    """With any, CQL wants TLS: the certificates of the first nodes. The rest get good ones."""
+    client_certificate: bool = False
+    """Whether TLS wants a certificate of the client too."""
+    forwarding: bool = True
+    """Whether the sshds forward TCP connections at first."""
+    spares: int = 0
+    """Further nodes, in the first rack, which only `ring.joining` starts."""
+    leaving_seconds: int = 30
+    """How long a node that is decommissioned stays UL at least."""
+
+    def places(self) -> list[tuple[str, str]]:
+        """The data center and rack of each node."""
+        return [
+            (f"dc{center}", f"rack{rack}")
+            for center in range(1, self.data_centers + 1)
+            for rack in range(1, self.racks + 1)
+        ]
+
+    def __str__(self) -> str:
+        unusual = "".join(
+            f", {name}={value}"
+            for name, value in self._asdict().items()
+            if name not in ("racks", "data_centers", "tokens") and value != self._field_defaults[name]
+        )
+        return f"{self.data_centers} x {self.racks} nodes of {self.tokens} tokens{unusual}"
