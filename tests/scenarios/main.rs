@@ -38,3 +38,4 @@ mod sudo;
 mod transfers;
 mod versions;
 mod views;
+mod windows;

@@ -58,6 +58,7 @@ pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, P
         stop_after: order.stop_after,
         max_failures: order.max_failures,
         node_done_pause_ms: order.node_done_pause,
+        windows: order.windows.into(),
         ignore_down_nodes: order.ignore_down_nodes,
     };
     spec.hosts_variables = of::<VariablesArgs>(matches)?.hosts_variables;
@@ -288,6 +289,8 @@ mod tests {
             "run --seed-host a --ask-ssh-password --sudo --jmx-username ops --jmx-passwordfile /on/nodes --max-out 3",
             "run --seed-host a --notify 'mail -s \"$QUORATE_TEXT\" ops' --notify=-x --notify-url https://hooks.example \
              --notify-url-file /url --notify-after 30m",
+            "run --seed-host a --between 'Sat,Sun UTC' --between '22:00-06:00 Asia/Kolkata' \
+             --not-between '2031-12-24..2031-12-26 Europe/Berlin'",
             "par 'ssh {} reboot' --seed-host a --local-nodetool",
             "par --seed-host a -- ssh {} reboot",
         ];

@@ -88,7 +88,7 @@ impl Session {
             if let Transition::Instructed { refused: Some(why), .. } =
                 view.job.answer(instructed.clone())
             {
-                return Err(refused(view, what, &why));
+                return Err(refused(view, instructed.what, &why));
             }
             self.learn_asked(view, news, instructed)?;
         }

@@ -15,8 +15,7 @@ pub struct SystemClock {
 
 impl Default for SystemClock {
     fn default() -> Self {
-        let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Self { wall, passed: passed() }
+        Self { wall: wall(), passed: passed() }
     }
 }
 
@@ -24,12 +23,20 @@ impl Clock for SystemClock {
     fn now(&self) -> UnixMs {
         self.at(passed())
     }
+
+    fn wall(&self) -> UnixMs {
+        wall().as_millis() as u64
+    }
 }
 
 impl SystemClock {
     fn at(&self, passed: Duration) -> UnixMs {
         (self.wall + passed.saturating_sub(self.passed)).as_millis() as u64
     }
+}
+
+fn wall() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 /// The time that has passed since some moment, with all that the machine slept. The standard

@@ -3,7 +3,7 @@ use crate::{Error, Session, news::News, operator::operator};
 use quorate_journal::{JobView, Record, Stamped};
 use quorate_ports::{Instructed, Instruction, JobId};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Transition};
+use quorate_schedule::{End, Setting, Transition};
 use quorate_store::JobLock;
 use std::time::{Duration, Instant};
 
@@ -79,8 +79,11 @@ impl Session {
                 error.hint(format!("`quorate stop {job}` ends it with what has run"))
             })?;
         }
+        if let Instruction::Set(Setting::Windows(windows)) = &what {
+            self.check_windows(windows)?;
+        }
         let by = operator();
-        let asked = Instructed { id: 0, at: self.clock.now(), by: by.clone(), what };
+        let asked = Instructed { id: 0, at: self.clock.now(), by: by.clone(), what: what.clone() };
         if let Transition::Instructed { refused: Some(why), .. } = view.job.answer(asked) {
             return Err(refused(&view, what, &why));
         }
@@ -113,7 +116,7 @@ impl Session {
             for record in journal.news()? {
                 match answer_to(given, &record) {
                     Some(None) => return Ok(Heard::Followed),
-                    Some(Some(why)) => return Err(refused(view, given.what, &why)),
+                    Some(Some(why)) => return Err(refused(view, given.what.clone(), &why)),
                     None => {}
                 }
                 if let Record::HandedOver | Record::Adopted { .. } = record.record {
@@ -123,9 +126,9 @@ impl Session {
             match runs {
                 true if began.elapsed() > PATIENCE => return Ok(Heard::Unanswered),
                 true => tokio::time::sleep(GLANCE).await,
-                false if is_gone => return Err(gone(view, given.what)),
+                false if is_gone => return Err(gone(view, given.what.clone())),
                 false if given.what == Instruction::Stop => {
-                    return Err(refused(view, given.what, NOBODY));
+                    return Err(refused(view, given.what.clone(), NOBODY));
                 }
                 false => return Ok(Heard::Kept),
             }

@@ -51,6 +51,7 @@ mod tellers;
 mod variables;
 mod wanted;
 mod watch;
+mod windows;
 
 pub use cleanup_jobs::{Cleanup, Removed};
 pub use client::{Caller, Client, Events, Keeper, NotBegun, Showing};

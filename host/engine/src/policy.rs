@@ -112,6 +112,7 @@ pub(crate) fn choose(
         max_concurrency: order.max_concurrency,
         max_failures: order.max_failures,
         node_done_pause_ms: order.node_done_pause_ms,
+        windows: order.windows.clone(),
         ignore_down_nodes: order.ignore_down_nodes,
         timeout_ms: spec.limits.timeout_ms,
         stable_ms: spec.limits.stable_ms,

@@ -57,6 +57,7 @@ impl Launch {
     /// What makes no sense, by itself or together; a file that can't be read.
     pub(crate) async fn new(session: &Session, spec: Spec) -> Result<Self, Error> {
         spec.check()?;
+        session.check_windows(&spec.order.windows)?;
         let caller = &session.caller;
         let given = LoginFlags::by(&spec.login);
         let command = session.components.load(&spec.command, &spec.limits.plugin).await?;

@@ -105,6 +105,7 @@ impl Watched {
     /// Why nodes wait, were the cluster just seen as it was seen last.
     fn explain(&mut self) {
         let now = self.clock.now();
+        self.view.job.wall_clock_shows(self.clock.wall(), now);
         let holds: Vec<_> = self.view.job.explain(now).into_iter().collect();
         if holds != self.holds {
             self.holds.clone_from(&holds);

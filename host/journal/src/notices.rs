@@ -196,7 +196,7 @@ impl Notices {
             }
             Transition::Instructed { instructed, refused } => {
                 // Whoever has it skipped knows of it, and waits for it no more.
-                if let (Instruction::Skip(node), None) = (instructed.what, refused) {
+                if let (&Instruction::Skip(node), None) = (&instructed.what, refused) {
                     self.held.free(node);
                 }
             }
@@ -280,7 +280,7 @@ fn holds(reason: &Reason) -> Option<bool> {
     match reason.passes_by() {
         PassesBy::Cluster | PassesBy::OtherJobs | PassesBy::Never => Some(true),
         // The job goes on by itself; and who asked for a stop knows of it.
-        PassesBy::ThisJob | PassesBy::Person => Some(false),
+        PassesBy::ThisJob | PassesBy::Window | PassesBy::Person => Some(false),
         PassesBy::Time(_) => None,
     }
 }

@@ -9,4 +9,7 @@ pub type UnixMs = u64;
 pub trait Clock: Send + Sync {
     /// The time now.
     fn now(&self) -> UnixMs;
+
+    /// What the wall clock shows now. It jumps when somebody sets it: only windows go by it.
+    fn wall(&self) -> UnixMs;
 }

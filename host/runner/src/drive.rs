@@ -2,6 +2,7 @@
 mod instructions;
 mod lease;
 mod runs;
+mod wall_clock;
 
 use crate::{
     Live,
@@ -204,6 +205,7 @@ impl Driver {
         diverged: &BTreeSet<NodeId>,
     ) -> Result<Option<End>, RunnerError> {
         let TakeUp { stop_after, same_run, again, cut_off } = take_up;
+        self.read_wall_clock();
         self.job.handle(Event::TakeUp { stop_after, same_run, again }, self.now());
         let lease = self.take_lease();
         let lost = |(id, run): &(&NodeId, &NodeRun)| match run.phase {
@@ -229,6 +231,7 @@ impl Driver {
                 return Ok(Some(end));
             }
             let woken = self.woken().await;
+            self.read_wall_clock();
             if let Some(slept) = self.naps.take() {
                 // What was asked before may be answered now, and would look new.
                 self.round = None;
@@ -316,7 +319,7 @@ impl Driver {
 
     /// Waits for whatever comes first. A round that is due is begun on the way.
     async fn woken(&mut self) -> Woken {
-        let mut deadline = self.job.next_deadline();
+        let mut deadline = self.next_deadline();
         let mut begun = None;
         if self.round.is_none()
             && let Some(at) = self.job.next_round(self.now())

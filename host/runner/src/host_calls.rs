@@ -116,6 +116,8 @@ pub(crate) struct NodeCalls {
     /// How long writing down the run's first action may take, in milliseconds: the round that
     /// allowed the start is too old afterwards.
     pub(crate) most_age: Option<u64>,
+    /// When its first action may be sent.
+    pub(crate) windows: quorate_schedule::Windows,
     pub(crate) stage: String,
     pub(crate) attempt: u32,
     /// How long the node's command may take, in milliseconds.

@@ -21,6 +21,10 @@ const BEGAN: u64 = 1_000_000;
 struct Timers(Instant);
 
 impl Clock for Timers {
+    fn wall(&self) -> u64 {
+        Clock::now(self)
+    }
+
     fn now(&self) -> u64 {
         BEGAN + self.0.elapsed().as_millis() as u64
     }

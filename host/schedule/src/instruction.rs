@@ -1,5 +1,5 @@
 //! What a person asks of a job that exists.
-use crate::FailureBudget;
+use crate::{FailureBudget, Windows};
 use alloc::{
     format,
     string::{String, ToString as _},
@@ -9,7 +9,7 @@ use quorate_ring::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// What a person asks of a job that exists.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Instruction {
     /// Start no further node until [`Resume`](Self::Resume). What runs goes on, and the job stays.
@@ -35,7 +35,7 @@ pub enum Instruction {
 }
 
 /// A limit of a job that a person may change while it runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Setting {
     /// Most nodes running or unconfirmed at a time.
@@ -44,6 +44,8 @@ pub enum Setting {
     MaxFailures(FailureBudget),
     /// Pause between a node's confirmation and the start of its successor, in milliseconds.
     NodeDonePause(u64),
+    /// When nodes may start, in the place of all windows before.
+    Windows(Windows),
 }
 
 /// An instruction that was given.
@@ -70,9 +72,9 @@ impl Instructed {
 
 impl Instruction {
     /// The node that it is about, if it is about one.
-    pub fn node(self) -> Option<NodeId> {
+    pub fn node(&self) -> Option<NodeId> {
         match self {
-            Self::Skip(node) | Self::Retry(node) => Some(node),
+            Self::Skip(node) | Self::Retry(node) => Some(*node),
             Self::Pause
             | Self::Resume
             | Self::Stop
@@ -107,6 +109,7 @@ impl fmt::Display for Setting {
             Self::MaxFailures(FailureBudget::Nodes(most)) => ("max-failures", most.to_string()),
             Self::MaxFailures(FailureBudget::Percent(most)) => ("max-failures", format!("{most}%")),
             Self::NodeDonePause(ms) => ("node-done-pause", format!("{ms}ms")),
+            Self::Windows(windows) => return windows.fmt(f),
         };
         write!(f, "--{name} {value}")
     }

@@ -2,6 +2,7 @@
 
 mod admission;
 mod age;
+mod calendar;
 mod confirmation;
 mod instructions;
 mod lease;
@@ -196,6 +197,7 @@ pub struct Job {
     propose_again: bool,
     /// Where it needs one: how it stands to the lease.
     lease: Option<Standing>,
+    calendar: calendar::Calendar,
     holds: BTreeMap<NodeId, Reason>,
     effects: VecDeque<Effect>,
 }
@@ -270,6 +272,7 @@ impl Job {
             proposing: false,
             propose_again: false,
             lease: None,
+            calendar: calendar::Calendar::default(),
             holds: BTreeMap::new(),
             effects: VecDeque::new(),
         })
@@ -461,10 +464,14 @@ impl Job {
             PassesBy::ThisJob
             | PassesBy::Cluster
             | PassesBy::OtherJobs
+            | PassesBy::Window
             | PassesBy::Person
             | PassesBy::Never => None,
         };
-        timeouts.chain(self.holds.values().filter_map(passes)).min()
+        timeouts
+            .chain(self.holds.values().filter_map(passes))
+            .chain(self.calendar.next_change())
+            .min()
     }
 
     fn phase(&self, node: NodeId) -> Option<Phase> {
@@ -500,6 +507,7 @@ impl Job {
             | StopCause::Exposed(_)
             | StopCause::GroupDone(_)
             | StopCause::NotProposed
+            | StopCause::NoWindow
             | StopCause::Strategy(_)
             | StopCause::Stolen(_) => 2,
             StopCause::Cancelled(_) => 3,
@@ -521,6 +529,7 @@ impl Job {
 
     /// Starts who may, unless something ends the starting first.
     fn start_allowed(&mut self, now: u64) {
+        self.look_at_windows(now);
         self.time_out(now);
         let allowed = self.allowed_failures();
         if self.state.failed as usize > allowed {
@@ -556,6 +565,7 @@ impl Job {
             let unnamed = |reason: &Reason| matches!(reason, Reason::NotProposed);
             let cause = match self.holds.values().all(unnamed) {
                 true => StopCause::NotProposed,
+                false if self.has_no_window_left() => StopCause::NoWindow,
                 false if self.is_stuck() => StopCause::Stuck,
                 false => return,
             };

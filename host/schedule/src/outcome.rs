@@ -48,6 +48,8 @@ pub enum StopCause {
     GroupDone(u32),
     /// The strategy's component names no further node.
     NotProposed,
+    /// None of the job's windows opens any more.
+    NoWindow,
     /// The strategy's component failed; why.
     Strategy(String),
     /// A person had this job take the lease (`--steal-lease`).
@@ -66,6 +68,7 @@ impl StopCause {
             Self::Exposed(_) => "exposed",
             Self::GroupDone(_) => "group-done",
             Self::NotProposed => "not-proposed",
+            Self::NoWindow => "no-window",
             Self::Strategy(_) => "strategy",
             Self::Stolen(_) => "stolen",
         }
@@ -89,6 +92,9 @@ impl fmt::Display for StopCause {
             ),
             Self::GroupDone(group) => write!(f, "the strategy pauses after group {group}"),
             Self::NotProposed => f.write_str("the strategy names no further node"),
+            Self::NoWindow => f.write_str(
+                "the last window has passed; `quorate set JOB` takes --between or --any-time",
+            ),
             Self::Strategy(why) => write!(f, "the strategy failed: {why}"),
             Self::Stolen(by) => {
                 write!(f, "no lease: stolen by {}@{} for job {}", by.owner, by.host, by.job)

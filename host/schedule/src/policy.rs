@@ -1,5 +1,5 @@
 //! What the operator and the command decided about a job. Immutable once the job exists.
-use crate::{Consistency, Gate, gates};
+use crate::{Consistency, Gate, Windows, gates};
 use alloc::collections::{BTreeMap, BTreeSet};
 use quorate_ring::{KeyspaceName, Replication};
 use serde::{Deserialize, Serialize};
@@ -121,6 +121,9 @@ pub struct Policy {
     pub max_failures: FailureBudget,
     /// Pause between a node's confirmation and the start of its successor.
     pub node_done_pause_ms: u64,
+    /// When nodes may start.
+    #[serde(skip_serializing_if = "Windows::is_empty")]
+    pub windows: Windows,
     /// Down targets are skipped.
     pub ignore_down_nodes: bool,
     /// From a node's start to its confirmation; then it has failed and stays out.
@@ -148,6 +151,7 @@ impl Default for Policy {
             max_concurrency: None,
             max_failures: FailureBudget::Nodes(0),
             node_done_pause_ms: 0,
+            windows: Windows::default(),
             ignore_down_nodes: false,
             timeout_ms: None,
             stable_ms: 5_000,

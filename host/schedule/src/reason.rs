@@ -1,5 +1,5 @@
 //! Why a node waits. Reasons are values: plan, board, JSON and explanations show the same one.
-use crate::{Consistency, NoLease, Phase, StopCause};
+use crate::{Consistency, Moment, NoLease, Phase, StopCause};
 use alloc::{
     boxed::Box,
     format,
@@ -85,6 +85,8 @@ pub enum Reason {
     },
     /// A person, named here, paused the job.
     Paused(String),
+    /// The job's windows are closed; when they open next, if ever.
+    Window(Option<Moment>),
     /// The job hasn't the lease on the cluster; why.
     NoLease(NoLease),
     /// Another job is at work on the node, which refused this one.
@@ -110,6 +112,8 @@ pub enum PassesBy {
     Time(Option<u64>),
     /// Jobs of others end, or the nodes answer that the lease lies on.
     OtherJobs,
+    /// A window opens, by the wall clock.
+    Window,
     /// A person resumes the job, or has it continued.
     Person,
     /// Nothing that is under way.
@@ -246,7 +250,8 @@ impl Reason {
                 PassesBy::OtherJobs
             }
             Self::Paused(_) | Self::Stopping(_) => PassesBy::Person,
-            Self::NotProposed => PassesBy::Never,
+            Self::Window(Some(_)) => PassesBy::Window,
+            Self::NotProposed | Self::Window(None) => PassesBy::Never,
         }
     }
 
@@ -305,6 +310,8 @@ impl Reason {
                 format!("views differ: {}{more}; {}", dispute.text(), dispute.cure())
             }
             Self::Paused(by) => format!("paused by {by}, until `quorate resume`"),
+            Self::Window(Some(opens)) => format!("the next window opens {}", opens.shown),
+            Self::Window(None) => StopCause::NoWindow.to_string(),
             Self::NoLease(why) => format!("no lease: {why}"),
             Self::Fenced { by, .. } => by.clone(),
             Self::Stopping(cause) => format!("no further node is started: {cause}"),
@@ -334,6 +341,7 @@ impl Reason {
             Self::NewMap(_) => "new-map",
             Self::ViewsDiffer { .. } => "views-differ",
             Self::Paused(_) => "paused",
+            Self::Window(_) => "window",
             Self::NoLease(_) => "no-lease",
             Self::Fenced { .. } => "fenced",
             Self::Stopping(_) => "stopping",

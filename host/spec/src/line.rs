@@ -166,6 +166,8 @@ impl Spec {
         line.value("--stop-after", order.stop_after.map(|n| n.to_string()));
         line.changed("--max-failures", order.max_failures, usual.order.max_failures, failures);
         line.changed("--node-done-pause", order.node_done_pause_ms, 0, duration);
+        line.values("--between", order.windows.between.iter().map(ToString::to_string));
+        line.values("--not-between", order.windows.not_between.iter().map(ToString::to_string));
         line.flag("--ignore-down-nodes", order.ignore_down_nodes);
         line.values(
             "--keep",

@@ -1,6 +1,6 @@
 //! In which order nodes are taken, what must go on working meanwhile, and how long things may take.
 use quorate_ring::{Keyspace, KeyspaceName, Replication};
-use quorate_schedule::{Consistency, FailureBudget, MaxOut};
+use quorate_schedule::{Consistency, FailureBudget, MaxOut, Windows};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -31,6 +31,9 @@ pub struct Order {
     pub max_failures: FailureBudget,
     /// Pause between a node and its successor, in milliseconds.
     pub node_done_pause_ms: u64,
+    /// When nodes may start.
+    #[serde(skip_serializing_if = "Windows::is_empty")]
+    pub windows: Windows,
     /// Targets that are down are skipped.
     pub ignore_down_nodes: bool,
 }
@@ -46,6 +49,7 @@ impl Default for Order {
             stop_after: None,
             max_failures: FailureBudget::Nodes(0),
             node_done_pause_ms: 0,
+            windows: Windows::default(),
             ignore_down_nodes: false,
         }
     }

@@ -1,5 +1,6 @@
 //! A job as JSON objects, one per event, for programs. `docs/json.md` describes each.
 use crate::{
+    forecast::windows_json,
     lines::told,
     output::OutputLine,
     plan::{keeps, strategy},
@@ -305,7 +306,7 @@ fn created_json(created: &Created) -> Value {
             "rack": node.rack.as_str(),
         })
     });
-    json!({
+    let mut value = json!({
         "command": {
             "name": created.command.name,
             "version": created.command.version,
@@ -328,7 +329,11 @@ fn created_json(created: &Created) -> Value {
             "stable_ms": policy.stable_ms,
             "timeout_ms": policy.timeout_ms,
         },
-    })
+    });
+    if !policy.windows.is_empty() {
+        value["policy"]["windows"] = windows_json(&policy.windows);
+    }
+    value
 }
 
 /// Targets by where they are.

@@ -7,6 +7,7 @@ mod counted;
 mod doctor;
 mod events;
 mod findings;
+mod forecast;
 mod jobs;
 mod lines;
 mod notice;

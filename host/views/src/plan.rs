@@ -1,8 +1,12 @@
 //! What a job would do: its waves, what limits them, and what a person should know before.
-use crate::{counted, reasons::reason_json};
+use crate::{
+    counted,
+    forecast::{forecast_json, forecast_text},
+    reasons::reason_json,
+};
 use quorate_journal::Created;
 use quorate_ring::NodeId;
-use quorate_schedule::{Impact, Waves};
+use quorate_schedule::{Forecast, Impact, Waves};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 
@@ -20,6 +24,8 @@ pub struct PlanView<'a> {
     pub warnings: &'a [String],
     /// Name every node.
     pub whole: bool,
+    /// What the wall clock shows, in milliseconds since 1970: windows go by it.
+    pub wall: u64,
 }
 
 impl PlanView<'_> {
@@ -52,6 +58,9 @@ impl PlanView<'_> {
             None => writeln!(text, "waves    none, as things are"),
         };
         let _ = writeln!(text, "limit    {}", waves.bound.limit.text());
+        if let Some(forecast) = self.forecast() {
+            text.push_str(&forecast_text(created, &forecast));
+        }
         for warning in *warnings {
             let _ = writeln!(text, "warning  {warning}");
         }
@@ -89,7 +98,7 @@ impl PlanView<'_> {
         let held = waves.held.iter().map(|(node, reason)| {
             json!({ "node": self.key(*node), "reason": reason_json(&created.topology, reason) })
         });
-        json!({
+        let mut plan = json!({
             "format": 1,
             "command": created.command.name,
             "cluster": created.topology.cluster.as_str(),
@@ -105,7 +114,15 @@ impl PlanView<'_> {
                 "held": held.collect::<Vec<_>>(),
             }],
             "warnings": warnings,
-        })
+        });
+        if let Some(forecast) = self.forecast() {
+            plan["windows"] = forecast_json(created, &forecast);
+        }
+        plan
+    }
+
+    fn forecast(&self) -> Option<Forecast> {
+        Forecast::new(&self.created.policy, &self.waves.waves, &self.created.durations, self.wall)
     }
 
     fn key(&self, node: NodeId) -> &str {

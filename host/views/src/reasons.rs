@@ -52,6 +52,7 @@ pub fn reason_json(topology: &Topology, reason: &Reason) -> Value {
         }
         Reason::NoLease(NoLease::Held(holder)) => value["holder"] = holder_json(holder),
         Reason::DataCenterFirst(dc) => value["data_center"] = json!(dc.as_str()),
+        Reason::Window(opens) => value["opens"] = json!(opens.as_ref().map(|it| timestamp(it.at))),
         // The text tells all of these.
         Reason::TopologyChange(_)
         | Reason::Unsettled(_)

@@ -199,7 +199,8 @@ fn plan(cluster: &Cluster, policy: Policy, warnings: &[&str]) -> (String, String
     let waves = Waves::plan(&created.topology, &guard, &policy, &created.targets);
     let mut all = quorate_views::findings(&created.topology, &guard, &policy);
     all.extend(warnings.iter().map(|text| (*text).to_owned()));
-    let view = PlanView { created: &created, waves: &waves, warnings: &all, whole: false };
+    let view =
+        PlanView { created: &created, waves: &waves, warnings: &all, whole: false, wall: NOW };
     (view.text(), view.json().to_string())
 }
 
@@ -268,7 +269,7 @@ fn the_strategys_name_is_that_of_its_component() {
     let nodes = |ids: [u32; 2]| Group { nodes: ids.map(NodeId).to_vec(), ..Group::default() };
     let groups = vec![nodes([0, 1]), nodes([2, 3])];
     let (waves, _) = Waves::of_groups(&created.topology, &guard, &policy, &created.targets, groups);
-    let view = PlanView { created: &created, waves: &waves, warnings: &[], whole: true };
+    let view = PlanView { created: &created, waves: &waves, warnings: &[], whole: true, wall: NOW };
     assert!(view.text().contains("strategy rack"), "{}", view.text());
     assert_eq!(waves.waves.len(), 2);
 }

@@ -1,7 +1,7 @@
 //! What is asked of a job that runs, or will go on.
-use super::{duration, order::failures};
+use super::{duration, order::failures, windows::WindowArgs};
 use clap::{ArgGroup, Args};
-use quorate_schedule::{FailureBudget, Setting};
+use quorate_schedule::{FailureBudget, Setting, Windows};
 
 /// One job.
 #[derive(Clone, Debug, Args)]
@@ -29,7 +29,7 @@ pub(crate) struct SkipArgs {
 
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("setting").required(true).multiple(true)
-    .args(["max_concurrency", "max_failures", "node_done_pause"]))]
+    .args(["max_concurrency", "max_failures", "node_done_pause", "between", "not_between", "any_time"]))]
 pub(crate) struct SetArgs {
     /// The job's id, or how it begins
     pub(crate) job: String,
@@ -42,12 +42,20 @@ pub(crate) struct SetArgs {
     /// Pause between a node and its successor
     #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", value_parser = duration)]
     node_done_pause: Option<u64>,
+    #[command(flatten)]
+    windows: WindowArgs,
+    /// Drop all windows of the job; --between and --not-between replace them all
+    #[arg(long, conflicts_with_all = ["between", "not_between"])]
+    any_time: bool,
 }
 
 impl SetArgs {
     /// What is given.
     pub(crate) fn settings(&self) -> Vec<Setting> {
+        let windows = Windows::from(self.windows.clone());
         [
+            // First: where they are refused, nothing else is changed.
+            (self.any_time || !windows.is_empty()).then_some(Setting::Windows(windows)),
             self.max_concurrency.map(Setting::MaxConcurrency),
             self.max_failures.map(Setting::MaxFailures),
             self.node_done_pause.map(Setting::NodeDonePause),

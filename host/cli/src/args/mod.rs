@@ -13,6 +13,7 @@ mod shorthand;
 mod show;
 mod ssh;
 mod verbs;
+mod windows;
 
 pub(crate) use cstar::{CstarArgs, RememberedArgs};
 pub(crate) use hosts::{HostSpec, ReachArgs, VariablesArgs};

@@ -1,5 +1,5 @@
 //! In which order, how many at a time, and what must go on working.
-use super::{Shorthand, duration};
+use super::{Shorthand, duration, windows::WindowArgs};
 use clap::{
     Args, ValueEnum,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
@@ -48,6 +48,8 @@ pub(crate) struct OrderArgs {
     /// Pause between a node and its successor
     #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", default_value = "0s", value_parser = duration)]
     pub(crate) node_done_pause: u64,
+    #[command(flatten)]
+    pub(crate) windows: WindowArgs,
     /// Skip targets that are down; they still count as out
     #[arg(long)]
     pub(crate) ignore_down_nodes: bool,

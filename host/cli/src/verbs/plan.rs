@@ -1,11 +1,12 @@
 //! `plan`: what a command would do. Reads the ring and starts nothing.
 use crate::{
     args::{Output, ShowArgs},
+    clock::clock,
     printing::{complain, say},
     terminal::{Passwords, session},
 };
 use quorate_engine::{Error, Planned};
-use quorate_ports::LogLevel;
+use quorate_ports::{Clock as _, LogLevel};
 use quorate_spec::Spec;
 use quorate_views::PlanView;
 
@@ -23,7 +24,7 @@ pub(crate) async fn plan(spec: Spec, passwords: Passwords, show: ShowArgs) -> Re
                 complain(&format!("the strategy: {text}"));
             }
         }
-        let view = PlanView { created, waves, warnings, whole };
+        let view = PlanView { created, waves, warnings, whole, wall: clock().wall() };
         match show.output {
             Output::Text => say(view.text().trim_end()),
             Output::Json => say(&view.json().to_string()),

@@ -148,6 +148,7 @@ impl Driver {
             attempt,
             observes: policy.observes(),
             most_age: most_age(policy),
+            windows: policy.windows.clone(),
             limit: policy.timeout_ms,
             over_at: AtomicU64::new(
                 policy.timeout_ms.map_or(u64::MAX, |limit| self.now().saturating_add(limit)),

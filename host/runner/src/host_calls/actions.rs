@@ -422,6 +422,10 @@ impl NodeCalls {
         if self.is_over() {
             return not("time-over", "the node's time is over".into());
         }
+        if allowed_at.is_some() && self.missed_window() {
+            call.tries.pop();
+            return Ok(Tried::Unsent(action.id, "the window has closed meanwhile".into()));
+        }
         if let Some(took) = self.too_late(allowed_at) {
             let what =
                 format!("it could be sent after {took} ms only, and what was seen is too old");

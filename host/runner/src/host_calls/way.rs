@@ -24,11 +24,19 @@ impl NodeCalls {
         std::future::pending().await
     }
 
+    /// Whether the window has closed since the node's start, before anything has reached the node.
+    pub(super) fn missed_window(&self) -> bool {
+        !self.touched.load(Ordering::Relaxed) && !self.windows.is_open(self.journal.clock.wall())
+    }
+
     /// A run that was cut off, or whose machine slept, may have been away for days: whether its
     /// node may be out now is decided anew before it does anything further there. Where no
     /// Cassandra runs it can't make anything worse, and waiting would keep the node down. Whether
     /// something was seen that allows it, which grows old.
     pub(super) async fn may_go_on(&self) -> Result<bool, CallError> {
+        if self.missed_window() {
+            self.put_back().await;
+        }
         let slept = self.slept.load(Ordering::Relaxed);
         if self.allowed.load(Ordering::Relaxed) == slept || !self.observes {
             return Ok(false);

@@ -140,6 +140,10 @@ fn fault(message: &str) -> TransportError {
 pub struct Ports(pub Arc<Process>);
 
 impl Clock for Ports {
+    fn wall(&self) -> u64 {
+        Clock::now(self)
+    }
+
     fn now(&self) -> u64 {
         self.0.now()
     }

@@ -561,6 +561,8 @@ impl NodeOutput for NodeFile {
 pub struct SleepyClock {
     began: Instant,
     slept: AtomicU64,
+    /// How far somebody has set the wall clock ahead, in milliseconds.
+    pub ahead: AtomicU64,
 }
 
 impl SleepyClock {
@@ -571,6 +573,10 @@ impl SleepyClock {
 }
 
 impl Clock for SleepyClock {
+    fn wall(&self) -> u64 {
+        self.now() + self.ahead.load(Ordering::Relaxed)
+    }
+
     fn now(&self) -> u64 {
         1_000_000 + self.began.elapsed().as_millis() as u64 + self.slept.load(Ordering::Relaxed)
     }
@@ -703,7 +709,11 @@ impl Play {
         });
         let outputs = Arc::new(MemoryOutputs { tale: tale.clone(), ..Default::default() });
         let cluster = Arc::new(cluster);
-        let clock = Arc::new(SleepyClock { began: Instant::now(), slept: AtomicU64::new(0) });
+        let clock = Arc::new(SleepyClock {
+            began: Instant::now(),
+            slept: AtomicU64::new(0),
+            ahead: AtomicU64::new(0),
+        });
         let people = Arc::new(People::default());
         let deps = Deps {
             transport: cluster.clone(),

@@ -246,6 +246,7 @@ impl Job {
     /// Why each waiting node would wait now, were the cluster just seen as it was seen last: for
     /// one who reads the records of a job that runs elsewhere, or has ended.
     pub fn explain(&mut self, now: u64) -> BTreeMap<NodeId, Reason> {
+        self.look_at_windows(now);
         self.select(now, For::Explaining).holds
     }
 
@@ -306,7 +307,7 @@ impl Job {
         let limit = self.state.stop_after.filter(|limit| started >= *limit as usize);
         let cause = self.state.stopping.clone().or_else(|| limit.map(StopCause::StopAfter));
         let paused = || self.state.paused.as_ref().map(|it| Reason::Paused(it.by.clone()));
-        cause.map(Reason::Stopping).or_else(paused)
+        cause.map(Reason::Stopping).or_else(paused).or_else(|| self.calendar.closed.clone())
     }
 
     /// Whether the node's generation is known, and will be young enough then.
@@ -349,6 +350,7 @@ impl Job {
             let released = self.state.released_at;
             (newest.asked >= released || newest.released == Some(released))
                 && newest.asked >= self.state.taken_up_at
+                && newest.asked >= self.calendar.opened_at
                 && now.saturating_sub(newest.asked) <= self.pace.oldest(&self.policy)
         });
         (!fresh).then_some(Reason::NoFreshRound)

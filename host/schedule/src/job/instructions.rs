@@ -8,13 +8,13 @@ impl Job {
     /// The answer to an instruction, which is written down: it is followed, or refused with the
     /// reason.
     pub fn answer(&self, instructed: Instructed) -> Transition {
-        let refused = self.refuses(instructed.what);
+        let refused = self.refuses(&instructed.what);
         Transition::Instructed { instructed, refused }
     }
 
     /// Why an instruction can't be followed.
-    fn refuses(&self, what: Instruction) -> Option<String> {
-        let (node, may): (_, fn(Phase) -> bool) = match what {
+    fn refuses(&self, what: &Instruction) -> Option<String> {
+        let (node, may): (_, fn(Phase) -> bool) = match *what {
             Instruction::Skip(node) => {
                 (node, |p| matches!(p, Phase::Waiting | Phase::Running | Phase::Confirming))
             }
@@ -90,7 +90,7 @@ impl Job {
     }
 
     pub(super) fn instructed(&mut self, instructed: Instructed, now: u64) {
-        let what = instructed.what;
+        let what = instructed.what.clone();
         let by = instructed.by.clone();
         let phase = what.node().and_then(|node| self.phase(node));
         let left = what.node().is_some_and(|node| self.is_gone_and_out(node));
@@ -151,12 +151,13 @@ impl Job {
     /// What follows from a transition for the job's limits.
     pub(super) fn follow(&mut self, transition: &Transition) {
         if let Transition::Instructed { instructed, refused: None } = transition
-            && let Instruction::Set(setting) = instructed.what
+            && let Instruction::Set(setting) = &instructed.what
         {
-            match setting {
+            match *setting {
                 Setting::MaxConcurrency(most) => self.policy.max_concurrency = Some(most),
                 Setting::MaxFailures(budget) => self.policy.max_failures = budget,
                 Setting::NodeDonePause(ms) => self.policy.node_done_pause_ms = ms,
+                Setting::Windows(ref windows) => self.replace_windows(windows.clone()),
             }
         }
         // Whoever allows more failures, or has a failed node run again, has seen them.

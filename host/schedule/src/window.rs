@@ -1,0 +1,161 @@
+//! One window: days and times of day, as the clocks of a zone show them.
+mod days;
+
+use alloc::{format, string::String, vec::Vec};
+use core::{fmt, str::FromStr};
+use days::Days;
+use jiff::{
+    Timestamp,
+    civil::{Date, Time},
+    tz::{TimeZone, TimeZoneDatabase},
+};
+use serde::{Deserialize, Serialize};
+
+/// A day without a change of the clocks, in milliseconds.
+pub(crate) const DAY: u64 = 86_400_000;
+
+const FORM: &str = "a window is days, times or both, and then a time zone: \
+                    'Mon-Fri 08:00-18:00 Europe/Berlin', '2031-12-24..2031-12-26 UTC'";
+
+/// Days and times in a zone, such as `Mon-Fri 08:00-18:00 Europe/Berlin`. A moment lies in it where
+/// the zone's clocks show one of these times: an hour that they show twice counts twice, and one
+/// that they skip doesn't count.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Window {
+    /// As it was typed; all else follows from it.
+    text: String,
+    /// The days on which it begins; empty: every day.
+    days: Vec<Days>,
+    /// Its first moment, in milliseconds after 00:00.
+    from: u64,
+    /// The first moment after it; on the next day where that is before `from`.
+    to: u64,
+    zone: TimeZone,
+}
+
+/// Why a text is no window.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct BadWindow(String);
+
+impl Window {
+    /// Whether a moment lies in it.
+    pub(crate) fn covers(&self, at: u64) -> bool {
+        let shown = self.zone.to_datetime(timestamp(at));
+        let (date, time) = (shown.date(), since_midnight(shown.time()));
+        let begins = |date: Date| self.days.is_empty() || self.days.iter().any(|d| d.has(date));
+        if self.from < self.to {
+            return (self.from..self.to).contains(&time) && begins(date);
+        }
+        time >= self.from && begins(date) || time < self.to && date.yesterday().is_ok_and(begins)
+    }
+
+    /// The next moment at which [`covers`](Self::covers) may change: the clocks show one of its two
+    /// times, or are set.
+    pub(crate) fn next_edge(&self, at: u64) -> u64 {
+        let time = since_midnight(self.zone.to_datetime(timestamp(at)).time());
+        let shows = |edge: u64| at + if edge > time { edge - time } else { edge + DAY - time };
+        let set = self.zone.following(timestamp(at)).next();
+        let set = set.map_or(u64::MAX, |set| set.timestamp().as_millisecond() as u64);
+        shows(self.from).min(shows(self.to)).min(set)
+    }
+
+    /// A moment after the last date that it names, if it names any.
+    pub(crate) fn after_dates(&self) -> Option<u64> {
+        let year = self.days.iter().filter_map(Days::last_year).max()?;
+        Some((year - 1969) as u64 * 366 * DAY)
+    }
+
+    /// A moment as the clocks of its zone show it.
+    pub(crate) fn shown(&self, at: u64) -> String {
+        let zoned = timestamp(at).to_zoned_datetime(self.zone.clone());
+        format!("{}", zoned.strftime("%a %Y-%m-%d %H:%M %Z"))
+    }
+}
+
+/// The calendar ends with the year 9999.
+fn timestamp(at: u64) -> Timestamp {
+    let known = i64::try_from(at).ok().and_then(|at| Timestamp::from_millisecond(at).ok());
+    known.unwrap_or(Timestamp::MAX)
+}
+
+fn since_midnight(time: Time) -> u64 {
+    time.duration_since(Time::midnight()).as_millis() as u64
+}
+
+impl FromStr for Window {
+    type Err = BadWindow;
+
+    fn from_str(text: &str) -> Result<Self, BadWindow> {
+        read(text).map_err(BadWindow)
+    }
+}
+
+fn read(text: &str) -> Result<Window, String> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let (days, times, zone) = match words[..] {
+        [times, zone] if times.contains(':') => (None, Some(times), zone),
+        [days, zone] => (Some(days), None, zone),
+        [days, times, zone] => (Some(days), Some(times), zone),
+        _ => return Err(FORM.into()),
+    };
+    let known = TimeZoneDatabase::bundled().get(zone).ok().filter(|zone| !zone.is_unknown());
+    let zone = known.ok_or_else(|| {
+        format!("{zone:?} is no time zone: a window ends with one, such as Europe/Berlin or UTC")
+    })?;
+    let days = days.into_iter().flat_map(|days| days.split(','));
+    let days = days.map(Days::read).collect::<Result<_, _>>()?;
+    let (from, to) = times.map_or(Ok((0, DAY)), span)?;
+    Ok(Window { text: words.join(" "), days, from, to, zone })
+}
+
+fn span(text: &str) -> Result<(u64, u64), String> {
+    let both = text.split_once('-').and_then(|(from, to)| time(from).zip(time(to)));
+    match both {
+        None => Err(format!("{text:?} aren't two times from 00:00 to 24:00, such as 08:00-18:00")),
+        Some((DAY, _)) => Err("24:00 only ends a window: begin at 00:00 of the next day".into()),
+        Some((from, to)) if from == to => {
+            Err(format!("{text} ends when it begins: a whole day is 00:00-24:00"))
+        }
+        Some(both) => Ok(both),
+    }
+}
+
+fn time(text: &str) -> Option<u64> {
+    let (hour, minute) = text.split_once(':')?;
+    let digits = hour.bytes().chain(minute.bytes()).all(|byte| byte.is_ascii_digit());
+    if !digits || hour.len() > 2 || minute.len() != 2 {
+        return None;
+    }
+    let (hour, minute): (u64, u64) = (hour.parse().ok()?, minute.parse().ok()?);
+    Some((hour * 60 + minute) * 60_000).filter(|time| minute < 60 && *time <= DAY)
+}
+
+impl fmt::Display for Window {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl PartialEq for Window {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for Window {}
+
+impl TryFrom<String> for Window {
+    type Error = BadWindow;
+
+    fn try_from(text: String) -> Result<Self, BadWindow> {
+        text.parse()
+    }
+}
+
+impl From<Window> for String {
+    fn from(window: Window) -> Self {
+        window.text
+    }
+}
