@@ -49,13 +49,32 @@ async fn attempt(nodes: usize, random: &mut Random) -> std::io::Result<Places> {
         Ipv4Addr::new(127, x, first_y + (node / BLOCK) as u8, 1 + (node % BLOCK) as u8)
     };
     let addresses: Vec<Ipv4Addr> = (0..nodes).map(address).collect();
-    let mut listeners: Vec<TcpListener> = Vec::with_capacity(nodes);
+    let (listeners, port) = listen(&addresses).await?;
+    let blocks = (0..count).map(|block| format!("127.{x}.{}", first_y as usize + block)).collect();
+    Ok(Places { listeners, addresses, port, blocks })
+}
+
+/// One more listener on each of the addresses, and the port that these listeners share.
+pub(crate) async fn another_port(
+    addresses: &[Ipv4Addr],
+) -> Result<(Vec<TcpListener>, u16), SimError> {
+    let mut last = std::io::Error::other("not tried");
+    for _ in 0..ATTEMPTS {
+        match listen(addresses).await {
+            Ok(found) => return Ok(found),
+            Err(error) => last = error,
+        }
+    }
+    Err(SimError::Addresses { nodes: addresses.len(), attempts: ATTEMPTS, last })
+}
+
+async fn listen(addresses: &[Ipv4Addr]) -> std::io::Result<(Vec<TcpListener>, u16)> {
+    let mut listeners: Vec<TcpListener> = Vec::with_capacity(addresses.len());
     let mut port = 0;
-    for address in &addresses {
+    for address in addresses {
         let listener = TcpListener::bind(SocketAddr::from((*address, port))).await?;
         port = listener.local_addr()?.port();
         listeners.push(listener);
     }
-    let blocks = (0..count).map(|block| format!("127.{x}.{}", first_y as usize + block)).collect();
-    Ok(Places { listeners, addresses, port, blocks })
+    Ok((listeners, port))
 }

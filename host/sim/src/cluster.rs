@@ -1,9 +1,12 @@
 //! The state of every node over simulated time: data in (orders, the time), happenings out. No I/O
 //! and no clock in here.
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::chores::Chores;
 use crate::happening::Happening;
+use crate::heart::Heart;
 use crate::judge::Judge;
 use crate::members::Member;
 use crate::spec::{FreshView, Timings};
@@ -74,6 +77,10 @@ pub(crate) struct NodeState {
     began_anew: bool,
     pub(crate) pending_compactions: usize,
     pub(crate) compaction_throughput: u64,
+    pub(crate) chores: Chores,
+    pub(crate) heart: Heart,
+    /// The nodes that this node's `nodetool status` shows as up or down, whatever is true.
+    pub(crate) misreported: BTreeMap<usize, bool>,
 }
 
 /// All nodes.
@@ -101,11 +108,12 @@ impl Cluster {
         let nodes = (0..members.len() as u64)
             .map(|number| {
                 let uptime_s = 86_400 - number * 37 % 3600;
+                let generation = epoch_s.saturating_sub(uptime_s);
                 NodeState {
                     phase: Phase::Up,
                     since: Duration::ZERO,
                     until: None,
-                    generation: epoch_s.saturating_sub(uptime_s),
+                    generation,
                     launched: Duration::ZERO,
                     uptime_before: Duration::from_secs(uptime_s),
                     live: true,
@@ -126,6 +134,9 @@ impl Cluster {
                     began_anew: false,
                     pending_compactions: 0,
                     compaction_throughput: 64,
+                    chores: Chores::default(),
+                    heart: Heart::new(generation, Duration::from_secs(uptime_s)),
+                    misreported: BTreeMap::new(),
                 }
             })
             .collect();
@@ -216,6 +227,7 @@ impl Cluster {
             Phase::Starting => {
                 state.seen_down_at = None;
                 state.announced = false;
+                state.heart.begin(at, state.generation);
                 state.seen_up_at = Some(at + timings.gossip_up);
                 state.serving_at = Some(at + timings.gossip_up + timings.native_after_up);
                 state.fresh_until = Some(at + timings.fresh_view);
@@ -248,6 +260,7 @@ impl Cluster {
     fn leave_service(&mut self, at: Duration, node: usize, lag: Duration) {
         let state = &mut self.nodes[node];
         state.live = false;
+        state.heart.stop(at);
         state.serving = false;
         state.serving_at = None;
         state.seen_up_at = None;
@@ -336,6 +349,17 @@ impl Cluster {
         self.nodes.iter().enumerate().filter_map(seen).collect()
     }
 
+    /// Whether `observer` has heard of `node`: a fresh observer knows only its own data center.
+    pub(crate) fn has_met(&self, observer: usize, node: usize) -> bool {
+        self.nodes[observer].fresh_until.is_none()
+            || self.members[node].dc == self.members[observer].dc
+    }
+
+    /// Whether `node` is up in the view of `observer`.
+    pub(crate) fn sees_up(&self, observer: usize, node: usize) -> bool {
+        node == observer || (self.nodes[node].seen_up && self.has_met(observer, node))
+    }
+
     /// Whether a message from another node would be answered now.
     pub(crate) fn answers(&self, node: usize) -> bool {
         self.nodes[node].live
@@ -353,6 +377,16 @@ impl NodeState {
     /// Whether clients are served.
     pub(crate) const fn serves_clients(&self) -> bool {
         self.serving && !self.native_off && !self.binary_disabled
+    }
+
+    /// The tasks that run in a thread pool. As on real nodes, pending compactions don't wait in
+    /// their pool.
+    pub(crate) fn active_tasks(&self, pool: &str) -> usize {
+        match pool {
+            "CompactionExecutor" => usize::from(self.pending_compactions > 0),
+            "ValidationExecutor" => usize::from(self.chores.repairing),
+            _ => 0,
+        }
     }
 
     /// Seconds since the launch.

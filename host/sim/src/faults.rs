@@ -50,6 +50,40 @@ impl Sim {
         self.world.with(|cluster, _| cluster.node_mut(node).pending_compactions = pending);
     }
 
+    /// Has `holder` keep this many files of hints for `target`; 0 takes the hints away.
+    pub fn pending_hints(&self, holder: usize, target: usize, files: usize) {
+        self.world.with(|cluster, _| {
+            let hints = &mut cluster.node_mut(holder).chores.hints;
+            match files {
+                0 => hints.remove(&target),
+                _ => hints.insert(target, files),
+            };
+        });
+    }
+
+    /// Gives a node an active task in its `ValidationExecutor`, or ends the task.
+    pub fn repairing(&self, node: usize, repairing: bool) {
+        self.world.with(|cluster, _| cluster.node_mut(node).chores.repairing = repairing);
+    }
+
+    /// Gives a node a stream for an operation such as "Repair" or "Rebuild", or ends the stream.
+    pub fn streaming(&self, node: usize, operation: Option<&str>) {
+        let operation = operation.map(str::to_owned);
+        self.world.with(|cluster, _| cluster.node_mut(node).chores.streaming = operation);
+    }
+
+    /// Has `nodetool status` of `observer` show `node` as up or down, whatever is true. `None` ends
+    /// the lie.
+    pub fn misreport(&self, observer: usize, node: usize, up: Option<bool>) {
+        self.world.with(|cluster, _| {
+            let lies = &mut cluster.node_mut(observer).misreported;
+            match up {
+                Some(up) => lies.insert(node, up),
+                None => lies.remove(&node),
+            };
+        });
+    }
+
     /// Breaks a node's nodetool, or mends it. Calls that hang already go on hanging.
     ///
     /// # Errors

@@ -10,11 +10,14 @@
 
 mod access;
 mod addresses;
+mod chores;
 mod cluster;
+mod cql;
 mod cqlsh;
 mod error;
 mod faults;
 mod happening;
+mod heart;
 mod judge;
 mod machine;
 mod members;
@@ -33,9 +36,13 @@ mod sshd;
 mod world;
 
 pub use cluster::{Entry, Phase};
+pub use cql::{CqlEvent, CqlFault};
 pub use error::SimError;
 pub use happening::Happening;
 pub use machine::{Data, Reboot};
 pub use nodetool::NodetoolFault;
 pub use sim::{Sim, SimNode};
-pub use spec::{DcSpec, FreshView, KeyspaceSpec, RackSpec, Replication, SimSpec, Timings, Version};
+pub use spec::{
+    CqlSpec, CqlTls, DcSpec, FreshView, KeyspaceSpec, RackSpec, Replication, SimSpec, Timings,
+    Version,
+};

@@ -19,7 +19,7 @@ use crate::requests::Requests;
 use crate::spec::SimSpec;
 use crate::sshd::{Door, Sshd};
 use crate::world::World;
-use crate::{SimError, addresses, processes, scripts};
+use crate::{SimError, addresses, cql, processes, scripts};
 
 /// Entries of the history that an error shows.
 const SHOWN_ENTRIES: usize = 12;
@@ -32,6 +32,7 @@ pub struct Sim {
     pub(crate) sshds: Vec<Arc<Sshd>>,
     pub(crate) door: Arc<Door>,
     pub(crate) access: Access,
+    pub(crate) cql_port: u16,
     tasks: Vec<JoinHandle<()>>,
     folder: Option<TempDir>,
 }
@@ -63,6 +64,10 @@ impl Sim {
         // nohup.
         quorate_signals::default_for_children();
         let places = addresses::places(spec.node_count()).await?;
+        let (cql_listeners, cql_port) = match &spec.cql {
+            Some(wanted) if wanted.direct => addresses::another_port(&places.addresses).await?,
+            _ => (Vec::new(), cql::PORT),
+        };
         let folder = tempfile::Builder::new()
             .prefix("quorate-sim-")
             .tempdir()
@@ -87,6 +92,7 @@ impl Sim {
             world: Arc::clone(&world),
             client_key: client_key.public_key().clone(),
             port: places.port,
+            cql: cql::Server::new(Arc::clone(&world))?,
             closed: RwLock::new(false),
         };
         let door = Arc::new(door);
@@ -94,7 +100,7 @@ impl Sim {
         for (node, address) in places.addresses.iter().enumerate() {
             sshds.push(Sshd::new(Arc::clone(&door), node, *address, new_key("")?));
         }
-        let sim = Self {
+        let mut sim = Self {
             tasks: vec![
                 tokio::spawn(requests.serve(Arc::clone(&world))),
                 tokio::spawn(reboot::serve(Arc::clone(&world), sshds.clone(), orders)),
@@ -104,11 +110,15 @@ impl Sim {
             sshds,
             door,
             access,
+            cql_port,
             folder: Some(folder),
         };
         sim.trust_all()?;
         for (sshd, listener) in sim.sshds.iter().zip(places.listeners) {
             sshd.listen(listener);
+        }
+        for (node, listener) in cql_listeners.into_iter().enumerate() {
+            sim.tasks.push(tokio::spawn(sim.door.cql.clone().listen(node, listener)));
         }
         Ok(sim)
     }
@@ -143,6 +153,7 @@ impl Sim {
         for sshd in &self.sshds {
             sshd.abandon();
         }
+        self.world.with_ports(|ports| ports.close(|_| true));
     }
 
     // What it is made of.
@@ -218,6 +229,7 @@ impl Sim {
     }
 
     /// Waits until `holds` does. It is asked at once and whenever something has happened.
+    /// A change of a CQL counter counts as such, although the history doesn't show the change.
     ///
     /// # Errors
     /// [`SimError::Timeout`], with the last happenings.
@@ -227,10 +239,14 @@ impl Sim {
         mut holds: impl FnMut(&Self) -> bool,
     ) -> Result<(), SimError> {
         let mut events = self.subscribe();
+        let mut counters = self.world.with_ports(|ports| ports.changes());
         let wait = async {
             while !holds(self) {
                 // Having missed some is as good a reason to look again as a new one.
-                let _ = events.recv().await;
+                tokio::select! {
+                    _ = events.recv() => {}
+                    _ = counters.changed() => {}
+                }
             }
         };
         if tokio::time::timeout(limit, wait).await.is_ok() {

@@ -40,6 +40,32 @@ pub struct SimSpec {
     pub jmx_login: Option<(String, String)>,
     /// Whether the nodes know each other by other addresses than those that SSH listens on.
     pub inner_addresses: bool,
+    /// The nodes' CQL ports; with `None` the ports are closed.
+    pub cql: Option<CqlSpec>,
+}
+
+/// The CQL ports. A tunnel through a node's SSH server reaches the node's own address, port 9042.
+#[derive(Clone, Debug, Default)]
+pub struct CqlSpec {
+    /// The user and password that `PasswordAuthenticator` wants; with `None` anybody may ask.
+    pub login: Option<(String, String)>,
+    /// Whether the user lacks the permission to read `system_views`.
+    pub views_forbidden: bool,
+    /// The encryption that every client must use.
+    pub tls: Option<CqlTls>,
+    /// Whether the nodes also listen on their SSH addresses, at [`crate::Sim::cql_port`].
+    pub direct: bool,
+}
+
+/// Client encryption, the same on all nodes.
+#[derive(Clone, Debug)]
+pub struct CqlTls {
+    /// The nodes' certificate, in DER.
+    pub certificate: Vec<u8>,
+    /// The certificate's key, in PKCS #8 DER.
+    pub key: Vec<u8>,
+    /// The authority, in DER, of which every client must show a certificate.
+    pub client_ca: Option<Vec<u8>>,
 }
 
 /// One data center.
@@ -201,6 +227,7 @@ impl SimSpec {
             max_sessions: 10,
             jmx_login: None,
             inner_addresses: false,
+            cql: None,
         }
     }
 
@@ -215,6 +242,12 @@ impl SimSpec {
     #[must_use]
     pub fn node_count(&self) -> usize {
         self.data_centers.iter().flat_map(|dc| &dc.racks).map(|rack| rack.nodes).sum()
+    }
+
+    /// The user and password that the CQL ports want.
+    pub(crate) fn cql_login(&self) -> Option<(&str, &str)> {
+        let (user, password) = self.cql.as_ref()?.login.as_ref()?;
+        Some((user.as_str(), password.as_str()))
     }
 
     pub(crate) fn check(&self) -> Result<(), SimError> {

@@ -9,6 +9,7 @@ use quorate_oracle::HeldRange;
 use tokio::sync::{Notify, broadcast};
 
 use crate::cluster::{Cluster, Entry, Phase};
+use crate::cql::Ports;
 use crate::machine::Reboots;
 use crate::members::Member;
 use crate::nodetool::NodetoolFault;
@@ -24,6 +25,7 @@ const EVENT_BUFFER: usize = 4096;
 #[derive(Debug, Default)]
 pub(crate) struct Desk {
     pub(crate) fault: Option<NodetoolFault>,
+    pub(crate) refuses_tunnels: bool,
     pub(crate) commands_run: usize,
     pub(crate) commands: VecDeque<String>,
     pub(crate) nodetool_calls: usize,
@@ -57,6 +59,7 @@ pub(crate) struct World {
     started: Instant,
     cluster: Mutex<Cluster>,
     desks: Mutex<Vec<Desk>>,
+    ports: Mutex<Ports>,
     pub(crate) reboots: Reboots,
     events: broadcast::Sender<Entry>,
     changed: Notify,
@@ -77,6 +80,7 @@ impl World {
         reboots: Reboots,
     ) -> Self {
         let desks = Mutex::new(members.iter().map(|_| Desk::default()).collect());
+        let ports = Mutex::new(Ports::new(members.len()));
         let (events, _) = broadcast::channel(EVENT_BUFFER);
         Self {
             spec,
@@ -86,6 +90,7 @@ impl World {
             started: Instant::now(),
             cluster: Mutex::new(cluster),
             desks,
+            ports,
             reboots,
             events,
             changed: Notify::new(),
@@ -100,6 +105,7 @@ impl World {
         let (known, deadline) = (cluster.history().len(), cluster.next_deadline());
         cluster.advance(now);
         let result = act(&mut cluster, now);
+        self.with_ports(|ports| ports.follow(&cluster, &cluster.history()[known..]));
         for entry in &cluster.history()[known..] {
             // Nobody needs to listen.
             let _ = self.events.send(*entry);
@@ -112,6 +118,12 @@ impl World {
 
     pub(crate) fn with_desk<T>(&self, node: usize, act: impl FnOnce(&mut Desk) -> T) -> T {
         act(&mut lock(&self.desks)[node])
+    }
+
+    /// `act` must not call [`Self::with`]: the cluster is locked before the ports, never after.
+    pub(crate) fn with_ports<T>(&self, act: impl FnOnce(&mut Ports) -> T) -> T {
+        let mut ports = lock(&self.ports);
+        act(&mut ports)
     }
 
     pub(crate) fn subscribe(&self) -> broadcast::Receiver<Entry> {

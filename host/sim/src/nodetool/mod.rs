@@ -1,5 +1,6 @@
 //! The simulated nodetool: the same words, columns, exit statuses and errors as the real one of the
 //! spec's version (held against outputs of real nodes by the tests of this crate).
+mod chores_view;
 mod cluster_view;
 mod fault;
 mod login;
@@ -134,7 +135,7 @@ fn arguments(argv: &[String]) -> Arguments<'_> {
     parsed
 }
 
-const COMMANDS: [&str; 30] = [
+const COMMANDS: [&str; 32] = [
     "cleanup",
     "clearsnapshot",
     "compact",
@@ -150,6 +151,7 @@ const COMMANDS: [&str; 30] = [
     "getseeds",
     "gossipinfo",
     "info",
+    "listpendinghints",
     "listsnapshots",
     "netstats",
     "ring",
@@ -162,6 +164,7 @@ const COMMANDS: [&str; 30] = [
     "statushandoff",
     "stop",
     "tablestats",
+    "tpstats",
     "upgradesstables",
     "version",
     "help",
@@ -187,7 +190,8 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> Reply {
     if *command == "help" {
         return Reply::out(usage());
     }
-    if !COMMANDS.contains(command) {
+    let too_new = *command == "listpendinghints" && world.spec.version_of(node) < Version::V4_1_9;
+    if too_new || !COMMANDS.contains(command) {
         return unexpected(&parsed.words);
     }
     // It has come with 5.0.
@@ -233,6 +237,8 @@ impl Call<'_> {
             "gossipinfo" => Reply::out(self.gossipinfo()),
             "failuredetector" => Reply::out(self.failuredetector()),
             "info" => Reply::out(self.info()),
+            "tpstats" => Reply::out(self.tpstats()),
+            "listpendinghints" => Reply::out(self.listpendinghints()),
             "netstats" => Reply::out(self.netstats()),
             "compactionstats" => Reply::out(self.compactionstats()),
             "statusbinary" => Reply::out(running(self.cluster.node(self.node).serves_clients())),

@@ -79,9 +79,10 @@ impl Call<'_> {
             Phase::Starting => "STARTING",
             Phase::Up | Phase::Down | Phase::Stopping => "NORMAL",
         };
+        let streams = self.streams();
         let uptime = state.uptime_s(self.now);
         let mut out = format!(
-            "Mode: {mode}\nNot sending any streams.\nRead Repair Statistics:\nAttempted: 0\nMismatch (Blocking): 0\nMismatch (Background): 0\nPool Name                    Active   Pending      Completed   Dropped\n"
+            "Mode: {mode}\n{streams}\nRead Repair Statistics:\nAttempted: 0\nMismatch (Blocking): 0\nMismatch (Background): 0\nPool Name                    Active   Pending      Completed   Dropped\n"
         );
         for (pool, completed) in [
             ("Large messages", 1),

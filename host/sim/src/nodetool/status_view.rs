@@ -63,7 +63,8 @@ impl Call<'_> {
 
     fn status_row(&self, seen: Seen, owned: Option<&[f64]>, single: bool) -> Vec<String> {
         let member = &self.world.members[seen.node];
-        let state = if seen.up { "UN" } else { "DN" }.to_owned();
+        let lie = self.cluster.node(self.node).misreported.get(&seen.node).copied();
+        let state = if lie.unwrap_or(seen.up) { "UN" } else { "DN" }.to_owned();
         let owns = owned
             .map_or_else(|| "?".to_owned(), |owned| format!("{:.1}%", owned[seen.node] * 100.0));
         let (address, load) = (self.address(seen.node), member.load());

@@ -15,6 +15,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::SimError;
+use crate::cql::Server;
 use crate::world::World;
 use session::SessionHandler;
 
@@ -29,6 +30,7 @@ pub(crate) struct Door {
     pub(crate) world: Arc<World>,
     pub(crate) client_key: PublicKey,
     pub(crate) port: u16,
+    pub(crate) cql: Server,
     /// Set once the simulation ends: nothing may be spawned then.
     pub(crate) closed: RwLock<bool>,
 }

@@ -11,6 +11,7 @@ use russh::{Channel, ChannelId, ChannelOpenFailure};
 
 use super::opened::{Opened, Slot};
 use super::{Door, exec};
+use crate::cql::PORT;
 
 pub(super) struct SessionHandler {
     door: Arc<Door>,
@@ -98,6 +99,34 @@ impl Handler for SessionHandler {
         }
         self.opened.insert(channel.id(), Opened { channel, environment: Vec::new(), slot });
         reply.accept().await;
+        Ok(())
+    }
+
+    async fn channel_open_direct_tcpip(
+        &mut self,
+        channel: Channel<Msg>,
+        host: &str,
+        port: u32,
+        _originator_address: &str,
+        _originator_port: u32,
+        reply: ChannelOpenHandle,
+        _session: &mut Session,
+    ) -> Result<(), Self::Error> {
+        if self.door.world.with_desk(self.node, |desk| desk.refuses_tunnels) {
+            reply.reject(ChannelOpenFailure::AdministrativelyProhibited).await;
+            return Ok(());
+        }
+        let own = self.door.world.members[self.node].address.to_string();
+        let is_cql = host == own && port == u32::from(PORT);
+        let connection = if is_cql { self.door.cql.connect(self.node) } else { None };
+        match connection {
+            // As with sshd, a tunnel doesn't count towards MaxSessions.
+            Some(connection) => {
+                reply.accept().await;
+                tokio::spawn(connection.serve(channel.into_stream()));
+            }
+            None => reply.reject(ChannelOpenFailure::ConnectFailed).await,
+        }
         Ok(())
     }
 

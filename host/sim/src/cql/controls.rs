@@ -1,0 +1,56 @@
+//! What a test can do to the CQL ports, and ask about the ports.
+use super::event::CqlEvent;
+use super::fault::CqlFault;
+use crate::sim::Sim;
+
+impl Sim {
+    /// The CQL port on every node's SSH address, with [`crate::CqlSpec::direct`]. Otherwise the
+    /// port is 9042, which only tunnels reach.
+    #[must_use]
+    pub fn cql_port(&self) -> u16 {
+        self.cql_port
+    }
+
+    /// Has a node's SSH server prohibit new tunnels, or allow tunnels again.
+    pub fn refuse_tunnels(&self, node: usize, refuse: bool) {
+        self.world.with_desk(node, |desk| desk.refuses_tunnels = refuse);
+    }
+
+    /// Breaks or mends a node's CQL port.
+    pub fn cql_fault(&self, node: usize, fault: Option<CqlFault>) {
+        self.world.with_ports(|ports| ports.faults[node] = fault);
+    }
+
+    /// Has `observer` send an event, true or not, unless a fault silences the observer.
+    pub fn push_event(&self, observer: usize, event: CqlEvent) {
+        self.world.with_ports(|ports| ports.push(observer, &event));
+    }
+
+    /// Stops a node's heartbeat in every `system_views.gossip_info`, or lets the heartbeat go on.
+    pub fn freeze_heartbeat(&self, node: usize, frozen: bool) {
+        self.world.with(|cluster, now| cluster.node_mut(node).heart.freeze(now, frozen));
+    }
+
+    /// Closes a node's CQL connections and tells their number. The node accepts new connections.
+    pub fn drop_cql_connections(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.close(|other| other == node))
+    }
+
+    /// How many passwords were tried, right or wrong, on all nodes together.
+    #[must_use]
+    pub fn cql_logins(&self) -> usize {
+        self.world.with_ports(|ports| ports.logins)
+    }
+
+    /// How many CQL connections to a node are open.
+    #[must_use]
+    pub fn cql_connections(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.connections(node))
+    }
+
+    /// How many open CQL connections to a node have registered for events.
+    #[must_use]
+    pub fn cql_subscriptions(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.subscriptions(node))
+    }
+}

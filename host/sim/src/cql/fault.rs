@@ -1,0 +1,22 @@
+//! The ways in which a CQL port can be broken.
+use std::time::Duration;
+
+/// What is wrong with a node's CQL port. A fault hits open connections too, and outlives restarts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CqlFault {
+    /// Every answer comes this long after its request. Events are not delayed.
+    Slow(Duration),
+    /// The node accepts connections, forgets every request and sends no event.
+    Mute,
+    /// Every request gets the protocol error of a node that wants version 5.
+    OnlyV5,
+    /// The node accepts subscriptions and sends no event.
+    NoEvents,
+    /// The peers tables have two more rows: 192.0.2.1 with nulls only, and 192.0.2.2, a complete
+    /// row of a node that isn't in the ring.
+    Ghost,
+    /// The peers tables lack this node.
+    LacksPeer(usize),
+    /// The peers tables show other tokens, equal in number, for this node.
+    WrongTokens(usize),
+}

@@ -1,0 +1,26 @@
+//! The nodes' CQL ports: version 4 of the native protocol, with faults. This implementation shares
+//! no code with the product's client, so that a bug can't hide in both.
+mod cells;
+mod connection;
+mod controls;
+mod event;
+mod fault;
+mod frame;
+mod ports;
+mod query;
+mod refusal;
+mod select;
+mod server;
+mod session;
+mod tables;
+mod tls;
+mod value;
+mod wire;
+
+pub use event::CqlEvent;
+pub use fault::CqlFault;
+pub(crate) use ports::Ports;
+pub(crate) use server::Server;
+
+/// The port that the nodes name as their own, and that a tunnel must ask for.
+pub(crate) const PORT: u16 = 9042;

@@ -1,0 +1,90 @@
+//! A `QUERY` and its page of rows.
+use super::cells::Look;
+use super::refusal::Refusal;
+use super::select::Select;
+use super::tables::{Column, Table};
+use super::value::one;
+use super::wire::{Reader, Writer};
+
+// The flags of a query.
+const VALUES: u8 = 0x01;
+const SKIP_METADATA: u8 = 0x02;
+const PAGE_SIZE: u8 = 0x04;
+const PAGING_STATE: u8 = 0x08;
+
+// The kind and the flags of a result.
+const ROWS: i32 = 2;
+const ONE_TABLE: i32 = 0x01;
+const MORE_PAGES: i32 = 0x02;
+const NO_METADATA: i32 = 0x04;
+
+pub(super) struct Query<'a> {
+    statement: &'a str,
+    metadata: bool,
+    page_size: usize,
+    /// The paging state: the key of the page's first row.
+    first: usize,
+}
+
+impl<'a> Query<'a> {
+    /// `None` where the body is malformed or has bound values.
+    pub(super) fn read(mut body: Reader<'a>) -> Option<Self> {
+        let statement = std::str::from_utf8(body.bytes()?).ok()?;
+        let _consistency = body.short()?;
+        let flags = body.byte()?;
+        let has = |flag: u8| flags & flag != 0;
+        if has(VALUES) && body.short()? > 0 {
+            return None;
+        }
+        let asked = if has(PAGE_SIZE) { body.int()? } else { 0 };
+        let page_size = if asked > 0 { asked as usize } else { usize::MAX };
+        let first = if has(PAGING_STATE) { Reader(body.bytes()?).size()? } else { 0 };
+        Some(Self { statement, metadata: !has(SKIP_METADATA), page_size, first })
+    }
+
+    /// The body of the result.
+    pub(super) fn run(&self, look: &Look<'_>) -> Result<Vec<u8>, Refusal> {
+        let select = Select::parse(self.statement).ok_or_else(|| {
+            Refusal::Syntax(format!("the simulation can't read {:?}", self.statement))
+        })?;
+        let table = Table::find(look, &select.keyspace, &select.table)?;
+        let columns: Vec<Column> = match &select.columns {
+            Some(names) => {
+                names.iter().map(|name| table.column(name)).collect::<Result<Vec<_>, _>>()?
+            }
+            None => table.columns.to_vec(),
+        };
+        let mut rows = table.rows.clone();
+        rows.retain(|row| *row >= self.first);
+        if let Some((name, text)) = &select.condition {
+            let (name, _) = table.column(name)?;
+            rows.retain(|row| (table.cell)(look, *row, name) == one(text));
+        }
+        let mut out = self.head(&select, &columns, rows.get(self.page_size).copied());
+        rows.truncate(self.page_size);
+        out.size(rows.len());
+        for row in rows {
+            for &(name, kind) in &columns {
+                kind.write(&(table.cell)(look, row, name), &mut out);
+            }
+        }
+        Ok(out.done())
+    }
+
+    fn head(&self, select: &Select, columns: &[Column], next: Option<usize>) -> Writer {
+        let described = if self.metadata { ONE_TABLE } else { NO_METADATA };
+        let more = if next.is_some() { MORE_PAGES } else { 0 };
+        let mut out = Writer::default();
+        out.int(ROWS).int(described | more).size(columns.len());
+        if let Some(next) = next {
+            out.bytes(&Writer::default().size(next).done());
+        }
+        if self.metadata {
+            out.string(&select.keyspace).string(&select.table);
+            for &(name, kind) in columns {
+                kind.describe(out.string(name));
+            }
+        }
+        out
+    }
+}

@@ -1,0 +1,168 @@
+//! The messages of one connection: the handshake, the login, and what a client may ask then.
+use std::sync::Arc;
+
+use super::cells::Look;
+use super::event::{CqlEvent, TOPICS};
+use super::fault::CqlFault;
+use super::frame::{Request, VERSION, response};
+use super::query::Query;
+use super::refusal::Refusal;
+use super::wire::{Reader, Writer};
+use crate::spec::Version;
+use crate::world::World;
+
+const ERROR: u8 = 0x00;
+const STARTUP: u8 = 0x01;
+const READY: u8 = 0x02;
+const AUTHENTICATE: u8 = 0x03;
+const OPTIONS: u8 = 0x05;
+const SUPPORTED: u8 = 0x06;
+const QUERY: u8 = 0x07;
+const RESULT: u8 = 0x08;
+const REGISTER: u8 = 0x0b;
+const EVENT: u8 = 0x0c;
+const AUTH_RESPONSE: u8 = 0x0f;
+const AUTH_SUCCESS: u8 = 0x10;
+
+/// An opcode with its body, or an error.
+type Answer = Result<(u8, Vec<u8>), Refusal>;
+
+#[derive(Clone, Copy)]
+enum Stage {
+    New,
+    LoggingIn,
+    Ready,
+}
+
+/// What a node remembers of a connection. The ports count the connection until this is dropped.
+pub(super) struct Session {
+    world: Arc<World>,
+    node: usize,
+    id: u64,
+    stage: Stage,
+    lz4: bool,
+}
+
+impl Session {
+    pub(super) fn new(world: Arc<World>, node: usize, id: u64) -> Self {
+        Self { world, node, id, stage: Stage::New, lz4: false }
+    }
+
+    pub(super) fn fault(&self) -> Option<CqlFault> {
+        self.world.with_ports(|ports| ports.faults[self.node])
+    }
+
+    pub(super) fn event(&self, event: &CqlEvent) -> Vec<u8> {
+        response(-1, EVENT, event.body(&self.world.members), self.lz4)
+    }
+
+    /// The frame that answers a request; `None` from a mute node.
+    pub(super) fn answer(&mut self, request: &Request) -> Option<Vec<u8>> {
+        let answer = match self.fault() {
+            Some(CqlFault::Mute) => return None,
+            Some(CqlFault::OnlyV5) => Err(wrong_version(request.version, "5/v5, 6/v6-beta")),
+            _ if request.version != VERSION => Err(wrong_version(request.version, "4/v4")),
+            _ => self.carry_out(request),
+        };
+        let (opcode, body) = answer.unwrap_or_else(|refusal| (ERROR, refusal.body()));
+        Some(response(request.stream, opcode, body, self.lz4))
+    }
+
+    fn carry_out(&mut self, request: &Request) -> Answer {
+        let plain = request.plain(self.lz4).ok_or_else(Refusal::malformed)?;
+        let body = Reader(&plain);
+        match (request.opcode, self.stage) {
+            (OPTIONS, _) => Ok((SUPPORTED, supported(self.world.spec.version_of(self.node)))),
+            (STARTUP, Stage::New) => self.startup(body),
+            (AUTH_RESPONSE, Stage::LoggingIn) => self.log_in(body),
+            (REGISTER, Stage::Ready) => self.register(body),
+            (QUERY, Stage::Ready) => self.query(body),
+            (opcode, _) => Err(Refusal::Protocol(format!("Unexpected message {opcode:#04x}"))),
+        }
+    }
+
+    fn startup(&mut self, mut body: Reader<'_>) -> Answer {
+        let options = body.pairs().ok_or_else(Refusal::malformed)?;
+        if !options.iter().any(|option| option.0 == "CQL_VERSION") {
+            let message = "Missing value CQL_VERSION in STARTUP message";
+            return Err(Refusal::Protocol(message.to_owned()));
+        }
+        if let Some((_, name)) = options.iter().find(|option| option.0 == "COMPRESSION") {
+            if !name.eq_ignore_ascii_case("lz4") {
+                return Err(Refusal::Protocol(format!("Unknown compression algorithm: {name}")));
+            }
+            self.lz4 = true;
+        }
+        if self.world.spec.cql_login().is_none() {
+            self.stage = Stage::Ready;
+            return Ok((READY, Vec::new()));
+        }
+        self.stage = Stage::LoggingIn;
+        let class = "org.apache.cassandra.auth.PasswordAuthenticator";
+        Ok((AUTHENTICATE, Writer::default().string(class).done()))
+    }
+
+    fn log_in(&mut self, mut body: Reader<'_>) -> Answer {
+        self.world.with_ports(|ports| ports.count_login());
+        let token = String::from_utf8_lossy(body.bytes().ok_or_else(Refusal::malformed)?);
+        let parts: Vec<&str> = token.split('\0').collect();
+        let &[_, user, password] = parts.as_slice() else {
+            return Err(Refusal::Credentials("Authentication ID must not be null".to_owned()));
+        };
+        if self.world.spec.cql_login() != Some((user, password)) {
+            let message = format!("Provided username {user} and/or password are incorrect");
+            return Err(Refusal::Credentials(message));
+        }
+        self.stage = Stage::Ready;
+        Ok((AUTH_SUCCESS, Writer::default().null().done()))
+    }
+
+    fn register(&self, mut body: Reader<'_>) -> Answer {
+        let topics = body.strings().ok_or_else(Refusal::malformed)?;
+        if let Some(topic) = topics.iter().copied().find(|topic| !TOPICS.contains(topic)) {
+            return Err(Refusal::Protocol(format!("Invalid value '{topic}' for Type")));
+        }
+        self.world.with(|cluster, _| {
+            self.world.with_ports(|ports| ports.register(self.id, &topics, cluster));
+        });
+        Ok((READY, Vec::new()))
+    }
+
+    fn query(&self, body: Reader<'_>) -> Answer {
+        let query = Query::read(body).ok_or_else(Refusal::malformed)?;
+        let (world, node, fault) = (&*self.world, self.node, self.fault());
+        let rows =
+            world.with(|cluster, now| query.run(&Look { world, cluster, node, now, fault }))?;
+        Ok((RESULT, rows))
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.world.with_ports(|ports| ports.disconnect(self.id));
+    }
+}
+
+fn wrong_version(asked: u8, known: &str) -> Refusal {
+    Refusal::Protocol(format!(
+        "Invalid or unsupported protocol version ({asked}); supported versions are ({known})"
+    ))
+}
+
+/// The offer is that of a real node, although the simulation speaks only version 4 and lz4.
+fn supported(version: Version) -> Vec<u8> {
+    let protocols: &[&str] = match version {
+        Version::V3_11_17 => &["3/v3", "4/v4", "5/v5-beta"],
+        _ => &["3/v3", "4/v4", "5/v5", "6/v6-beta"],
+    };
+    let language = match version {
+        Version::V3_11_17 => "3.4.4",
+        Version::V4_0_17 => "3.4.5",
+        Version::V4_1_9 => "3.4.6",
+        Version::V5_0_4 => "3.4.7",
+    };
+    let mut out = Writer::default();
+    out.short(3).string("PROTOCOL_VERSIONS").strings(protocols);
+    out.string("COMPRESSION").strings(&["snappy", "lz4"]);
+    out.string("CQL_VERSION").strings(&[language]).done()
+}

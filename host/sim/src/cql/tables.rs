@@ -1,0 +1,187 @@
+//! Which tables a release has, with the columns that matter, named and typed as on real nodes.
+use super::cells::{self, Look};
+use super::fault::CqlFault;
+use super::refusal::Refusal;
+use super::value::Kind::{Bigint, Boolean, Inet, Int, List, Map, Set, Text, Timeuuid, Uuid};
+use super::value::{Kind, Value};
+use crate::chores::POOLS;
+use crate::spec::Version;
+
+pub(super) type Column = (&'static str, Kind);
+
+/// Makes the cell of a row and a column, so that a query pays only for the cells of its page.
+pub(super) type Cell = fn(&Look<'_>, usize, &str) -> Value;
+
+/// The last three columns have come with 4.0.
+const LOCAL: &[Column] = &[
+    ("key", Text),
+    ("bootstrapped", Text),
+    ("broadcast_address", Inet),
+    ("cluster_name", Text),
+    ("data_center", Text),
+    ("gossip_generation", Int),
+    ("host_id", Uuid),
+    ("listen_address", Inet),
+    ("partitioner", Text),
+    ("rack", Text),
+    ("release_version", Text),
+    ("rpc_address", Inet),
+    ("schema_version", Uuid),
+    ("tokens", Set),
+    ("broadcast_port", Int),
+    ("listen_port", Int),
+    ("rpc_port", Int),
+];
+
+const PEERS: &[Column] = &[
+    ("peer", Inet),
+    ("data_center", Text),
+    ("host_id", Uuid),
+    ("preferred_ip", Inet),
+    ("rack", Text),
+    ("release_version", Text),
+    ("rpc_address", Inet),
+    ("schema_version", Uuid),
+    ("tokens", Set),
+];
+
+const PEERS_V2: &[Column] = &[
+    ("peer", Inet),
+    ("peer_port", Int),
+    ("data_center", Text),
+    ("host_id", Uuid),
+    ("native_address", Inet),
+    ("native_port", Int),
+    ("preferred_ip", Inet),
+    ("preferred_port", Int),
+    ("rack", Text),
+    ("release_version", Text),
+    ("schema_version", Uuid),
+    ("tokens", Set),
+];
+
+const KEYSPACES: &[Column] =
+    &[("keyspace_name", Text), ("durable_writes", Boolean), ("replication", Map)];
+
+const THREAD_POOLS: &[Column] = &[
+    ("name", Text),
+    ("active_tasks", Int),
+    ("active_tasks_limit", Int),
+    ("blocked_tasks", Bigint),
+    ("blocked_tasks_all_time", Bigint),
+    ("completed_tasks", Bigint),
+    ("pending_tasks", Int),
+];
+
+const SETTINGS: &[Column] = &[("name", Text), ("value", Text)];
+
+const GOSSIP_INFO: &[Column] = &[
+    ("address", Inet),
+    ("port", Int),
+    ("dc", Text),
+    ("generation", Int),
+    ("heartbeat", Int),
+    ("host_id", Text),
+    ("load", Text),
+    ("rack", Text),
+    ("release_version", Text),
+    ("rpc_ready", Text),
+    ("schema", Text),
+    ("status", Text),
+    ("status_with_port", Text),
+];
+
+const PENDING_HINTS: &[Column] = &[
+    ("host_id", Uuid),
+    ("address", Inet),
+    ("dc", Text),
+    ("files", Int),
+    ("port", Int),
+    ("rack", Text),
+    ("status", Text),
+];
+
+const STREAMING: &[Column] = &[
+    ("id", Timeuuid),
+    ("follower", Boolean),
+    ("operation", Text),
+    ("peers", List),
+    ("status", Text),
+];
+
+/// A table as one node has it now.
+pub(super) struct Table {
+    pub(super) columns: &'static [Column],
+    /// The keys by which `cell` knows the rows, ascending.
+    pub(super) rows: Vec<usize>,
+    pub(super) cell: Cell,
+}
+
+impl Table {
+    fn new(columns: &'static [Column], rows: impl IntoIterator<Item = usize>, cell: Cell) -> Self {
+        Self { columns, rows: rows.into_iter().collect(), cell }
+    }
+
+    pub(super) fn find(look: &Look<'_>, keyspace: &str, name: &str) -> Result<Self, Refusal> {
+        let spec = &look.world.spec;
+        let four = spec.version_of(look.node) >= Version::V4_0_17;
+        let found = match (keyspace, name) {
+            ("system", "local") => {
+                let columns = if four { LOCAL } else { &LOCAL[..LOCAL.len() - 3] };
+                Some(Self::new(columns, [look.node], cells::member))
+            }
+            ("system", "peers") => Some(Self::new(PEERS, peers(look), cells::peer)),
+            ("system", "peers_v2") if four => Some(Self::new(PEERS_V2, peers(look), cells::peer)),
+            ("system_schema", "keyspaces") => {
+                Some(Self::new(KEYSPACES, 0..spec.keyspaces.len(), cells::keyspace))
+            }
+            ("system_views", _) if four => Self::view(look, name),
+            _ if spec.keyspaces.iter().any(|known| known.name == keyspace) => None,
+            _ => return Err(Refusal::Invalid(format!("keyspace {keyspace} does not exist"))),
+        };
+        let table =
+            found.ok_or_else(|| Refusal::Invalid(format!("table {name} does not exist")))?;
+        if keyspace == "system_views" && spec.cql.as_ref().is_some_and(|cql| cql.views_forbidden) {
+            let user = spec.cql_login().map_or("anonymous", |(user, _)| user);
+            return Err(Refusal::Unauthorized(format!(
+                "User {user} has no SELECT permission on <table {keyspace}.{name}> or any of its parents"
+            )));
+        }
+        Ok(table)
+    }
+
+    fn view(look: &Look<'_>, name: &str) -> Option<Self> {
+        let chores = &look.cluster.node(look.node).chores;
+        Some(match name {
+            "thread_pools" => Self::new(THREAD_POOLS, 0..POOLS.len(), cells::pool),
+            "settings" => Self::new(SETTINGS, 0..cells::SETTINGS.len(), cells::setting),
+            _ if look.world.spec.version_of(look.node) < Version::V4_1_9 => return None,
+            "gossip_info" => Self::new(GOSSIP_INFO, known(look), cells::gossip),
+            "pending_hints" => Self::new(PENDING_HINTS, chores.hints.keys().copied(), cells::hints),
+            "streaming" => {
+                Self::new(STREAMING, chores.streaming.is_some().then_some(look.node), cells::stream)
+            }
+            _ => return None,
+        })
+    }
+
+    pub(super) fn column(&self, name: &str) -> Result<Column, Refusal> {
+        let found = self.columns.iter().find(|column| column.0 == name).copied();
+        found.ok_or_else(|| Refusal::Invalid(format!("Undefined column name {name}")))
+    }
+}
+
+fn known(look: &Look<'_>) -> Vec<usize> {
+    look.cluster.view(look.node).iter().map(|seen| seen.node).collect()
+}
+
+/// Ghosts have the keys after the last node's.
+fn peers(look: &Look<'_>) -> Vec<usize> {
+    let mut rows = known(look);
+    rows.retain(|node| *node != look.node && look.fault != Some(CqlFault::LacksPeer(*node)));
+    if look.fault == Some(CqlFault::Ghost) {
+        let nodes = look.world.members.len();
+        rows.extend([nodes, nodes + 1]);
+    }
+    rows
+}
