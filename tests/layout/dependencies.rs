@@ -3,7 +3,7 @@ use crate::workspace::Graph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 29] = [
+const RULES: [(&str, &[&str]); 30] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["ring"]),
@@ -13,6 +13,7 @@ const RULES: [(&str, &[&str]); 29] = [
     ("ports", &["contract", "journal", "ring", "schedule"]),
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),
+    ("cql", &["ports", "ring", "tls"]),
     ("wasm", EDGE),
     // An OpenSSH client, and nothing of what runs at its other end.
     ("ssh", &["ports"]),
@@ -36,9 +37,9 @@ const RULES: [(&str, &[&str]); 29] = [
     (
         "engine",
         &[
-            "actions", "bundled", "contract", "journal", "nodetool", "notices", "plugins", "ports",
-            "registry", "ring", "runner", "schedule", "scripts", "spec", "ssh", "store", "views",
-            "wasm",
+            "actions", "bundled", "contract", "cql", "journal", "nodetool", "notices", "plugins",
+            "ports", "registry", "ring", "runner", "schedule", "scripts", "spec", "ssh", "store",
+            "views", "wasm",
         ],
     ),
     // A client of the engine: no runner, and no component.

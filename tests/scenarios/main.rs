@@ -4,12 +4,16 @@
 mod authors;
 mod case;
 mod clusters;
+mod cql;
+mod cql_logins;
 mod cstar;
 mod cut_off;
 mod doctor;
 mod errors;
 mod faults;
 mod garbage;
+mod gates;
+mod health;
 mod hostile;
 mod in_control;
 mod installed;

@@ -1,5 +1,5 @@
 //! A simulated cluster, a home directory, and the real binary.
-use quorate_sim::{Sim, SimSpec, Timings};
+use quorate_sim::{CqlSpec, Sim, SimSpec, Timings};
 use std::{
     ffi::OsString,
     fs,
@@ -134,6 +134,11 @@ impl Stage {
         Self::with(spec).await
     }
 
+    /// Data centers of three nodes that have CQL ports.
+    pub fn cql(dcs: usize, cql: CqlSpec) -> SimSpec {
+        SimSpec { cql: Some(cql), timings: Timings::fast(), ..SimSpec::uniform(dcs, 3, 1) }
+    }
+
     pub async fn with(spec: SimSpec) -> Self {
         let sim = Sim::start(spec).await.unwrap();
         Self { sim, home: used_home() }
@@ -176,6 +181,24 @@ impl Stage {
     /// Begins a job on this cluster and waits for its end.
     pub async fn job(&self, verb: &str, rest: &[&str]) -> Said {
         end_of(self.spawn(verb, rest)).await
+    }
+
+    /// Begins a verb that looks at this cluster.
+    pub fn spawn_look(&self, verb: &str, rest: &[&str]) -> Child {
+        let mut command = self.command(&[verb, "--seed-host", &self.sim.seed(), "-F"]);
+        command.arg(self.sim.ssh_config()).args(rest).spawn().unwrap()
+    }
+
+    /// The same, to its end.
+    pub async fn look(&self, verb: &str, rest: &[&str]) -> Said {
+        end_of(self.spawn_look(verb, rest)).await
+    }
+
+    /// Fails unless these flags end `--via cql` with this text, and `auto` falls back with it.
+    pub async fn refuses_cql(&self, flags: &[&str], text: &str) {
+        self.look("topology", &[flags, &["--via", "cql"]].concat()).await.code(3).complains(text);
+        let said = self.look("topology", flags).await.code(0);
+        said.complains("nodetool answers instead of CQL").complains(text);
     }
 
     /// Any other call.

@@ -56,6 +56,9 @@ pub struct ErrorExtra {
     /// After how many milliseconds the host gave up, where it did (`timed-out`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
+    /// What kept the node from being healthy when a `wait` timed out: `not-serving`, `hints`, …
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gate: Option<String>,
     /// The end of what an action had printed on standard output until then.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub stdout: String,

@@ -9,7 +9,8 @@ use quorate_ports::{
     ActionEnd, ActionId, ActionWatch, Answer, BoxFuture, JobId, Logins, NodeHost, Nonce,
     PastAction, Preflight, Probe, ProbeRequest, Query, ReadyNode, Transport, TransportError,
 };
-use quorate_ssh::{Connections, Fault, SshOptions};
+use quorate_ssh::{Connection, Connections, Fault, SshOptions};
+use std::sync::Arc;
 
 /// Nodes over SSH. Its connections end when it is dropped; actions that run on nodes don't.
 pub struct Ssh {
@@ -26,6 +27,14 @@ impl Ssh {
     pub fn new(options: SshOptions, actions: ActionOptions) -> Result<Self, TransportError> {
         let nodes = Nodes::new(Connections::new(options)?, actions);
         Ok(Self { nodes: nodes.map_err(|fault| fault.at("ssh"))? })
+    }
+
+    /// The connection that actions on a host use, made where there is none.
+    ///
+    /// # Errors
+    /// The host can't be reached, isn't who it should be, or lets nobody in.
+    pub async fn connection(&self, host: &str) -> Result<Arc<Connection>, Fault> {
+        self.nodes.connections.to(host).await
     }
 
     fn place<'a>(&'a self, target: &'a NodeHost) -> Place<'a> {

@@ -36,8 +36,8 @@ use quorate_spec::Spec;
 use std::{ffi::OsString, process::ExitCode};
 use terminal::Passwords;
 use verbs::{
-    cancel, cleanup_jobs, command, compile, completions, continue_, demo, doctor, explain, jobs,
-    logs, man, par, pause, plan, plugin, resume, set, show, skip, stop, successor, topology,
+    cancel, cleanup_jobs, command, compile, completions, continue_, demo, doctor, explain, health,
+    jobs, logs, man, par, pause, plan, plugin, resume, set, show, skip, stop, successor, topology,
     watch as watch_,
 };
 
@@ -143,6 +143,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, Error> {
         Verb::Explain(args) => explain::explain(&args),
         Verb::Topology(args) => topology::topology(*args).await,
         Verb::Doctor(args) => doctor::doctor(*args).await,
+        Verb::Health(args) => health::health(*args).await,
         Verb::Continue(args) => continue_::continue_(*args).await,
         Verb::Pause(args) => pause::pause(&args.job).await,
         Verb::Resume(args) => resume::resume(&args.job).await,

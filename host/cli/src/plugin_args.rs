@@ -1,7 +1,7 @@
 //! A command's own arguments, from its manifest to the command line.
 use crate::args::{
-    CstarArgs, DetachArgs, HostSpec, JobArgs, LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs,
-    OrderArgs, ReachArgs, ShowArgs, SshArgs, VariablesArgs, duration,
+    CqlArgs, CstarArgs, DetachArgs, HostSpec, JobArgs, LeaseArgs, LimitArgs, NodetoolArgs,
+    NotifyArgs, OrderArgs, ReachArgs, ShowArgs, SshArgs, VariablesArgs, duration,
 };
 use clap::{Arg, ArgAction, Args, Command};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
@@ -18,6 +18,7 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     command = LeaseArgs::augment_args(with_its_order(OrderArgs::augment_args(command), manifest));
     command = SshArgs::augment_args(command);
     command = NodetoolArgs::augment_args(command);
+    command = CqlArgs::augment_args(command);
     command = LimitArgs::augment_args(command);
     command = CstarArgs::augment_args(command);
     command = DetachArgs::augment_args(JobArgs::augment_args(command));

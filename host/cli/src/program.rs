@@ -75,6 +75,7 @@ fn renamed(text: &str) -> String {
         "plan",
         "topology",
         "doctor",
+        "health",
         "cleanup-jobs",
         "reboot",
         "restart",

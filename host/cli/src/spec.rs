@@ -1,8 +1,8 @@
 //! From the command line to a specification. Passwords that stood on it go another way.
 use crate::{
     args::{
-        CallArgs, HostSpec, JobArgs, KeepArgs, LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs,
-        OrderArgs, PasswordArgs, ReachArgs, SshArgs, SurveyArgs, VariablesArgs,
+        CallArgs, CqlArgs, HostSpec, JobArgs, KeepArgs, LeaseArgs, LimitArgs, NodetoolArgs,
+        NotifyArgs, OrderArgs, PasswordArgs, ReachArgs, SshArgs, SurveyArgs, VariablesArgs,
     },
     plugin_args,
     terminal::Passwords,
@@ -32,6 +32,7 @@ pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, P
     spec.reach = reach(of(matches)?);
     spec.login = login(ssh);
     spec.nodetool = Nodetool { timeout_ms: nodetool.nodetool_timeout, ..call(&nodetool.call) };
+    spec.cql = of::<CqlArgs>(matches)?.into();
     spec.guarantee = Guarded {
         max_out: order.guarantee.max_out.unwrap_or_default(),
         allow_topology_change: order.guarantee.allow_topology_change,
@@ -40,6 +41,7 @@ pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, P
     };
     spec.impact = order.impact.map(Into::into);
     spec.gates.clone_from(&order.gate);
+    spec.no_gates.clone_from(&order.no_gate);
     spec.limits = Limits {
         timeout_ms: order.timeout,
         stable_ms: order.stable,
@@ -96,6 +98,7 @@ pub(crate) fn survey(args: &SurveyArgs) -> (Spec, Passwords) {
     spec.reach = reach(args.reach.clone());
     spec.guarantee = guarded(&args.kept);
     spec.login = login(args.ssh.clone());
+    spec.cql = args.cql.clone().into();
     let NodetoolArgs { nodetool_timeout: timeout_ms, call: given } = &args.nodetool;
     spec.nodetool = Nodetool { timeout_ms: *timeout_ms, ..call(given) };
     (spec, passwords(&args.ssh.password, given))

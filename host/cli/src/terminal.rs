@@ -137,6 +137,12 @@ impl Client for Looker {
                 }
                 None => prompt::hidden(&format!("JMX password of {user}: ")),
             },
+            Wanted::CqlPassword(user) => {
+                match std::env::var(quorate_ports::CQL_PASSWORD_VARIABLE) {
+                    Ok(given) if !given.is_empty() => Some(Secret::new(given)),
+                    _ => prompt::hidden(&format!("CQL password of {user}: ")),
+                }
+            }
             // Nobody can be asked while the board has the screen.
             Wanted::Passphrase(_) if self.notices.is_gathering() => None,
             Wanted::Passphrase(question) => prompt::hidden(&format!("quorate: {question}")),

@@ -3,11 +3,13 @@
 use crate::{
     Caller, Error,
     host_map::{HostMap, Known},
+    targets::by_address,
 };
-use quorate_ports::{Cluster, GivenReplications, Logins, NodeHost, NodeKey};
+use quorate_ports::{Cluster, CqlNode, GivenReplications, Logins, NodeHost, NodeKey};
 use quorate_ring::{Address, HostId, disputes};
-use quorate_runner::{DiscoverError, Discovered, discover};
-use std::collections::BTreeSet;
+use quorate_runner::{DiscoverError, Discovered, cross_check, discover};
+use quorate_schedule::observers;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// A cluster as it was read, and which of the hosts given to run on are its.
 #[derive(Debug)]
@@ -39,13 +41,14 @@ impl Found {
 /// two rings that share some nodes and not all.
 pub(crate) async fn read_clusters(
     caller: &Caller,
-    transport: &dyn Logins,
+    logins: &Arc<dyn Logins>,
     cluster: &dyn Cluster,
     seeds: &[String],
     named: &[String],
     given: &GivenReplications,
     map: &HostMap,
 ) -> Result<Vec<Found>, Error> {
+    let transport = &**logins;
     let asked = if seeds.is_empty() { named } else { seeds };
     let names: Vec<_> = asked.iter().take(3).map(String::as_str).collect();
     caller.tell(&format!("reading the ring from {}", names.join(", ")));
@@ -61,7 +64,12 @@ pub(crate) async fn read_clusters(
         let target =
             NodeHost { key: NodeKey(seed.clone()), host: map.host(seed, &known).to_owned() };
         match discover(cluster, &[target], given).await {
-            Ok(discovered) => add(&mut found, discovered)?,
+            Ok(mut discovered) => {
+                let others = witnesses(logins, map, &discovered, &known).await;
+                let checked = cross_check(cluster, &mut discovered, &others, given).await;
+                checked.map_err(|error| Error::not_started(&error).hint(error.hint))?;
+                add(&mut found, discovered)?;
+            }
             Err(error @ DiscoverError::NoSeed(_)) => failed.push((seed, known, error)),
             Err(error) => return Err(Error::not_started(&error).hint(error.hint())),
         }
@@ -78,6 +86,24 @@ pub(crate) async fn read_clusters(
         only.named = named.to_vec();
     }
     Ok(found)
+}
+
+/// Two nodes beside the seed whose tables can confirm the seed's.
+async fn witnesses(
+    logins: &Arc<dyn Logins>,
+    map: &HostMap,
+    Discovered { topology, from_tables, .. }: &Discovered,
+    seed: &Known,
+) -> Vec<CqlNode> {
+    let unwell = topology.ids().filter(|id| !topology.node(*id).status.is_up_normal());
+    let unfit = unwell.chain(seed.node(topology)).collect();
+    let mut hosts: Vec<NodeHost> = topology.nodes.iter().map(by_address).collect();
+    // Whoever uses the ring applies the host map again, and tells what is wrong with it.
+    if !from_tables || map.apply(logins, topology, &mut hosts).await.is_err() {
+        return Vec::new();
+    }
+    let chosen = observers(topology, &unfit, 0, 2).into_iter();
+    chosen.map(|id| CqlNode::new(&hosts[id.index()], topology.node(id))).collect()
 }
 
 /// Adds a ring, unless it is one that was read already by another way to its nodes.

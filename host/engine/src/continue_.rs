@@ -1,7 +1,7 @@
 //! Taking a job up again: what was cut off goes on, what wasn't started runs.
 use crate::{
     Ended, Error, Heritage, Session,
-    edges::{self, connect, through},
+    edges::{Asking, Way, connect, through},
     lease::{LeaseTerms, nonce_of},
     moved_nodes::{Again, Found, found_before},
     news::News,
@@ -9,19 +9,16 @@ use crate::{
     passwords::Needed,
     plugins::look_at_plugins,
     preflight::Ground,
-    remembered::{login_of, nodetool_of},
+    remembered::{login_of, nodetool_of, spec_of},
     run::{Begun, Run},
     variables::{NodeVariables, Variables},
 };
 use quorate_journal::{Created, History, JobView, Notify, Place, Record, Stamped};
-use quorate_nodetool::NodetoolCall;
-use quorate_ports::{
-    Cluster, CommandHost, JobId, Logins, StoreError, StrategyHost, Transport, Victim,
-};
+use quorate_ports::{CommandHost, JobId, Logins, StoreError, StrategyHost, Victim};
 use quorate_ring::NodeId;
 use quorate_runner::{NotTakenUp, Retry, TakeUp};
 use quorate_schedule::{End, Phase};
-use quorate_spec::{LeaseWish, Nodetool, PasswordFrom, Renotify};
+use quorate_spec::{Cql, LeaseWish, Nodetool, PasswordFrom, Renotify};
 use quorate_store::JobLock;
 use quorate_views::{counted, duration};
 use std::{
@@ -60,6 +57,8 @@ pub struct Continue {
     pub password: Option<PasswordFrom>,
     /// How nodetool is called by now; its time limit stays the job's.
     pub nodetool: Nodetool,
+    /// How nodes are asked over CQL by now.
+    pub cql: Cql,
     /// The variables of single hosts, again.
     pub hosts_variables: Option<PathBuf>,
     /// Who is told from now on without watching.
@@ -136,8 +135,7 @@ impl Session {
         let Ready { view, news, take_up, command, strategy, variables, way, .. } = ready;
         overview(&view, &take_up).iter().for_each(|line| self.caller.tell(line));
         self.write_down(&view, &news).await?;
-        let (transport, cluster) = (ready.transport, ready.cluster);
-        let logins = way.logins;
+        let Way { logins, transport, cluster } = way;
         let (terms, victims) = (ready.terms, ready.victims);
         let run = Run { session: self, transport, cluster, logins, command, take_up, terms };
         run.drive_on(vec![Begun { view, strategy, variables, lock, victims }]).await
@@ -217,6 +215,7 @@ impl Session {
             same_run: true,
             take_over: true,
             nodetool: heritage.nodetool().unwrap_or_default(),
+            cql: heritage.cql(),
             lease: heritage.lease(),
             ..Continue::default()
         };
@@ -268,15 +267,12 @@ impl Session {
         let command = self.components.command_of(&view.created).await?;
         let strategy = self.components.strategy_of(&view.created).await?;
         let way = way.map_or_else(|| self.way(how, &view.created), Ok)?;
-        let Way { logins, call } = &way;
+        let Way { logins, cluster, .. } = &way;
         let variables = variables(self, how.hosts_variables.as_deref(), &view, &**logins).await?;
-        let transport = through(self, logins, &view.created.place)?;
-        let limit = view.job.policy().nodetool_timeout_ms;
-        let cluster = edges::cluster(transport.clone(), call, limit);
         let again = Again {
             session: self,
             logins,
-            cluster: &cluster,
+            cluster,
             host_map: how.host_map.as_deref(),
             retried: &take_up.again,
             cut_off: &take_up.cut_off,
@@ -303,8 +299,6 @@ impl Session {
             strategy,
             variables,
             way,
-            transport,
-            cluster,
             terms,
             victims,
         })))
@@ -319,14 +313,17 @@ impl Session {
         self.caller.heritage.learn_nodetool(&how.nodetool);
         let nodetool = nodetool_of(created, &how.nodetool)?;
         let call = nodetool_call::call(&self.caller, &nodetool, &created.place)?;
-        Ok(Way { logins, call })
+        let mut cql = how.cql.clone();
+        for path in cql.paths() {
+            *path = std::path::absolute(&path).map_err(Error::usage)?;
+        }
+        self.caller.heritage.learn_cql(&cql);
+        let cql = &cql.or(spec_of(created)?.map(|spec| spec.cql.clone()).unwrap_or_default());
+        let (place, nodetool_timeout_ms) = (&created.place, nodetool.timeout_ms);
+        let transport = through(self, &logins, place)?;
+        let asking = Asking { call: &call, nodetool_timeout_ms, cql, place };
+        Way::new(&self.caller, logins, transport, asking)
     }
-}
-
-/// The way to a job's nodes, with the passwords for it: a pipe gives one only once.
-struct Way {
-    logins: Arc<dyn Logins>,
-    call: NodetoolCall,
 }
 
 /// What there is to do for a job.
@@ -355,8 +352,6 @@ struct Ready {
     strategy: Option<Arc<dyn StrategyHost>>,
     variables: NodeVariables,
     way: Way,
-    transport: Arc<dyn Transport>,
-    cluster: Arc<dyn Cluster>,
     terms: LeaseTerms,
     /// The jobs that its lease passes over.
     victims: Vec<Victim>,
@@ -436,18 +431,17 @@ fn looked_at(view: &JobView, take_up: &TakeUp) -> (BTreeSet<NodeId>, BTreeSet<No
 /// which may be stopped, doesn't wait until they can: it goes on, and nothing else begins.
 async fn look_before(
     session: &Session,
-    Way { logins: transport, call }: &Way,
+    Way { logins: transport, cluster, .. }: &Way,
     take_up: &mut TakeUp,
     down: Option<BTreeSet<NodeId>>,
     view: &mut JobView,
     news: &mut News,
 ) -> Result<(), Error> {
     let policy = view.job.policy();
-    let cluster = edges::cluster(transport.clone(), call, policy.nodetool_timeout_ms);
     let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
     let caller = &session.caller;
     let lease_dir = login_of(&view.created)?.lease_dir;
-    let ground = Ground { caller, transport, cluster: &cluster, topology, hosts, lease_dir, down };
+    let ground = Ground { caller, transport, cluster, topology, hosts, lease_dir, down };
     let (nodes, unproved) = looked_at(view, take_up);
     if !unproved.is_empty() && policy.observes() && view.created.place == Place::Node {
         let keys: Vec<&str> = unproved.iter().map(|id| view.key(*id).0.as_str()).collect();

@@ -1,10 +1,11 @@
 //! The edges that an engine works with, opened as a specification says. Everything else here knows
 //! their ports.
-use crate::{Caller, Error, Session, Wanted, passwords};
+use crate::{Caller, Error, Session, Wanted, cql, passwords};
 use quorate_actions::{ActionOptions, Here, Ssh, Sudo};
+use quorate_cql::CqlFirst;
 use quorate_nodetool::{Nodetool, NodetoolCall};
 use quorate_ports::{Cluster, Logins, Secret, Transport};
-use quorate_spec::{Login, Place};
+use quorate_spec::{Cql, Login, Place};
 use quorate_ssh::SshOptions;
 use std::{sync::Arc, time::Duration};
 
@@ -16,7 +17,7 @@ pub(crate) fn connect(
     caller: &Caller,
     login: &Login,
     password: passwords::Needed,
-) -> Result<Arc<dyn Logins>, Error> {
+) -> Result<Arc<Ssh>, Error> {
     for file in &login.identity_files {
         if let Err(error) = std::fs::File::open(file) {
             let what = format!("--ssh-identity-file: {}: {error}", file.display());
@@ -50,7 +51,7 @@ pub(crate) fn connect(
 /// A home directory that can't keep the state of actions.
 pub(crate) fn through(
     session: &Session,
-    logins: &Arc<dyn Logins>,
+    logins: &Arc<Ssh>,
     place: &Place,
 ) -> Result<Arc<dyn Transport>, Error> {
     let Place::Here { directory, nodetool } = place else { return Ok(logins.clone()) };
@@ -58,11 +59,41 @@ pub(crate) fn through(
     Ok(Arc::new(Here::new(session.home.root().to_owned(), directory.into(), logins)?))
 }
 
-/// Asks clusters through nodetool, called like this.
-pub(crate) fn cluster(
-    transport: Arc<dyn Transport>,
-    call: &NodetoolCall,
-    timeout_ms: u64,
-) -> Arc<dyn Cluster> {
-    Arc::new(Nodetool::new(transport, call.clone(), Duration::from_millis(timeout_ms)))
+/// How clusters are asked.
+pub(crate) struct Asking<'a> {
+    pub(crate) call: &'a NodetoolCall,
+    pub(crate) nodetool_timeout_ms: u64,
+    pub(crate) cql: &'a Cql,
+    pub(crate) place: &'a Place,
+}
+
+/// The way to the nodes of a request, with the passwords for it: a pipe gives one only once, and a
+/// wrong one is tried only once.
+pub(crate) struct Way {
+    pub(crate) logins: Arc<dyn Logins>,
+    /// What actions and queries go through: the logins, or this machine.
+    pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) cluster: Arc<dyn Cluster>,
+}
+
+impl Way {
+    /// May ask for a password.
+    ///
+    /// # Errors
+    /// CQL can't be used as it was asked for.
+    pub(crate) fn new(
+        caller: &Caller,
+        ssh: Arc<Ssh>,
+        transport: Arc<dyn Transport>,
+        asking: Asking<'_>,
+    ) -> Result<Self, Error> {
+        let timeout = Duration::from_millis(asking.nodetool_timeout_ms);
+        let nodetool = Arc::new(Nodetool::new(transport.clone(), asking.call.clone(), timeout));
+        let cluster: Arc<dyn Cluster> = match cql::options(caller, asking.cql, &ssh, asking.place)?
+        {
+            Some(options) => Arc::new(CqlFirst::new(nodetool, options)),
+            None => nodetool,
+        };
+        Ok(Self { logins: ssh, transport, cluster })
+    }
 }

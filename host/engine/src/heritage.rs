@@ -2,7 +2,7 @@
 //! needs that, and nobody can be asked again.
 use crate::Wanted;
 use quorate_ports::{Secret, Victim};
-use quorate_spec::{LeaseWish, Nodetool};
+use quorate_spec::{Cql, LeaseWish, Nodetool};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -27,6 +27,9 @@ struct Known {
     variables: Option<String>,
     /// How nodetool is called, where that was said when the job was continued.
     nodetool: Option<Nodetool>,
+    /// The same of CQL.
+    #[serde(default)]
+    cql: Cql,
     /// How the job stands to jobs of others.
     #[serde(default)]
     lease: LeaseWish,
@@ -82,6 +85,14 @@ impl Heritage {
         self.known().nodetool.clone()
     }
 
+    pub(crate) fn learn_cql(&self, cql: &Cql) {
+        self.known().cql = cql.clone();
+    }
+
+    pub(crate) fn cql(&self) -> Cql {
+        self.known().cql.clone()
+    }
+
     pub(crate) fn learn_lease(&self, wish: &LeaseWish) {
         self.known().lease = wish.clone();
     }
@@ -132,6 +143,7 @@ fn name(wanted: Wanted<'_>) -> String {
     match wanted {
         Wanted::SshPassword => "ssh".into(),
         Wanted::JmxPassword(user) => format!("jmx {user}"),
+        Wanted::CqlPassword(user) => format!("cql {user}"),
         Wanted::Passphrase(question) => format!("passphrase {question}"),
     }
 }

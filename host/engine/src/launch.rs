@@ -1,21 +1,20 @@
 //! From a specification to its jobs: one for each cluster, one after the other or side by side.
 use crate::{
     Ended, Error, Kind, NotBegun, Session,
-    edges::{connect, through},
+    edges::Way,
     notices,
-    passwords::Needed,
     preflight::Ground,
     prepare::{Launch, Prepared, is_taken, prepare, prepare_from},
     run::{Begun, Run},
 };
 use quorate_journal::{JobView, Record, Stamped};
-use quorate_ports::{Cluster, Logins, Nonce, StoreError, Transport};
+use quorate_ports::{Nonce, StoreError};
 use quorate_ring::{HostId, Topology};
 use quorate_runner::TakeUp;
 use quorate_schedule::End;
 use quorate_spec::Spec;
 use quorate_store::{JobLock, no_outputs, place_outputs};
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
 /// What became of a request.
 #[derive(Clone, Debug, Default)]
@@ -44,19 +43,17 @@ impl Session {
         let launch = Launch::new(self, spec).await?;
         launch.id_is_free(self)?;
         notices::check(&launch.spec.notify)?;
-        let logins = connect(&self.caller, &launch.spec.login, Needed::IfNamed)?;
-        let mut prepared = prepare(&launch, self, &logins).await?;
+        let way = launch.way(self)?;
+        let mut prepared = prepare(&launch, self, &way).await?;
         let side_by_side = launch.clusters_in_parallel() && prepared.len() > 1;
         if side_by_side {
             fits_side_by_side(&launch, prepared.len())?;
         }
         for job in &mut prepared {
-            look_before(&launch, self, &logins, job).await?;
+            look_before(&launch, self, &way, job).await?;
         }
         strict_or_consents(&launch, self, &prepared).await?;
-        let through = through(self, &logins, &launch.spec.place)?;
-        let cluster = launch.cluster(self, &logins)?;
-        let turns = Turns { launch: &launch, session: self, logins: &logins, through, cluster };
+        let turns = Turns { launch: &launch, session: self, way: &way };
         match side_by_side {
             true => turns.side_by_side(prepared).await,
             false => turns.in_turn(prepared).await,
@@ -86,16 +83,15 @@ fn fits_side_by_side(launch: &Launch, clusters: usize) -> Result<(), Error> {
 async fn look_before(
     launch: &Launch,
     session: &Session,
-    logins: &Arc<dyn Logins>,
+    Way { logins, cluster, .. }: &Way,
     prepared: &mut Prepared,
 ) -> Result<(), Error> {
     let created = &prepared.created;
-    let cluster = launch.cluster(session, logins)?;
     let (topology, hosts) = (&created.topology, created.hosts.as_slice());
     let ground = Ground {
         caller: &session.caller,
         transport: logins,
-        cluster: &cluster,
+        cluster,
         topology,
         hosts,
         lease_dir: launch.spec.login.lease_dir.clone(),
@@ -142,10 +138,7 @@ const OTHER_SEEDS: usize = 3;
 struct Turns<'a> {
     launch: &'a Launch,
     session: &'a Session,
-    logins: &'a Arc<dyn Logins>,
-    /// Where actions and queries go.
-    through: Arc<dyn Transport>,
-    cluster: Arc<dyn Cluster>,
+    way: &'a Way,
 }
 
 impl Turns<'_> {
@@ -238,12 +231,11 @@ impl Turns<'_> {
         let others = old.created.hosts.iter().map(|host| &host.host);
         let others = others.filter(|host| **host != old.seed).take(OTHER_SEEDS).cloned();
         let seeds: Vec<String> = std::iter::once(old.seed.clone()).chain(others).collect();
-        let again =
-            prepare_from(self.launch, self.session, self.logins, &seeds, &old.named).await?;
+        let again = prepare_from(self.launch, self.session, self.way, &seeds, &old.named).await?;
         let mut again = again.into_iter();
         match (again.next(), again.next()) {
             (Some(mut new), None) if same(&old.created.topology, &new.created.topology) => {
-                look_before(self.launch, self.session, self.logins, &mut new).await?;
+                look_before(self.launch, self.session, self.way, &mut new).await?;
                 if new.costly && !old.costly {
                     strict_or_consents(self.launch, self.session, std::slice::from_ref(&new))
                         .await?;
@@ -311,11 +303,11 @@ impl Turns<'_> {
     fn run(&self, stop_after: Option<u32>) -> Run<'_> {
         Run {
             session: self.session,
-            logins: self.logins.clone(),
-            transport: self.through.clone(),
+            logins: self.way.logins.clone(),
+            transport: self.way.transport.clone(),
             command: self.launch.command.clone(),
             take_up: TakeUp { stop_after, ..TakeUp::default() },
-            cluster: self.cluster.clone(),
+            cluster: self.way.cluster.clone(),
             terms: self.launch.lease_terms(),
         }
     }

@@ -28,7 +28,7 @@ pub(crate) fn ssh(
     }
     match (from, needed) {
         (Some(PasswordFrom::File(path)), _) => {
-            let read = from_file(path)?;
+            let read = from_file("--ssh-password-file", path)?;
             caller.heritage.learn(Wanted::SshPassword, &read);
             return Ok(Some(read));
         }
@@ -48,10 +48,9 @@ pub(crate) fn ssh(
 }
 
 /// The first line of a file that nobody else can read.
-fn from_file(path: &Path) -> Result<Secret, Error> {
-    let wrong = |problem: String| {
-        Error::not_started(format!("--ssh-password-file: {}: {problem}", path.display()))
-    };
+pub(crate) fn from_file(flag: &str, path: &Path) -> Result<Secret, Error> {
+    let wrong =
+        |problem: String| Error::not_started(format!("{flag}: {}: {problem}", path.display()));
     let file = File::open(path).map_err(|error| wrong(error.to_string()))?;
     let about = file.metadata().map_err(|error| wrong(error.to_string()))?;
     let mode = about.permissions().mode() & 0o777;
@@ -61,7 +60,7 @@ fn from_file(path: &Path) -> Result<Secret, Error> {
     }
     let mut text = Zeroizing::new(String::with_capacity(LONGEST as usize + 1));
     file.take(LONGEST + 1).read_to_string(&mut text).map_err(|error| wrong(error.to_string()))?;
-    let line = text.lines().next().unwrap_or_default();
+    let line = text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default();
     if line.is_empty() || text.len() as u64 > LONGEST {
         return Err(wrong("its first line is not a password".into()));
     }
@@ -78,7 +77,7 @@ mod tests {
         let path = directory.path().join("password");
         fs::write(&path, text).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
-        from_file(&path)
+        from_file("--file", &path)
     }
 
     #[test]

@@ -1,8 +1,6 @@
 //! What a job would do. Reads the ring and starts nothing.
 use crate::{
     Caller, Error, Session,
-    edges::connect,
-    passwords::Needed,
     prepare::{Launch, Prepared, prepare},
 };
 use quorate_journal::Created;
@@ -41,11 +39,10 @@ impl Session {
     async fn plan_once(&self, spec: Spec, mut each: impl FnMut(Planned)) -> Result<(), Error> {
         let launch = Launch::new(self, spec).await?;
         launch.id_is_free(self)?;
-        let logins = connect(&self.caller, &launch.spec.login, Needed::IfNamed)?;
-        let all = prepare(&launch, self, &logins).await?;
-        let cluster = launch.cluster(self, &logins)?;
+        let way = launch.way(self)?;
+        let all = prepare(&launch, self, &way).await?;
         for mut prepared in all {
-            compare(&*cluster, &mut prepared).await?;
+            compare(&*way.cluster, &mut prepared).await?;
             each(planned(prepared, &self.caller).await?);
         }
         Ok(())

@@ -1,19 +1,22 @@
 //! What a specification and the command's manifest decide about a job.
-use crate::{Components, Error, arguments};
+use crate::{
+    Components, Error, arguments,
+    gates::{self, Gates},
+};
 use quorate_contract::{Impact, Manifest};
 use quorate_journal::Component;
 use quorate_ports::StrategyHost;
 use quorate_ring::{KeyspaceName, Replication, Topology};
-use quorate_schedule::{self as schedule, Gate, Guarantee, Policy, Strategy};
+use quorate_schedule::{self as schedule, Guarantee, Policy, Strategy};
 use quorate_spec::{Guarded, Spec};
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 /// What flags and manifest decide by themselves, before any ring is read.
 pub(crate) struct Wished {
     impact: schedule::Impact,
     strategy: Strategy,
     unguarded: bool,
-    gates: BTreeSet<Gate>,
+    gates: Gates,
     component: Option<Component>,
     host: Option<Arc<dyn StrategyHost>>,
 }
@@ -84,7 +87,7 @@ pub(crate) async fn wished(
         }
         Strategy::One | Strategy::Topology | Strategy::Quorum | Strategy::All => (None, None),
     };
-    let gates = gates(spec, manifest, impact)?;
+    let gates = gates::chosen(spec, manifest, impact)?;
     Ok(Wished { impact, strategy, unguarded, gates, component, host })
 }
 
@@ -97,6 +100,8 @@ pub(crate) fn choose(
 ) -> Result<Chosen, Error> {
     let Wished { impact, strategy, unguarded, gates, component, host } = wished;
     let order = &spec.order;
+    let least = gates.more.iter().map(|gate| gate.least_stable_ms());
+    let stable_ms = least.fold(spec.limits.stable_ms, u64::max);
     let policy = Policy {
         strategy,
         strategy_is_dynamic: host.as_ref().is_some_and(|host| host.manifest().dynamic),
@@ -107,7 +112,8 @@ pub(crate) fn choose(
             ..guarantee(&spec.guarantee, topology)?
         },
         impact,
-        gates,
+        gates: gates.more,
+        no_gates: gates.less,
         dc_parallel: order.dcs_in_parallel.unwrap_or(manifest.dc_parallel),
         max_concurrency: order.max_concurrency,
         max_failures: order.max_failures,
@@ -115,28 +121,12 @@ pub(crate) fn choose(
         windows: order.windows.clone(),
         ignore_down_nodes: order.ignore_down_nodes,
         timeout_ms: spec.limits.timeout_ms,
-        stable_ms: spec.limits.stable_ms,
+        stable_ms,
         round_pause_ms: spec.limits.round_pause_ms,
         nodetool_timeout_ms: spec.nodetool.timeout_ms,
         ..Policy::default()
     };
     Ok(Chosen { policy, component, strategy: host })
-}
-
-/// The command's gates, and those that were asked for.
-fn gates(
-    spec: &Spec,
-    manifest: &Manifest,
-    impact: schedule::Impact,
-) -> Result<BTreeSet<Gate>, Error> {
-    if !spec.gates.is_empty() && impact == schedule::Impact::None {
-        let what = "--gate: with --impact none nodes aren't observed, no gate is looked at";
-        return Err(Error::usage(what).hint("leave one of the two out"));
-    }
-    let declared = manifest.gates.iter().map(|name| name.parse());
-    let declared = declared.collect::<Result<Vec<Gate>, _>>();
-    let unknown = |error| Error::not_started(format!("`{}`: {error}", manifest.name));
-    Ok(declared.map_err(unknown)?.into_iter().chain(spec.gates.iter().copied()).collect())
 }
 
 /// The guarantee, its keyspaces held against those that there are.

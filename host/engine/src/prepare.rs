@@ -2,12 +2,14 @@
 use crate::{
     Error, Session, arguments,
     clusters::{Found, known_centers, read_clusters},
-    edges::{self, through},
+    edges::{Asking, Way, connect, through},
+    gates,
     host_map::HostMap,
     inventory::variables::LoginFlags,
     lease::LeaseTerms,
     names::name_nodes,
     nodetool_call, notices,
+    passwords::Needed,
     plugin_limits::plugin_limits,
     policy::{self, Chosen, Wished},
     targets::{by_address, filter_centers, named_hosts, pick, seeds},
@@ -16,7 +18,7 @@ use crate::{
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument};
 use quorate_journal::{Asked, Command, Created, FORMAT, NodeHost};
 use quorate_nodetool::NodetoolCall;
-use quorate_ports::{Cluster, CommandError, CommandHost, JobId, Logins, StrategyHost, Victim};
+use quorate_ports::{CommandError, CommandHost, JobId, StrategyHost, Victim};
 use quorate_ring::{HostId, NodeId, Topology};
 use quorate_schedule::{Family, Guard};
 use quorate_spec::{Given, JmxPassword, Place, Spec};
@@ -121,14 +123,14 @@ impl Launch {
         }
     }
 
-    /// Asks clusters for it.
-    pub(crate) fn cluster(
-        &self,
-        session: &Session,
-        logins: &Arc<dyn Logins>,
-    ) -> Result<Arc<dyn Cluster>, Error> {
-        let through = through(session, logins, &self.spec.place)?;
-        Ok(edges::cluster(through, &self.call, self.spec.nodetool.timeout_ms))
+    /// The way to its nodes. May ask for passwords.
+    pub(crate) fn way(&self, session: &Session) -> Result<Way, Error> {
+        let Spec { login, nodetool, cql, place, .. } = &self.spec;
+        let ssh = connect(&session.caller, login, Needed::IfNamed)?;
+        let transport = through(session, &ssh, place)?;
+        let asking =
+            Asking { call: &self.call, nodetool_timeout_ms: nodetool.timeout_ms, cql, place };
+        Way::new(&session.caller, ssh, transport, asking)
     }
 
     /// What a person should know of what was asked for.
@@ -211,10 +213,10 @@ pub(crate) struct Prepared {
 pub(crate) async fn prepare(
     launch: &Launch,
     session: &Session,
-    transport: &Arc<dyn Logins>,
+    way: &Way,
 ) -> Result<Vec<Prepared>, Error> {
     let (seeds, named) = (&launch.seeds, &launch.named);
-    let prepared = prepare_from(launch, session, transport, seeds, named).await?;
+    let prepared = prepare_from(launch, session, way, seeds, named).await?;
     launch.map.all_used()?;
     launch.variables.all_used()?;
     Ok(prepared)
@@ -224,19 +226,25 @@ pub(crate) async fn prepare(
 pub(crate) async fn prepare_from(
     launch: &Launch,
     session: &Session,
-    transport: &Arc<dyn Logins>,
+    way: &Way,
     seeds: &[String],
     named: &[String],
 ) -> Result<Vec<Prepared>, Error> {
-    let cluster = launch.cluster(session, transport)?;
     let given = launch.spec.guarantee.replications();
-    let clusters =
-        read_clusters(&session.caller, &**transport, &*cluster, seeds, named, &given, &launch.map)
-            .await?;
+    let clusters = read_clusters(
+        &session.caller,
+        &way.logins,
+        &*way.cluster,
+        seeds,
+        named,
+        &given,
+        &launch.map,
+    )
+    .await?;
     known_centers(&clusters, &launch.spec.targets.data_centers)?;
     let mut prepared = Vec::new();
     for found in clusters {
-        prepared.extend(prepare_one(launch, session, transport, found).await?);
+        prepared.extend(prepare_one(launch, session, way, found).await?);
     }
     if prepared.is_empty() {
         return Err(Error::not_started("no node is left to run on"));
@@ -249,15 +257,15 @@ pub(crate) async fn prepare_from(
 async fn prepare_one(
     launch: &Launch,
     session: &Session,
-    transport: &Arc<dyn Logins>,
+    way: &Way,
     Found { discovered: found, named }: Found,
 ) -> Result<Option<Prepared>, Error> {
     let Reached { hosts, targets, mut warnings } =
-        reached(launch, session, transport, &found.topology, &named).await?;
+        reached(launch, way, &found.topology, &named).await?;
     if targets.is_empty() {
         return Ok(None);
     }
-    let variables = launch.variables.of_nodes(&**transport, &found.topology, &hosts).await?;
+    let variables = launch.variables.of_nodes(&*way.logins, &found.topology, &hosts).await?;
     let plan = launch.planned(found.topology.cluster.as_str()).await;
     let (stage, impact) = launch.stage(&plan?)?;
     let Chosen { policy, component, strategy } = policy::choose(
@@ -309,6 +317,7 @@ async fn prepare_one(
         variables: launch.variables.names(),
         addresses: launch.map.remembered(),
     };
+    gates::can_hold(&*way.cluster, &created).await?;
     let seed = found.seed.host;
     Ok(Some(Prepared {
         created,
@@ -332,8 +341,7 @@ struct Reached {
 
 async fn reached(
     launch: &Launch,
-    session: &Session,
-    transport: &Arc<dyn Logins>,
+    way: &Way,
     topology: &Topology,
     named: &[String],
 ) -> Result<Reached, Error> {
@@ -342,14 +350,14 @@ async fn reached(
     if launch.spec.reach.resolve_hostnames {
         warnings.extend(name_nodes(&mut hosts).await);
     }
-    launch.map.apply(transport, topology, &mut hosts).await?;
+    launch.map.apply(&way.logins, topology, &mut hosts).await?;
     let mut targets: BTreeSet<NodeId> = topology.ids().collect();
     if !named.is_empty() {
-        targets = pick(&**transport, topology, named, &launch.map, &mut hosts).await?;
+        targets = pick(&*way.logins, topology, named, &launch.map, &mut hosts).await?;
     }
     filter_centers(topology, &launch.spec.targets.data_centers, &mut targets);
-    let cluster = launch.cluster(session, transport)?;
-    warnings.extend(launch.map.verify(&**transport, &cluster, topology, &hosts, &targets).await?);
+    warnings
+        .extend(launch.map.verify(&*way.logins, &way.cluster, topology, &hosts, &targets).await?);
     Ok(Reached { hosts, targets, warnings })
 }
 
@@ -409,6 +417,7 @@ fn kept(spec: &Spec, manifest: &Manifest) -> Result<Spec, Error> {
     {
         kept.nodetool.password = Some(JmxPassword::Asked);
     }
+    kept.cql.password_file.take_if(|path| !path.is_file());
     for path in kept.paths() {
         *path = absolute(path)?;
     }

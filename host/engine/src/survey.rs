@@ -2,7 +2,8 @@
 use crate::{
     Caller, Error,
     clusters::{Found, read_clusters},
-    edges::{self, connect},
+    descriptors::ready_for,
+    edges::{Asking, Way, connect},
     host_map::HostMap,
     inventory::variables::LoginFlags,
     lease, nodetool_call,
@@ -14,10 +15,10 @@ use crate::{
 use quorate_journal::NodeHost;
 use quorate_ports::{Cluster, Logins, NodeKey};
 use quorate_ring::{NodeId, Topology};
-use quorate_runner::{Discovered, second_view};
-use quorate_schedule::{Guard, Look, Policy, Trouble, troubles};
+use quorate_runner::{Checkup, Discovered, discover, second_view};
+use quorate_schedule::{Guard, Health, Look, Policy, Trouble, observers, troubles};
 use quorate_spec::{Guarded, Place, Spec};
-use quorate_views::{counted, findings, unsettled};
+use quorate_views::{counted, findings, unsettled, work_of_others};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// Clusters that somebody wants to look at.
@@ -46,6 +47,17 @@ pub struct Examined {
     pub notes: Vec<String>,
 }
 
+/// How well the nodes of a cluster are.
+#[derive(Clone, Debug)]
+pub struct HealthReport {
+    /// What each node is called.
+    pub keys: Vec<NodeKey>,
+    /// What the nodes told.
+    pub health: Health,
+    /// What others do to the cluster, and what else a person should know.
+    pub notes: Vec<String>,
+}
+
 impl Survey {
     /// Reads the clusters that a specification's targets belong to. Its command means nothing here.
     ///
@@ -60,13 +72,14 @@ impl Survey {
         let by = LoginFlags::by(&spec.login);
         let (seeds, named) = (seeds(&spec.targets)?, named_hosts(caller, &spec.targets, by)?);
         let map = HostMap::read(caller, &spec.targets, &spec.reach, by)?;
-        // The last two: they may ask a person.
+        // The last ones: they may ask a person.
         let call = nodetool_call::call(caller, &spec.nodetool, &Place::Node)?;
-        let logins = connect(caller, &spec.login, Needed::IfNamed)?;
-        let cluster = edges::cluster(logins.clone(), &call, spec.nodetool.timeout_ms);
+        let ssh = connect(caller, &spec.login, Needed::IfNamed)?;
+        let (cql, nodetool_timeout_ms) = (&spec.cql, spec.nodetool.timeout_ms);
+        let asking = Asking { call: &call, nodetool_timeout_ms, cql, place: &Place::Node };
+        let Way { logins, cluster, .. } = Way::new(caller, ssh.clone(), ssh, asking)?;
         let given = spec.guarantee.replications();
-        let found =
-            read_clusters(caller, &*logins, &*cluster, &seeds, &named, &given, &map).await?;
+        let found = read_clusters(caller, &logins, &*cluster, &seeds, &named, &given, &map).await?;
         let (guarantee, lease_dir) = (spec.guarantee.clone(), spec.login.lease_dir.clone());
         Ok(Self { caller: caller.clone(), logins, cluster, map, guarantee, lease_dir, found })
     }
@@ -101,18 +114,75 @@ impl Survey {
         Ok(hosts)
     }
 
-    /// Looks at every node of the cluster at a place, or at those that were named.
+    /// How the nodes of the cluster at a place are reached, and those of them that were named, or
+    /// all.
+    async fn named(&self, place: usize) -> Result<(Vec<NodeHost>, BTreeSet<NodeId>), Error> {
+        let Found { discovered: Discovered { topology, .. }, named } = &self.found[place];
+        let mut hosts = self.hosts(topology).await?;
+        let nodes = match named.is_empty() {
+            true => topology.ids().collect(),
+            false => pick(&*self.logins, topology, named, &self.map, &mut hosts).await?,
+        };
+        Ok((hosts, nodes))
+    }
+
+    /// Reads the clusters anew, from other nodes where a seed has gone.
+    ///
+    /// # Errors
+    /// None of the nodes that were tried can be read.
+    pub async fn read_anew(&mut self) -> Result<(), Error> {
+        for place in 0..self.found.len() {
+            let Discovered { topology, seed, .. } = &self.found[place].discovered;
+            let hosts = self.hosts(topology).await?;
+            let others = observers(topology, &BTreeSet::new(), 0, 3);
+            let mut seeds = vec![seed.clone()];
+            seeds.extend(others.iter().map(|id| hosts[id.index()].clone()));
+            let read = discover(&*self.cluster, &seeds, &self.guarantee.replications()).await;
+            self.found[place].discovered =
+                read.map_err(|error| Error::not_started(&error).hint(error.hint()))?;
+        }
+        Ok(())
+    }
+
+    /// Asks the nodes of the cluster at a place how well they are. `quick`: only observers run a
+    /// nodetool. `now` is milliseconds since 1970.
+    ///
+    /// # Errors
+    /// As with [`examine`](Self::examine).
+    pub async fn health(
+        &self,
+        place: usize,
+        max_latency_ms: u64,
+        quick: bool,
+        now: u64,
+    ) -> Result<HealthReport, Error> {
+        let Discovered { topology, notes, .. } = &self.found[place].discovered;
+        let (hosts, nodes) = self.named(place).await?;
+        let asked = nodes.iter().map(|id| hosts[id.index()].host.clone());
+        ready_for(&self.caller, &*self.logins, asked.collect()).await?;
+        let keys: Vec<NodeKey> = hosts.iter().map(|host| host.key.clone()).collect();
+        let checkup = Checkup { max_latency_ms, quick, ..self.checkup(topology, &hosts) };
+        let health = Arc::new(checkup).health(&nodes).await;
+        let others = work_of_others(topology, &keys, &health.nodes, now);
+        let notes = [unsettled(topology), others, notes.clone()].concat();
+        Ok(HealthReport { keys, health, notes })
+    }
+
+    /// A quick one, for which no port is slow.
+    fn checkup(&self, topology: &Topology, hosts: &[NodeHost]) -> Checkup {
+        let (cluster, topology) = (self.cluster.clone(), topology.clone());
+        Checkup { cluster, topology, hosts: hosts.to_vec(), max_latency_ms: u64::MAX, quick: true }
+    }
+
+    /// Looks at every node of the cluster at a place, or at those that were named. `now` is
+    /// milliseconds since 1970.
     ///
     /// # Errors
     /// How its nodes are reached can't be told, or this process may not hold so many connections.
-    pub async fn examine(&self, place: usize) -> Result<Examined, Error> {
-        let Found { discovered, named } = &self.found[place];
+    pub async fn examine(&self, place: usize, now: u64) -> Result<Examined, Error> {
+        let discovered = &self.found[place].discovered;
         let topology = &discovered.topology;
-        let mut hosts = self.hosts(topology).await?;
-        let mut nodes: BTreeSet<NodeId> = topology.ids().collect();
-        if !named.is_empty() {
-            nodes = pick(&*self.logins, topology, named, &self.map, &mut hosts).await?;
-        }
+        let (hosts, nodes) = self.named(place).await?;
         let looked_at = counted(nodes.len(), "node");
         self.caller.tell(&format!("looking at {looked_at} of {}", topology.cluster));
         let ground = Ground {
@@ -135,6 +205,13 @@ impl Survey {
         let passed = discovered.passed_over.iter();
         notes.extend(passed.map(|why| format!("a seed was passed over: {why}")));
         notes.extend(lease::told(&self.logins, self.lease_dir.clone(), topology, &hosts).await);
+        let is_asked = self.cluster.cql().is_some_and(|cql| cql.is_promising());
+        let reached = look.nodes.iter().filter(|it| is_asked && it.probe.is_ok());
+        let reached = reached.map(|checked| checked.node).collect();
+        let told = Arc::new(self.checkup(topology, &hosts)).of_nodes(&reached).await;
+        notes.extend(work_of_others(topology, &ground.keys(), &told, now));
+        let problem = told.values().find_map(|node| node.problem.as_ref());
+        notes.extend(problem.map(|why| format!("{why}; `quorate health` shows all CQL ports")));
         let troubles = troubles(&look);
         Ok(Examined { keys: ground.keys(), look, troubles, unsettled, notes })
     }

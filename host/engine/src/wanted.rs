@@ -7,6 +7,8 @@ pub enum Wanted<'a> {
     SshPassword,
     /// The password of this JMX user.
     JmxPassword(&'a str),
+    /// The password of this CQL role.
+    CqlPassword(&'a str),
     /// What this question asks for: the passphrase of a key.
     Passphrase(&'a str),
 }

@@ -190,6 +190,16 @@ pub enum CallError {
     /// The host gave up after this many milliseconds.
     #[error("timed out after {0} ms")]
     TimedOut(u64),
+    /// The host gave up a wait for the node's health.
+    #[error("timed out after {limit_ms} ms: {why}")]
+    NotHealthy {
+        /// After how many milliseconds.
+        limit_ms: u64,
+        /// The kind of the gate's failure.
+        gate: String,
+        /// The failure in words.
+        why: String,
+    },
     /// It can't be known whether it happened.
     #[error("lost: {0}")]
     Lost(String),
@@ -221,7 +231,11 @@ impl CallError {
         match self {
             Self::Lost(_) => true,
             Self::Printed { error, .. } => error.is_lost(),
-            Self::Denied(_) | Self::Invalid(_) | Self::TimedOut(_) | Self::Other { .. } => false,
+            Self::Denied(_)
+            | Self::Invalid(_)
+            | Self::TimedOut(_)
+            | Self::NotHealthy { .. }
+            | Self::Other { .. } => false,
         }
     }
 

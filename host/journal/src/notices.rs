@@ -205,6 +205,7 @@ impl Notices {
                 self.ended = Some(end.clone());
             }
             Transition::Looked { .. }
+            | Transition::Suspected { .. }
             | Transition::Mapped(_)
             | Transition::Remapped(_)
             | Transition::Proposed(_)

@@ -8,6 +8,7 @@ mod asked;
 mod call;
 mod cures;
 mod error;
+mod gauges;
 mod map;
 mod older;
 mod ranges;
@@ -18,7 +19,7 @@ pub use call::{JmxPassword, JmxUser, NodetoolCall};
 pub(crate) use error::NodetoolError;
 
 use quorate_ports::{
-    BoxFuture, Cluster, ClusterError, ClusterMap, CommandLine, FaultKind, GivenReplications,
+    BoxFuture, Cluster, ClusterError, ClusterMap, CommandLine, FaultKind, Gauge, GivenReplications,
     NodeHost, OwnState, PrivateFile, Query, SchemaTold, Transport,
 };
 use quorate_ring::{
@@ -156,6 +157,14 @@ impl Cluster for Nodetool {
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
         Box::pin(async move { Ok(self.ask(node, &["version"], parse::version).await?) })
+    }
+
+    fn measure<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        gauge: Gauge,
+    ) -> BoxFuture<'a, Result<u64, ClusterError>> {
+        Box::pin(gauges::measure(self, node, gauge))
     }
 
     /// nodetool, or what runs it.

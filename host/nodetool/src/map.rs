@@ -99,7 +99,7 @@ async fn read_once(
     if !unknown.is_empty() {
         let ranges = all_ranges(nodetool, seed, unknown).await?;
         let topology = Topology::from_ranges(rows, cluster, ring, ranges, given).map_err(misfit)?;
-        return Ok(ClusterMap { topology, notes });
+        return Ok(ClusterMap { topology, notes, from_tables: false });
     }
     Topology::check_by_hand(&cluster.keyspaces, given).map_err(misfit)?;
     let compared = worth_comparing(&cluster, &rows, &ring);
@@ -112,7 +112,7 @@ async fn read_once(
         let id = topology.by_address(address).ok_or_else(unknown).map_err(misfit)?;
         topology.metadata_service.push(id);
     }
-    Ok(ClusterMap { topology, notes })
+    Ok(ClusterMap { topology, notes, from_tables: false })
 }
 
 /// Keyspaces whose ranges are held against the tokens: as many as are worth their time, one at

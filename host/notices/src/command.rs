@@ -68,6 +68,7 @@ impl CommandLine {
     async fn run_in(&self, directory: &Path, message: &Message) -> Result<(), String> {
         let variables = message.variables.iter();
         let mut child = Command::new("sh")
+            .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
             .args(["-c", &self.line])
             .current_dir(directory)
             .envs(variables.map(|(name, value)| (name, value)))

@@ -1,6 +1,8 @@
 //! Asking a cluster's nodes how it is.
-use crate::{BoxFuture, NodeHost, PrivateFile};
-use quorate_ring::{Address, HostId, KeyspaceName, Member, Replication, Topology};
+use crate::{
+    BoxFuture, Cql, CqlError, CqlFault, Gauge, NodeHost, OwnState, PrivateFile, SchemaTold,
+};
+use quorate_ring::{KeyspaceName, Member, Replication, Topology};
 use std::collections::BTreeMap;
 
 /// How keyspaces are replicated, as a person said it (`--rf`).
@@ -13,26 +15,8 @@ pub struct ClusterMap {
     pub topology: Topology,
     /// What a person should know of how it was read.
     pub notes: Vec<String>,
-}
-
-/// What a node tells of itself.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnState {
-    /// Who it is.
-    pub host_id: HostId,
-    /// Whether it accepts CQL clients.
-    pub serving: bool,
-    /// Its gossip generation (seconds since 1970): changes with every start of its process.
-    pub generation: u64,
-}
-
-/// The schema versions as one node learnt them from all others.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SchemaTold {
-    /// Versions and who has them. Nodes that can't be reached are in none.
-    pub versions: BTreeMap<String, Vec<Address>>,
-    /// Releases and who runs them, as far as they are known.
-    pub releases: BTreeMap<String, Vec<Address>>,
+    /// The tokens are those of one node's system tables, and nothing has confirmed them yet.
+    pub from_tables: bool,
 }
 
 /// What kind of fault keeps a node from telling.
@@ -90,6 +74,17 @@ impl ClusterError {
     }
 }
 
+impl From<CqlError> for ClusterError {
+    fn from(CqlError { fault, message, hint }: CqlError) -> Self {
+        let fault = match fault {
+            CqlFault::Unreached => ClusterFault::Unreached,
+            CqlFault::Unauthorised | CqlFault::Refused => ClusterFault::Refused,
+            CqlFault::Closed | CqlFault::Mute | CqlFault::Untold => ClusterFault::Failed,
+        };
+        Self { fault, message, hint }
+    }
+}
+
 /// The command line of a program that an action runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandLine {
@@ -108,6 +103,15 @@ pub trait Cluster: Send + Sync {
         seed: &'a NodeHost,
         given: &'a GivenReplications,
     ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>>;
+
+    /// The same, without believing any system table.
+    fn map_by_nodetool<'a>(
+        &'a self,
+        seed: &'a NodeHost,
+        given: &'a GivenReplications,
+    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
+        self.map(seed, given)
+    }
 
     /// How the members of the ring look to a node.
     fn view<'a>(
@@ -133,6 +137,18 @@ pub trait Cluster: Send + Sync {
 
     /// The release that a node runs.
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>>;
+
+    /// What a gauge of a node shows.
+    fn measure<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        gauge: Gauge,
+    ) -> BoxFuture<'a, Result<u64, ClusterError>>;
+
+    /// The nodes' CQL ports; none where only nodetool is asked.
+    fn cql(&self) -> Option<&dyn Cql> {
+        None
+    }
 
     /// The program that has to be on every node for all this.
     fn program(&self) -> &str;

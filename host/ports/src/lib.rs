@@ -4,6 +4,7 @@ mod clock;
 mod cluster;
 mod command;
 mod control;
+mod cql;
 mod fence;
 mod lease;
 mod logins;
@@ -13,15 +14,19 @@ mod private;
 mod receiver;
 mod store;
 mod strategy;
+mod told;
 mod transport;
 
 pub use clock::{Clock, UnixMs};
 pub use cluster::{
-    Cluster, ClusterError, ClusterFault, ClusterMap, CommandLine, GivenReplications, OwnState,
-    SchemaTold,
+    Cluster, ClusterError, ClusterFault, ClusterMap, CommandLine, GivenReplications,
 };
 pub use command::{CommandError, CommandHost, ComponentKind, HostCalls, RunInput, STUBS};
 pub use control::Control;
+pub use cql::{
+    CQL_PASSWORD_VARIABLE, Cql, CqlAnswer, CqlConnection, CqlError, CqlFault, CqlNode, Differences,
+    Heartbeats, Pushed, Subscription,
+};
 pub use fence::{Fence, SharedPlace, Tenant, Victim};
 pub use lease::{Lease, Leases};
 pub use logins::Logins;
@@ -34,12 +39,13 @@ pub use quorate_journal::{
     PastAction, Work, WorkKind,
 };
 pub use quorate_schedule::{
-    Detaching, Holder, Instructed, Instruction, JobId, LeaseAnswer, LiveAction, NodeKey, Outcome,
-    Probe, Sharer, Skew,
+    Detaching, Gauge, Holder, Instructed, Instruction, JobId, LeaseAnswer, LiveAction, NodeKey,
+    Outcome, Probe, Sharer, Skew,
 };
 pub use receiver::{Message, Receiver};
 pub use store::{Store, StoreError};
 pub use strategy::{StrategyAnswer, StrategyHost};
+pub use told::{OwnState, SchemaTold};
 pub use transport::{
     Action, ActionEnd, ActionWatch, Answer, FaultKind, Program, Query, ReadyNode, Transport,
     TransportError,

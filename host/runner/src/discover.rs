@@ -1,8 +1,14 @@
 //! Reading the ring from one node.
 use crate::whereabouts::Whereabouts;
-use quorate_ports::{Cluster, ClusterError, ClusterFault, ClusterMap, GivenReplications, NodeHost};
+use quorate_ports::{
+    Cluster, ClusterError, ClusterFault, ClusterMap, CqlNode, GivenReplications, NodeHost,
+};
 use quorate_ring::{NodeId, Topology};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
+use tokio::time::timeout;
+
+/// How long another node's tables are waited for.
+const COMPARING: Duration = Duration::from_secs(10);
 
 /// The cluster and who described it.
 #[derive(Clone, Debug)]
@@ -15,6 +21,8 @@ pub struct Discovered {
     pub passed_over: Vec<String>,
     /// What a person should know of how it was read.
     pub notes: Vec<String>,
+    /// The tokens are those of the seed's system tables: see [`cross_check`].
+    pub from_tables: bool,
 }
 
 /// A cluster that can't be read. Nothing was touched.
@@ -53,9 +61,15 @@ pub async fn discover(
     let mut failures = Vec::new();
     for seed in seeds {
         match cluster.map(seed, given).await {
-            Ok(ClusterMap { topology, notes }) => {
+            Ok(ClusterMap { topology, notes, from_tables }) => {
                 let passed_over = failures.iter().map(ToString::to_string).collect();
-                return Ok(Discovered { topology, seed: seed.clone(), passed_over, notes });
+                return Ok(Discovered {
+                    topology,
+                    seed: seed.clone(),
+                    passed_over,
+                    notes,
+                    from_tables,
+                });
             }
             Err(error) if error.fault == ClusterFault::Unusable => {
                 return Err(DiscoverError::Unusable(error));
@@ -64,6 +78,42 @@ pub async fn discover(
         }
     }
     Err(DiscoverError::NoSeed(failures))
+}
+
+/// Holds a map from one node's tables against the tables of two `others`. Where their tokens differ,
+/// or neither answers, nodetool reads the map: it shows the ring by which Cassandra routes.
+///
+/// # Errors
+/// nodetool can't read the map.
+pub async fn cross_check(
+    cluster: &dyn Cluster,
+    found: &mut Discovered,
+    others: &[CqlNode],
+    given: &GivenReplications,
+) -> Result<(), ClusterError> {
+    let wanted = found.from_tables && found.topology.nodes.len() > 1;
+    let Some(cql) = cluster.cql().filter(|_| wanted) else { return Ok(()) };
+    let topology = &found.topology;
+    let ask = |place: usize| async move {
+        let node = others.get(place)?;
+        let told = async { cql.connect(node).await?.differences(topology).await };
+        timeout(COMPARING, told).await.ok()?.ok()
+    };
+    let (one, other) = tokio::join!(ask(0), ask(1));
+    let told: Vec<_> = one.into_iter().chain(other).collect();
+    found.notes.extend(told.iter().filter_map(|told| told.ghosts.clone()));
+    let why = match told.iter().find_map(|told| told.tokens.as_ref()) {
+        Some(differ) => format!("compared with {}, {differ}", found.seed.host),
+        None if told.is_empty() => {
+            format!("no other node confirmed the tables of {}", found.seed.host)
+        }
+        None => return Ok(()),
+    };
+    let map = cluster.map_by_nodetool(&found.seed, given).await?;
+    (found.topology, found.from_tables) = (map.topology, false);
+    found.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
+    found.notes.extend(map.notes);
+    Ok(())
 }
 
 /// Reads the cluster anew from the first of these nodes that answers, whatever keeps the others.
@@ -78,12 +128,17 @@ pub(crate) async fn read_anew(
 ) -> Result<Topology, String> {
     let mut why = "no node is left to ask".to_owned();
     for node in nodes {
-        let read = match whereabouts.reach(*node).await {
-            Ok(target) => cluster.map(&target, given).await,
-            Err(error) => Err(error),
+        let read = async {
+            let seed = whereabouts.reach(*node).await?;
+            let ClusterMap { topology, notes, from_tables } = cluster.map(&seed, given).await?;
+            let mut found =
+                Discovered { topology, seed, passed_over: Vec::new(), notes, from_tables };
+            let others: Vec<CqlNode> =
+                nodes.iter().filter(|id| *id != node).map(|id| whereabouts.port_of(*id)).collect();
+            cross_check(cluster, &mut found, &others, given).await.map(|()| found.topology)
         };
-        match read {
-            Ok(map) => return Ok(map.topology),
+        match read.await {
+            Ok(topology) => return Ok(topology),
             Err(error) => why = error.whole(),
         }
     }

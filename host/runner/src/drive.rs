@@ -11,6 +11,7 @@ use crate::{
     host_calls::{Forgets, HandedOn, Note, log},
     journal::Journal,
     kept_outputs::Kept,
+    lookout::Lookout,
     rounds::Rounds,
     stop::{Stop, left},
     strategy::{groups, strategy_view},
@@ -118,11 +119,13 @@ pub async fn drive(
     let journal =
         Journal::new(created.job.clone(), store, clock, live, stop.clone(), blobs, broken);
     let whereabouts = Arc::new(Whereabouts::new(deps.cluster.clone(), journal.clone(), roster));
+    let lookout = Lookout::new(deps.cluster.clone(), whereabouts.clone(), deps.clock.clone());
     let rounds = Arc::new(Rounds::new(
         deps.cluster.clone(),
         job.topology().clone(),
         whereabouts.clone(),
         deps.clock.clone(),
+        lookout.signs.clone(),
     ));
     let naps = Naps::new(deps.clock.clone());
     let driver = Driver {
@@ -133,6 +136,7 @@ pub async fn drive(
         journal,
         whereabouts,
         rounds,
+        lookout,
         notes,
         inbox,
         round: None,
@@ -167,6 +171,7 @@ struct Driver {
     journal: Journal,
     whereabouts: Arc<Whereabouts>,
     rounds: Arc<Rounds>,
+    lookout: Lookout,
     notes: mpsc::UnboundedSender<Note>,
     inbox: mpsc::UnboundedReceiver<Note>,
     /// At most one.
@@ -241,6 +246,8 @@ impl Driver {
                     continue;
                 }
             }
+            // No start is decided while a sign waits to be heard.
+            self.job.hear(&self.lookout.signs.borrow_and_update());
             let event = match woken {
                 Woken::Note(Note::Event(event)) => {
                     if let Event::PutBack(node) | Event::Fenced(node, _) = event {
@@ -279,6 +286,11 @@ impl Driver {
                         self.waiters.insert(node, waiter);
                     }
                     Event::WaitHealthy(node)
+                }
+                Woken::Note(Note::WhichGate(node, asker)) => {
+                    // The run may have ended meanwhile.
+                    let _ = asker.send(self.job.nodes()[&node].gate.clone());
+                    Event::Tick
                 }
                 Woken::Note(Note::Broken(error)) => return Err(error.into()),
                 Woken::Round(Ok(round)) => Event::Observed(round),
@@ -366,6 +378,7 @@ impl Driver {
                 _ => Woken::Time,
             },
             Ok(()) = self.stop.changed() => Woken::Stop(*self.stop.borrow_and_update()),
+            Ok(()) = self.lookout.signs.changed() => Woken::Time,
             () = self.naps.until(deadline) => Woken::Time,
         }
     }
@@ -376,6 +389,12 @@ impl Driver {
         let mut records = Vec::new();
         let mut over = None;
         let decided = self.now();
+        // Before any start: a node that goes is no reporter any more.
+        if self.deps.cluster.cql().is_some()
+            && let Some(request) = self.job.lookout()
+        {
+            self.lookout.follow(&request);
+        }
         while let Some(effect) = self.job.poll() {
             if let Effect::Record(transition) = effect {
                 let at = self.now();
@@ -452,8 +471,8 @@ impl Driver {
         let topology = self.job.topology().clone();
         self.whereabouts.follow(topology.clone());
         let (cluster, whereabouts) = (self.deps.cluster.clone(), self.whereabouts.clone());
-        let clock = self.deps.clock.clone();
-        self.rounds = Arc::new(Rounds::new(cluster, topology, whereabouts, clock));
+        let (clock, signs) = (self.deps.clock.clone(), self.lookout.signs.clone());
+        self.rounds = Arc::new(Rounds::new(cluster, topology, whereabouts, clock, signs));
         // It is of the old map: its nodes may be others.
         self.round = None;
     }

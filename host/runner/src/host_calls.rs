@@ -13,7 +13,7 @@ use quorate_ports::{
     Nonce, Part, StoreError, Transport, Work,
 };
 use quorate_ring::{Member, NodeId};
-use quorate_schedule::{Event, Outcome};
+use quorate_schedule::{Event, GateFailure, Outcome};
 use serde::Serialize;
 use std::sync::{
     Arc, Mutex, MutexGuard, PoisonError,
@@ -44,6 +44,8 @@ pub(crate) enum Note {
     Ended { node: NodeId, attempt: u32, outcome: Outcome, unknown: bool },
     /// Wake this run when the node is healthy.
     Healthy(NodeId, oneshot::Sender<()>),
+    /// Tell this run which gate of the node failed last.
+    WhichGate(NodeId, oneshot::Sender<Option<GateFailure>>),
     /// Wake this run, which was interrupted, when it may touch the node again.
     GoOn(NodeId, oneshot::Sender<()>),
     /// This run can't go on, and why, as a code and in words: end it.
@@ -287,6 +289,15 @@ impl NodeCalls {
         Ok(facts)
     }
 
+    /// The end of a wait whose time is over, with the gate that fails, if a round has found one.
+    async fn not_healthy(&self, limit_ms: u64) -> CallError {
+        let (asker, told) = oneshot::channel();
+        let _ = self.notes.send(Note::WhichGate(self.node, asker));
+        let Ok(Some(failure)) = told.await else { return CallError::TimedOut(limit_ms) };
+        let why = failure.text(&self.whereabouts.topology());
+        CallError::NotHealthy { limit_ms, gate: failure.kind().into(), why }
+    }
+
     async fn wait_healthy(&self, timeout_ms: Option<u64>) -> Result<WaitResult, CallError> {
         if !self.observes {
             let what = "with --impact none nodes aren't observed: there is no health to wait for";
@@ -301,7 +312,7 @@ impl NodeCalls {
                 biased;
                 woken = woken => woken.is_ok(),
                 () = until(&*self.journal.clock, began.saturating_add(limit)) => {
-                    return Err(CallError::TimedOut(limit));
+                    return Err(self.not_healthy(limit).await);
                 }
             },
         };

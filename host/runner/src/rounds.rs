@@ -1,17 +1,22 @@
 //! One observation round: every observer and every waiting node asked at the same time.
 mod members;
 
-use self::members::{Places, by_address, places, schema_view, statuses};
+pub(crate) use self::members::statuses;
+use self::members::{Places, by_address, places, schema_view};
 use crate::{
+    Questions,
     schema::Tellers,
     whereabouts::{Whereabouts, shown_elsewhere},
 };
 use quorate_ports::{Clock, Cluster, ClusterError, ClusterFault, OwnState, SchemaTold};
 use quorate_ring::{Member, NodeId, RingShape, Topology};
-use quorate_schedule::{Patience, Question, RingView, Round, RoundRequest, SelfAnswer, SelfView};
+use quorate_schedule::{
+    Gauge, Measurements, Patience, Question, RingView, Round, RoundRequest, SelfAnswer, SelfView,
+    Signs,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 use tokio::{
@@ -19,6 +24,8 @@ use tokio::{
     task::JoinSet,
     time::{Instant, sleep_until, timeout},
 };
+
+type Own = Result<OwnState, ClusterError>;
 
 /// What a round needs. Shared, so that a round runs beside everything else.
 pub(crate) struct Rounds {
@@ -30,6 +37,9 @@ pub(crate) struct Rounds {
     /// round doesn't ask.
     pub(crate) hurry: watch::Sender<bool>,
     tellers: Arc<Tellers>,
+    signs: watch::Receiver<Signs>,
+    /// When nodetool was last asked about a node whose CQL port is closed, and what came of it.
+    closed: Mutex<BTreeMap<NodeId, (u64, Own)>>,
 }
 
 /// How long those are waited for who haven't answered when most observers have, if anybody gains by
@@ -40,6 +50,9 @@ const HURRY: Duration = Duration::from_secs(3);
 /// How often a node that doesn't serve yet is asked again while a round waits for another.
 const AGAIN: Duration = Duration::from_secs(2);
 
+/// A node whose CQL port is closed is spared a nodetool for so many milliseconds: it is starting.
+const SPARED_MS: u64 = 20_000;
+
 /// Of a node that a round didn't wait for.
 const LATE: &str = "no answer in time: within 10 s of the others', or 3 s where a node would start; what keeps its \
                     nodetool?";
@@ -47,10 +60,11 @@ const LATE: &str = "no answer in time: within 10 s of the others', or 3 s where 
 enum Answer {
     View(Result<(RingView, Places), ClusterError>),
     Schema(Result<Option<(NodeId, SchemaTold)>, ClusterError>),
-    Own(NodeId, Result<OwnState, ClusterError>),
+    Own(NodeId, Own),
     OwnView(NodeId, Result<Vec<Member>, ClusterError>),
     Streams(NodeId, Result<Vec<String>, ClusterError>),
     Generation(NodeId, Result<Option<u64>, ClusterError>),
+    Measured(NodeId, Gauge, Result<u64, ClusterError>),
 }
 
 /// What has come in.
@@ -68,6 +82,7 @@ struct Answers {
     own_views: BTreeMap<NodeId, Result<Vec<Member>, String>>,
     streams: BTreeMap<NodeId, Result<Vec<String>, String>>,
     generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
+    measured: Measurements,
     failures: Vec<String>,
     /// A node was asked in vain, and not because its Cassandra is starting.
     gone: bool,
@@ -98,6 +113,9 @@ impl Answers {
             }
             Answer::Streams(node, answer) => {
                 self.streams.insert(node, answer.map_err(told));
+            }
+            Answer::Measured(node, gauge, answer) => {
+                self.measured.insert((node, gauge), answer.map_err(told));
             }
             Answer::Generation(node, answer) => {
                 self.generations.insert(node, answer.map_err(told));
@@ -163,9 +181,11 @@ impl Rounds {
         topology: Arc<Topology>,
         whereabouts: Arc<Whereabouts>,
         clock: Arc<dyn Clock>,
+        signs: watch::Receiver<Signs>,
     ) -> Self {
         let tellers = Arc::new(Tellers::new(cluster.clone(), whereabouts.clone()));
-        Self { cluster, topology, whereabouts, clock, hurry: watch::Sender::new(false), tellers }
+        let (hurry, closed) = (watch::Sender::new(false), Mutex::default());
+        Self { cluster, topology, whereabouts, clock, hurry, tellers, signs, closed }
     }
 
     /// Makes a round; none where it was cut short before anybody was asked for more than their own:
@@ -221,7 +241,14 @@ impl Asking {
     fn ask_first(&mut self, id: NodeId) {
         self.pending.insert(id);
         let rounds = self.rounds.clone();
-        self.tasks.spawn(async move { Answer::Own(id, rounds.own(id).await) });
+        let must_serve = self.request.questions.contains(&Question::Serving);
+        self.tasks.spawn(async move {
+            let own = match must_serve {
+                true => rounds.own_sparingly(id).await,
+                false => rounds.own(id).await.map(|own| OwnState { serving: true, ..own }),
+            };
+            Answer::Own(id, own)
+        });
     }
 
     /// Asks a node that serves for the rest of its own.
@@ -249,6 +276,11 @@ impl Asking {
         let tellers = if blind { &self.request.subjects } else { &self.request.observers };
         let told = self.rounds.tellers.clone().ask(tellers.clone());
         self.tasks.spawn(async move { Answer::Schema(told.await) });
+        for (id, gauge) in self.request.gauges.clone() {
+            let rounds = self.rounds.clone();
+            let value = async move { rounds.questions(id).await?.measure(gauge).await };
+            self.tasks.spawn(async move { Answer::Measured(id, gauge, value.await) });
+        }
         for id in self.request.starters.clone() {
             let rounds = self.rounds.clone();
             self.tasks.spawn(async move { Answer::Generation(id, rounds.generation(id).await) });
@@ -382,7 +414,9 @@ impl Asking {
         let Answers { own, own_views, streams, generations, .. } = &self.answers;
         let told = |id: &NodeId| {
             let rest = matches!((own_views.get(id), streams.get(id)), (Some(Ok(_)), Some(Ok(_))));
-            own.contains_key(id) && self.answers.serves(*id) && rest
+            let mut gauges = self.request.gauges.iter().filter(|(node, _)| node == id);
+            let measured = gauges.all(|gauge| self.answers.measured.contains_key(gauge));
+            own.contains_key(id) && self.answers.serves(*id) && rest && measured
         };
         self.request.subjects.iter().any(told) || generations.values().any(Result::is_ok)
     }
@@ -395,7 +429,9 @@ impl Asking {
         let RoundRequest { subjects, starters, .. } = &self.request;
         let generations = &self.answers.generations;
         let unread = |id: &NodeId| self.asked.is_some() && !generations.contains_key(id);
-        subjects.iter().any(|id| self.answers.lacks(*id)) || starters.iter().any(unread)
+        let measures =
+            self.asked.is_some() && self.answers.measured.len() < self.request.gauges.len();
+        measures || subjects.iter().any(|id| self.answers.lacks(*id)) || starters.iter().any(unread)
     }
 
     fn finish(mut self) -> Result<Round, String> {
@@ -412,7 +448,8 @@ impl Asking {
             self.answers.own(*node, &self.rounds.topology, lost)
         };
         let selves = self.request.subjects.iter().map(own).collect();
-        let Answers { mut views, schema, places, mut generations, times, .. } = self.answers;
+        let Answers { mut views, schema, places, mut generations, mut measured, times, .. } =
+            self.answers;
         let schema = schema.map(|(teller, told)| {
             // Where the teller shows a node counts, or else another: the map may have it where it
             // was.
@@ -421,11 +458,22 @@ impl Asking {
         });
         let starters = self.request.starters.iter();
         let generations = starters.map(|node| (*node, in_time(generations.remove(node)))).collect();
+        let gauges = self.request.gauges.iter();
+        let measured = gauges.map(|gauge| (*gauge, in_time(measured.remove(gauge)))).collect();
         views.sort_by_key(|view| view.observer);
         let seen = times.get(observers / 2).copied().unwrap_or(ended);
         let asked = self.asked.unwrap_or(self.began);
-        let mut round =
-            Round { began: self.began, asked, ended, seen, views, schema, selves, generations };
+        let mut round = Round {
+            began: self.began,
+            asked,
+            ended,
+            seen,
+            views,
+            schema,
+            selves,
+            generations,
+            measured,
+        };
         self.rounds.doubt_stopped(&mut round);
         Ok(round)
     }
@@ -472,12 +520,37 @@ impl Rounds {
         Ok((view, places(&self.topology, &members)))
     }
 
+    async fn questions(&self, node: NodeId) -> Result<Questions<'_>, ClusterError> {
+        let reached = self.whereabouts.reach(node).await?;
+        Ok(Questions { cluster: &*self.cluster, topology: &self.topology, node, reached })
+    }
+
     /// What a node tells of itself; who answers is who was meant.
-    async fn own(&self, node: NodeId) -> Result<OwnState, ClusterError> {
-        let target = &self.whereabouts.reach(node).await?;
-        let own = self.cluster.own(target).await?;
-        self.whereabouts.is_meant(node, target, &own.host_id)?;
+    async fn own(&self, node: NodeId) -> Own {
+        let questions = self.questions(node).await?;
+        let own = questions.own().await?;
+        self.whereabouts.is_meant(node, &questions.reached, &own.host_id)?;
         Ok(own)
+    }
+
+    /// The same, but while the lookout finds the node's port closed, nodetool is only asked now and
+    /// then for the reason.
+    async fn own_sparingly(&self, node: NodeId) -> Own {
+        let Some(since) = self.signs.borrow().closed_since(node) else {
+            return self.own(node).await;
+        };
+        let closed = || self.closed.lock().unwrap_or_else(PoisonError::into_inner);
+        let (message, hint) = ("its CQL port is closed".into(), String::new());
+        let starting = Err(ClusterError { fault: ClusterFault::Starting, message, hint });
+        let known = closed().get(&node).filter(|(at, _)| *at >= since).cloned();
+        let (at, own) = known.unwrap_or((since, starting));
+        // An old answer may hold a node, and never helps to confirm one.
+        if self.clock.now() < at + SPARED_MS && !own.as_ref().is_ok_and(|own| own.serving) {
+            return own;
+        }
+        let own = self.own(node).await;
+        closed().insert(node, (self.clock.now(), own.clone()));
+        own
     }
 
     /// How the ring looks to a node.
@@ -487,7 +560,7 @@ impl Rounds {
 
     /// The streams of a node that change who owns what.
     async fn streams(&self, node: NodeId) -> Result<Vec<String>, ClusterError> {
-        self.cluster.streams(&self.whereabouts.reach(node).await?).await
+        self.questions(node).await?.streams().await
     }
 
     /// A node's gossip generation; absent where it is said that no Cassandra runs there: the

@@ -1,5 +1,5 @@
 //! Who tells a round the schema versions.
-use crate::whereabouts::Whereabouts;
+use crate::{Questions, whereabouts::Whereabouts};
 use quorate_ports::{Cluster, ClusterError, SchemaTold};
 use quorate_ring::NodeId;
 use std::{
@@ -84,8 +84,9 @@ impl Tellers {
             std::future::pending().await
         };
         let ask = async {
-            let target = self.whereabouts.reach(teller).await?;
-            Ok((teller, self.cluster.schema(&target).await?))
+            let reached = self.whereabouts.reach(teller).await?;
+            let (cluster, topology) = (&*self.cluster, &*self.whereabouts.topology());
+            Ok((teller, Questions { cluster, topology, node: teller, reached }.schema().await?))
         };
         let told = tokio::select! {
             told = ask => told,

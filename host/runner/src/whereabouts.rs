@@ -4,7 +4,7 @@
 use crate::{clock_wait::Naps, find::find, journal::Journal, moved_nodes::shown_now};
 use quorate_contract::{NodeFacts, NodeState};
 use quorate_journal::{NodeHost, Record, Roster};
-use quorate_ports::{Cluster, ClusterError, ClusterFault, StoreError};
+use quorate_ports::{Cluster, ClusterError, ClusterFault, CqlNode, StoreError};
 use quorate_ring::{Address, HostId, Member, Node, NodeId, Topology};
 use std::{
     collections::BTreeMap,
@@ -106,6 +106,11 @@ impl Whereabouts {
     /// How each node is called and reached.
     pub(crate) fn targets(&self) -> Arc<[NodeHost]> {
         self.now().targets.clone()
+    }
+
+    /// A node's CQL port, where the node was last known to be.
+    pub(crate) fn port_of(&self, node: NodeId) -> CqlNode {
+        CqlNode::new(&self.target(node), self.topology().node(node))
     }
 
     /// The newest map.

@@ -1,4 +1,5 @@
 //! Why a node isn't confirmed yet.
+use crate::{Excess, Suspicion};
 use alloc::{format, string::String};
 use quorate_ring::{HostId, NodeId, NodeStatus, Topology};
 use serde::{Deserialize, Serialize};
@@ -40,6 +41,10 @@ pub enum GateFailure {
     Streaming(String),
     /// Its process is still the one from before the command.
     SameProcess,
+    /// A gauge of the node isn't below its limit.
+    Excess(Excess),
+    /// The lookout saw a sign against the node.
+    Suspected(Suspicion),
     /// There was no usable round; why.
     NoRound(String),
     /// Its address is another node's now: its Cassandra began as a new one, without its data.
@@ -64,6 +69,8 @@ impl GateFailure {
             Self::NoSchema => "no-schema",
             Self::Streaming(_) => "streaming",
             Self::SameProcess => "same-process",
+            Self::Excess(excess) => excess.gauge.gate(),
+            Self::Suspected(_) => "suspected",
             Self::NoRound(_) => "no-round",
             Self::OtherNode { .. } => "other-node",
         }
@@ -95,6 +102,8 @@ impl GateFailure {
             Self::NoSchema => String::from("nobody could tell the schema versions"),
             Self::Streaming(stream) => format!("it streams: {stream}"),
             Self::SameProcess => String::from("its Cassandra is the same process as before"),
+            Self::Excess(excess) => format!("it {}", excess.text()),
+            Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
             Self::NoRound(why) => format!("the cluster can't be observed: {why}"),
             Self::OtherNode { was, is } => format!(
                 "it came back as another node (host id {is}, it was {was}): was its data directory \

@@ -2,11 +2,10 @@
 //!
 //! A new gate is a variant of [`Gate`] and its arms below: what has to be asked for it, when it
 //! holds, and whose outcome waives it. Flags, manifests, journals and rounds follow from these.
-use crate::{GateFailure, Outcome, Round, SelfAnswer};
+use crate::{Excess, GateFailure, Gauge, Outcome, Round, SelfAnswer};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
-    string::{String, ToString},
-    vec::Vec,
+    string::String,
 };
 use core::{fmt, str::FromStr};
 use quorate_ring::{NodeId, NodeStatus};
@@ -28,6 +27,10 @@ pub enum Gate {
     Streams,
     /// The Cassandra process is another one than before the command.
     NewProcess,
+    /// Each release has one schema version, however many there were before the job.
+    SchemaAgreed,
+    /// A gauge of the node is below this limit.
+    Below(Gauge, u64),
 }
 
 /// What a waiting node, or an observer, is asked in a round.
@@ -35,9 +38,10 @@ pub enum Gate {
 pub enum Question {
     /// The observers: how the cluster looks to them.
     Views,
-    /// The node: whether it serves, and its gossip generation. Whoever doesn't serve is asked for
-    /// nothing else.
+    /// The node: its gossip generation.
     Info,
+    /// The node: whether it serves. Whoever doesn't serve is asked for nothing else.
+    Serving,
     /// The node: how the cluster looks to it.
     OwnView,
     /// An observer: which schema versions there are.
@@ -48,14 +52,13 @@ pub enum Question {
 
 /// Not the name of a gate that can be asked for.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no gate {name}; there are: {}", known().join(", "))]
+#[error(
+    "there is no gate {name}; there are: new-process, schema-agreed, no-repair, no-streams, \
+     pending-compactions<N, hints<N, latency<Nms, with N above 0"
+)]
 pub struct UnknownGate {
     /// What was asked for.
     pub name: String,
-}
-
-fn known() -> Vec<String> {
-    Gate::OPTIONAL.iter().map(ToString::to_string).collect()
 }
 
 impl Gate {
@@ -63,50 +66,72 @@ impl Gate {
     pub const ALWAYS: [Self; 5] =
         [Self::Up, Self::Serving, Self::SeesOthers, Self::Schema, Self::Streams];
 
-    /// Those that a person (`--gate`) or a command asks for.
-    pub const OPTIONAL: [Self; 1] = [Self::NewProcess];
+    /// One of each kind that a person (`--gate`) or a command asks for.
+    pub const OPTIONAL: [Self; 7] = [
+        Self::NewProcess,
+        Self::SchemaAgreed,
+        Self::Below(Gauge::Repairs, 1),
+        Self::Below(Gauge::Streams, 1),
+        Self::Below(Gauge::Compactions, 1),
+        Self::Below(Gauge::Hints, 1),
+        Self::Below(Gauge::Latency, 1),
+    ];
 
-    /// What it asks for, in a few words.
-    pub fn summary(self) -> &'static str {
+    /// The gate's name without a limit, as `--no-gate` takes it.
+    pub fn name(self) -> &'static str {
         match self {
-            Self::Up => "Every observer shows it as up",
-            Self::Serving => "It accepts CQL clients",
-            Self::SeesOthers => "It sees every node that its observers see",
-            Self::Schema => "The schema has settled",
-            Self::Streams => "No range is streamed to it or from it",
-            Self::NewProcess => "Its Cassandra process is another one than before the command",
+            Self::Up => "up",
+            Self::Serving => "serving",
+            Self::SeesOthers => "sees-others",
+            Self::Schema => "schema",
+            Self::Streams => "streams",
+            Self::NewProcess => "new-process",
+            Self::SchemaAgreed => "schema-agreed",
+            Self::Below(gauge, _) => gauge.gate(),
         }
     }
 
-    /// What has to be asked in a round to judge it.
+    /// What has to be asked in a round to judge it, beside its gauge.
     pub fn asks(self) -> &'static [Question] {
         match self {
             Self::Up => &[Question::Views],
-            Self::Serving | Self::NewProcess => &[Question::Info],
+            Self::Serving => &[Question::Serving],
+            Self::NewProcess => &[Question::Info],
             Self::SeesOthers => &[Question::Views, Question::OwnView],
-            Self::Schema => &[Question::Schema],
+            Self::Schema | Self::SchemaAgreed => &[Question::Schema],
             Self::Streams => &[Question::Streams],
+            Self::Below(..) => &[],
         }
+    }
+
+    /// The gauge that the gate limits, and the limit.
+    pub fn limit(self) -> Option<(Gauge, u64)> {
+        if let Self::Below(gauge, limit) = self { Some((gauge, limit)) } else { None }
+    }
+
+    /// Whether a gate that held in a round is taken to hold on, while the lookout sees no sign
+    /// against the node. A gauge moves without any sign.
+    pub(crate) fn lasts_between_rounds(self) -> bool {
+        self.limit().is_none()
+    }
+
+    /// The shortest stable time with which the gate means anything, in milliseconds. Cassandra
+    /// shows the newest file of hints only once it delivers the file, and looks every 10 s for
+    /// nodes that are back.
+    pub fn least_stable_ms(self) -> u64 {
+        if matches!(self, Self::Below(Gauge::Hints, _)) { 12_000 } else { 0 }
     }
 
     /// Whether the node's gossip generation must be known before its command.
     pub fn needs_generation(self) -> bool {
-        match self {
-            Self::NewProcess => true,
-            Self::Up | Self::Serving | Self::SeesOthers | Self::Schema | Self::Streams => false,
-        }
+        self == Self::NewProcess
     }
 
     /// Whether a node whose command ended so is confirmed without it.
     pub fn waived_by(self, outcome: Option<&Outcome>) -> bool {
-        match self {
-            // Nothing to do, or failed, perhaps before it stopped anything: the old process may
-            // stay.
-            Self::NewProcess => {
-                matches!(outcome, Some(Outcome::Skipped(_) | Outcome::Failed { .. }))
-            }
-            Self::Up | Self::Serving | Self::SeesOthers | Self::Schema | Self::Streams => false,
-        }
+        // Nothing to do, or failed, perhaps before it stopped anything: the old process may stay.
+        self == Self::NewProcess
+            && matches!(outcome, Some(Outcome::Skipped(_) | Outcome::Failed { .. }))
     }
 
     /// Whether it holds.
@@ -125,12 +150,18 @@ impl Gate {
                 false => Err(GateFailure::NotServing),
             },
             Self::SeesOthers => judged.sees_others(),
-            Self::Schema => judged.schema_settled(),
+            Self::Schema => judged.schema_settled(judged.schema_before),
+            Self::SchemaAgreed => judged.schema_settled(&BTreeMap::new()),
+            Self::Below(gauge, limit) => {
+                let value = round.measured.get(&(node, gauge)).ok_or(GateFailure::NotAsked)?;
+                Excess::of(gauge, limit, value).map(GateFailure::Excess).map_or(Ok(()), Err)
+            }
             Self::Streams => match round.own(node)?.streams.first() {
                 Some(stream) => Err(GateFailure::Streaming(stream.clone())),
                 None => Ok(()),
             },
-            Self::NewProcess => match judged.generation == Some(round.own(node)?.generation) {
+            // After `enablegossip` nodetool tells a higher generation than CQL does.
+            Self::NewProcess => match judged.generation >= Some(round.own(node)?.generation) {
                 true => Err(GateFailure::SameProcess),
                 false => Ok(()),
             },
@@ -141,25 +172,35 @@ impl Gate {
 /// The name that `--gate`, manifests and journals have.
 impl fmt::Display for Gate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Up => "up",
-            Self::Serving => "serving",
-            Self::SeesOthers => "sees-others",
-            Self::Schema => "schema",
-            Self::Streams => "streams",
-            Self::NewProcess => "new-process",
-        })
+        match self.limit() {
+            Some((gauge, limit)) => f.write_str(&gauge.below(limit)),
+            None => f.write_str(self.name()),
+        }
     }
 }
 
 impl FromStr for Gate {
     type Err = UnknownGate;
 
-    /// One that can be asked for.
-    fn from_str(name: &str) -> Result<Self, UnknownGate> {
-        let found = Self::OPTIONAL.into_iter().find(|gate| gate.to_string() == name);
-        found.ok_or_else(|| UnknownGate { name: name.into() })
+    fn from_str(text: &str) -> Result<Self, UnknownGate> {
+        parse(text).ok_or_else(|| UnknownGate { name: text.into() })
     }
+}
+
+fn parse(text: &str) -> Option<Gate> {
+    let (name, limit) = text.split_once('<').map_or((text, None), |(a, b)| (a, Some(b)));
+    let gate = Gate::ALWAYS.into_iter().chain(Gate::OPTIONAL).find(|gate| gate.name() == name)?;
+    let number = |digits: &str| digits.parse::<u32>().ok().filter(|n| *n > 0).map(u64::from);
+    let Some((gauge, _)) = gate.limit() else { return limit.is_none().then_some(gate) };
+    let limit = match gauge {
+        Gauge::Repairs | Gauge::Streams => limit.is_none().then_some(1)?,
+        Gauge::Compactions | Gauge::Hints => number(limit?)?,
+        Gauge::Latency => match limit?.strip_suffix("ms") {
+            Some(ms) => number(ms)?,
+            None => number(limit?.strip_suffix('s')?)? * 1000,
+        },
+    };
+    Some(Gate::Below(gauge, limit))
 }
 
 impl Serialize for Gate {
@@ -238,9 +279,9 @@ impl Judged<'_> {
         sees_the_others(round, node, own, self.out)
     }
 
-    fn schema_settled(&self) -> Result<(), GateFailure> {
+    fn schema_settled(&self, before: &BTreeMap<String, usize>) -> Result<(), GateFailure> {
         let schema = self.round.schema.as_ref().ok_or(GateFailure::NoSchema)?;
-        let before = |release: &str| self.schema_before.get(release).copied().unwrap_or(0).max(1);
+        let before = |release: &str| before.get(release).copied().unwrap_or(0).max(1);
         let mut counts = schema.counts().into_iter();
         match counts.find(|(release, count)| *count > before(release)) {
             Some((release, versions)) => {
@@ -251,7 +292,7 @@ impl Judged<'_> {
     }
 }
 
-/// Judges the gates that hold for every node, then the `optional` ones. `out` holds the nodes that
+/// Judges `gates` in their order. `out` holds the nodes that
 /// the job itself has out: a node needn't see those. `generation` is the node's gossip generation
 /// before the command, where it was up. `schema_before` says per release how many schema versions
 /// there were before the job.
@@ -262,10 +303,10 @@ pub fn judge(
     round: &Round,
     node: NodeId,
     out: &BTreeSet<NodeId>,
-    optional: impl IntoIterator<Item = Gate>,
+    gates: impl IntoIterator<Item = Gate>,
     generation: Option<u64>,
     schema_before: &BTreeMap<String, usize>,
 ) -> Result<(), GateFailure> {
     let judged = Judged { round, node, out, generation, schema_before };
-    Gate::ALWAYS.into_iter().chain(optional).try_for_each(|gate| gate.holds(&judged))
+    gates.into_iter().try_for_each(|gate| gate.holds(&judged))
 }

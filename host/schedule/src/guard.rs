@@ -124,6 +124,12 @@ impl Guard {
         })
     }
 
+    /// The node, then every member of its replica sets, some of them several times.
+    pub(crate) fn neighbourhood(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        let members = self.sets.of(node).iter().flat_map(|set| self.sets.members(*set));
+        core::iter::once(node).chain(members.copied())
+    }
+
     /// The least number of further members that may go out in any set of the node; absent where it
     /// is in no guarded set.
     pub fn slack(&self, outs: &Outs, node: NodeId) -> Option<u32> {
@@ -215,6 +221,9 @@ pub fn may_start(topology: &Topology, guard: &Guard, outs: &Outs, node: NodeId) 
     if let Some(status) = outs.not_up.get(&node).filter(|_| !by_job) {
         return Verdict::Hold(Reason::Unsettled(*status));
     }
+    if let Some(OutCause::Suspected(suspicion)) = outs.out.get(&node) {
+        return Verdict::Hold(Reason::Suspected(*suspicion));
+    }
     let Some(number) = guard.center[node.index()] else {
         return Verdict::Hold(Reason::Unsettled(None));
     };
@@ -292,7 +301,8 @@ impl Outs {
         }
     }
 
-    /// Replaces what was known: what the newest round showed, and which nodes this job has out.
+    /// Replaces what was known: what the newest round showed, and which nodes this job has out or
+    /// suspects.
     ///
     /// A node that joins and is up isn't out: it is no replica yet, and counts as a live one of
     /// those to come.

@@ -6,13 +6,15 @@ mod calendar;
 mod confirmation;
 mod instructions;
 mod lease;
+mod lookout;
 mod map;
+mod neighbours;
 mod rounds;
 
 use crate::{
-    End, Group, Guard, IllegalTransition, Instructed, Outcome, Outs, PassesBy, Phase, Policy,
-    Proposed, Question, Reason, Round, SchemaView, Standing, StopCause, Transition, state::State,
-    strategies::Apart,
+    End, Group, Guard, IllegalTransition, Instructed, Measurements, Outcome, Outs, PassesBy, Phase,
+    Policy, Proposed, Reason, Round, SchemaView, Signs, Standing, StopCause, Transition,
+    state::State, strategies::Apart,
 };
 use age::{Newest, Pace};
 use alloc::{
@@ -27,6 +29,7 @@ use quorate_ring::{NodeId, Topology};
 use rounds::Rounds;
 
 pub use crate::state::NodeRun;
+pub use lookout::LookoutRequest;
 
 /// What the job is told.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,51 +108,6 @@ pub enum Effect {
     Over(End),
 }
 
-/// A round that should be made.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RoundRequest {
-    /// Whom to ask for the cluster's state.
-    pub observers: Vec<NodeId>,
-    /// Whom to ask about themselves: nodes that wait for their confirmation.
-    pub subjects: Vec<NodeId>,
-    /// Those of them whose gates held at the last round: everything is asked at once. Whoever isn't
-    /// among them is asked for more once it says that it serves.
-    pub steady: BTreeSet<NodeId>,
-    /// Whose gossip generation to read: nodes that are about to start.
-    pub starters: Vec<NodeId>,
-    /// The observers' views are wanted at any rate. Otherwise they needn't be asked before one of
-    /// the subjects says that it serves: a node that is still starting.
-    pub views: bool,
-    /// What the gates of the subjects have to know.
-    pub questions: BTreeSet<Question>,
-    /// How long those are waited for who are late.
-    pub patience: Patience,
-}
-
-/// How long a round waits for those who haven't answered when most have.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Patience {
-    /// A node would start now: nobody is waited for long.
-    Hurry,
-    /// Subjects and starters are waited for no longer than observers. While a node waits for what
-    /// only a round can tell, every second round is like this: a node that hangs can't delay these,
-    /// and a slow node has its time in the others.
-    Brief,
-    /// Subjects and starters are waited for, until somebody gains by the round's end.
-    #[default]
-    Usual,
-    /// Subjects and starters are waited for, whoever gains by the round's end: some gave no answer
-    /// in the newest rounds, in which nobody was healthy.
-    Long,
-}
-
-impl Patience {
-    /// Whether single nodes aren't waited for as long as nodetool may take.
-    pub fn is_short(self) -> bool {
-        matches!(self, Self::Hurry | Self::Brief)
-    }
-}
-
 /// A job that can't be made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JobError {
@@ -177,6 +135,15 @@ pub struct Job {
     pace: Pace,
     /// Gossip generations of nodes that were about to start, and when they were read.
     generations: BTreeMap<NodeId, (u64, Result<Option<u64>, String>)>,
+    /// What the newest usable round measured.
+    measured: Measurements,
+    /// What the lookout knows, and who pushes events to it.
+    signs: Signs,
+    reporters: BTreeSet<NodeId>,
+    /// Nothing has changed since the lookout was told where to look.
+    lookout_is_posted: bool,
+    /// When the next stable time ends that the lookout sees to.
+    stable_at: Option<u64>,
     round_error: Option<String>,
     rounds: Rounds,
     /// Since when a node may be judged healthy, and since when its gates hold.
@@ -214,6 +181,10 @@ struct Holding {
     ended: u64,
     /// When the newest had ended.
     newest: u64,
+    /// When the observers of the newest round were asked in which the node answered.
+    proved: u64,
+    /// In that round the node showed as up whom its observers did, the job's own nodes as well.
+    shows_all: bool,
 }
 
 impl Holding {
@@ -260,6 +231,11 @@ impl Job {
             newest: None,
             pace: Pace::default(),
             generations: BTreeMap::new(),
+            measured: Measurements::new(),
+            signs: Signs::default(),
+            reporters: BTreeSet::new(),
+            lookout_is_posted: false,
+            stable_at: None,
             round_error: None,
             rounds: Rounds::default(),
             watched: BTreeMap::new(),
@@ -468,10 +444,8 @@ impl Job {
             | PassesBy::Person
             | PassesBy::Never => None,
         };
-        timeouts
-            .chain(self.holds.values().filter_map(passes))
-            .chain(self.calendar.next_change())
-            .min()
+        let others = self.calendar.next_change().into_iter().chain(self.stable_at);
+        timeouts.chain(self.holds.values().filter_map(passes)).chain(others).min()
     }
 
     fn phase(&self, node: NodeId) -> Option<Phase> {
@@ -485,6 +459,7 @@ impl Job {
         let made = self.state.apply(&transition, now, self.policy.observes());
         debug_assert_eq!(made, Ok(()));
         if made.is_ok() {
+            self.lookout_is_posted = false;
             self.follow(&transition);
             self.effects.push_back(Effect::Record(transition));
         }
@@ -522,6 +497,7 @@ impl Job {
         if self.state.end.is_some() {
             return;
         }
+        self.follow_signs(now);
         self.start_allowed(now);
         self.record_holds(now);
         self.finish(now);
@@ -531,6 +507,7 @@ impl Job {
     fn start_allowed(&mut self, now: u64) {
         self.look_at_windows(now);
         self.time_out(now);
+        self.suspect(now);
         let allowed = self.allowed_failures();
         if self.state.failed as usize > allowed {
             let cause = StopCause::Failures { failed: self.state.failed, allowed: allowed as u32 };

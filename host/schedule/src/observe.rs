@@ -1,5 +1,5 @@
 //! Observation rounds: how the cluster looks to several of its nodes at one time.
-use crate::GateFailure;
+use crate::{GateFailure, Measurements};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -107,6 +107,8 @@ pub struct Round {
     /// Of nodes that are about to start: their gossip generation, absent where their Cassandra is
     /// down, or why it can't be known.
     pub generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
+    /// What the gauges showed that the round was to measure.
+    pub measured: Measurements,
 }
 
 impl Round {
@@ -235,6 +237,7 @@ mod tests {
             schema: None,
             selves: Vec::new(),
             generations: BTreeMap::new(),
+            measured: BTreeMap::new(),
         };
         let both = [view(1, joining), view(2, NodeStatus::DOWN_NORMAL)].to_vec();
         let down = Some((NodeId(2), Some(NodeStatus::DOWN_NORMAL)));

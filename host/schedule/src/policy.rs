@@ -1,5 +1,5 @@
 //! What the operator and the command decided about a job. Immutable once the job exists.
-use crate::{Consistency, Gate, Windows, gates};
+use crate::{Consistency, Gate, Gauge, Windows, gates};
 use alloc::collections::{BTreeMap, BTreeSet};
 use quorate_ring::{KeyspaceName, Replication};
 use serde::{Deserialize, Serialize};
@@ -113,6 +113,9 @@ pub struct Policy {
     /// Gates beyond those that hold for every node ([`Gate::ALWAYS`]).
     #[serde(deserialize_with = "gates::read")]
     pub gates: BTreeSet<Gate>,
+    /// Those of [`Gate::ALWAYS`] that a person switched off.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub no_gates: BTreeSet<Gate>,
     /// Data centers at the same time; otherwise one after the other.
     pub dc_parallel: bool,
     /// Most nodes running or unconfirmed at a time.
@@ -147,6 +150,7 @@ impl Default for Policy {
             guarantee: Guarantee::default(),
             impact: Impact::Down,
             gates: BTreeSet::new(),
+            no_gates: BTreeSet::new(),
             dc_parallel: false,
             max_concurrency: None,
             max_failures: FailureBudget::Nodes(0),
@@ -170,7 +174,13 @@ impl Policy {
 
     /// All gates that confirm a node.
     pub fn all_gates(&self) -> impl Iterator<Item = Gate> {
-        Gate::ALWAYS.into_iter().chain(self.gates.iter().copied())
+        let always = Gate::ALWAYS.into_iter().filter(|gate| !self.no_gates.contains(gate));
+        always.chain(self.gates.iter().copied())
+    }
+
+    /// The gauges that gates limit, with their limits.
+    pub fn limits(&self) -> impl Iterator<Item = (Gauge, u64)> {
+        self.gates.iter().filter_map(|gate| gate.limit()).filter(|_| self.observes())
     }
 
     /// Whether a node's gossip generation must be known before the node starts.

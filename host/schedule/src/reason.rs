@@ -1,5 +1,5 @@
 //! Why a node waits. Reasons are values: plan, board, JSON and explanations show the same one.
-use crate::{Consistency, Moment, NoLease, Phase, StopCause};
+use crate::{Consistency, Excess, Moment, NoLease, Phase, StopCause, Suspicion};
 use alloc::{
     boxed::Box,
     format,
@@ -41,6 +41,17 @@ pub enum Reason {
     Unsettled(Option<NodeStatus>),
     /// Its gossip generation must be known before it is started, and can't be read; why.
     NoBaseline(String),
+    /// The lookout saw a sign against the node itself.
+    Suspected(Suspicion),
+    /// The lookout saw something after which the newest round allows nothing; what.
+    Alarm(String),
+    /// The node or one of its neighbours has work that a gate waits for.
+    Busy {
+        /// Who has the work.
+        node: NodeId,
+        /// Which work, and how much.
+        excess: Excess,
+    },
     /// A down target runs first and alone.
     DownFirst(NodeId),
     /// Strategy `one`: another node runs.
@@ -157,12 +168,14 @@ pub enum OutCause {
     Job(Phase),
     /// An observer shows it so; none: not at all.
     Shown(Option<NodeStatus>),
+    /// The lookout saw a sign against it that no round has overruled.
+    Suspected(Suspicion),
 }
 
 impl OutCause {
     /// Whether the cluster shows it, whatever this job does.
     pub fn is_shown(&self) -> bool {
-        matches!(self, Self::Shown(_))
+        matches!(self, Self::Shown(_) | Self::Suspected(_))
     }
 
     /// In words, after the node's name.
@@ -172,6 +185,7 @@ impl OutCause {
             // One that waits and is out has failed before.
             Self::Job(Phase::Failed | Phase::Waiting) => "failed and isn't back".into(),
             Self::Job(_) => "isn't confirmed yet".into(),
+            Self::Suspected(suspicion) => suspicion.text().into(),
             Self::Shown(None) => "isn't shown".into(),
             Self::Shown(Some(status)) if status.liveness == Liveness::Down => "is down".into(),
             Self::Shown(Some(status)) => format!("is {status}"),
@@ -238,6 +252,9 @@ impl Reason {
             Self::TopologyChange(_)
             | Self::Unsettled(_)
             | Self::NoBaseline(_)
+            | Self::Suspected(_)
+            | Self::Alarm(_)
+            | Self::Busy { .. }
             | Self::RoundFailed(_)
             | Self::NewMap(_)
             | Self::ViewsDiffer { .. } => PassesBy::Cluster,
@@ -280,6 +297,9 @@ impl Reason {
             }
             Self::Unsettled(None) => String::from("an observer doesn't show it"),
             Self::NoBaseline(why) => format!("its nodetool info can't be read: {why}"),
+            Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
+            Self::Alarm(what) => format!("looking at the cluster again: {what}"),
+            Self::Busy { node, excess } => format!("{} {}", name(*node), excess.text()),
             Self::DownFirst(node) => {
                 format!("{} was down and goes first, alone", name(*node))
             }
@@ -327,6 +347,9 @@ impl Reason {
             Self::NeighbourRuns { .. } => "neighbour-runs",
             Self::Unsettled(_) => "unsettled",
             Self::NoBaseline(_) => "no-baseline",
+            Self::Suspected(_) => "suspected",
+            Self::Alarm(_) => "alarm",
+            Self::Busy { .. } => "busy",
             Self::DownFirst(_) => "down-first",
             Self::OneAtATime(_) => "one-at-a-time",
             Self::DataCenterFirst(_) => "data-center-first",

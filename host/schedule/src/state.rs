@@ -1,7 +1,7 @@
 //! What the transitions of a job add up to.
 use crate::{
     End, GateFailure, IllegalTransition, Instructed, Instruction, Outcome, Phase, Proposed, Reason,
-    StopCause, Transition,
+    StopCause, Suspicion, Transition,
 };
 use alloc::{
     borrow::ToOwned as _,
@@ -81,6 +81,8 @@ pub(crate) struct State {
     pub(crate) not_up: BTreeMap<NodeId, Option<NodeStatus>>,
     /// Nodes that every observer of the newest round showed as down.
     pub(crate) down: BTreeSet<NodeId>,
+    /// Nodes that count as out by a sign of the lookout alone.
+    pub(crate) suspects: BTreeMap<NodeId, Suspicion>,
     /// Targets that were down in the first round of this run of the job: they go first, each alone.
     /// Absent before that round.
     pub(crate) down_first: Option<BTreeSet<NodeId>>,
@@ -127,6 +129,7 @@ impl State {
             }),
             Transition::TakenUp { .. }
             | Transition::Looked { .. }
+            | Transition::Suspected { .. }
             | Transition::Instructed { .. }
             | Transition::Mapped(_)
             | Transition::Remapped(_)
@@ -307,6 +310,7 @@ impl State {
                 self.down.clone_from(down);
                 self.down_first.get_or_insert_with(|| down.clone());
             }
+            Transition::Suspected { nodes } => self.suspects.clone_from(nodes),
             // The job itself has the map.
             Transition::Mapped(_) | Transition::Remapped(_) => {}
             Transition::Proposed(proposed) => {

@@ -1,5 +1,5 @@
 //! What changes a job. Transitions are journalled; applying them in order gives the job again.
-use crate::{GateFailure, Instructed, Outcome, Phase, Proposed, Reason, StopCause};
+use crate::{GateFailure, Instructed, Outcome, Phase, Proposed, Reason, StopCause, Suspicion};
 use alloc::{
     boxed::Box,
     collections::{BTreeMap, BTreeSet},
@@ -104,6 +104,11 @@ pub enum Transition {
         not_up: BTreeMap<NodeId, Option<NodeStatus>>,
         /// Those of them that every observer shows as down.
         down: BTreeSet<NodeId>,
+    },
+    /// Who is under suspicion changed.
+    Suspected {
+        /// The nodes that count as out by a sign of the lookout alone.
+        nodes: BTreeMap<NodeId, Suspicion>,
     },
     /// The cluster was read anew; nodes keep their numbers. The whole map: earlier versions wrote
     /// it so.

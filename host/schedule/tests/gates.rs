@@ -223,6 +223,7 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
         streams: Vec::new(),
     };
     Round {
+        measured: BTreeMap::new(),
         began: 0,
         asked: 0,
         ended: 1,
@@ -242,7 +243,14 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
 }
 
 fn judged(round: &Round) -> Result<(), GateFailure> {
-    judge(round, NodeId(0), &BTreeSet::new(), [Gate::NewProcess], Some(6), &BTreeMap::new())
+    judge(
+        round,
+        NodeId(0),
+        &BTreeSet::new(),
+        Gate::ALWAYS.into_iter().chain([Gate::NewProcess]),
+        Some(6),
+        &BTreeMap::new(),
+    )
 }
 
 const ALL: &[(u32, &str)] = &[(0, "UN"), (1, "UN"), (2, "UN")];
@@ -271,7 +279,14 @@ fn a_node_must_see_whom_all_see_but_not_whom_nobody_sees() {
     let out = BTreeSet::from([NodeId(2)]);
     let gates = BTreeSet::new();
     assert_eq!(
-        judge(&round(&[(1, ALL)], half, true), NodeId(0), &out, gates, None, &BTreeMap::new()),
+        judge(
+            &round(&[(1, ALL)], half, true),
+            NodeId(0),
+            &out,
+            Gate::ALWAYS.into_iter().chain(gates),
+            None,
+            &BTreeMap::new()
+        ),
         Ok(())
     );
 }

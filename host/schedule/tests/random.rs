@@ -113,8 +113,11 @@ fn world(chance: &mut Chance, mishaps: bool) -> World {
     let cluster = cluster(chance);
     let count = cluster.nodes.len() as u64;
     let mut policy = policy(chance, mishaps);
-    policy.gates = Gate::OPTIONAL.into_iter().filter(|_| chance.one_in(2)).collect();
+    // Beside a gauge the lookout confirms nobody.
+    let wanted = |gate: &Gate| chance.one_in(if gate.limit().is_some() { 16 } else { 2 });
+    policy.gates = Gate::OPTIONAL.into_iter().filter(wanted).collect();
     let mut world = World::new(cluster, policy);
+    world.lookout = chance.one_in(2).then(Default::default);
     world.round_takes = 50 + chance.below(3_000);
     // Whatever a component proposes: all nodes in groups at random, one named twice, one that isn't
     // there.
@@ -316,6 +319,8 @@ fn mishap(world: &mut World, chance: &mut Chance) {
             world.cluster = world.cluster.clone().keyspace("late", &replication);
             world.cluster.schema_version.push('x');
         }
+        10 => world.signs.reported_down(NodeId(0), world.now),
+        11 => world.signs.alarm("something".into(), world.now),
         _ => {}
     }
 }

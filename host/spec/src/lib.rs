@@ -8,6 +8,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod check;
+mod cql;
 mod duration;
 mod lease;
 mod line;
@@ -18,6 +19,7 @@ mod place;
 mod targets;
 
 pub use check::{Contradiction, check_job_id};
+pub use cql::{Cql, Verify, Via};
 pub use duration::duration;
 pub use lease::LeaseWish;
 pub use line::quoted;
@@ -77,6 +79,9 @@ pub struct Spec {
     /// How nodetool is called.
     #[serde(default, skip_serializing_if = "is_default")]
     pub nodetool: Nodetool,
+    /// Whether and how nodes are asked over CQL.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub cql: Cql,
     /// In which order, and how many at a time.
     #[serde(default, skip_serializing_if = "is_default")]
     pub order: Order,
@@ -89,6 +94,9 @@ pub struct Spec {
     /// What else must hold before a node counts as back.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gates: Vec<Gate>,
+    /// The names of gates that are left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub no_gates: Vec<String>,
     /// How long things may take.
     #[serde(default, skip_serializing_if = "is_default")]
     pub limits: Limits,
@@ -131,10 +139,12 @@ impl Spec {
             reach: Reach::default(),
             login: Login::default(),
             nodetool: Nodetool::default(),
+            cql: Cql::default(),
             order: Order::default(),
             guarantee: Guarded::default(),
             impact: None,
             gates: Vec::new(),
+            no_gates: Vec::new(),
             limits: Limits::default(),
             force: false,
             lease: LeaseWish::default(),
@@ -166,6 +176,6 @@ impl Spec {
         };
         let named = targets.into_iter().chain(others).flatten();
         let several = self.login.identity_files.iter_mut().chain(&mut self.notify.url_files);
-        named.chain(password).chain(jmx).chain(several)
+        named.chain(password).chain(jmx).chain(several).chain(self.cql.paths())
     }
 }

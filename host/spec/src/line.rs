@@ -118,6 +118,7 @@ impl Spec {
         self.where_to(&mut line);
         self.in_which_order(&mut line);
         self.how_to_reach(&mut line);
+        self.over_cql(&mut line);
         line.flag("--local-nodetool", local == Some(true));
         line.value("--enforced-job-id", self.job.clone());
         line.value("--output-directory", self.output_directory.as_ref().map(path));
@@ -196,6 +197,7 @@ impl Spec {
         });
         line.value("--impact", impact.map(str::to_owned));
         line.values("--gate", self.gates.iter().map(ToString::to_string));
+        line.values("--no-gate", self.no_gates.iter().cloned());
         line.flag("--force", self.force);
         line.value("--steal-lease", self.lease.steal.clone());
         line.flag("--accept-missing-leases", self.lease.accept_missing);
@@ -203,6 +205,22 @@ impl Spec {
         line.changed("--stable", limits.stable_ms, usual.limits.stable_ms, duration);
         line.changed("--round-pause", limits.round_pause_ms, usual.limits.round_pause_ms, duration);
         line.values("--plugin-limit", limits.plugin.iter().cloned());
+    }
+
+    fn over_cql(&self, line: &mut Line) {
+        let cql = &self.cql;
+        line.value("--via", cql.via.map(|via| via.name().into()));
+        line.flag("--cql-direct", cql.direct);
+        line.value("--cql-port", cql.port.map(|port| port.to_string()));
+        line.value("--cql-timeout", cql.timeout_ms.map(duration));
+        line.value("--cql-username", cql.user.clone());
+        line.value("--cql-password-file", cql.password_file.as_ref().map(path));
+        line.value("--cqlshrc", cql.cqlshrc.as_ref().map(path));
+        line.flag("--cql-tls", cql.tls);
+        line.value("--cql-ca", cql.ca.as_ref().map(path));
+        line.value("--cql-cert", cql.cert.as_ref().map(path));
+        line.value("--cql-key", cql.key.as_ref().map(path));
+        line.value("--cql-verify", cql.verify.map(|verify| verify.name().into()));
     }
 
     fn how_to_reach(&self, line: &mut Line) {

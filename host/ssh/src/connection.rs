@@ -44,6 +44,19 @@ pub enum Stay {
     Long,
 }
 
+/// Why a host opened no tunnel.
+#[derive(Debug)]
+pub enum NotForwarded {
+    /// Its sshd forbids that; in the server's words.
+    Prohibited(String),
+    /// The host couldn't connect; in the server's words.
+    Failed(String),
+    /// The host gave no answer in time.
+    TimedOut,
+    /// The connection to the host ended.
+    Broken(Fault),
+}
+
 impl Connection {
     /// Over a session that nobody else has.
     pub(crate) fn new(session: Session) -> Self {
@@ -102,8 +115,38 @@ impl Connection {
         }
     }
 
-    /// A stream from this host, a jump host, to a port of another one; `within` is for the whole of
-    /// it. sshd's `MaxSessions` doesn't count these, so that none waits for its turn.
+    /// A stream from this host to a port; `within` is for the whole of it. sshd's `MaxSessions`
+    /// doesn't count these, so that none waits for its turn.
+    ///
+    /// # Errors
+    /// The host doesn't forward, or can't connect.
+    pub async fn tunnel(
+        &self,
+        host: &str,
+        port: u16,
+        within: Duration,
+    ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, NotForwarded> {
+        let (session, name) = (self.session.clone(), host.to_owned());
+        // As with a channel for a command: a stream that comes too late has to be closed.
+        let open = detached(async move {
+            let handle = &session.handle;
+            let channel =
+                handle.channel_open_direct_tcpip(name, port.into(), "127.0.0.1", 0).await?;
+            Ok(Through::new(channel, session))
+        });
+        let opened = timeout(within, open).await.map_err(|_| NotForwarded::TimedOut)?;
+        opened.map_err(|error| match error {
+            russh::Error::ChannelOpenFailure(
+                reason @ ChannelOpenFailure::AdministrativelyProhibited,
+            ) => NotForwarded::Prohibited(reason.description().into()),
+            russh::Error::ChannelOpenFailure(reason) => {
+                NotForwarded::Failed(one_line(reason.description()))
+            }
+            _ => NotForwarded::Broken(self.session.broken()),
+        })
+    }
+
+    /// A [tunnel](Self::tunnel) from this host, a jump host, to another one.
     ///
     /// # Errors
     /// The jump host doesn't forward, or can't connect to the other one.
@@ -113,42 +156,25 @@ impl Connection {
         port: u16,
         within: Duration,
     ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, Fault> {
-        let (session, name) = (self.session.clone(), host.to_owned());
-        // As with a channel for a command: a stream that comes too late has to be closed.
-        let open = detached(async move {
-            let handle = &session.handle;
-            let channel =
-                handle.channel_open_direct_tcpip(name, port.into(), "127.0.0.1", 0).await?;
-            Ok(Through::new(channel, session))
-        });
         let unreachable = |message| Fault::new(FaultKind::Unreachable, message);
         let jump = self.name();
-        match timeout(within, open).await {
-            Ok(Ok(stream)) => Ok(stream),
-            Ok(Err(russh::Error::ChannelOpenFailure(
-                reason @ ChannelOpenFailure::AdministrativelyProhibited,
-            ))) => Err(Fault::new(
+        self.tunnel(host, port, within).await.map_err(|refused| match refused {
+            NotForwarded::Prohibited(why) => Fault::new(
                 FaultKind::Configuration,
-                format!(
-                    "the jump host {jump} does not forward to {host}:{port}: {}",
-                    reason.description()
-                ),
+                format!("the jump host {jump} does not forward to {host}:{port}: {why}"),
             )
-            .hint("its sshd needs AllowTcpForwarding yes, and PermitOpen must allow the node")),
-            Ok(Err(russh::Error::ChannelOpenFailure(reason))) => Err(unreachable(format!(
-                "the jump host {jump} can't connect to {host}:{port}: {}",
-                one_line(reason.description())
+            .hint("its sshd needs AllowTcpForwarding yes, and PermitOpen must allow the node"),
+            NotForwarded::Failed(why) => unreachable(format!(
+                "the jump host {jump} can't connect to {host}:{port}: {why}"
             ))
-            .hint(
-                "the name is looked up by the jump host, and its firewall counts: try ssh there",
-            )),
-            Ok(Err(_)) => Err(self.session.broken()),
-            Err(_) => Err(unreachable(format!(
+            .hint("the name is looked up by the jump host, and its firewall counts: try ssh there"),
+            NotForwarded::Broken(fault) => fault,
+            NotForwarded::TimedOut => unreachable(format!(
                 "{TIMED_OUT} through the jump host {jump} from {host}:{port} within {} s",
                 within.as_secs()
             ))
-            .hint("is the host up, and does a firewall between the two let the port through?")),
-        }
+            .hint("is the host up, and does a firewall between the two let the port through?"),
+        })
     }
 
     /// How many channels the server opens at a time, counted up to as many as are used.

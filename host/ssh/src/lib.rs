@@ -39,7 +39,7 @@ mod ways;
 pub use backoff::Backoff;
 pub use channel::{Channel, Output};
 pub use config::matters as directive_matters;
-pub use connection::{Connection, Stay};
+pub use connection::{Connection, NotForwarded, Stay};
 pub use connections::Connections;
 pub use fault::{Fault, one_line};
 pub use options::{Ask, Notice, SshOptions, local_user};

@@ -1,6 +1,9 @@
-//! What requests over https trust: the certificate authorities of this machine, since companies
+//! What connections with TLS trust: the certificate authorities of this machine, since companies
 //! have authorities of their own.
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::{
+    crypto::{CryptoProvider, ring},
+    pki_types::CertificateDer,
+};
 use std::sync::Arc;
 use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 
@@ -9,10 +12,7 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 /// # Errors
 /// This machine trusts nobody.
 pub fn of_this_machine() -> Result<TlsConfig, String> {
-    let trusted = rustls_native_certs::load_native_certs().certs;
-    if trusted.is_empty() {
-        return Err("this machine trusts no certificate authority (/etc/ssl/certs)".into());
-    }
+    let trusted = authorities()?;
     let trusted = trusted.iter().map(|known| Certificate::from_der(known).to_owned());
     Ok(TlsConfig::builder()
         .provider(TlsProvider::Rustls)
@@ -21,8 +21,20 @@ pub fn of_this_machine() -> Result<TlsConfig, String> {
         .build())
 }
 
+/// The certificates of the authorities.
+///
+/// # Errors
+/// This machine trusts nobody.
+pub fn authorities() -> Result<Vec<CertificateDer<'static>>, String> {
+    let trusted = rustls_native_certs::load_native_certs().certs;
+    if trusted.is_empty() {
+        return Err("this machine trusts no certificate authority (/etc/ssl/certs)".into());
+    }
+    Ok(trusted)
+}
+
 /// Those of ring, which connections over SSH use as well.
 #[expect(deprecated, reason = "nothing sent needs to be secret once there are quantum computers")]
-fn ciphers() -> CryptoProvider {
+pub fn ciphers() -> CryptoProvider {
     ring::default_provider()
 }

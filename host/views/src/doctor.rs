@@ -1,5 +1,5 @@
 //! What `doctor` found: one table, then a line for each trouble with its cure.
-use crate::counted;
+use crate::{counted, table::table};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{Checked, Look, NodeKey, Probe, Trouble};
 use serde_json::{Value, json};
@@ -33,7 +33,7 @@ pub fn trouble_line(trouble: &Trouble, keys: &[NodeKey]) -> String {
     format!("{}: {}", names(&trouble.nodes, keys), trouble.text)
 }
 
-fn names(nodes: &[NodeId], keys: &[NodeKey]) -> String {
+pub(crate) fn names(nodes: &[NodeId], keys: &[NodeKey]) -> String {
     let name = |node: &NodeId| keys.get(node.index()).map_or_else(String::new, |key| key.0.clone());
     let shown: Vec<String> = nodes.iter().take(NAMED).map(name).collect();
     match nodes.len() {
@@ -168,15 +168,7 @@ impl DoctorView<'_> {
                 row.verdict,
             ]);
         }
-        let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max();
-        let widths: Vec<usize> = (0..8).map(|column| width(column).unwrap_or(0)).collect();
-        let mut text = String::new();
-        for line in &lines {
-            let cells: Vec<String> =
-                line.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
-            let _ = writeln!(text, "{}", cells.join("  ").trim_end());
-        }
-        text
+        table(&lines)
     }
 
     /// One object.

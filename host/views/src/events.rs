@@ -123,6 +123,11 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
             });
             all("looked", json!({ "not_up": shown.collect::<Vec<_>>() }))
         }
+        Transition::Suspected { nodes } => {
+            let told =
+                nodes.iter().map(|(id, sign)| json!({ "node": view.key(*id).0, "sign": sign }));
+            all("suspected", json!({ "suspects": told.collect::<Vec<_>>() }))
+        }
         Transition::Mapped(_) | Transition::Remapped(_) => {
             // What changed is told by the message that the view makes of it.
             let text = view.messages.last().map(|message| message.text.clone());

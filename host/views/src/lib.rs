@@ -8,6 +8,7 @@ mod doctor;
 mod events;
 mod findings;
 mod forecast;
+mod health;
 mod jobs;
 mod lines;
 mod notice;
@@ -18,6 +19,7 @@ mod progress;
 mod reasons;
 mod show;
 mod svg;
+mod table;
 mod time;
 mod topology;
 
@@ -31,6 +33,7 @@ pub use events::{
     left_out_json, not_begun_json, output_json, waiting_json,
 };
 pub use findings::{findings, unsettled};
+pub use health::{HealthView, work_of_others};
 pub use jobs::{JobRow, jobs_json, jobs_table};
 pub use lines::{event_line, journal_line, waiting_lines};
 pub use notice::{notice_json, notice_text};

@@ -146,6 +146,14 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
         Transition::LeftCluster { node } => some(node, "skipped: it left the cluster".into()),
         // Told by the reasons of those that wait.
         Transition::Looked { .. } => None,
+        Transition::Suspected { nodes } => {
+            let (node, sign) = nodes.first_key_value()?;
+            let more = match nodes.len() - 1 {
+                0 => String::new(),
+                more => format!(" (and {more} more under suspicion)"),
+            };
+            Some((None, format!("{} {} and counts as out{more}", view.key(*node).0, sign.text())))
+        }
         // Told by the message that the view makes of it.
         Transition::Mapped(_) | Transition::Remapped(_) => {
             let told = view.messages.last().map(|message| message.text.clone());

@@ -57,6 +57,9 @@ pub fn reason_json(topology: &Topology, reason: &Reason) -> Value {
         Reason::TopologyChange(_)
         | Reason::Unsettled(_)
         | Reason::NoBaseline(_)
+        | Reason::Suspected(_)
+        | Reason::Alarm(_)
+        | Reason::Busy { .. }
         | Reason::LaterGroup { .. }
         | Reason::GroupFull(_)
         | Reason::NotProposed

@@ -59,6 +59,7 @@ fn steps() -> Vec<Transition> {
     let instructed = Instructed { id: 1, at: START, by, what };
     let steps = vec![
         Transition::TakenUp { stop_after: Some(2), same_run: false },
+        Transition::Suspected { nodes: [(NodeId(1), quorate_schedule::Suspicion::Closed)].into() },
         Transition::Looked {
             not_up: BTreeMap::from([(NodeId(2), down)]),
             down: BTreeSet::from([NodeId(2)]),
@@ -104,6 +105,7 @@ fn steps() -> Vec<Transition> {
             | Transition::LeftDown { .. }
             | Transition::LeftCluster { .. }
             | Transition::Looked { .. }
+            | Transition::Suspected { .. }
             | Transition::Mapped(_)
             | Transition::Remapped(_)
             | Transition::PutBack { .. }

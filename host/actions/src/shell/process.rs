@@ -41,6 +41,7 @@ impl Process {
     /// It can't be started.
     pub(super) fn spawn(directory: &Path, environment: &[(String, String)]) -> Result<Self, Fault> {
         let spawned = Command::new("sh")
+            .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
             .arg("-c")
             .arg(LOADER)
             .envs(environment.iter().map(|(name, value)| (name, value)))

@@ -1,4 +1,5 @@
 //! The command line, but for what commands bring themselves.
+mod cql;
 mod cstar;
 mod hosts;
 mod instructions;
@@ -15,6 +16,7 @@ mod ssh;
 mod verbs;
 mod windows;
 
+pub(crate) use cql::CqlArgs;
 pub(crate) use cstar::{CstarArgs, RememberedArgs};
 pub(crate) use hosts::{HostSpec, ReachArgs, VariablesArgs};
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};
@@ -33,7 +35,7 @@ pub(crate) use show::{Colour, DetachArgs, Output, ShowArgs};
 pub(crate) use ssh::{PasswordArgs, SshArgs};
 pub(crate) use verbs::{
     CleanupArgs, CompileArgs, CompletionsArgs, ContinueArgs, DemoArgs, DoctorArgs, ExplainArgs,
-    LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyOutput, WatchArgs,
+    HealthArgs, LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyOutput, WatchArgs,
 };
 
 use crate::program::{COMPILER, SUCCESSOR};
@@ -82,6 +84,8 @@ pub(crate) enum Verb {
     /// Looks at every node and says what would be in the way of a job, with the cure; starts
     /// nothing
     Doctor(Box<DoctorArgs>),
+    /// Says how well every node is: its CQL port, who sees it as up, its work; starts nothing
+    Health(Box<HealthArgs>),
     /// Goes on with a job: runs what wasn't started
     Continue(Box<ContinueArgs>),
     /// Starts no further node of a job until `resume`; ends nothing

@@ -1,9 +1,6 @@
 //! In which order, how many at a time, and what must go on working.
 use super::{Shorthand, duration, windows::WindowArgs};
-use clap::{
-    Args, ValueEnum,
-    builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
-};
+use clap::{Args, ValueEnum};
 use quorate_ring::Keyspace;
 use quorate_schedule::{FailureBudget, Gate, Impact, MaxOut, UnknownConsistency};
 use quorate_spec::Keep;
@@ -58,9 +55,14 @@ pub(crate) struct OrderArgs {
     /// What the command does to its node [default: as the command says]
     #[arg(long, value_enum)]
     pub(crate) impact: Option<ImpactName>,
-    /// What else must hold before a node counts as back
-    #[arg(long, value_name = "GATE", value_parser = gate())]
+    /// What else must hold before a node counts as back: new-process, schema-agreed,
+    /// 'pending-compactions<20', 'latency<250ms'; and on its neighbours before it goes, too:
+    /// no-repair, no-streams, 'hints<1' (which makes --stable 12s at least)
+    #[arg(long, value_name = "GATE")]
     pub(crate) gate: Vec<Gate>,
+    /// Leave out a gate of the command; with --force also serving, sees-others, schema, streams
+    #[arg(long, value_name = "NAME")]
+    pub(crate) no_gate: Vec<String>,
     /// Time for a node from its start to its confirmation; then it has failed and stays out
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub(crate) timeout: Option<u64>,
@@ -171,12 +173,6 @@ impl From<ImpactName> for Impact {
             ImpactName::Down => Self::Down,
         }
     }
-}
-
-/// Gates that can be asked for.
-fn gate() -> impl TypedValueParser<Value = Gate> {
-    let value = |gate: Gate| PossibleValue::new(gate.to_string()).help(gate.summary());
-    PossibleValuesParser::new(Gate::OPTIONAL.map(value)).try_map(|name| name.parse::<Gate>())
 }
 
 pub(super) fn failures(text: &str) -> Result<FailureBudget, String> {

@@ -1,6 +1,6 @@
 //! What the verbs beside commands take.
 use super::{
-    CallArgs, DetachArgs, HostSpec, KeepArgs, LeaseArgs, NodetoolArgs, NotifyArgs, Output,
+    CallArgs, CqlArgs, DetachArgs, HostSpec, KeepArgs, LeaseArgs, NodetoolArgs, NotifyArgs, Output,
     PasswordArgs, ReachArgs, RememberedArgs, ShowArgs, SshArgs, VariablesArgs,
 };
 use clap::{Args, ValueEnum};
@@ -76,6 +76,8 @@ pub(crate) struct SurveyArgs {
     pub(crate) ssh: SshArgs,
     #[command(flatten)]
     pub(crate) nodetool: NodetoolArgs,
+    #[command(flatten)]
+    pub(crate) cql: CqlArgs,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -107,6 +109,27 @@ pub(crate) struct DoctorArgs {
     /// In which form
     #[arg(long, value_enum, default_value_t = Output::Text)]
     pub(crate) output: Output,
+    #[command(flatten)]
+    pub(crate) look: SurveyArgs,
+}
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct HealthArgs {
+    /// In which form
+    #[arg(long, value_enum, default_value_t = Output::Text)]
+    pub(crate) output: Output,
+    /// A CQL port that takes so long to answer is SLOW
+    #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = super::duration)]
+    pub(crate) max_latency: u64,
+    /// Leave out what takes a nodetool on every node, such as the pending compactions
+    #[arg(long)]
+    pub(crate) quick: bool,
+    /// Look again and again, until Ctrl-C
+    #[arg(long)]
+    pub(crate) watch: bool,
+    /// Pause between two looks
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = super::duration, requires = "watch")]
+    pub(crate) interval: u64,
     #[command(flatten)]
     pub(crate) look: SurveyArgs,
 }
@@ -159,6 +182,8 @@ pub(crate) struct ContinueArgs {
     pub(crate) password: PasswordArgs,
     #[command(flatten)]
     pub(crate) call: CallArgs,
+    #[command(flatten)]
+    pub(crate) cql: CqlArgs,
     #[command(flatten)]
     pub(crate) variables: VariablesArgs,
     #[command(flatten)]

@@ -15,6 +15,7 @@ pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, Error> {
     let how = Continue {
         password: spec::password(&args.password),
         nodetool: spec::call(&args.call),
+        cql: args.cql.into(),
         job: args.job,
         lease: args.lease.into(),
         stop_after: args.stop_after,

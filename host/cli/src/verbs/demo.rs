@@ -8,7 +8,7 @@ use crate::{
 };
 use clap::ValueEnum;
 use quorate_engine::Error;
-use quorate_sim::{KeyspaceSpec, Sim, SimSpec};
+use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimSpec};
 use quorate_views::counted;
 use std::ffi::OsString;
 
@@ -27,6 +27,7 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, Error> {
         .name
         .bytes()
         .fold(0, |seed: u64, byte| seed.wrapping_mul(31).wrapping_add(byte.into()));
+    spec.cql = Some(CqlSpec::default());
     spec.vnodes = args.vnodes.into();
     let names: Vec<String> = spec.data_centers.iter().map(|dc| dc.name.clone()).collect();
     let factors: Vec<_> = names.iter().map(|name| (name.as_str(), usize::from(args.rf))).collect();

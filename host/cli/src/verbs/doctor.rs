@@ -1,6 +1,7 @@
 //! `doctor`: looks at every node of a cluster, and says what would be in the way of a job.
 use crate::{
     args::{DoctorArgs, Output},
+    clock::now,
     error::Code,
     printing::say,
     spec,
@@ -20,7 +21,8 @@ pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, Error> {
         if place > 0 && args.output == Output::Text {
             say("");
         }
-        let Examined { keys, look, troubles, unsettled, notes } = survey.examine(place).await?;
+        let Examined { keys, look, troubles, unsettled, notes } =
+            survey.examine(place, now()).await?;
         let view = DoctorView {
             topology: &cluster.topology,
             keys: &keys,

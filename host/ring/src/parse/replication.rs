@@ -28,11 +28,11 @@ pub(super) fn replication(text: &str) -> Result<Replication, String> {
 }
 
 /// Makes a replication of a class, with or without its package, and of its options in any order, as
-/// `system_schema.keyspaces` has them. The error as with [`replication`].
-pub(super) fn from_options(
-    class: &str,
-    options: &[(String, String)],
-) -> Result<Replication, String> {
+/// `system_schema.keyspaces` has them.
+///
+/// # Errors
+/// What was expected instead.
+pub fn from_options(class: &str, options: &[(String, String)]) -> Result<Replication, String> {
     let class = class.strip_prefix("org.apache.cassandra.locator.").unwrap_or(class);
     match class {
         "NetworkTopologyStrategy" => {

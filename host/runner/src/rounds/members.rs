@@ -46,7 +46,7 @@ pub(super) fn schema_view(
 
 /// Rows by node. Nodes are known by host id, which a changed address doesn't change; a row of a
 /// node that this job doesn't know is left out.
-pub(super) fn statuses(topology: &Topology, rows: &[Member]) -> BTreeMap<NodeId, NodeStatus> {
+pub(crate) fn statuses(topology: &Topology, rows: &[Member]) -> BTreeMap<NodeId, NodeStatus> {
     let mut by_host = BTreeMap::new();
     for row in rows {
         if let Some(host) = &row.host_id {

@@ -3,7 +3,7 @@ use crate::world::{Claim, Event, Parcel, World};
 use quorate_journal::Stamped;
 use quorate_ports::{
     Action, ActionEnd, ActionId, ActionWatch, Answer, Boot, BoxFuture, Clock, Cluster,
-    ClusterError, ClusterFault, ClusterMap, CommandLine, Control, Exit, FaultKind,
+    ClusterError, ClusterFault, ClusterMap, CommandLine, Control, Exit, FaultKind, Gauge,
     GivenReplications, Instructed, JobId, NodeHost, NodeKey, NodeOutput, Nonce, Outputs,
     OutputsError, OwnState, PastAction, Program, Query, ReadyNode, SchemaTold, Store, StoreError,
     Stream, Transport, TransportError,
@@ -301,7 +301,7 @@ impl Cluster for Ports {
         _: &'a GivenReplications,
     ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
         let topology = (*self.0.topology).clone();
-        Box::pin(async { Ok(ClusterMap { topology, notes: Vec::new() }) })
+        Box::pin(async { Ok(ClusterMap { topology, notes: Vec::new(), from_tables: false }) })
     }
 
     fn view<'a>(
@@ -355,6 +355,14 @@ impl Cluster for Ports {
             let addresses = up.map(|(node, _)| node.address).collect();
             Ok(SchemaTold { versions: [("v1".into(), addresses)].into(), ..SchemaTold::default() })
         })
+    }
+
+    fn measure<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        gauge: Gauge,
+    ) -> BoxFuture<'a, Result<u64, ClusterError>> {
+        panic!("no gate limits {gauge:?}")
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {

@@ -98,7 +98,8 @@ impl Job {
 
     /// Those whose commands were cut off and ask to go on, and that serve meanwhile.
     fn asking_and_up(&self) -> impl Iterator<Item = NodeId> {
-        self.asking.iter().copied().filter(|id| !self.state.not_up.contains_key(id))
+        let up = self.asking.iter().copied().filter(|id| !self.state.not_up.contains_key(id));
+        up.filter(|id| !self.state.suspects.contains_key(id))
     }
 
     /// Skips down targets, where that is wanted: seen just now, and by everybody. Where nobody
@@ -196,6 +197,7 @@ impl Job {
                 .or_else(guarded)
                 .or_else(|| stale.clone())
                 .or_else(|| if fresh { self.baseline_holds(node, now) } else { None })
+                .or_else(|| if fresh { self.busy(guard, node) } else { None })
                 .or_else(|| unsure.clone());
             asking().for_each(|id| outs.put_out(guard, id, OutCause::Job(Phase::Running)));
             match held {
@@ -206,7 +208,8 @@ impl Job {
                     selection.admitted.push(node);
                     // One that can't be read won't start: whoever comes after it is read as well.
                     let unreadable = matches!(self.generations.get(&node), Some((_, Err(_))));
-                    if fresh || purpose == For::Asking && !unreadable {
+                    let is_busy = || matches!(self.busy(guard, node), Some(Reason::Busy { .. }));
+                    if fresh || purpose == For::Asking && !unreadable && !is_busy() {
                         started += 1;
                         occupied.occupy(node);
                         if observes {
@@ -226,11 +229,14 @@ impl Job {
             .iter()
             .filter_map(|(id, cause)| Some((self.topology.in_place_of(*id)?, cause.clone())));
         out.extend(others.collect::<Vec<_>>());
+        for (node, suspicion) in &self.state.suspects {
+            out.entry(*node).or_insert(OutCause::Suspected(*suspicion));
+        }
         outs.update(guard, &self.state.not_up, &self.state.down, out);
     }
 
     /// The order in which targets are tried: the component's, where there is one.
-    fn preferred(&self, order: &[NodeId]) -> Vec<NodeId> {
+    pub(super) fn preferred(&self, order: &[NodeId]) -> Vec<NodeId> {
         match &self.state.proposed {
             None => order.to_vec(),
             Some(proposed) => {
@@ -346,9 +352,12 @@ impl Job {
         if let Some(reason) = &self.outdated {
             return Some(reason.clone());
         }
+        if let Some(what) = self.newest.and_then(|newest| self.signs.alarm_since(newest.asked)) {
+            return Some(Reason::Alarm(what.into()));
+        }
         let fresh = self.newest.is_some_and(|newest| {
-            let released = self.state.released_at;
-            (newest.asked >= released || newest.released == Some(released))
+            let now = now - self.grace(newest.asked, now);
+            newest.knows_release(self.state.released_at)
                 && newest.asked >= self.state.taken_up_at
                 && newest.asked >= self.calendar.opened_at
                 && now.saturating_sub(newest.asked) <= self.pace.oldest(&self.policy)
@@ -400,5 +409,8 @@ fn is_told(told: &Reason, reason: &Reason) -> bool {
     {
         return (a, was) == (b, is);
     }
-    told == reason
+    if let (Reason::Busy { excess: a, .. }, Reason::Busy { excess: b, .. }) = (told, reason) {
+        return (a.gauge, a.value.is_ok()) == (b.gauge, b.value.is_ok());
+    }
+    told == reason || matches!((told, reason), (Reason::Alarm(_), Reason::Alarm(_)))
 }

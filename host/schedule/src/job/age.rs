@@ -22,10 +22,17 @@ pub(super) struct Newest {
     /// When its observers were asked.
     pub(super) asked: u64,
     /// When this round released nodes, if it may allow the next start as well; none: a newer round
-    /// has to. The round was asked after every release before that: rounds come one after the
-    /// other. It shows whom it releases as up, to all that it asked; and each of those shows as up
+    /// has to. The round was asked after every release before that, or released those nodes
+    /// too. It shows whom it releases as up, to all that it asked; and each of those shows as up
     /// whom the observers do, and all the others that it releases.
     pub(super) released: Option<u64>,
+}
+
+impl Newest {
+    /// Whether the round may allow a start after the release of this moment.
+    pub(super) fn knows_release(self, released: u64) -> bool {
+        self.asked >= released || self.released == Some(released)
+    }
 }
 
 /// How long the newest rounds took, from asking the observers until most had answered: those that

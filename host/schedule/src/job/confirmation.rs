@@ -45,6 +45,7 @@ impl Job {
                 self.step(Transition::Looked { not_up, down }, now);
             }
             self.compare(round, now);
+            self.measured.clone_from(&round.measured);
             // That no process ran counts for as long as nobody shows one: who came up by itself is
             // asked anew. So is who went down or came back since: its process may be another one.
             self.generations.retain(|node, (_, read)| match read {
@@ -75,19 +76,28 @@ impl Job {
         // known.
         let gap = 2 * self.policy.round_pause_ms + planned + GAP_MS;
         let (asked, ended) = (round.asked, round.ended);
+        // The lookout may have released a node while this round was under way.
+        let knows_releases = asked >= self.state.released_at;
         for (node, (eligible, since)) in watched {
             if round.began < eligible {
                 continue;
             }
             let run = &self.state.nodes[&node];
-            let gates = self.policy.gates.iter().copied();
+            let gates = self.policy.all_gates();
             let gates = gates.filter(|gate| !gate.waived_by(run.outcome.as_ref()));
+            let gates: Vec<_> = gates.collect();
             let before = &self.schema_before;
             let judged = match self.came_back_as(node) {
                 Some(other) => Err(other),
                 None => judge(round, node, out, gates, run.generation, before),
             };
-            let held = since.filter(|held| asked.saturating_sub(held.newest) <= gap);
+            // A sign that came while the round was under way counts, too.
+            let suspicion = self.signs.suspicion(node, asked).map(GateFailure::Suspected);
+            let judged = judged.and(suspicion.map_or(Ok(()), Err));
+            let since = since.filter(|held| self.signs.suspicion(node, held.proved).is_none());
+            let held = since.filter(|held| {
+                asked.saturating_sub(held.newest) <= gap || self.is_in_sight(node, *held, now)
+            });
             // Who is up, and was merely too slow for this round, has lost nothing by it.
             let late = round.selves.iter().any(|own| own.node == node && own.late);
             let proves_nothing = late && round.worst_shown(node).is_none();
@@ -118,8 +128,14 @@ impl Job {
                     if held.is_none() {
                         self.step(Transition::Healthy { node }, now);
                     }
-                    let first = held.unwrap_or(Holding { asked, ended, newest: ended, generation });
-                    let since = Holding { newest: ended, ..first };
+                    let since = Holding {
+                        generation,
+                        asked: held.map_or(asked, |first| first.asked),
+                        ended: held.map_or(ended, |first| first.ended),
+                        newest: ended,
+                        proved: asked,
+                        shows_all: shows_all(round, node),
+                    };
                     self.watched.insert(node, (eligible, Some(since)));
                     if self.healthy(node, since.until(asked, ended), now) {
                         released.push(node);
@@ -130,6 +146,7 @@ impl Job {
         let barren = !healthy && round.selves.iter().any(|own| own.answer.is_err());
         self.rounds.barren = if barren { self.rounds.barren + 1 } else { 0 };
         if !released.is_empty()
+            && knows_releases
             && released.iter().all(|node| shows_all(round, *node))
             && let Some(newest) = self.newest.as_mut().filter(|newest| newest.asked == round.asked)
         {
@@ -145,7 +162,7 @@ impl Job {
     }
 
     /// All gates of a node hold, for so long. Whether that releases it.
-    fn healthy(&mut self, node: NodeId, stable_ms: u64, now: u64) -> bool {
+    pub(super) fn healthy(&mut self, node: NodeId, stable_ms: u64, now: u64) -> bool {
         if self.waits.remove(&node) {
             self.effects.push_back(Effect::Healthy(node));
         }

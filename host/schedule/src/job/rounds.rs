@@ -1,7 +1,7 @@
 //! When the next round of observation begins, and whom it asks.
-use super::{Holding, Job, Patience, Phase, RoundRequest, admission::For};
-use crate::{Gate, PassesBy, Reason, Transition, observe};
-use alloc::{collections::BTreeSet, vec::Vec};
+use super::{Holding, Job, Phase, admission::For};
+use crate::{Gate, Outcome, PassesBy, Patience, Reason, RoundRequest, Transition, observe};
+use alloc::{collections::BTreeSet, string::String, vec::Vec};
 use quorate_ring::{Liveness, NodeId};
 
 /// After so many rounds in which a node gave no answer, and none was healthy, one waits for those
@@ -16,6 +16,8 @@ const OBSERVERS: usize = 9;
 pub(super) struct Rounds {
     /// How many were made.
     pub(super) made: u64,
+    /// When the newest began.
+    pub(super) began: u64,
     /// When the newest ended.
     pub(super) ended: u64,
     /// How long the newest took from asking its observers.
@@ -43,6 +45,9 @@ impl Job {
         if self.watched.is_empty() && !self.wants_views() {
             return None;
         }
+        if self.somebody_is_back() {
+            return Some(now);
+        }
         // At once; but a round that wasn't new enough, or to which nobody gave a view, isn't
         // repeated without a pause.
         let seen = self.newest.is_some_and(|newest| {
@@ -51,7 +56,8 @@ impl Job {
         Some(match self.is_stale() && self.round_error.is_none() {
             true if seen || self.rounds.viewless => self.after_pause().max(now),
             true => now,
-            false => self.next_regular(),
+            false if self.wants_views() => self.next_regular(),
+            false => self.next_beside_lookout(now).unwrap_or_else(|| self.next_regular()),
         })
     }
 
@@ -59,8 +65,14 @@ impl Job {
     pub fn round(&mut self, now: u64) -> RoundRequest {
         let views = self.wants_views();
         self.rounds.views = views;
-        let starters = match self.policy.needs_generation() {
-            true => self.starters(now, views),
+        self.rounds.began = now;
+        let then = now.saturating_add(self.rounds.took);
+        let coming = self.coming(now, then, views);
+        // What is known and stays young enough isn't asked for again.
+        let bridged = if self.signs.works() { self.policy.round_max_age_ms } else { 0 };
+        let is_unknown = |node: &NodeId| !self.knows_generation(*node, then + bridged);
+        let starters: Vec<NodeId> = match self.policy.needs_generation() {
+            true => coming.iter().copied().filter(is_unknown).collect(),
             false => Vec::new(),
         };
         let hurry = self.is_stale();
@@ -95,6 +107,7 @@ impl Job {
             views: views || !steady.is_empty(),
             steady,
             questions: self.policy.all_gates().flat_map(Gate::asks).copied().collect(),
+            gauges: self.to_measure(&coming),
             patience: self.rounds.patience,
         }
     }
@@ -121,33 +134,36 @@ impl Job {
         candidates.iter().map(pick).find(|chosen| !chosen.is_empty()).unwrap_or_default()
     }
 
-    /// Whose generation to read: those who would start after this round, were it to release whom it
-    /// may. What is known and stays young enough isn't asked for again.
-    fn starters(&mut self, now: u64, views: bool) -> Vec<NodeId> {
-        let then = now.saturating_add(self.rounds.took);
+    /// Who would start after a round from `now` until `then`, were the round to release whom it
+    /// may; nobody where no gate asks. Beside a lookout, any round may be a subject's last.
+    fn coming(&mut self, now: u64, then: u64, views: bool) -> BTreeSet<NodeId> {
+        if !self.policy.needs_generation() && self.policy.limits().next().is_none() {
+            return BTreeSet::new();
+        }
         let stable = self.policy.stable_ms;
         let due = |(node, (_, since)): (&NodeId, &(u64, Option<Holding>))| {
             let ended = self.phase(*node) != Some(Phase::Running);
             let due = ended && since.is_some_and(|since| since.until(now, then) >= stable);
-            due.then_some(*node)
+            (due || self.signs.works()).then_some(*node)
         };
         let due: Vec<NodeId> = self.watched.iter().filter_map(due).collect();
         if !views && due.is_empty() {
-            return Vec::new();
+            return BTreeSet::new();
         }
         // As things are, too: who is due may be late, and late again the next time.
         let mut admitted = self.select(now, For::Asking).admitted;
         if !due.is_empty() {
             let as_it_is = self.state.clone();
             for node in due {
-                // Who is due is out.
+                // Who is due is out. The end is refused where the command has ended already.
+                let outcome = Outcome::Done(String::new());
+                let _ = self.state.apply(&Transition::Ended { node, outcome }, now, true);
                 let _ = self.state.apply(&Transition::Confirmed { node }, now, true);
             }
             admitted.extend(self.select(now, For::Asking).admitted);
             self.state = as_it_is;
         }
-        let admitted: BTreeSet<NodeId> = admitted.into_iter().collect();
-        admitted.into_iter().filter(|node| !self.knows_generation(*node, then)).collect()
+        admitted.into_iter().collect()
     }
 
     fn is_stale(&self) -> bool {

@@ -5,8 +5,9 @@
 use quorate_fixtures::Cluster;
 use quorate_ring::{ClusterName, Liveness, Mode, NodeId, NodeStatus, RingShape, Topology};
 use quorate_schedule::{
-    Effect, End, Event, Group, Instructed, Instruction, Job, Outcome, Patience, Phase, Policy,
-    RingView, Round, RoundRequest, SchemaView, SelfAnswer, SelfView, Transition,
+    Effect, End, Event, Gauge, Group, Instructed, Instruction, Job, LookoutRequest, Outcome,
+    Patience, Phase, Policy, RingView, Round, RoundRequest, SchemaView, SelfAnswer, SelfView,
+    Signs, Suspicion, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -122,6 +123,13 @@ pub struct World {
     pub held_up: bool,
     asked: BTreeMap<NodeId, NodeStatus>,
     pub rounds: usize,
+    /// What gauges show, where that isn't 0.
+    pub gauges: BTreeMap<(NodeId, Gauge), Result<u64, String>>,
+    /// Where the lookout looks; absent: there is no CQL.
+    pub lookout: Option<LookoutRequest>,
+    pub signs: Signs,
+    /// Whose CQL port is closed, whatever gossip shows.
+    pub closed: BTreeSet<NodeId>,
 }
 
 fn called_down(round: &Round, node: NodeId) -> bool {
@@ -178,6 +186,10 @@ impl World {
             held_up: false,
             asked: BTreeMap::new(),
             rounds: 0,
+            gauges: BTreeMap::new(),
+            lookout: None,
+            signs: Signs::default(),
+            closed: BTreeSet::new(),
         }
     }
 
@@ -292,8 +304,31 @@ impl World {
     }
 
     pub fn tell(&mut self, event: Event) {
+        self.look_out();
         self.job.handle(event, self.now);
         self.effects();
+    }
+
+    fn look_out(&mut self) {
+        let Some(before) = self.lookout.take() else { return };
+        let request = self.job.lookout().unwrap_or_else(|| before.clone());
+        before.held.difference(&request.held).for_each(|id| self.signs.let_go(*id));
+        for id in before.reporters.symmetric_difference(&request.reporters) {
+            self.signs.subscribed(*id, request.reporters.contains(id).then_some(self.now));
+        }
+        for id in request.held.iter().copied() {
+            let starts = self.since_end(id).is_some_and(|since| since < self.of(id).serves_after);
+            match self.closed.contains(&id) || starts || !self.status(id).is_up_normal() {
+                true => self.signs.silent(id, Suspicion::Closed, self.now),
+                false => self.signs.answered(id, self.now),
+            };
+        }
+        self.job.hear(&self.signs);
+        self.lookout = Some(request);
+    }
+
+    fn gauge(&self, gauge: &(NodeId, Gauge)) -> Result<u64, String> {
+        self.gauges.get(gauge).cloned().unwrap_or(Ok(0))
     }
 
     fn generation(&self, node: &NodeId) -> Result<Option<u64>, String> {
@@ -392,6 +427,7 @@ impl World {
                 .filter(|id| !self.down.contains(id))
                 .map(view)
                 .collect(),
+            measured: request.gauges.iter().map(|it| (*it, self.gauge(it))).collect(),
             selves: request.subjects.iter().map(own).collect(),
             generations: request
                 .starters

@@ -182,6 +182,11 @@ fn told(given: &CallError) -> (String, String, ErrorExtra) {
             let extra = ErrorExtra { timeout_ms: Some(*ms), ..ErrorExtra::default() };
             return ("timed-out".into(), format!("timed out after {time}"), extra);
         }
+        CallError::NotHealthy { limit_ms, gate, why } => {
+            let (code, message, extra) = told(&CallError::TimedOut(*limit_ms));
+            let extra = ErrorExtra { gate: Some(gate.as_str().into()), ..extra };
+            return (code, format!("{message}: {why}"), extra);
+        }
         CallError::Lost(why) => {
             ("lost", format!("lost, it can't be known whether it ended: {why}"))
         }

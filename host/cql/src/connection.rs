@@ -1,0 +1,224 @@
+//! The connection to one node: a wire that is only pinged, and a session for questions. The first
+//! needs no login, waits behind no query, and isn't spoilt by a login that fails.
+use crate::{
+    CqlOptions, Stream,
+    error::{at, error},
+    events::Event,
+    frame::WANTS_TLS,
+    gauges,
+    login::Login,
+    map::differences,
+    session::Session,
+    tables,
+    wire::{Wire, mute},
+};
+use quorate_ports::{
+    BoxFuture, CqlAnswer, CqlConnection, CqlError, CqlFault, CqlNode, Differences, Gauge,
+    Heartbeats, OwnState, Pushed, SchemaTold, Subscription,
+};
+use quorate_ring::{HostId, Topology};
+use scylla_cql::frame::{
+    request::register::Register, response::ResponseOpcode, server_event_type::EventType,
+};
+use std::{net::IpAddr, sync::Arc, time::Duration};
+use tokio::{
+    sync::{Mutex, broadcast},
+    time::{Instant, sleep, timeout},
+};
+
+/// A session that was refused isn't tried again for so long.
+const REFUSED_FOR: Duration = Duration::from_secs(10);
+
+/// One place at which a node's port may be.
+#[derive(Clone)]
+pub(crate) struct Route {
+    pub(crate) options: Arc<CqlOptions>,
+    pub(crate) node: CqlNode,
+    pub(crate) to: (String, u16),
+    /// What the node's certificate may name.
+    pub(crate) names: Vec<String>,
+}
+
+impl Route {
+    pub(crate) async fn dial(&self) -> Result<Box<dyn Stream>, CqlError> {
+        self.options.dial.open(&self.node.host, (&self.to.0, self.to.1), self.options.timeout).await
+    }
+
+    async fn wire(&self, stream: Box<dyn Stream>) -> Result<Wire, CqlError> {
+        let limit = self.options.timeout;
+        let Some(tls) = &self.options.tls else { return Ok(Wire::new(stream, limit)) };
+        let encrypted = timeout(limit, tls.wrap(stream, &self.names)).await;
+        Ok(Wire::new(encrypted.map_err(|_| mute(limit))??, limit))
+    }
+}
+
+enum Attempt {
+    None,
+    Refused(Instant, CqlError),
+    Made(Arc<Session>),
+}
+
+pub(crate) struct Connection {
+    pub(crate) route: Route,
+    pub(crate) held: Wire,
+    login: Arc<Login>,
+    session: Mutex<Attempt>,
+}
+
+impl Connection {
+    /// Over a stream that was dialled along the route.
+    pub(crate) async fn open(
+        route: Route,
+        stream: Box<dyn Stream>,
+        login: Arc<Login>,
+    ) -> Result<Self, CqlError> {
+        let held = route.wire(stream).await?;
+        match held.options().await {
+            // 5.0 says no more where it wants TLS; nor does a proxy before a node that is down.
+            Err(cause) if cause.fault == CqlFault::Closed => {
+                let hint = match route.options.tls {
+                    None => WANTS_TLS,
+                    Some(_) => "a node with require_client_auth needs --cql-cert and --cql-key",
+                };
+                Err(error(cause.fault, "the CQL port closed the connection at once", hint))
+            }
+            answer => answer.map(|_| Self { route, held, login, session: Attempt::None.into() }),
+        }
+    }
+
+    async fn session(&self) -> Result<Arc<Session>, CqlError> {
+        let mut attempt = self.session.lock().await;
+        match &*attempt {
+            Attempt::Made(session) if session.wire.is_open() => return Ok(session.clone()),
+            Attempt::Refused(at, why) if at.elapsed() < REFUSED_FOR => return Err(why.clone()),
+            Attempt::None | Attempt::Made(_) | Attempt::Refused(..) => {}
+        }
+        let made = self.log_in().await.map(Arc::new);
+        *attempt = match made.clone() {
+            Ok(session) => Attempt::Made(session),
+            Err(why) => Attempt::Refused(Instant::now(), why),
+        };
+        made
+    }
+
+    async fn log_in(&self) -> Result<Session, CqlError> {
+        let wire = self.route.wire(self.route.dial().await?).await?;
+        let session = self.login.clone().start(wire).await?;
+        let told = tables::own(&session).await?.host_id;
+        if self.route.node.host_id.as_ref().is_some_and(|meant| *meant != told) {
+            let (name, port) = &self.route.to;
+            let message = format!("another node answers at {name}:{port}, with host id {told}");
+            return Err(error(CqlFault::Refused, message, "--cql-port names another port"));
+        }
+        Ok(session)
+    }
+
+    /// Asks in the session; errors name the host.
+    pub(crate) fn ask<'a, T, F: Future<Output = Result<T, CqlError>> + Send>(
+        &'a self,
+        question: impl FnOnce(Arc<Session>) -> F + Send + 'a,
+    ) -> CqlAnswer<'a, T> {
+        let answer = async move { question(self.session().await?).await };
+        Box::pin(async move { answer.await.map_err(|error| self.named(error)) })
+    }
+
+    fn named(&self, error: CqlError) -> CqlError {
+        at(&self.route.node.host, error)
+    }
+
+    /// The median of three: one pause of a garbage collector is no slow node.
+    async fn latency(&self) -> Result<u64, CqlError> {
+        let mut times = [self.ping().await?, self.ping().await?, self.ping().await?];
+        times.sort_unstable();
+        Ok(times[1].as_millis() as u64)
+    }
+}
+
+impl CqlConnection for Connection {
+    fn ping(&self) -> CqlAnswer<'_, Duration> {
+        Box::pin(async { Ok(self.held.options().await.map_err(|error| self.named(error))?.1) })
+    }
+
+    fn ended(&self) -> BoxFuture<'_, CqlError> {
+        Box::pin(async { self.named(self.held.ended().await) })
+    }
+
+    fn own(&self) -> CqlAnswer<'_, OwnState> {
+        self.ask(|session| async move { tables::own(&session).await })
+    }
+
+    fn schema(&self) -> CqlAnswer<'_, SchemaTold> {
+        self.ask(|session| async move { tables::schema(&session).await })
+    }
+
+    fn measure(&self, gauge: Gauge) -> CqlAnswer<'_, u64> {
+        match gauge {
+            Gauge::Latency => Box::pin(self.latency()),
+            Gauge::Hints => self.ask(|it| async move { gauges::hints(&it).await }),
+            Gauge::Repairs => self.ask(|it| async move { gauges::repairs(&it).await }),
+            Gauge::Streams => self.ask(|it| async move { gauges::streams(&it, None).await }),
+            // The queue of the pool `CompactionExecutor` is another number.
+            Gauge::Compactions => Box::pin(async {
+                Err(self.named(error(CqlFault::Untold, "no table has the pending compactions", "")))
+            }),
+        }
+    }
+
+    fn heartbeats(&self) -> CqlAnswer<'_, Heartbeats> {
+        self.ask(|session| async move { tables::heartbeats(&session).await })
+    }
+
+    fn repairs_by_itself(&self) -> CqlAnswer<'_, bool> {
+        self.ask(|it| async move { tables::is_set(&it, "auto_repair.enabled", "true").await })
+    }
+
+    fn differences<'a>(&'a self, map: &'a Topology) -> CqlAnswer<'a, Differences> {
+        let host = &self.route.node.host;
+        self.ask(move |it| async move { Ok(differences(host, &tables::owners(&it).await?, map)) })
+    }
+
+    fn subscribe(&self) -> CqlAnswer<'_, Box<dyn Subscription>> {
+        self.ask(|session| async move {
+            let events = session.wire.events();
+            let kinds =
+                [EventType::StatusChange, EventType::TopologyChange, EventType::SchemaChange];
+            // Read first: a node that joins in between is new then.
+            let natives = tables::natives(&session).await?.into_iter();
+            let known = natives.map(|native| (native.address, native.host_id)).collect();
+            let register = Register { event_types_to_register_for: kinds.into() };
+            session.wire.request(&register).await?.body_of(ResponseOpcode::Ready)?;
+            Ok(Box::new(Registered { session, events, known }) as Box<dyn Subscription>)
+        })
+    }
+}
+
+struct Registered {
+    session: Arc<Session>,
+    events: broadcast::Receiver<Event>,
+    known: Vec<(IpAddr, HostId)>,
+}
+
+impl Subscription for Registered {
+    fn next(&mut self) -> BoxFuture<'_, Option<Pushed>> {
+        Box::pin(async {
+            let wire = &self.session.wire;
+            // A wire that a firewall has forgotten is as quiet as a healthy cluster.
+            let pinged = || async {
+                while wire.options().await.is_ok() {
+                    sleep(Duration::from_secs(1)).await;
+                }
+            };
+            loop {
+                let event = tokio::select! {
+                    biased;
+                    event = self.events.recv() => event.ok()?,
+                    _ = wire.ended() => return None,
+                    () = pinged() => return None,
+                };
+                if let Some(pushed) = event.pushed(&self.known) {
+                    return Some(pushed);
+                }
+            }
+        })
+    }
+}

@@ -1,0 +1,136 @@
+//! A map out of one node's system tables and its `nodetool status`, which alone tells who is up,
+//! joins or leaves.
+use crate::{
+    rows::{Cell, needed},
+    session::Session,
+    tables::{self, Owners},
+};
+use quorate_ports::{CqlError, Differences, SchemaTold};
+use quorate_ring::{
+    Address, ClusterDescription, ClusterName, Keyspace, Liveness, Member, Mode, OwnedToken,
+    Partitioner, Token, Topology, is_before,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a node's tables tell of the cluster.
+pub(crate) struct Tables {
+    name: ClusterName,
+    partitioner: String,
+    schema: SchemaTold,
+    keyspaces: Vec<Keyspace>,
+    pub(crate) owners: Owners,
+}
+
+impl Tables {
+    /// The inner error, in words: the node's tokens don't tell its replicas.
+    pub(crate) async fn read(session: &Session) -> Result<Result<Self, String>, CqlError> {
+        let columns = ["cluster_name", "partitioner", "release_version"];
+        let [name, partitioner, release] = session.local(columns).await?;
+        let release = needed(release.text(), "release_version")?;
+        if session.is_scylla {
+            return Ok(Err("Scylla may place replicas by tablets".into()));
+        }
+        if is_before(release, (3, 0)) || !is_before(release, (5, 1)) {
+            return Ok(Err(format!("quorate doesn't know the tables of release {release}")));
+        }
+        Ok(Ok(Self {
+            name: ClusterName::new(needed(name.text(), "cluster_name")?),
+            partitioner: needed(partitioner.text(), "partitioner")?.into(),
+            // Before the keyspaces: a change in between makes the map look old, never new.
+            schema: tables::schema(session).await?,
+            keyspaces: tables::keyspaces(session).await?,
+            owners: tables::owners(session).await?,
+        }))
+    }
+
+    /// The map, or in words why the tables don't make one with these rows of `status`.
+    pub(crate) fn map(&self, rows: Vec<Member>) -> Result<Topology, String> {
+        let partitioner = Partitioner::from_class(&self.partitioner)
+            .ok_or_else(|| format!("the partitioner is {}", self.partitioner))?;
+        let (mut ring, mut data_centers) = (Vec::new(), BTreeMap::new());
+        for row in &rows {
+            ring.extend(self.tokens_of(row, partitioner)?);
+            *data_centers.entry(row.data_center.clone()).or_default() += 1;
+        }
+        let all: BTreeSet<Address> = rows.iter().map(|row| row.address).collect();
+        let up = rows.iter().filter(|row| row.status.liveness == Liveness::Up);
+        let up: BTreeSet<Address> = up.map(|row| row.address).collect();
+        let schema_versions = among(&self.schema.versions, &up);
+        if !schema_versions.values().any(|nodes| nodes.len() == up.len()) {
+            return Err("the tables show no schema version that all nodes have".into());
+        }
+        let description = ClusterDescription {
+            name: self.name.clone(),
+            partitioner: partitioner.class().into(),
+            schema_versions,
+            unreachable: all.difference(&up).copied().collect(),
+            data_centers,
+            versions: among(&self.schema.releases, &all),
+            keyspaces: self.keyspaces.clone(),
+        };
+        Topology::from_parts(rows, description, ring, &[]).map_err(|error| error.to_string())
+    }
+
+    fn tokens_of(&self, row: &Member, partitioner: Partitioner) -> Result<Vec<OwnedToken>, String> {
+        let (address, mode) = (row.address, row.status.mode);
+        if mode != Mode::Normal {
+            return Err(format!(
+                "{address} is {}, and CQL doesn't tell which ranges move",
+                row.status
+            ));
+        }
+        let known = self.owners.get(&address).filter(|(id, _)| *id == row.host_id);
+        let only = row.token.as_ref().map(|token| Vec::from_iter(partitioner.parse_token(token)));
+        let tokens = known
+            .and_then(|(_, cell)| tokens(cell, partitioner))
+            .filter(|tokens| only.is_none_or(|only| only == *tokens))
+            .ok_or_else(|| format!("the tables don't show {address} as nodetool status does"))?;
+        Ok(tokens.into_iter().map(|token| OwnedToken { address, mode, token }).collect())
+    }
+}
+
+/// Sorted.
+fn tokens(cell: &Cell, partitioner: Partitioner) -> Option<Vec<Token>> {
+    let tokens = cell.texts()?.into_iter().map(|text| partitioner.parse_token(text));
+    let mut tokens: Vec<Token> = tokens.collect::<Option<_>>()?;
+    tokens.sort_unstable();
+    Some(tokens)
+}
+
+fn among(
+    lists: &BTreeMap<String, Vec<Address>>,
+    nodes: &BTreeSet<Address>,
+) -> BTreeMap<String, Vec<Address>> {
+    let mut lists = lists.clone();
+    lists.values_mut().for_each(|list| list.retain(|address| nodes.contains(address)));
+    lists.retain(|_, list| !list.is_empty());
+    lists
+}
+
+/// Where the tables of a host differ from a map.
+pub(crate) fn differences(host: &str, owners: &Owners, map: &Topology) -> Differences {
+    let mut owned = vec![Vec::new(); map.nodes.len()];
+    for (token, id) in map.ring.owned() {
+        owned[id.index()].push(token.clone());
+    }
+    let nodes = || map.ids().map(|id| (map.node(id), &owned[id.index()]));
+    let told = |address| owners.get(&address).and_then(|(_, it)| tokens(it, map.partitioner));
+    let settled = nodes().filter(|(node, own)| node.status.mode == Mode::Normal && !own.is_empty());
+    let other = settled.filter(|(node, own)| told(node.address).as_ref() != Some(own));
+    let known: BTreeSet<Address> = nodes().map(|(node, _)| node.address).collect();
+    Differences {
+        ghosts: listed(owners.keys().copied().filter(|it| !known.contains(it))).map(|all| {
+            format!("system.peers of {host} has ghosts, which drivers may try to reach: {all}")
+        }),
+        tokens: listed(other.map(|(node, _)| node.address))
+            .map(|all| format!("the tables of {host} have other tokens, or none, for {all}")),
+    }
+}
+
+fn listed(mut addresses: impl Iterator<Item = Address>) -> Option<String> {
+    let first: Vec<String> = addresses.by_ref().take(3).map(|it| it.to_string()).collect();
+    match addresses.count() {
+        0 => (!first.is_empty()).then(|| first.join(", ")),
+        more => Some(format!("{} and {more} more", first.join(", "))),
+    }
+}

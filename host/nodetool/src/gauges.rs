@@ -1,0 +1,45 @@
+//! The gauges of a node, as nodetool tells them.
+use crate::Nodetool;
+use quorate_ports::{ClusterError, ClusterFault, Gauge, NodeHost};
+use quorate_ring::{
+    is_before,
+    parse::{self, StreamOperation},
+};
+
+pub(crate) async fn measure(
+    nodetool: &Nodetool,
+    node: &NodeHost,
+    gauge: Gauge,
+) -> Result<u64, ClusterError> {
+    let pools = || nodetool.ask(node, &["tpstats"], parse::tpstats);
+    let netstats = || nodetool.ask(node, &["netstats"], parse::netstats);
+    Ok(match gauge {
+        Gauge::Compactions => {
+            nodetool.ask(node, &["compactionstats"], parse::compactionstats).await?
+        }
+        Gauge::Streams => netstats().await?.streams.len() as u64,
+        Gauge::Repairs => {
+            let (pools, stats) = tokio::try_join!(pools(), netstats())?;
+            let streams = stats.streams.iter().filter(|it| it.operation == StreamOperation::Repair);
+            pools.repairs() + streams.count() as u64
+        }
+        // The list comes first: a file goes from the list to the pool.
+        Gauge::Hints => waiting_hints(nodetool, node).await? + pools().await?.deliveries(),
+        Gauge::Latency => {
+            return Err(ClusterError {
+                fault: ClusterFault::Failed,
+                message: format!("{}: only CQL tells a node's latency", node.host),
+                hint: "`quorate health --via cql` shows what keeps CQL from answering".into(),
+            });
+        }
+    })
+}
+
+async fn waiting_hints(nodetool: &Nodetool, node: &NodeHost) -> Result<u64, ClusterError> {
+    let error = match nodetool.ask(node, &["listpendinghints"], parse::listpendinghints).await {
+        Ok(files) => return Ok(files),
+        Err(error) => error,
+    };
+    let release = nodetool.ask(node, &["version"], parse::version).await?;
+    if is_before(&release, (4, 1)) { Ok(0) } else { Err(error.into()) }
+}
