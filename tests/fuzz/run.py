@@ -28,7 +28,7 @@ FLAGS = [
     "-Cllvm-args=-sanitizer-coverage-trace-compares", "--cfg=fuzzing",
 ]
 # How the samples of a target are called, where otherwise; what has no samples has seeds of its own.
-NAMES = {"short": ("version", "statusbinary")}
+NAMES = {"short": ("version", "statusbinary", "compactionstats")}
 # A corpus is there to be read by people who review it: small.
 MOST_FILES = 60
 MOST_BYTES = 4096

@@ -41,8 +41,9 @@ async fn tables_that_lie_are_named_and_change_no_range() {
     let truth = ring(&stage, "nodetool").await.1;
     for (fault, told) in [
         (CqlFault::Ghost, "has ghosts, which drivers may try to reach: 192.0.2.1, 192.0.2.2"),
+        (CqlFault::Ghost, "differ from the ring in the tokens of 192.0.2.2"),
         (CqlFault::LacksPeer(2), "as nodetool status does"),
-        (CqlFault::WrongTokens(2), "have other tokens, or none, for"),
+        (CqlFault::WrongTokens(2), "differ from the ring in the tokens of 127."),
     ] {
         stage.sim.cql_fault(0, Some(fault));
         let said = stage.look("topology", &["--ranges", "shop"]).await.code(0);

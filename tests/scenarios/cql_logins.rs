@@ -1,8 +1,8 @@
 //! Passwords and client encryption on CQL ports.
-use crate::stage::{Stage, end_of, holding};
+use crate::stage::{Stage, Successor, end_of, holding};
 use quorate_sim::{CqlSpec, CqlTls};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, date_time_ymd};
-use std::{fs, os::unix::fs::PermissionsExt};
+use std::{fs, io::Write, os::unix::fs::PermissionsExt};
 use tempfile::TempDir;
 
 const PASSWORD: &str = "correct horse 4711";
@@ -122,5 +122,19 @@ async fn a_node_that_wants_a_client_certificate_gets_one() {
     stage.look("topology", &flags).await.code(3).complains("doesn't fit");
     private(&files, "key", &key.serialize_pem());
     stage.job("restart", &flags).await.code(0);
+    stage.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_job_in_the_background_has_the_login_of_a_cqlshrc_that_came_through_a_pipe() {
+    let stage = with_login(false).await;
+    let words = stage.words("restart", &["--via", "cql", "--cqlshrc", "/dev/stdin", "--detach"]);
+    let (reader, mut writer) = std::io::pipe().unwrap();
+    write!(writer, "[authentication]\nusername = anna\npassword = {PASSWORD}\n").unwrap();
+    drop(writer);
+    let mut restart = stage.command(&words.iter().map(String::as_str).collect::<Vec<_>>());
+    let said = end_of(restart.stdin(reader).spawn().unwrap()).await.code(0);
+    let _successor = Successor::of(&said);
+    stage.call(&["watch", &said.job()]).await.code(0).says("all 3 nodes done");
     stage.end().await;
 }

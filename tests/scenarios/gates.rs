@@ -30,11 +30,14 @@ async fn ends_well(stage: Stage, job: Lines) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_runs_no_nodetool_to_ask_but_status() {
+async fn a_restart_runs_no_nodetool_to_ask_but_status_and_info() {
     let stage = three().await;
     stage.job("restart", &["--cql-timeout", "30s"]).await.code(0);
     for words in (0..3).flat_map(|node| stage.sim.nodetool_arguments(node)) {
-        assert!(["status", "drain", "disablebinary"].contains(&words[0].as_str()), "{words:?}");
+        assert!(
+            ["status", "info", "drain", "disablebinary"].contains(&words[0].as_str()),
+            "{words:?}"
+        );
     }
     stage.end().await;
 }
@@ -177,8 +180,11 @@ async fn gates_that_can_not_hold_or_be_left_out_are_refused_before_the_first_nod
     let spec = SimSpec { version: Version::V4_0_17, ..Stage::cql(1, CqlSpec::default()) };
     let stage = Stage::with(spec).await;
     stage.sim.disagree_on_schema(1, true);
+    let slow = || Some(CqlFault::Slow(Duration::from_millis(5)));
+    (0..3).for_each(|node| stage.sim.cql_fault(node, slow()));
     for (flags, code, told) in [
         ("--gate latency<1s --via nodetool", 3, "only CQL tells"),
+        ("--gate latency<5ms", 3, "ms already"),
         ("--gate hints<5", 3, "before 4.1"),
         ("--gate schema-agreed", 3, "disagree on the schema already"),
         ("--no-gate serving", 2, "--force"),
@@ -197,5 +203,22 @@ async fn nodes_that_take_no_clients_are_confirmed_without_the_gate_serving() {
     let stage = three().await;
     (0..3).for_each(|node| stage.sim.native_transport_off(node, true));
     stage.job("run", &["--command", "true", "--no-gate", "serving", "--force"]).await.code(0);
+    stage.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_dies_while_a_start_is_written_down_puts_the_start_back() {
+    let stage = three().await;
+    let mut job = in_the_first_command(&stage, &["--node-done-pause", "2s"]).await;
+    let_go(&stage);
+    job.until("pause after").await;
+    let journal = rusqlite::Connection::open(stage.home.path().join(".quorate/state.db")).unwrap();
+    journal.execute_batch("BEGIN IMMEDIATE").unwrap();
+    // Nothing shows that a start waits for the journal; after 5 s it would be put back anyway.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    stage.kill(2).await;
+    journal.execute_batch("ROLLBACK").unwrap();
+    // Where the machine is too slow for that, the start isn't decided, and the node waits as well.
+    job.until(&format!("{} waits", stage.sim.nodes()[1].address)).await;
     stage.end().await;
 }

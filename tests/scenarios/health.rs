@@ -31,6 +31,8 @@ async fn health_and_doctor_name_what_others_do() {
     let repair = format!("a repair runs on {}\n", stage.sim.nodes()[1].address);
     stage.look("doctor", &[]).await.says(&repair);
     stage.look("health", &["--via", "nodetool"]).await.code(0).says(&repair);
+    stage.sim.native_transport_off(2, true);
+    stage.look("health", &["--via", "nodetool"]).await.code(1).says("accepts no CQL clients");
     stage.sim.disagree_on_schema(2, true);
     stage.look("health", &["--quick"]).await.code(1).says("schemas disagree").says(&repair);
     stage.end().await;

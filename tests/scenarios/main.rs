@@ -22,6 +22,7 @@ mod jobs;
 mod journals;
 mod leases;
 mod logins;
+mod measured;
 mod moved;
 mod nodetools;
 mod notices;

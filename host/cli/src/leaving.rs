@@ -220,6 +220,7 @@ fn succeed(home: &Home, job: &JobId, heritage: &Heritage) -> Result<u32, NotTake
     let earlier = log.metadata().map_or(0, |about| about.len());
     let (mut ours, theirs) = UnixStream::pair().map_err(failed)?;
     let mut child = Command::new("sh")
+        .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
         .args(["-c", DEAF, "sh"])
         .arg(own_program())
         .args([SUCCESSOR, &job.0])

@@ -282,7 +282,10 @@ mod tests {
             "run --host a --strategy rack --strategy-arg pause --strategy-arg a=b --cluster-parallel --dc-parallel -j 4 \
              --stop-after 2 --max-failures 10% --node-done-pause 90s --ignore-down-nodes --keep QUORUM,shop=ONE \
              --keyspace shop --rf shop:dc1=3,dc2=3/1 --rf old=2 --accept-outage tmp --max-out 40% \
-             --allow-topology-change --strict --impact none --gate new-process --force --steal-lease k3f9 --accept-missing-leases --timeout 1.5s --stable 0 \
+             --allow-topology-change --strict --impact none --gate new-process --gate 'hints<3' --no-gate streams \
+             --via cql --cql-direct --cql-port 9142 --cql-timeout 2s --cql-username ann --cql-password-file /c \
+             --cqlshrc /rc --cql-tls --cql-ca /ca --cql-cert /cert --cql-key /key --cql-verify ca \
+             --force --steal-lease k3f9 --accept-missing-leases --timeout 1.5s --stable 0 \
              --round-pause 500ms --plugin-limit cpu-ms=5000 --script /x.sh -- one 'two three' --four",
             "run --seed-host a --cluster-serial --dc-serial -F none --ssh-username ann --ssh-identity-file /k --ssh-identity-file /l \
              -J 'a,ann@b:22' --ssh-password-file /pw --ssh-handshakes 7 --remote-dir .q --lease-dir /run/lock --sudo=cassandra \

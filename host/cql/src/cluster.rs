@@ -3,7 +3,6 @@ use crate::{
     CqlOptions,
     map::{Tables, differences},
     pool::Pool,
-    tables,
 };
 use quorate_ports::{
     BoxFuture, Cluster, ClusterError, ClusterFault, ClusterMap, CommandLine, Cql, CqlError,
@@ -28,10 +27,13 @@ impl CqlFirst {
     async fn tables(&self, node: &CqlNode) -> Result<Result<Tables, String>, CqlError> {
         let connection = self.pool.connection(node).await?;
         let read = connection.ask(|session| async move {
-            self.pool.learn(tables::natives(&session).await?);
+            self.pool.natives.learn(&session).await?;
             Tables::read(&session).await
         });
-        read.await
+        match read.await {
+            Err(error) if error.fault == CqlFault::Untold => Ok(Err(error.message)),
+            read => read,
+        }
     }
 
     /// The map from the tables, or from nodetool with a note that says why.
@@ -45,30 +47,33 @@ impl CqlFirst {
             Ok(tables) => tables,
             Err(error) => return self.without_tables(seed, given, error).await,
         };
-        let why = match tables {
-            Err(why) => why,
-            Ok(tables) => match tables.map(self.nodetool.view(seed).await?) {
-                Err(why) => why,
-                Ok(topology) => {
-                    Topology::check_by_hand(&topology.keyspaces, given).map_err(|error| {
-                        ClusterError {
-                            fault: ClusterFault::Unusable,
-                            message: format!("{}: {error}", seed.host),
-                            hint: "correct --rf, or leave it out".into(),
-                        }
-                    })?;
-                    let ghosts = differences(&seed.host, &tables.owners, &topology).ghosts;
-                    return Ok(ClusterMap {
-                        topology,
-                        notes: ghosts.into_iter().collect(),
-                        from_tables: true,
-                    });
-                }
-            },
+        let mut notes = Vec::new();
+        let read = match tables {
+            Err(why) => Err(why),
+            Ok(tables) => tables.map(self.nodetool.view(seed).await?).and_then(|topology| {
+                let found = differences(&seed.host, &tables.owners, &topology);
+                notes.extend(found.ghosts);
+                found.tokens.map_or(Ok(topology), Err)
+            }),
         };
-        let mut map = self.nodetool.map(seed, given).await?;
-        map.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
-        Ok(map)
+        match read {
+            Ok(topology) => {
+                Topology::check_by_hand(&topology.keyspaces, given).map_err(|error| {
+                    ClusterError {
+                        fault: ClusterFault::Unusable,
+                        message: format!("{}: {error}", seed.host),
+                        hint: "correct --rf, or leave it out".into(),
+                    }
+                })?;
+                Ok(ClusterMap { topology, notes, from_tables: true })
+            }
+            Err(why) => {
+                let mut map = self.nodetool.map(seed, given).await?;
+                map.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
+                map.notes.extend(notes);
+                Ok(map)
+            }
+        }
     }
 
     /// The map of a seed whose port tells nothing. Where nodetool fails as well, the seed is down,

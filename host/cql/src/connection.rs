@@ -8,6 +8,7 @@ use crate::{
     gauges,
     login::Login,
     map::differences,
+    natives::Natives,
     session::Session,
     tables,
     wire::{Wire, mute},
@@ -20,7 +21,11 @@ use quorate_ring::{HostId, Topology};
 use scylla_cql::frame::{
     request::register::Register, response::ResponseOpcode, server_event_type::EventType,
 };
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{
+    net::IpAddr,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use tokio::{
     sync::{Mutex, broadcast},
     time::{Instant, sleep, timeout},
@@ -62,7 +67,10 @@ pub(crate) struct Connection {
     pub(crate) route: Route,
     pub(crate) held: Wire,
     login: Arc<Login>,
+    natives: Natives,
     session: Mutex<Attempt>,
+    /// Another node answered than the one that is meant.
+    stranger: OnceLock<CqlError>,
 }
 
 impl Connection {
@@ -71,6 +79,7 @@ impl Connection {
         route: Route,
         stream: Box<dyn Stream>,
         login: Arc<Login>,
+        natives: Natives,
     ) -> Result<Self, CqlError> {
         let held = route.wire(stream).await?;
         match held.options().await {
@@ -82,8 +91,20 @@ impl Connection {
                 };
                 Err(error(cause.fault, "the CQL port closed the connection at once", hint))
             }
-            answer => answer.map(|_| Self { route, held, login, session: Attempt::None.into() }),
+            answer => answer.map(|_| Self {
+                route,
+                held,
+                login,
+                natives,
+                stranger: OnceLock::new(),
+                session: Attempt::None.into(),
+            }),
         }
+    }
+
+    /// Fails once a session has shown that the port is another node's.
+    pub(crate) fn is_meant(&self) -> Result<(), CqlError> {
+        self.stranger.get().map_or(Ok(()), |stranger| Err(self.named(stranger.clone())))
     }
 
     async fn session(&self) -> Result<Arc<Session>, CqlError> {
@@ -108,7 +129,8 @@ impl Connection {
         if self.route.node.host_id.as_ref().is_some_and(|meant| *meant != told) {
             let (name, port) = &self.route.to;
             let message = format!("another node answers at {name}:{port}, with host id {told}");
-            return Err(error(CqlFault::Refused, message, "--cql-port names another port"));
+            let stranger = || error(CqlFault::Refused, message, "--cql-port names another port");
+            return Err(self.stranger.get_or_init(stranger).clone());
         }
         Ok(session)
     }
@@ -136,7 +158,10 @@ impl Connection {
 
 impl CqlConnection for Connection {
     fn ping(&self) -> CqlAnswer<'_, Duration> {
-        Box::pin(async { Ok(self.held.options().await.map_err(|error| self.named(error))?.1) })
+        Box::pin(async {
+            self.is_meant()?;
+            Ok(self.held.options().await.map_err(|error| self.named(error))?.1)
+        })
     }
 
     fn ended(&self) -> BoxFuture<'_, CqlError> {
@@ -178,13 +203,13 @@ impl CqlConnection for Connection {
     }
 
     fn subscribe(&self) -> CqlAnswer<'_, Box<dyn Subscription>> {
-        self.ask(|session| async move {
+        self.ask(move |session| async move {
             let events = session.wire.events();
             let kinds =
                 [EventType::StatusChange, EventType::TopologyChange, EventType::SchemaChange];
             // Read first: a node that joins in between is new then.
-            let natives = tables::natives(&session).await?.into_iter();
-            let known = natives.map(|native| (native.address, native.host_id)).collect();
+            let natives = self.natives.learn(&session).await?.into_iter();
+            let known = natives.map(|(id, native)| (native.address, id)).collect();
             let register = Register { event_types_to_register_for: kinds.into() };
             session.wire.request(&register).await?.body_of(ResponseOpcode::Ready)?;
             Ok(Box::new(Registered { session, events, known }) as Box<dyn Subscription>)

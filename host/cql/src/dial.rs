@@ -25,8 +25,8 @@ pub trait Dial: Send + Sync {
     ) -> CqlAnswer<'a, Box<dyn Stream>>;
 
     /// The names or addresses at which the node's port may be, the likeliest first. `told`: those
-    /// that the cluster tells.
-    fn places(&self, host: &str, told: Vec<String>) -> Vec<String>;
+    /// that the cluster tells. `may_guess`: also such as neither the cluster nor a person named.
+    fn places(&self, host: &str, told: Vec<String>, may_guess: bool) -> Vec<String>;
 }
 
 /// TCP from this machine.
@@ -57,8 +57,8 @@ impl Dial for Direct {
         })
     }
 
-    /// The host comes first: here, a cluster's inner addresses may be those of other machines.
-    fn places(&self, host: &str, told: Vec<String>) -> Vec<String> {
-        [vec![host.to_owned()], told].concat()
+    /// Where a node is reached at another host, its inner addresses may be other machines' here.
+    fn places(&self, host: &str, told: Vec<String>, _may_guess: bool) -> Vec<String> {
+        if told.iter().any(|address| address == host) { told } else { vec![host.into()] }
     }
 }

@@ -17,6 +17,7 @@ pub mod fuzzing;
 mod gauges;
 mod login;
 mod map;
+mod natives;
 mod options;
 mod pool;
 mod rows;

@@ -12,11 +12,23 @@ use scylla_cql::frame::{
     response::ResponseOpcode,
     types::read_string,
 };
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
+};
 use tokio::sync::Mutex;
 use zeroize::Zeroize;
 
 const BAD_CREDENTIALS: i32 = 0x0100;
+
+/// How Cassandra begins to say that it couldn't read the role, with the code of a wrong password.
+const UNJUDGED: [&str; 2] = ["Unable to perform authentication", "Error during authentication"];
+
+/// So many logins may go unanswered while no node has accepted the password.
+const UNANSWERED: u32 = 3;
 
 /// Authenticators that take a role and a password in SASL PLAIN have one of these in their names.
 const PLAIN: [&str; 4] = ["Password", "LDAP", "Transitional", "Saslauthd"];
@@ -26,11 +38,12 @@ pub(crate) struct Login {
     credentials: Option<Credentials>,
     /// Absent until a node has judged the password. The first attempt keeps the lock.
     verdict: Mutex<Option<Result<(), CqlError>>>,
+    unanswered: AtomicU32,
 }
 
 impl Login {
     pub(crate) fn new(credentials: Option<Credentials>) -> Arc<Self> {
-        Arc::new(Self { credentials, verdict: Mutex::default() })
+        Arc::new(Self { credentials, verdict: Mutex::default(), unanswered: AtomicU32::new(0) })
     }
 
     /// Makes a session of a new wire. The login goes on where its caller gives up, so that no
@@ -67,7 +80,20 @@ impl Login {
         };
         let mut verdict = self.verdict.lock().await;
         match verdict.clone() {
-            None => verdict.insert(judged(wire, credentials).await?).clone(),
+            None => match judged(wire, credentials).await {
+                Ok(judged) => verdict.insert(judged).clone(),
+                // A directory that answers late may count each of these as a wrong password.
+                Err(error) if error.fault != CqlFault::Refused => {
+                    if self.unanswered.fetch_add(1, Ordering::Relaxed) + 1 == UNANSWERED {
+                        let message =
+                            format!("{UNANSWERED} CQL logins got no answer, and no more are tried");
+                        let fault = CqlFault::Unauthorised;
+                        *verdict = Some(Err(CqlError { fault, message, ..error.clone() }));
+                    }
+                    Err(error)
+                }
+                Err(error) => Err(error),
+            },
             Some(Err(refused)) => Err(refused),
             Some(Ok(())) => {
                 drop(verdict);
@@ -90,8 +116,7 @@ async fn judged(wire: &Wire, credentials: &Credentials) -> Result<Result<(), Cql
     let answer = wire.request(&request).await;
     request.response.zeroize();
     let answer = answer?;
-    // Cassandra has one code for a wrong password and for a role whose replicas are down.
-    let is_unjudged = |text: &str| text.contains("consistency level") || text.contains("timed out");
+    let is_unjudged = |text: &str| UNJUDGED.iter().any(|words| text.starts_with(words));
     match answer.refusal() {
         None if answer.opcode == ResponseOpcode::AuthSuccess => Ok(Ok(())),
         Some((code, text)) if code != BAD_CREDENTIALS || is_unjudged(text) => {

@@ -118,12 +118,15 @@ pub(crate) fn differences(host: &str, owners: &Owners, map: &Topology) -> Differ
     let settled = nodes().filter(|(node, own)| node.status.mode == Mode::Normal && !own.is_empty());
     let other = settled.filter(|(node, own)| told(node.address).as_ref() != Some(own));
     let known: BTreeSet<Address> = nodes().map(|(node, _)| node.address).collect();
+    let ghosts = || owners.keys().copied().filter(|it| !known.contains(it));
+    // A ghost with tokens may be a node that the map lacks.
+    let owning = ghosts().filter(|ghost| told(*ghost).is_some_and(|tokens| !tokens.is_empty()));
     Differences {
-        ghosts: listed(owners.keys().copied().filter(|it| !known.contains(it))).map(|all| {
+        ghosts: listed(ghosts()).map(|all| {
             format!("system.peers of {host} has ghosts, which drivers may try to reach: {all}")
         }),
-        tokens: listed(other.map(|(node, _)| node.address))
-            .map(|all| format!("the tables of {host} have other tokens, or none, for {all}")),
+        tokens: listed(other.map(|(node, _)| node.address).chain(owning))
+            .map(|all| format!("the tables of {host} differ from the ring in the tokens of {all}")),
     }
 }
 

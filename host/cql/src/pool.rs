@@ -4,10 +4,9 @@ use crate::{
     connection::{Connection, Route},
     error::{at, error},
     login::Login,
-    tables::Native,
+    natives::Natives,
 };
 use quorate_ports::{Cql, CqlAnswer, CqlConnection, CqlError, CqlFault, CqlNode};
-use quorate_ring::HostId;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -36,7 +35,6 @@ struct Slot {
 #[derive(Default)]
 struct Known {
     slots: BTreeMap<CqlNode, Arc<tokio::sync::Mutex<Slot>>>,
-    natives: BTreeMap<HostId, Native>,
     has_answered: bool,
     failed_at: Option<Instant>,
     told: BTreeSet<CqlFault>,
@@ -45,31 +43,35 @@ struct Known {
 pub(crate) struct Pool {
     options: Arc<CqlOptions>,
     login: Arc<Login>,
+    pub(crate) natives: Natives,
     known: Mutex<Known>,
 }
 
 impl Pool {
-    pub(crate) fn new(mut options: CqlOptions) -> Self {
-        let login = Login::new(options.credentials.take());
-        Self { options: Arc::new(options), login, known: Mutex::default() }
+    pub(crate) fn new(options: CqlOptions) -> Self {
+        let login = Login::new(options.credentials.clone());
+        Self {
+            options: Arc::new(options),
+            login,
+            natives: Natives::default(),
+            known: Mutex::default(),
+        }
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Remembers where nodes take clients.
-    pub(crate) fn learn(&self, natives: Vec<Native>) {
-        self.known().natives.extend(natives.into_iter().map(|it| (it.host_id.clone(), it)));
-    }
-
     fn routes(&self, node: &CqlNode) -> Vec<Route> {
-        let native = node.host_id.as_ref().and_then(|id| self.known().natives.get(id).cloned());
+        let native = node.host_id.as_ref().and_then(|id| self.natives.of(id));
         let native = native.filter(|native| Some(native.peer) == node.address);
         let port = self.options.port.or(native.as_ref().and_then(|it| it.port)).unwrap_or(PORT);
         let told = native.map(|it| it.address).into_iter().chain(node.address.map(|it| it.0));
         let told: Vec<String> = told.map(|address| address.to_string()).collect();
-        let places = once_each(self.options.dial.places(&node.host, told.clone()));
+        // Anybody on a node may listen at a place that is guessed: no password goes there, and no
+        // connection that speaks for a node.
+        let may_guess = node.address.is_none() && self.options.credentials.is_none();
+        let places = once_each(self.options.dial.places(&node.host, told.clone(), may_guess));
         let route = |place: String| {
             let names = once_each([vec![node.host.clone(), place.clone()], told.clone()].concat());
             Route { options: self.options.clone(), node: node.clone(), to: (place, port), names }
@@ -82,7 +84,15 @@ impl Pool {
         let mut first = None;
         for route in routes {
             match route.dial().await {
-                Ok(stream) => return Connection::open(route, stream, self.login.clone()).await,
+                Ok(stream) => {
+                    return Connection::open(
+                        route,
+                        stream,
+                        self.login.clone(),
+                        self.natives.clone(),
+                    )
+                    .await;
+                }
                 Err(cause) => drop(first.get_or_insert(cause)),
             }
         }
@@ -93,6 +103,7 @@ impl Pool {
         let asked = Instant::now();
         let slot = self.known().slots.entry(node.clone()).or_default().clone();
         let mut slot = slot.lock().await;
+        slot.connection.as_deref().map_or(Ok(()), Connection::is_meant)?;
         let routes = match &slot.connection {
             Some(connection) if connection.held.is_open() => return Ok(connection.clone()),
             // While a node is down, something else may listen at its other addresses.

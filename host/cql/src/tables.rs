@@ -7,20 +7,10 @@ use crate::{
 };
 use quorate_ports::{CqlError, CqlFault, Heartbeats, OwnState, SchemaTold};
 use quorate_ring::{Address, HostId, Keyspace, KeyspaceName, parse::replication_of_options};
-use std::{collections::BTreeMap, net::IpAddr};
+use std::collections::BTreeMap;
 
 /// What a node's tables have of each node's tokens, its own included.
 pub(crate) type Owners = BTreeMap<Address, (Option<HostId>, Cell)>;
-
-/// Where a node takes clients.
-#[derive(Clone, Debug)]
-pub(crate) struct Native {
-    pub(crate) peer: Address,
-    pub(crate) host_id: HostId,
-    pub(crate) address: IpAddr,
-    /// Not told before 4.0.
-    pub(crate) port: Option<u16>,
-}
 
 /// None where the node's release lacks the table.
 pub(crate) fn if_told<T>(answer: Result<T, CqlError>) -> Result<Option<T>, CqlError> {
@@ -89,27 +79,6 @@ pub(crate) async fn keyspaces(session: &Session) -> Result<Vec<Keyspace>, CqlErr
     };
     let rows = session.select(["keyspace_name", "replication"], "system_schema.keyspaces").await?;
     rows.iter().map(keyspace).collect()
-}
-
-/// Where the node's peers take clients.
-pub(crate) async fn natives(session: &Session) -> Result<Vec<Native>, CqlError> {
-    let columns = ["peer", "host_id", "native_address", "native_port"];
-    let rows = match if_told(session.select(columns, "system.peers_v2").await)? {
-        Some(rows) => rows,
-        None => {
-            let rows = session.select(["peer", "host_id", "rpc_address"], "system.peers").await?;
-            rows.into_iter().map(|[peer, id, at]| [peer, id, at, Cell::default()]).collect()
-        }
-    };
-    let native = |[peer, id, address, port]: &[Cell; 4]| {
-        Some(Native {
-            peer: Address(peer.inet()?),
-            host_id: HostId::new(id.uuid()?),
-            address: address.inet().filter(|address| !address.is_unspecified()).or(peer.inet())?,
-            port: port.int().and_then(|port| port.try_into().ok()),
-        })
-    };
-    Ok(rows.iter().filter_map(native).collect())
 }
 
 pub(crate) async fn heartbeats(session: &Session) -> Result<Heartbeats, CqlError> {

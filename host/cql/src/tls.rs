@@ -94,7 +94,10 @@ fn refused(cause: io::Error) -> CqlError {
             UnknownIssuer | BadSignature => {
                 ("is signed by nobody who is trusted".into(), "--cql-ca names the authority")
             }
-            other => (format!("is refused: {}", shown(&other.to_string())), ""),
+            other => (
+                format!("is refused: {}", shown(&other.to_string())),
+                "it has to be of X.509 version 3, and no authority's own",
+            ),
         },
         Some(rustls::Error::InvalidMessage(_)) => {
             return error(CqlFault::Refused, "the CQL port speaks no TLS", plain);

@@ -104,6 +104,7 @@ async fn logins(class: &'static str, opcode: u8, said: &'static str) -> (usize, 
             STARTUP => frame(stream, AUTHENTICATE, &texts(&[class])),
             _ => {
                 attempts.fetch_add(1, Ordering::Relaxed);
+                let stream = if opcode == EVENT { -1 } else { stream };
                 frame(stream, opcode, &[ints(&[0x100]), texts(&[said])].concat())
             }
         })));
@@ -128,6 +129,11 @@ async fn a_role_whose_replica_is_down_has_no_wrong_password() {
     let said = "Unable to perform authentication: Cannot achieve consistency level LOCAL_QUORUM";
     let (attempts, error) = logins("PasswordAuthenticator", ERROR, said).await;
     assert_eq!((attempts, error.fault), (10, CqlFault::Refused));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_password_that_gets_no_answer_is_sent_three_times() {
+    assert_eq!(logins("PasswordAuthenticator", EVENT, "").await.0, 3);
 }
 
 #[test]

@@ -313,12 +313,9 @@ impl Session {
         self.caller.heritage.learn_nodetool(&how.nodetool);
         let nodetool = nodetool_of(created, &how.nodetool)?;
         let call = nodetool_call::call(&self.caller, &nodetool, &created.place)?;
-        let mut cql = how.cql.clone();
-        for path in cql.paths() {
-            *path = std::path::absolute(&path).map_err(Error::usage)?;
-        }
-        self.caller.heritage.learn_cql(&cql);
-        let cql = &cql.or(spec_of(created)?.map(|spec| spec.cql.clone()).unwrap_or_default());
+        // A process that passes its job on tells all, with what it has read from files.
+        let before = spec_of(created)?.filter(|_| !how.same_run).map(|spec| spec.cql.clone());
+        let cql = &how.cql.clone().or(before.unwrap_or_default());
         let (place, nodetool_timeout_ms) = (&created.place, nodetool.timeout_ms);
         let transport = through(self, &logins, place)?;
         let asking = Asking { call: &call, nodetool_timeout_ms, cql, place };

@@ -23,6 +23,7 @@ pub(crate) fn options(
     ssh: &Arc<Ssh>,
     place: &Place,
 ) -> Result<Option<CqlOptions>, Error> {
+    caller.heritage.learn_cql(spec);
     let dial: Arc<dyn Dial> = match place {
         _ if spec.via == Some(Via::Nodetool) => return Ok(None),
         _ if spec.direct => Arc::new(Direct),
@@ -35,7 +36,11 @@ pub(crate) fn options(
     };
     let file = spec.cqlshrc.as_deref().map(Cqlshrc::read).transpose()?.unwrap_or_default();
     let in_file = file.password.filter(|_| spec.user.is_none() || spec.user == file.settings.user);
-    let spec = spec.clone().or(file.settings);
+    let mut spec = Cql { cqlshrc: None, ..spec.clone().or(file.settings) };
+    for path in spec.paths() {
+        *path = std::path::absolute(&path).map_err(Error::usage)?;
+    }
+    caller.heritage.learn_cql(&spec);
     let timeout_ms = spec.timeout_ms.unwrap_or(TIMEOUT_MS);
     if !(1..=30_000).contains(&timeout_ms) {
         return Err(Error::usage("--cql-timeout: 1ms to 30s"));

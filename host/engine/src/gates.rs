@@ -67,16 +67,22 @@ pub(crate) async fn can_hold(cluster: &dyn Cluster, job: &Created) -> Result<(),
             return Err(refused(gate, "before 4.1 Cassandra doesn't count its hints")
                 .hint("--gate 'hints<1' waits until no hints are being delivered"));
         }
+        // Work gets done, but the way from here gets no shorter.
+        let may_pass = |value: &u64| gauge != Gauge::Latency || *value < limit;
         // One node that is ill doesn't show that the cluster can't tell.
         let mut measured = Ok(0);
         for node in topology.ids().filter(is_up).take(3) {
             let reached = hosts[node.index()].clone();
             measured = Questions { cluster, topology, node, reached }.measure(gauge).await;
-            if measured.is_ok() {
+            if measured.as_ref().is_ok_and(may_pass) {
                 break;
             }
         }
-        measured.map_err(|error| refused(gate, &error.message).hint(error.hint))?;
+        let value = measured.map_err(|error| refused(gate, &error.message).hint(error.hint))?;
+        if !may_pass(&value) {
+            return Err(refused(gate, &format!("nodes answer after {value} ms already"))
+                .hint("the way from here counts; `quorate health` shows each node's latency"));
+        }
     }
     Ok(())
 }

@@ -27,7 +27,7 @@ struct Known {
     variables: Option<String>,
     /// How nodetool is called, where that was said when the job was continued.
     nodetool: Option<Nodetool>,
-    /// The same of CQL.
+    /// How nodes are asked over CQL, with what a `cqlshrc` said.
     #[serde(default)]
     cql: Cql,
     /// How the job stands to jobs of others.

@@ -76,7 +76,7 @@ pub enum Pushed {
 pub struct Differences {
     /// Rows of nodes that aren't in the ring.
     pub ghosts: Option<String>,
-    /// Nodes whose rows are missing, or have other tokens.
+    /// Nodes whose rows are missing or have other tokens, and ghosts that have tokens.
     pub tokens: Option<String>,
 }
 

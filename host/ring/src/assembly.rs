@@ -123,7 +123,7 @@ impl Topology {
 
     fn without_doubts(
         rows: Vec<Member>,
-        cluster: ClusterDescription,
+        mut cluster: ClusterDescription,
         ring: Vec<OwnedToken>,
         ranges: &[&Described],
     ) -> Result<Self, TopologyError> {
@@ -137,6 +137,8 @@ impl Topology {
         let nodes = nodes(rows, dead, &cluster)?;
         let strangers = strangers(&nodes, &cluster)?;
         let ring = token_ring(&nodes, &counts, ring, ranges, partitioner)?;
+        // nodetool and CQL list them in orders of their own.
+        cluster.keyspaces.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(Self {
             cluster: cluster.name,
             partitioner,

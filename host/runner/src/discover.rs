@@ -103,7 +103,7 @@ pub async fn cross_check(
     let told: Vec<_> = one.into_iter().chain(other).collect();
     found.notes.extend(told.iter().filter_map(|told| told.ghosts.clone()));
     let why = match told.iter().find_map(|told| told.tokens.as_ref()) {
-        Some(differ) => format!("compared with {}, {differ}", found.seed.host),
+        Some(differ) => format!("{differ}, as {} tells it", found.seed.host),
         None if told.is_empty() => {
             format!("no other node confirmed the tables of {}", found.seed.host)
         }

@@ -145,6 +145,7 @@ pub async fn drive(
         handles: BTreeMap::new(),
         ending: BTreeMap::new(),
         waiters: BTreeMap::new(),
+        suspects: watch::Sender::default(),
         slept: Arc::default(),
         going_on: BTreeMap::new(),
         begun: BTreeMap::new(),
@@ -182,6 +183,8 @@ struct Driver {
     /// Runs whose nodes' time is over, at their last word.
     ending: BTreeMap<NodeId, AbortHandle>,
     waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
+    /// Who is under suspicion; runs hear only of new suspects.
+    suspects: watch::Sender<Vec<NodeId>>,
     /// How often this machine has slept since the job was taken up.
     slept: Arc<AtomicU32>,
     /// Runs that were interrupted, and wait until they may touch their nodes again.
@@ -403,6 +406,12 @@ impl Driver {
                 }
                 if let Transition::Confirmed { node } = transition {
                     self.leave(node);
+                }
+                if let Transition::Suspected { nodes } = &transition {
+                    self.suspects.send_if_modified(|known| {
+                        let before = std::mem::replace(known, nodes.keys().copied().collect());
+                        nodes.keys().any(|node| !before.contains(node))
+                    });
                 }
                 let run = self.begins(&transition, at);
                 records.push(Stamped { at, record: Record::Step(transition) });

@@ -83,6 +83,14 @@ impl Checkup {
             });
             told.problem = Some(ClusterError::from(error).whole());
         }
+        if told.port.is_none() && !self.quick {
+            let not_serving = format!("{}: it accepts no CQL clients", asked.reached.host);
+            match asked.own().await {
+                Ok(own) if own.serving => told.started = Some(own.generation),
+                Ok(_) => told.problem = Some(not_serving),
+                Err(error) => told.problem = Some(error.told()),
+            }
+        }
         let is_gone = matches!(told.port, Some(PortState::Down | PortState::Timeout));
         for gauge in WORK {
             if self.quick || is_gone || told.gauges.contains_key(&gauge) {

@@ -132,6 +132,8 @@ pub(crate) struct NodeCalls {
     pub(crate) made: AtomicU32,
     /// Answers that merely tell something: they are on disk before anything can follow from them.
     pub(crate) told: Mutex<Vec<Record>>,
+    /// Has changed where a node came under suspicion since this run began.
+    pub(crate) suspects: tokio::sync::watch::Receiver<Vec<NodeId>>,
     /// How often this machine has slept: what was allowed before it did counts no more.
     pub(crate) slept: Arc<AtomicU32>,
     /// How often that was when the command was allowed to touch its node; [`NEVER`]: it wasn't.

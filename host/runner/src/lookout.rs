@@ -1,6 +1,6 @@
 //! The lookout: connections that are held to CQL ports, pushed events, and heartbeats. What it sees
 //! it writes into [`Signs`]; what follows from them the job decides.
-use crate::whereabouts::Whereabouts;
+use crate::{clock_wait::until, whereabouts::Whereabouts};
 use quorate_ports::{Clock, Cluster, Cql, CqlConnection, CqlError, CqlFault, Pushed};
 use quorate_ring::NodeId;
 use quorate_schedule::{LookoutRequest, Signs, Suspicion};
@@ -18,6 +18,9 @@ use tokio::{
 
 /// Between two pings, and two readings of heartbeats in a small cluster.
 const SECOND: Duration = Duration::from_secs(1);
+
+/// A node whose answer takes so long counts as out until the answer comes.
+const OVERDUE: Duration = Duration::from_secs(2);
 
 /// A node builds a row for every node to tell heartbeats: so many nodes add a second of pause.
 const NODES_A_SECOND: usize = 200;
@@ -45,6 +48,8 @@ struct Post {
     whereabouts: Arc<Whereabouts>,
     clock: Arc<dyn Clock>,
     signs: watch::Sender<Signs>,
+    /// When stable times end.
+    due: watch::Sender<BTreeMap<NodeId, u64>>,
 }
 
 impl Lookout {
@@ -54,13 +59,15 @@ impl Lookout {
         clock: Arc<dyn Clock>,
     ) -> Self {
         let (sender, signs) = watch::channel(Signs::default());
-        let post = Post { cluster, whereabouts, clock, signs: sender };
+        let post =
+            Post { cluster, whereabouts, clock, signs: sender, due: watch::Sender::default() };
         Self { post, holding: Tasks::new(), listening: Tasks::new(), signs }
     }
 
     /// Looks there from now on, and nowhere else.
     pub(crate) fn follow(&mut self, request: &LookoutRequest) {
         let post = &self.post;
+        post.due.send_replace(request.due.clone());
         for node in keep(&mut self.holding, &request.held, |node| post.clone().hold(node)) {
             post.note(|signs, _| signs.let_go(node));
         }
@@ -131,26 +138,51 @@ impl Post {
         }
     }
 
-    /// Pings until the connection ends.
+    /// Pings until the connection ends: each second, and when the node's stable time ends.
     async fn ping(&self, node: NodeId, connection: &dyn CqlConnection) -> CqlError {
+        let mut before = 0;
         loop {
             let asked = self.clock.now();
-            if let Err(error) = connection.ping().await {
+            let mut ping = connection.ping();
+            let answer = match timeout(OVERDUE, &mut ping).await {
+                Ok(answer) => answer,
+                Err(_) => {
+                    self.note(|signs, _| signs.overdue(node));
+                    ping.await
+                }
+            };
+            if let Err(error) = answer {
                 return error;
             }
-            self.note_news(|signs, _| signs.answered(node, asked));
-            if let Ok(error) = timeout(SECOND, connection.ended()).await {
-                return error;
+            let is_awaited =
+                self.due.borrow().get(&node).is_some_and(|due| (before..=asked).contains(due));
+            self.note_news(|signs, _| signs.answered(node, asked) || is_awaited);
+            before = asked;
+            tokio::select! {
+                error = connection.ended() => return error,
+                _ = timeout(SECOND, self.is_due(node, asked)) => {}
             }
         }
+    }
+
+    /// Waits for the end of a stable time that lies behind the ping that was `asked` then.
+    async fn is_due(&self, node: NodeId, asked: u64) {
+        let mut all = self.due.subscribe();
+        let due = all.wait_for(|all| all.get(&node) > Some(&asked)).await.map(|all| all[&node]);
+        // This post has a sender itself.
+        until(&*self.clock, due.unwrap_or(u64::MAX)).await;
     }
 
     /// Keeps a subscription to a node's events.
     async fn listen(self, node: NodeId) {
         let mut pause = AGAIN;
         loop {
+            let began = Instant::now();
             // Without the subscription rounds do the work, and they tell what keeps CQL.
             let _ = self.listen_once(node).await;
+            if began.elapsed() > LATEST {
+                pause = AGAIN;
+            }
             sleep(pause).await;
             pause = LATEST.min(2 * pause);
         }
@@ -189,14 +221,17 @@ impl Post {
         self.note(|signs, now| signs.alarm(format!("{host} reports that {what}"), now));
     }
 
-    /// Reads heartbeats until that fails; never returns where the reporter doesn't tell them.
+    /// Reads heartbeats for ever, where the reporter tells them.
     async fn heartbeats(&self, reporter: NodeId, connection: &dyn CqlConnection) {
         loop {
             let asked = self.clock.now();
             let told = match connection.heartbeats().await {
                 Ok(told) => told,
                 Err(error) if error.fault == CqlFault::Untold => pending().await,
-                Err(_) => return,
+                Err(_) => {
+                    sleep(LATEST).await;
+                    continue;
+                }
             };
             let topology = self.whereabouts.topology();
             // A node that is cut off still hears itself.

@@ -58,14 +58,17 @@ impl Questions<'_> {
     pub async fn measure(&self, gauge: Gauge) -> Result<u64, ClusterError> {
         let Some(cql) = self.cql() else { return self.cluster.measure(&self.reached, gauge).await };
         match async { self.connect(cql).await?.measure(gauge).await }.await {
+            // The table keeps a stream that broke off for days.
+            Ok(1..) if matches!(gauge, Gauge::Streams | Gauge::Repairs) => {
+                self.cluster.measure(&self.reached, gauge).await
+            }
             Ok(value) => Ok(value),
             Err(error) if gauge == Gauge::Latency => Err(error.into()),
             Err(error) => instead(cql, error, self.cluster.measure(&self.reached, gauge)).await,
         }
     }
 
-    /// The streams that change who owns what. Only nodetool is believed that there are any: the
-    /// table keeps a stream that broke off for days.
+    /// The streams that change who owns what. Only nodetool is believed that there are any.
     pub(crate) async fn streams(&self) -> Result<Vec<String>, ClusterError> {
         let by_nodetool = async { self.cluster.streams(&self.reached).await };
         let Some(cql) = self.cql() else { return by_nodetool.await };

@@ -567,8 +567,13 @@ impl Rounds {
     /// process is gone, and any later one is a new one. [`Self::doubt_stopped`] judges whether it
     /// is.
     async fn generation(&self, node: NodeId) -> Result<Option<u64>, ClusterError> {
-        match self.own(node).await {
-            Ok(own) => Ok(Some(own.generation)),
+        let reached = self.whereabouts.reach(node).await?;
+        // Never over CQL, whose generation may be lower than the one that nodetool tells later.
+        match self.cluster.own(&reached).await {
+            Ok(own) => self
+                .whereabouts
+                .is_meant(node, &reached, &own.host_id)
+                .map(|()| Some(own.generation)),
             Err(error) if error.fault == ClusterFault::Stopped => Ok(None),
             Err(error) => Err(error),
         }

@@ -160,7 +160,8 @@ impl Gate {
                 Some(stream) => Err(GateFailure::Streaming(stream.clone())),
                 None => Ok(()),
             },
-            // After `enablegossip` nodetool tells a higher generation than CQL does.
+            // After `enablegossip` nodetool tells a higher generation than CQL does, so the one
+            // from before is always nodetool's.
             Self::NewProcess => match judged.generation >= Some(round.own(node)?.generation) {
                 true => Err(GateFailure::SameProcess),
                 false => Ok(()),

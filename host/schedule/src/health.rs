@@ -69,11 +69,12 @@ impl Health {
         shown.filter(|(_, status)| !status.is_some_and(NodeStatus::is_up_normal))
     }
 
-    /// Whether a node's port is up, where that was asked, and every observer shows the node as `UN`.
+    /// Whether a node answered all that it was asked, in time, and is `UN` for every observer.
     pub fn is_well(&self, node: NodeId) -> bool {
-        let port = self.nodes.get(&node).and_then(|told| told.port);
+        let answers =
+            |told: &NodeHealth| told.problem.is_none() && told.port != Some(PortState::Slow);
         let is_seen = self.views.len() > self.silent.len() && self.dissent(node).next().is_none();
-        is_seen && port.is_none_or(|port| port == PortState::Up)
+        is_seen && self.nodes.get(&node).is_some_and(answers)
     }
 
     /// Whether each release has one schema version.

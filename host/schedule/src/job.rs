@@ -137,13 +137,13 @@ pub struct Job {
     generations: BTreeMap<NodeId, (u64, Result<Option<u64>, String>)>,
     /// What the newest usable round measured.
     measured: Measurements,
+    /// When the oldest of that was asked for.
+    measured_at: u64,
     /// What the lookout knows, and who pushes events to it.
     signs: Signs,
     reporters: BTreeSet<NodeId>,
     /// Nothing has changed since the lookout was told where to look.
     lookout_is_posted: bool,
-    /// When the next stable time ends that the lookout sees to.
-    stable_at: Option<u64>,
     round_error: Option<String>,
     rounds: Rounds,
     /// Since when a node may be judged healthy, and since when its gates hold.
@@ -232,10 +232,10 @@ impl Job {
             pace: Pace::default(),
             generations: BTreeMap::new(),
             measured: Measurements::new(),
+            measured_at: 0,
             signs: Signs::default(),
             reporters: BTreeSet::new(),
             lookout_is_posted: false,
-            stable_at: None,
             round_error: None,
             rounds: Rounds::default(),
             watched: BTreeMap::new(),
@@ -444,8 +444,8 @@ impl Job {
             | PassesBy::Person
             | PassesBy::Never => None,
         };
-        let others = self.calendar.next_change().into_iter().chain(self.stable_at);
-        timeouts.chain(self.holds.values().filter_map(passes)).chain(others).min()
+        let window = self.calendar.next_change();
+        timeouts.chain(self.holds.values().filter_map(passes)).chain(window).min()
     }
 
     fn phase(&self, node: NodeId) -> Option<Phase> {

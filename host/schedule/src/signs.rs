@@ -49,6 +49,8 @@ struct Open {
     since: u64,
     /// When the newest question was asked that the node answered.
     answered: u64,
+    /// The next answer should have come by now.
+    is_overdue: bool,
 }
 
 /// The newest time in which a node's CQL port gave no answer.
@@ -104,8 +106,13 @@ impl Signs {
         let before = self.of(node).open;
         let since = before.map_or(asked, |open| open.since);
         self.refused(node, asked);
-        self.of(node).open = Some(Open { since, answered: asked });
-        before.is_none()
+        self.of(node).open = Some(Open { since, answered: asked, is_overdue: false });
+        before.is_none_or(|open| open.is_overdue)
+    }
+
+    /// The node's answer should have come by now, and may still come.
+    pub fn overdue(&mut self, node: NodeId) {
+        self.of(node).open.iter_mut().for_each(|open| open.is_overdue = true);
     }
 
     /// Something listens on the node's port, and no connection to it can be held.
@@ -190,9 +197,12 @@ impl Signs {
         cause.or(still.map(|_| Suspicion::Still)).or(reported.map(|_| Suspicion::ReportedDown))
     }
 
-    /// All nodes under [`Self::suspicion`].
+    /// All nodes under [`Self::suspicion`], and those whose answers are overdue.
     pub(crate) fn suspects(&self, asked: u64) -> impl Iterator<Item = (NodeId, Suspicion)> {
-        self.nodes.keys().filter_map(move |node| Some((*node, self.suspicion(*node, asked)?)))
+        self.nodes.iter().filter_map(move |(node, signs)| {
+            let overdue = signs.open.filter(|open| open.is_overdue).map(|_| Suspicion::Mute);
+            Some((*node, self.suspicion(*node, asked).or(overdue)?))
+        })
     }
 
     /// What makes a round old that was `asked` then.
@@ -200,14 +210,21 @@ impl Signs {
         self.alarm.as_ref().filter(|(at, _)| asked <= *at).map(|(_, what)| what.as_str())
     }
 
-    /// Whether one connection to the node has answered from `then` until `now`, and the node's
-    /// heartbeat advances where another node tells it.
+    /// When the newest ping was sent that the node answered.
+    pub(crate) fn answered_at(&self, node: NodeId) -> Option<u64> {
+        Some(self.nodes.get(&node)?.open?.answered)
+    }
+
+    /// Whether one connection to the node has answered from `then` until `now`.
     pub(crate) fn is_unbroken(&self, node: NodeId, then: u64, now: u64) -> bool {
-        let Some(OfNode { open: Some(open), heartbeat, .. }) = self.nodes.get(&node) else {
-            return false;
-        };
-        let beats = heartbeat.is_none_or(|it| it.read.saturating_sub(it.advanced) <= RECENT_MS);
-        beats && open.since <= then && now.saturating_sub(open.answered) <= RECENT_MS
+        let open = self.nodes.get(&node).and_then(|signs| signs.open);
+        open.is_some_and(|it| it.since <= then && now.saturating_sub(it.answered) <= RECENT_MS)
+    }
+
+    /// Whether the node's heartbeat advances, where another node tells it.
+    pub(crate) fn beats(&self, node: NodeId) -> bool {
+        let heartbeat = self.nodes.get(&node).and_then(|signs| signs.heartbeat);
+        heartbeat.is_none_or(|it| it.read.saturating_sub(it.advanced) <= RECENT_MS)
     }
 
     /// Whether the node would have pushed every event from `then` until `now`.

@@ -351,6 +351,7 @@ fn who_is_too_slow_for_a_round_begins_nothing_anew() {
     world.go_on(4_000);
     assert!(world.job.nodes()[&NodeId(0)].healthy_at.is_some());
     let slow = Round {
+        measured: BTreeMap::new(),
         began: world.now,
         asked: world.now,
         ended: world.now,

@@ -154,7 +154,8 @@ fn a_large_cluster_has_three_reporters_and_two_hundred_held_connections() {
     let policy = Policy { max_concurrency: Some(1), ..Policy::default() };
     let mut world = with_lookout(World::new(cluster, policy));
     world.run(500);
-    let LookoutRequest { held, reporters } = world.lookout.unwrap();
+    let LookoutRequest { held, reporters, .. } = world.lookout.unwrap();
+    assert!(reporters.is_subset(&world.job.round(world.now).observers.into_iter().collect()));
     assert!(reporters.len() == 3 && (200..=204).contains(&held.len()), "{}", held.len());
 }
 
@@ -180,6 +181,7 @@ fn the_work_of_a_neighbour_holds_a_start_and_that_of_a_stranger_does_not() {
         world.run(HOUR);
         assert_eq!(world.order(), [3, 4, 5]);
         assert!(why(&world, FIRST).contains(name));
+        assert_eq!(world.job.clone().round(world.now).gauges, [(THIRD, gauge)].into());
         world.gauges.clear();
         assert_eq!(world.go_on(HOUR), Some(End::Completed));
     }
@@ -203,4 +205,53 @@ fn gates_are_read_as_they_are_written_and_limits_that_nothing_is_below_are_refus
     {
         assert!(text.parse::<Gate>().is_err(), "{text}");
     }
+}
+
+#[test]
+fn a_node_that_freezes_in_the_last_second_is_not_confirmed_and_an_overdue_neighbour_holds() {
+    let mut world = healthy(Policy::default());
+    world.go_on(4_500);
+    world.frozen.insert(FIRST);
+    world.round_takes = 9_000;
+    world.go_on(5_000);
+    assert_eq!(world.confirmed_at(0), None);
+
+    let mut world = healthy(Policy::default());
+    world.frozen.insert(THIRD);
+    world.signs.overdue(THIRD);
+    world.go_on(10_000);
+    assert!(why(&world, SECOND).ends_with("doesn't answer on its CQL port"));
+}
+
+#[test]
+fn noise_elsewhere_asks_for_rounds_and_does_not_begin_a_long_stable_time_anew() {
+    let mut world = healthy(Policy { stable_ms: 120_000, ..Policy::default() });
+    for _ in 0..4 {
+        world.signs.alarm("a keyspace changed".into(), world.now);
+        world.tell(Event::Tick);
+        world.go_on(31_000);
+    }
+    assert!(world.confirmed_at(0).is_some());
+}
+
+#[test]
+fn a_gauge_that_is_slower_than_a_round_may_be_old_holds_nobody_for_ever() {
+    let mut world = World::new(meshed("dc1 r1 3"), gated("no-repair"));
+    world.slow.insert(THIRD);
+    world.seen_after = Some(200);
+    world.begin(None);
+    for _ in 0..3_000 {
+        let is_short = world.round.as_ref().is_none_or(|(_, it)| it.patience.is_short());
+        world.round_takes = if is_short { 3_000 } else { 20_000 };
+        world.go_on(100);
+    }
+    assert!(!world.starts.is_empty());
+}
+
+#[test]
+fn a_node_whose_latency_can_not_be_measured_is_not_taken_down() {
+    let mut world = World::new(meshed("dc1 r1 3"), gated("latency<1s"));
+    world.gauges.insert((FIRST, Gauge::Latency), Err("no tunnel".into()));
+    world.run(HOUR);
+    assert_eq!(world.order(), [1, 2]);
 }

@@ -143,6 +143,7 @@ impl Piped {
     /// It can't be started.
     pub(crate) fn start(command: &str) -> Result<(Self, Said), Fault> {
         let mut child = Command::new("sh")
+            .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
             .args(["-c", &format!("exec {command}")])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

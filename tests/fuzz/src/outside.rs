@@ -1,14 +1,20 @@
-//! Targets of `quorate-ssh` and `quorate-actions`: files of the operator's machine, and what a
-//! node's attachment prints.
+//! Targets of the edges: files of the operator's machine, what a node's attachment prints, and what
+//! a CQL port answers.
 use quorate_actions::fuzzing::frames as printed;
+use quorate_cql::fuzzing::{frame, rows};
 use quorate_ssh::fuzzing;
 
 /// A target and its name, which is that of its corpus' folder.
 pub(crate) type Named = (&'static str, fn(&[u8]));
 
 /// Every target.
-pub(crate) const ALL: [Named; 3] =
-    [("ssh_config", ssh_config), ("known_hosts", known_hosts), ("frames", frames)];
+pub(crate) const ALL: [Named; 5] = [
+    ("ssh_config", ssh_config),
+    ("known_hosts", known_hosts),
+    ("frames", frames),
+    ("cql_frame", frame),
+    ("cql_rows", rows),
+];
 
 fn ssh_config(bytes: &[u8]) {
     if let Ok(text) = core::str::from_utf8(bytes) {

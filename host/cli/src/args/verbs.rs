@@ -124,7 +124,7 @@ pub(crate) struct HealthArgs {
     /// Leave out what takes a nodetool on every node, such as the pending compactions
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Look again and again, until Ctrl-C
+    /// Look again and again, as --quick does, until Ctrl-C
     #[arg(long)]
     pub(crate) watch: bool,
     /// Pause between two looks

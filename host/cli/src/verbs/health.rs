@@ -67,7 +67,7 @@ async fn look(survey: &Survey, args: &HealthArgs) -> Result<(u8, String), Error>
     let (mut code, mut texts) = (0, Vec::new());
     for (place, cluster) in survey.clusters().enumerate() {
         let at = now();
-        let found = survey.health(place, args.max_latency, args.quick, at).await?;
+        let found = survey.health(place, args.max_latency, args.quick || args.watch, at).await?;
         let (keys, health, notes) = (&found.keys, &found.health, &found.notes);
         let view = HealthView { topology: &cluster.topology, keys, health, notes, at };
         texts.push(match args.output {

@@ -36,13 +36,15 @@ impl Cqlshrc {
                 (user, password) = told;
             }
         }
+        let tls = ini.get("connection.ssl").map(is_on);
+        let of_tls = |key| ini.path(key).filter(|_| tls != Some(false));
         let settings = Cql {
             port,
             user,
-            tls: ini.get("connection.ssl").is_some_and(is_on),
-            ca: ini.path("ssl.certfile"),
-            cert: ini.path("ssl.usercert"),
-            key: ini.path("ssl.userkey"),
+            tls: tls == Some(true),
+            ca: of_tls("ssl.certfile"),
+            cert: of_tls("ssl.usercert"),
+            key: of_tls("ssl.userkey"),
             ..Cql::default()
         };
         Ok(Self { settings, password })

@@ -39,10 +39,10 @@ impl Dial for Tunnel {
         })
     }
 
-    fn places(&self, host: &str, mut told: Vec<String>) -> Vec<String> {
+    fn places(&self, host: &str, mut told: Vec<String>, may_guess: bool) -> Vec<String> {
         told.extend(self.0.host_name(host));
         // Cassandra's stock `rpc_address`.
-        told.push("127.0.0.1".into());
+        told.extend(may_guess.then(|| "127.0.0.1".into()));
         told
     }
 }

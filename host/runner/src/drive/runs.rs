@@ -156,6 +156,7 @@ impl Driver {
             sequence: AtomicU32::new(0),
             made: AtomicU32::new(0),
             told: Mutex::default(),
+            suspects: self.suspects.subscribe(),
             slept: self.slept.clone(),
             allowed: AtomicU32::new(self.slept.load(Ordering::Relaxed)),
             boot_before: None,

@@ -422,9 +422,9 @@ impl NodeCalls {
         if self.is_over() {
             return not("time-over", "the node's time is over".into());
         }
-        if allowed_at.is_some() && self.missed_window() {
+        if let Some(what) = allowed_at.and(self.overtaken()) {
             call.tries.pop();
-            return Ok(Tried::Unsent(action.id, "the window has closed meanwhile".into()));
+            return Ok(Tried::Unsent(action.id, what.into()));
         }
         if let Some(took) = self.too_late(allowed_at) {
             let what =

@@ -24,9 +24,17 @@ impl NodeCalls {
         std::future::pending().await
     }
 
-    /// Whether the window has closed since the node's start, before anything has reached the node.
-    pub(super) fn missed_window(&self) -> bool {
-        !self.touched.load(Ordering::Relaxed) && !self.windows.is_open(self.journal.clock.wall())
+    /// What has happened since the node's start that puts the start back, as long as nothing has
+    /// reached the node.
+    pub(super) fn overtaken(&self) -> Option<&'static str> {
+        if self.touched.load(Ordering::Relaxed) {
+            None
+        } else if !self.windows.is_open(self.journal.clock.wall()) {
+            Some("the window has closed meanwhile")
+        } else {
+            let is_new = self.suspects.borrow().has_changed();
+            is_new.then_some("a node has come under suspicion meanwhile")
+        }
     }
 
     /// A run that was cut off, or whose machine slept, may have been away for days: whether its
@@ -34,7 +42,7 @@ impl NodeCalls {
     /// Cassandra runs it can't make anything worse, and waiting would keep the node down. Whether
     /// something was seen that allows it, which grows old.
     pub(super) async fn may_go_on(&self) -> Result<bool, CallError> {
-        if self.missed_window() {
+        if self.overtaken().is_some() {
             self.put_back().await;
         }
         let slept = self.slept.load(Ordering::Relaxed);

@@ -45,7 +45,7 @@ impl Job {
                 self.step(Transition::Looked { not_up, down }, now);
             }
             self.compare(round, now);
-            self.measured.clone_from(&round.measured);
+            self.take_measurements(round);
             // That no process ran counts for as long as nobody shows one: who came up by itself is
             // asked anew. So is who went down or came back since: its process may be another one.
             self.generations.retain(|node, (_, read)| match read {

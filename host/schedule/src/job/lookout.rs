@@ -1,11 +1,11 @@
 //! Where the lookout looks between rounds, and what follows from its signs.
 use super::{Holding, Job, Phase};
-use crate::{Gate, GateFailure, Signs, Transition, observers};
+use crate::{Gate, GateFailure, Signs, Suspicion, Transition, observers};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
-use quorate_ring::{Liveness, NodeId};
+use quorate_ring::{Liveness, Mode, NodeId, NodeStatus};
 
 /// So many nodes push their events.
 const REPORTERS: usize = 3;
@@ -13,7 +13,7 @@ const REPORTERS: usize = 3;
 /// Most connections to nodes that the job hasn't out.
 const HELD: usize = 200;
 
-/// A timer may be so late.
+/// The last ping of a stable time may take so long.
 const LATE_MS: u64 = 500;
 
 /// Where the lookout should look.
@@ -23,6 +23,8 @@ pub struct LookoutRequest {
     pub held: BTreeSet<NodeId>,
     /// Those of them that push events and tell heartbeats.
     pub reporters: BTreeSet<NodeId>,
+    /// When stable times end, in milliseconds since 1970: each of these nodes is pinged just then.
+    pub due: BTreeMap<NodeId, u64>,
 }
 
 impl Job {
@@ -46,7 +48,13 @@ impl Job {
             held.extend(self.near_coming_starts());
             held.extend(self.out());
         }
-        Some(LookoutRequest { held, reporters: self.reporters.clone() })
+        let due = self.holding().map(|(node, held)| (node, held.ended + self.policy.stable_ms));
+        Some(LookoutRequest { held, reporters: self.reporters.clone(), due: due.collect() })
+    }
+
+    /// The nodes that are in their stable times.
+    fn holding(&self) -> impl Iterator<Item = (NodeId, Holding)> {
+        self.watched.iter().filter_map(|(node, (_, held))| Some((*node, (*held)?)))
     }
 
     /// A reporter stays one for as long as it is well: a new subscription knows nothing of the time
@@ -86,13 +94,16 @@ impl Job {
     /// Puts nodes under suspicion, and ends suspicions that a round has overruled.
     pub(super) fn suspect(&mut self, now: u64) {
         let Some(newest) = self.newest else { return };
-        let is_news = |node: &NodeId| {
+        let is_news = |(node, sign): &(NodeId, Suspicion)| {
             let by_job = self.state.nodes.get(node).is_some_and(|run| run.out);
             let is_out = by_job && !self.asking.contains(node);
-            !is_out && !self.state.not_up.contains_key(node) && !self.topology.gone.contains(node)
+            // The guard counts on a node that joins, whose port is closed as a rule.
+            let joins = Some(NodeStatus { liveness: Liveness::Up, mode: Mode::Joining });
+            let shown = self.state.not_up.get(node);
+            let counts = shown.is_none_or(|shown| *shown == joins && *sign != Suspicion::Closed);
+            !is_out && counts && !self.topology.gone.contains(node)
         };
-        let nodes: BTreeMap<_, _> =
-            self.signs.suspects(newest.asked).filter(|(node, _)| is_news(node)).collect();
+        let nodes: BTreeMap<_, _> = self.signs.suspects(newest.asked).filter(is_news).collect();
         if nodes != self.state.suspects {
             self.step(Transition::Suspected { nodes }, now);
         }
@@ -105,10 +116,7 @@ impl Job {
     /// Ends the stable time of nodes that fell under suspicion, and confirms nodes whose stable
     /// time passed under the lookout's eyes.
     pub(super) fn follow_signs(&mut self, now: u64) {
-        self.stable_at = None;
-        let holding =
-            |(node, (_, held)): (&NodeId, &(u64, Option<Holding>))| Some((*node, (*held)?));
-        for (node, held) in self.watched.iter().filter_map(holding).collect::<Vec<_>>() {
+        for (node, held) in self.holding().collect::<Vec<_>>() {
             if let Some(suspicion) = self.signs.suspicion(node, held.proved) {
                 self.watched.entry(node).and_modify(|(_, held)| *held = None);
                 self.unconfirmed(node, GateFailure::Suspected(suspicion), now);
@@ -118,9 +126,7 @@ impl Job {
                 continue;
             }
             let due = held.ended + self.policy.stable_ms;
-            if now < due {
-                self.stable_at = Some(self.stable_at.map_or(due, |other| other.min(due)));
-            } else if now <= self.reach_of(held) {
+            if self.signs.answered_at(node) >= Some(due) && now <= self.reach_of(held) {
                 self.confirm_unbroken(node, held, now);
             }
         }
@@ -144,7 +150,7 @@ impl Job {
     }
 
     /// How much older than usual a round may be for a start. A round that takes next to no time
-    /// would otherwise be too old by a timer's delay, at the end of the usual stable time.
+    /// would otherwise be too old by the last ping, at the end of the usual stable time.
     pub(super) fn grace(&self, asked: u64, now: u64) -> u64 {
         if self.has_listened(asked, now) { LATE_MS } else { 0 }
     }
@@ -159,14 +165,15 @@ impl Job {
     /// Whether the lookout has had the node in sight since a round last found the node healthy.
     pub(super) fn is_in_sight(&self, node: NodeId, held: Holding, now: u64) -> bool {
         self.policy.all_gates().all(Gate::lasts_between_rounds)
-            && self.has_listened(held.proved, now)
             && self.signs.is_unbroken(node, held.proved, now)
     }
 
-    /// The same, where that round is the newest one.
+    /// The same, where that round is the newest one, and no event since can have been missed.
     fn is_looked_after(&self, node: NodeId, held: Holding, now: u64) -> bool {
         self.newest.is_some_and(|newest| newest.asked == held.proved)
             && self.is_in_sight(node, held, now)
+            && self.has_listened(held.proved, now)
+            && self.signs.beats(node)
     }
 
     /// When the next round is needed, where the lookout sees to every node that waits for its

@@ -101,7 +101,7 @@ impl Job {
             }
         };
         RoundRequest {
-            observers: self.fittest(&down, OBSERVERS),
+            observers: self.observers(&down),
             subjects: self.watched.keys().copied().collect(),
             starters,
             views: views || !steady.is_empty(),
@@ -110,6 +110,17 @@ impl Job {
             gauges: self.to_measure(&coming),
             patience: self.rounds.patience,
         }
+    }
+
+    /// Reporters are among them: only its own view overrules what a reporter pushed.
+    fn observers(&self, down: &BTreeSet<NodeId>) -> Vec<NodeId> {
+        let mut observers = self.fittest(down, OBSERVERS);
+        if observers.len() == OBSERVERS && self.signs.works() {
+            observers.retain(|node| !self.reporters.contains(node));
+            observers.truncate(OBSERVERS - self.reporters.len());
+            observers.extend(&self.reporters - &self.out());
+        }
+        observers
     }
 
     /// So many nodes, at most, to ask about the cluster. Where nobody is known to be fit, those are
@@ -141,10 +152,12 @@ impl Job {
             return BTreeSet::new();
         }
         let stable = self.policy.stable_ms;
+        let may_be_last =
+            self.signs.works() && self.policy.all_gates().all(Gate::lasts_between_rounds);
         let due = |(node, (_, since)): (&NodeId, &(u64, Option<Holding>))| {
             let ended = self.phase(*node) != Some(Phase::Running);
             let due = ended && since.is_some_and(|since| since.until(now, then) >= stable);
-            (due || self.signs.works()).then_some(*node)
+            (due || may_be_last).then_some(*node)
         };
         let due: Vec<NodeId> = self.watched.iter().filter_map(due).collect();
         if !views && due.is_empty() {

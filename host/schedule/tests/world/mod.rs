@@ -130,6 +130,8 @@ pub struct World {
     pub signs: Signs,
     /// Whose CQL port is closed, whatever gossip shows.
     pub closed: BTreeSet<NodeId>,
+    /// Whose CQL connection stays open, and answers no more.
+    pub frozen: BTreeSet<NodeId>,
 }
 
 fn called_down(round: &Round, node: NodeId) -> bool {
@@ -190,6 +192,7 @@ impl World {
             lookout: None,
             signs: Signs::default(),
             closed: BTreeSet::new(),
+            frozen: BTreeSet::new(),
         }
     }
 
@@ -258,7 +261,9 @@ impl World {
             Some(_) => None,
             None => self.job.next_round(self.now),
         };
-        let times = [ends, round, due, self.map_read, self.job.next_deadline()];
+        let pings = self.lookout.iter().flat_map(|request| request.due.values().copied());
+        let ping = pings.filter(|at| *at > self.now).min();
+        let times = [ping, ends, round, due, self.map_read, self.job.next_deadline()];
         self.now = times.into_iter().flatten().min().unwrap_or(until).max(self.now).min(until);
         if self.map_read.is_some_and(|at| at <= self.now) {
             self.map_read = None;
@@ -316,7 +321,7 @@ impl World {
         for id in before.reporters.symmetric_difference(&request.reporters) {
             self.signs.subscribed(*id, request.reporters.contains(id).then_some(self.now));
         }
-        for id in request.held.iter().copied() {
+        for id in &request.held - &self.frozen {
             let starts = self.since_end(id).is_some_and(|since| since < self.of(id).serves_after);
             match self.closed.contains(&id) || starts || !self.status(id).is_up_normal() {
                 true => self.signs.silent(id, Suspicion::Closed, self.now),
@@ -327,7 +332,10 @@ impl World {
         self.lookout = Some(request);
     }
 
-    fn gauge(&self, gauge: &(NodeId, Gauge)) -> Result<u64, String> {
+    fn gauge(&self, gauge: &(NodeId, Gauge), brief: bool) -> Result<u64, String> {
+        if brief && self.slow.contains(&gauge.0) {
+            return Err("no answer in time".into());
+        }
         self.gauges.get(gauge).cloned().unwrap_or(Ok(0))
     }
 
@@ -427,7 +435,7 @@ impl World {
                 .filter(|id| !self.down.contains(id))
                 .map(view)
                 .collect(),
-            measured: request.gauges.iter().map(|it| (*it, self.gauge(it))).collect(),
+            measured: request.gauges.iter().map(|it| (*it, self.gauge(it, brief))).collect(),
             selves: request.subjects.iter().map(own).collect(),
             generations: request
                 .starters

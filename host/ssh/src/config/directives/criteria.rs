@@ -67,6 +67,7 @@ impl Commands {
         };
         let ran = known.get_or_init(|| {
             let status = Command::new("sh")
+                .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
                 .args(["-c", command])
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
