@@ -11,7 +11,11 @@ import traceback
 from collections.abc import Iterator
 from pathlib import Path
 
+import cql_logins
+import discovery
+import gates
 import logins
+import lookout
 import scenarios
 import two_centers
 from archive import make_archives
@@ -21,8 +25,9 @@ from node import NodeFault
 from quorate import Quorate
 from scenarios import Scenario
 
+NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG
 # Those of one shape share a cluster, in this order.
-SCENARIOS = scenarios.SCENARIOS + two_centers.SCENARIOS + logins.SCENARIOS
+SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS + NIGHTLY
 
 DEFAULT_BINARY = HERE.parent.parent / "target" / "debug" / "quorate"
 
@@ -51,6 +56,8 @@ def arguments() -> argparse.Namespace:
 LONG = ["a_target_killed_mid_job_holds_its_neighbours_alone", "a_restart_that_was_killed_goes_on"]
 # Most of a minute, for a test of the harness alone.
 LONG += ["a_busy_machine_costs_no_request"]
+# Measurements, and what needs a cluster of its own.
+LONG += ["restart_by_nodetool_costs_no_request", *(scenario.name for scenario in NIGHTLY)]
 
 
 def chosen(names: list[str], short: bool) -> list[Scenario]:

@@ -12,6 +12,12 @@ import time
 from pathlib import Path
 
 from cluster import Cluster
+from node import Node
+
+WAYS = ("cql", "nodetool")
+
+# Part of what is said wherever nodetool stands in.
+INSTEAD_OF_CQL = "instead of CQL"
 
 
 class Quorate:
@@ -44,7 +50,16 @@ class Quorate:
 
     def ask(self, command: str, *args: str) -> dict:
         """What `quorate COMMAND ARGS… --output json` prints."""
-        words = [str(self.binary), command, *args, "--output", "json"]
+        return json.loads(self.call(command, *args, "--output", "json").stdout)
+
+    def look(self, command: str, *args: str, seed: Node | None = None, code: int = 0) -> subprocess.CompletedProcess:
+        """A command that only reads the cluster, by default from its first node."""
+        host = (seed or self.cluster.nodes[0]).address
+        return self.call(command, "-F", str(self.cluster.ssh_config), "--seed-host", host, *args, code=code)
+
+    def call(self, command: str, *args: str, code: int = 0) -> subprocess.CompletedProcess:
+        """`quorate COMMAND ARGS…`, which has to end with this exit code."""
+        words = [str(self.binary), command, *args]
         log = self.next_log(command)
         answer = subprocess.run(
             words,
@@ -55,8 +70,8 @@ class Quorate:
             timeout=300,
         )
         log.write_text(f"$ {' '.join(words)}\n{answer.stdout}\n{answer.stderr}")
-        assert answer.returncode == 0, f"{command} ended with {answer.returncode}: {answer.stderr.strip()} ({log})"
-        return json.loads(answer.stdout)
+        assert answer.returncode == code, f"{command} ended with {answer.returncode}: {answer.stderr.strip()} ({log})"
+        return answer
 
     def environment(self) -> dict[str, str]:
         return {
@@ -153,6 +168,10 @@ class Running:
         code = self.ended(timeout)
         assert code == 0, f"quorate ended with {code}: {self.tail()}"
         return time.monotonic() - self.began
+
+    def check_no_fallback(self) -> None:
+        said = self.matching(INSTEAD_OF_CQL)
+        assert not said, f"{said[0]} ({self.log})"
 
     def tail(self) -> str:
         with self.news:

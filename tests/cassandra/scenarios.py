@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import functools
 import os
 import re
 import subprocess
@@ -10,6 +11,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from cluster import Cluster, Shape
+from events import JSON, beyond_stable, events, spread
 from node import Node, NodeFault
 from quorate import Quorate
 from traffic import Traffic
@@ -34,6 +36,13 @@ class Scenario(NamedTuple):
 
 def say(text: str) -> None:
     print(f"    {text}", flush=True)
+
+
+def make_guarded_keyspace(cluster: Cluster) -> str:
+    """Makes three nodes each other's neighbours, without a load; gives the keyspace's name."""
+    replication = {"class": "NetworkTopologyStrategy", "dc1": 3}
+    cluster.execute(f"CREATE KEYSPACE IF NOT EXISTS guarded WITH replication = {replication}")
+    return "guarded"
 
 
 def both_stopped_costs_requests(cluster: Cluster, _: Quorate) -> None:
@@ -104,17 +113,22 @@ def restart_by_hand(cluster: Cluster) -> list[float]:
     return times
 
 
-def restart_costs_nothing(cluster: Cluster, quorate: Quorate) -> None:
+def restart_costs_nothing(via: str, cluster: Cluster, quorate: Quorate) -> None:
     # Under the same load, or the comparison would flatter the hand.
-    with Traffic(cluster, "restart-by-hand") as by_hand:
+    with Traffic(cluster, f"restart-by-hand-{via}") as by_hand:
         floor = sum(restart_by_hand(cluster))
-    with Traffic(cluster, "restart") as traffic, Watch(cluster.nodes) as watch:
-        with quorate.start("restart", "--seed-host", cluster.nodes[0].address) as run:
+    with Traffic(cluster, f"restart-{via}") as traffic, Watch(cluster.nodes) as watch:
+        with quorate.start("restart", "--seed-host", cluster.nodes[0].address, "--via", via, *JSON) as run:
             seconds = run.succeeds(RESTART_TIMEOUT)
     say(f"quorate restart: {watch}")
     say(f"quorate restart took {seconds:.1f} s, by hand {floor:.1f} s: ratio {seconds / floor:.2f}")
     say(f"FIGURES quorate {seconds:.0f} s, ratio {seconds / floor:.2f}, {traffic.figures()}")
     say(f"FIGURES by hand {floor:.0f} s, {by_hand.figures()}")
+    stable = events(run, "created")[0]["policy"]["stable_ms"] / 1000
+    aim = 1.2 * floor + stable * len(cluster.nodes)
+    say(f"FIGURES --via {via} {seconds:.1f} s, aim {aim:.1f} s (1.2 x by hand + {stable:.0f} s a node)")
+    say(f"FIGURES healthy to the next start, beyond --stable: {spread(beyond_stable(run))}")
+    run.check_no_fallback()
     watch.check_one_restart_each()
     traffic.check_goodbyes_alone(seconds)
     cluster.wait_up()
@@ -195,7 +209,8 @@ SCENARIOS = [
     Scenario("two_nodes_stopped_at_once_cost_requests", both_stopped_costs_requests),
     Scenario("a_busy_machine_costs_no_request", busy_machine_costs_nothing),
     Scenario("run_reaches_every_node_and_costs_no_request", run_reaches_all),
-    Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", restart_costs_nothing),
+    Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", functools.partial(restart_costs_nothing, "auto")),
+    Scenario("restart_by_nodetool_costs_no_request", functools.partial(restart_costs_nothing, "nodetool")),
     Scenario("a_restart_that_was_killed_goes_on", killed_restart_goes_on),
     Scenario("a_dead_node_holds_the_others", dead_node_holds_others),
     Scenario("restart_brings_a_dead_node_back", restart_revives),
