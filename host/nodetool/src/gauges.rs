@@ -19,7 +19,7 @@ pub(crate) async fn measure(
         }
         Gauge::Streams => netstats().await?.streams.len() as u64,
         Gauge::Repairs => {
-            let (pools, stats) = tokio::try_join!(pools(), netstats())?;
+            let (pools, stats) = (pools().await?, netstats().await?);
             let streams = stats.streams.iter().filter(|it| it.operation == StreamOperation::Repair);
             pools.repairs() + streams.count() as u64
         }

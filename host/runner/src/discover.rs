@@ -80,8 +80,8 @@ pub async fn discover(
     Err(DiscoverError::NoSeed(failures))
 }
 
-/// Holds a map from one node's tables against the tables of two `others`. Where their tokens differ,
-/// or neither answers, nodetool reads the map: it shows the ring by which Cassandra routes.
+/// Holds a map from one node's tables against the tables of two `others`. Where their tokens
+/// differ, or neither answers, nodetool reads the map: it shows the ring by which Cassandra routes.
 ///
 /// # Errors
 /// nodetool can't read the map.

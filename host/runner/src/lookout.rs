@@ -30,6 +30,10 @@ const NODES_A_SECOND: usize = 200;
 const AGAIN: Duration = Duration::from_secs(2);
 const LATEST: Duration = Duration::from_secs(60);
 
+/// A machine that was never reached is left alone for so long: a neighbour that is no target may
+/// refuse this login, and ban who keeps trying.
+const LEFT_ALONE: Duration = Duration::from_secs(300);
+
 /// The tasks that look, by node. A task ends when it is dropped.
 type Tasks = BTreeMap<NodeId, JoinSet<()>>;
 
@@ -114,7 +118,7 @@ impl Post {
 
     /// Keeps a connection to a node's port.
     async fn hold(self, node: NodeId) {
-        let mut lost = Instant::now();
+        let (mut lost, mut was_reached) = (Instant::now(), false);
         loop {
             let (fault, was_open) =
                 match self.cql().await.connect(&self.whereabouts.port_of(node)).await {
@@ -130,6 +134,10 @@ impl Post {
             });
             if was_open {
                 lost = Instant::now();
+            }
+            was_reached |= fault != CqlFault::Unreached;
+            if !was_reached {
+                sleep(LEFT_ALONE).await;
             }
             // Each attempt in vain is a line in sshd's log. The pause delays the news of a node's
             // return by a fortieth of its absence.

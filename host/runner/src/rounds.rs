@@ -276,10 +276,15 @@ impl Asking {
         let tellers = if blind { &self.request.subjects } else { &self.request.observers };
         let told = self.rounds.tellers.clone().ask(tellers.clone());
         self.tasks.spawn(async move { Answer::Schema(told.await) });
+        // One gauge of a node at a time: each may be a JVM there, and would slow the node's view.
+        let mut turns: BTreeMap<NodeId, Arc<tokio::sync::Mutex<()>>> = BTreeMap::new();
         for (id, gauge) in self.request.gauges.clone() {
-            let rounds = self.rounds.clone();
-            let value = async move { rounds.questions(id).await?.measure(gauge).await };
-            self.tasks.spawn(async move { Answer::Measured(id, gauge, value.await) });
+            let (rounds, turn) = (self.rounds.clone(), turns.entry(id).or_default().clone());
+            self.tasks.spawn(async move {
+                let _turn = turn.lock().await;
+                let value = async { rounds.questions(id).await?.measure(gauge).await };
+                Answer::Measured(id, gauge, value.await)
+            });
         }
         for id in self.request.starters.clone() {
             let rounds = self.rounds.clone();
@@ -414,11 +419,14 @@ impl Asking {
         let Answers { own, own_views, streams, generations, .. } = &self.answers;
         let told = |id: &NodeId| {
             let rest = matches!((own_views.get(id), streams.get(id)), (Some(Ok(_)), Some(Ok(_))));
-            let mut gauges = self.request.gauges.iter().filter(|(node, _)| node == id);
-            let measured = gauges.all(|gauge| self.answers.measured.contains_key(gauge));
-            own.contains_key(id) && self.answers.serves(*id) && rest && measured
+            own.contains_key(id) && self.answers.serves(*id) && rest && self.is_measured(*id)
         };
         self.request.subjects.iter().any(told) || generations.values().any(Result::is_ok)
+    }
+
+    fn is_measured(&self, node: NodeId) -> bool {
+        let mut gauges = self.request.gauges.iter().filter(|(id, _)| *id == node);
+        gauges.all(|gauge| self.answers.measured.contains_key(gauge))
     }
 
     /// Whether the round waits on for nodes' own answers, as long as nodetool may take for them.
@@ -443,6 +451,12 @@ impl Asking {
             return Err(format!("{silent} of {observers} nodes gave no view of it{first}"));
         }
         let ended = self.rounds.clock.now();
+        // A subject whose gauges are late is late, as with any other answer of its own.
+        for node in &self.request.subjects {
+            if !self.is_measured(*node) {
+                self.answers.streams.remove(node);
+            }
+        }
         let own = |node: &NodeId| {
             let lost = self.rounds.whereabouts.why_lost(*node);
             self.answers.own(*node, &self.rounds.topology, lost)

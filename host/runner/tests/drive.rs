@@ -118,7 +118,9 @@ async fn a_wait_has_its_own_limit() {
     let waiting = command(|_, effects| {
         Box::pin(async move {
             let end = effects.wait(Condition::Healthy {}, Some(30_000)).await;
-            assert_eq!(end, Err(CallError::TimedOut(30_000)));
+            assert!(
+                matches!(&end, Err(CallError::NotHealthy { limit_ms: 30_000, gate, .. }) if gate == "no-answer")
+            );
             Outcome::Failed { code: "wait".into(), message: "never healthy".into() }
         })
     });

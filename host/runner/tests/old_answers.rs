@@ -139,7 +139,7 @@ async fn a_waits_limit_and_a_sleep_go_on_while_the_machine_sleeps() {
         Box::pin(async move {
             effects.sleep(3_600_000).await;
             let end = effects.wait(Condition::Healthy {}, Some(60_000)).await;
-            assert_eq!(end, Err(CallError::TimedOut(60_000)));
+            assert!(matches!(end, Err(CallError::NotHealthy { limit_ms: 60_000, .. })), "{end:?}");
             Outcome::Failed { code: "wait".into(), message: "never healthy".into() }
         })
     };

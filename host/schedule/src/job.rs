@@ -12,8 +12,8 @@ mod neighbours;
 mod rounds;
 
 use crate::{
-    End, Group, Guard, IllegalTransition, Instructed, Measurements, Outcome, Outs, PassesBy, Phase,
-    Policy, Proposed, Reason, Round, SchemaView, Signs, Standing, StopCause, Transition,
+    End, Gauge, Group, Guard, IllegalTransition, Instructed, Measurements, Outcome, Outs, PassesBy,
+    Phase, Policy, Proposed, Reason, Round, SchemaView, Signs, Standing, StopCause, Transition,
     state::State, strategies::Apart,
 };
 use age::{Newest, Pace};
@@ -137,8 +137,8 @@ pub struct Job {
     generations: BTreeMap<NodeId, (u64, Result<Option<u64>, String>)>,
     /// What the newest usable round measured.
     measured: Measurements,
-    /// When the oldest of that was asked for.
-    measured_at: u64,
+    /// When each gauge last answered, and what, since a node last became healthy.
+    last_measured: BTreeMap<(NodeId, Gauge), (u64, u64)>,
     /// What the lookout knows, and who pushes events to it.
     signs: Signs,
     reporters: BTreeSet<NodeId>,
@@ -232,7 +232,7 @@ impl Job {
             pace: Pace::default(),
             generations: BTreeMap::new(),
             measured: Measurements::new(),
-            measured_at: 0,
+            last_measured: BTreeMap::new(),
             signs: Signs::default(),
             reporters: BTreeSet::new(),
             lookout_is_posted: false,

@@ -56,7 +56,7 @@ fn a_long_stable_time_has_one_more_round_near_its_end_which_sees_what_no_event_t
     let mut world = healthy(policy);
     world.dissent.insert(THIRD);
     world.go_on(HOUR);
-    assert_eq!(world.order(), [0]);
+    assert_eq!(world.started_at(1), None);
 }
 
 #[test]

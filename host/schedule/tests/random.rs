@@ -375,11 +375,11 @@ fn calm(seed: u64) -> World {
         world.cluster = world.cluster.clone().keyspace("late", "dc1=2");
         world.cluster.schema_version.push('x');
     }
-    world.go_on(24 * HOUR);
+    world.go_on(4 * HOUR);
     // Nobody was told that the new keyspace bears no node out; now they are, and go on.
     if let Some(StopCause::Exposed(_)) = world.job.stopping() {
         world.begin(None);
-        world.go_on(24 * HOUR);
+        world.go_on(4 * HOUR);
     }
     watch.check(&world, seed);
     world

@@ -127,6 +127,8 @@ impl Job {
                     let held = held.filter(|held| held.generation == generation);
                     if held.is_none() {
                         self.step(Transition::Healthy { node }, now);
+                        // Its return makes work for its neighbours.
+                        self.last_measured.clear();
                     }
                     let since = Holding {
                         generation,

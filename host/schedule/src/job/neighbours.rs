@@ -26,20 +26,19 @@ impl Job {
         self.policy.limits().flat_map(on).collect()
     }
 
-    /// A round that doesn't wait for a slow gauge keeps what the round before it measured: else one
-    /// round would be too old for a start, and the next too hasty, for ever.
+    /// A round that doesn't wait for a slow gauge takes what the gauge showed last: else one round
+    /// would be too old for a start, and the next too hasty, for ever.
     pub(super) fn take_measurements(&mut self, round: &Round) {
-        let before = core::mem::replace(&mut self.measured, round.measured.clone());
-        let is_young = round.asked <= self.measured_at + self.policy.nodetool_timeout_ms;
-        let mut oldest = round.asked;
-        for (gauge, value) in before {
-            let is_missing = matches!(self.measured.get(&gauge), Some(Err(_))) && value.is_ok();
-            if is_missing && is_young && self.rounds.patience.is_short() {
-                self.measured.insert(gauge, value);
-                oldest = self.measured_at;
+        let oldest = round.asked.saturating_sub(self.policy.nodetool_timeout_ms);
+        self.last_measured.retain(|_, (at, _)| *at >= oldest);
+        self.measured.clone_from(&round.measured);
+        for (gauge, value) in &mut self.measured {
+            match (&*value, self.last_measured.get(gauge)) {
+                (Ok(new), _) => drop(self.last_measured.insert(*gauge, (round.ended, *new))),
+                (Err(_), Some((_, last))) if self.rounds.patience.is_short() => *value = Ok(*last),
+                (Err(_), _) => drop(self.last_measured.remove(gauge)),
             }
         }
-        self.measured_at = oldest;
     }
 
     /// What a round has to measure for its subjects, and before these nodes start.
@@ -48,30 +47,29 @@ impl Job {
         let mut wanted: BTreeSet<_> = self.watched().flat_map(own).collect();
         let Some(Ready { guard, .. }) = &self.ready else { return wanted };
         for node in coming {
-            // While one neighbour is busy, the others are left in peace.
-            if let Some(Reason::Busy { node, excess }) = self.busy(guard, *node) {
-                wanted.insert((node, excess.gauge));
-            } else {
-                wanted
-                    .extend(self.limits_around(guard, *node).iter().map(|(id, it, _)| (*id, *it)));
+            let mut limits = self.limits_around(guard, *node);
+            // While some neighbours are busy, the others are left in peace.
+            if limits.iter().any(|limit| self.exceeded(limit).is_some()) {
+                limits.retain(|limit| self.exceeded(limit).is_some());
             }
+            wanted.extend(limits.iter().map(|(node, gauge, _)| (*node, *gauge)));
         }
         wanted
+    }
+
+    fn exceeded(&self, &(node, gauge, limit): &(NodeId, Gauge, u64)) -> Option<Reason> {
+        let excess = Excess::of(gauge, limit, self.measured.get(&(node, gauge))?)?;
+        (gauge.holds_starts() || excess.value.is_err()).then_some(Reason::Busy { node, excess })
     }
 
     /// What the newest round measured that holds the node's start, or that the round didn't measure
     /// enough.
     pub(super) fn busy(&self, guard: &Guard, node: NodeId) -> Option<Reason> {
-        let mut unmeasured = None;
-        for (node, gauge, limit) in self.limits_around(guard, node) {
-            match self.measured.get(&(node, gauge)).map(|value| Excess::of(gauge, limit, value)) {
-                Some(Some(excess)) if gauge.holds_starts() || excess.value.is_err() => {
-                    return Some(Reason::Busy { node, excess });
-                }
-                Some(_) => {}
-                None => unmeasured = Some(Reason::NoFreshRound),
-            }
-        }
-        unmeasured
+        let limits = self.limits_around(guard, node);
+        let lacks = limits.iter().any(|(id, gauge, _)| !self.measured.contains_key(&(*id, *gauge)));
+        limits
+            .iter()
+            .find_map(|limit| self.exceeded(limit))
+            .or(lacks.then_some(Reason::NoFreshRound))
     }
 }
