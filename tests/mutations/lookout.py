@@ -62,8 +62,8 @@ LOOKOUT = [
         "neighbours-are-never-busy",
         "a node goes while its neighbour delivers hints",
         "host/schedule/src/job/admission.rs",
-        "if fresh { self.busy(guard, node) } else { None }",
-        "None",
+        "For::Starting => self.busy(guard, node),",
+        "For::Starting => None,",
         by="schedule/lookout",
     ),
 ]

@@ -1,5 +1,5 @@
 //! What holds a job that has CQL, each with its reason.
-use crate::stage::{Lines, Stage};
+use crate::stage::{Lines, Stage, script};
 use quorate_sim::{CqlEvent, CqlFault, CqlSpec, Sim, SimSpec, Version};
 use std::time::Duration;
 
@@ -220,5 +220,15 @@ async fn a_node_that_dies_while_a_start_is_written_down_puts_the_start_back() {
     journal.execute_batch("ROLLBACK").unwrap();
     // Where the machine is too slow for that, the start isn't decided, and the node waits as well.
     job.until(&format!("{} waits", stage.sim.nodes()[1].address)).await;
+    stage.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_gauge_that_is_slower_than_rounds_wait_gets_its_time() {
+    let stage = three().await;
+    let slow = r#"case "$*" in *netstats) sleep 14 ;; esac; exec nodetool "$@""#;
+    let slow = script(&stage.home.path().join("slow"), slow);
+    let flags = ["--via", "nodetool", "--gate", "no-streams", "--nodetool", &slow];
+    Lines::of(stage.spawn("restart", &flags)).until("started").await;
     stage.end().await;
 }

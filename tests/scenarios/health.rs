@@ -41,7 +41,7 @@ async fn health_and_doctor_name_what_others_do() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watch_outlives_its_seed() {
     let stage = Stage::with(Stage::cql(1, CqlSpec::default())).await;
-    let flags = ["--watch", "--interval", "100ms", "--max-latency", "5s"];
+    let flags = ["--watch", "--interval", "1s", "--max-latency", "5s"];
     let mut watch = Lines::of(stage.spawn_look("health", &flags));
     watch.until("3 of 3 nodes well").await;
     stage.kill(0).await;

@@ -140,6 +140,9 @@ impl Stage {
     }
 
     pub async fn with(spec: SimSpec) -> Self {
+        // `.ci/nightly cql` runs scenarios that are about something else with CQL ports as well.
+        let everywhere = std::env::var_os("QUORATE_SIM_CQL").map(|_| CqlSpec::default());
+        let spec = SimSpec { cql: spec.cql.or(everywhere), ..spec };
         let sim = Sim::start(spec).await.unwrap();
         Self { sim, home: used_home() }
     }

@@ -164,7 +164,10 @@ impl Survey {
         let checkup = Checkup { max_latency_ms, quick, ..self.checkup(topology, &hosts) };
         let health = Arc::new(checkup).health(&nodes).await;
         let others = work_of_others(topology, &keys, &health.nodes, now);
-        let notes = [unsettled(topology), others, notes.clone()].concat();
+        let mut notes = [unsettled(topology), others, notes.clone()].concat();
+        if quick && self.cluster.cql().is_none() {
+            notes.push("no node was asked whether it accepts clients: that needs CQL, or a look that isn't quick".into());
+        }
         Ok(HealthReport { keys, health, notes })
     }
 

@@ -30,8 +30,8 @@ const NODES_A_SECOND: usize = 200;
 const AGAIN: Duration = Duration::from_secs(2);
 const LATEST: Duration = Duration::from_secs(60);
 
-/// A machine that was never reached is left alone for so long: a neighbour that is no target may
-/// refuse this login, and ban who keeps trying.
+/// A machine that was never reached is left alone ever longer, up to this: a neighbour that is no
+/// target may refuse this login, and ban who keeps trying.
 const LEFT_ALONE: Duration = Duration::from_secs(300);
 
 /// The tasks that look, by node. A task ends when it is dropped.
@@ -137,7 +137,7 @@ impl Post {
             }
             was_reached |= fault != CqlFault::Unreached;
             if !was_reached {
-                sleep(LEFT_ALONE).await;
+                sleep(lost.elapsed().min(LEFT_ALONE)).await;
             }
             // Each attempt in vain is a line in sshd's log. The pause delays the news of a node's
             // return by a fortieth of its absence.

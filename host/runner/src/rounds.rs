@@ -307,6 +307,7 @@ impl Asking {
             {
                 gained = Some(Instant::now() + HURRY);
             }
+            let was_hurried = *hurry.borrow();
             let over = |end: Option<Instant>| end.is_some_and(|end| end <= Instant::now());
             // Nobody else is asked, or they have answered: only waiting nodes are waited for.
             let alone = self.asked.is_none() || over(late);
@@ -338,7 +339,7 @@ impl Asking {
                     }
                 }
                 // Somebody waits for the next round.
-                _ = hurry.wait_for(|hurry| *hurry), if alone => {}
+                _ = hurry.wait_for(|hurry| *hurry), if alone && !was_hurried => {}
             }
         }
     }
@@ -431,14 +432,14 @@ impl Asking {
 
     /// Whether the round waits on for nodes' own answers, as long as nodetool may take for them.
     fn waits_on(&self) -> bool {
+        let measures =
+            self.asked.is_some() && self.answers.measured.len() < self.request.gauges.len();
         if *self.rounds.hurry.borrow() || self.request.patience.is_short() {
-            return false;
+            return measures && self.request.patience == Patience::Long;
         }
         let RoundRequest { subjects, starters, .. } = &self.request;
         let generations = &self.answers.generations;
         let unread = |id: &NodeId| self.asked.is_some() && !generations.contains_key(id);
-        let measures =
-            self.asked.is_some() && self.answers.measured.len() < self.request.gauges.len();
         measures || subjects.iter().any(|id| self.answers.lacks(*id)) || starters.iter().any(unread)
     }
 
@@ -462,7 +463,7 @@ impl Asking {
             self.answers.own(*node, &self.rounds.topology, lost)
         };
         let selves = self.request.subjects.iter().map(own).collect();
-        let Answers { mut views, schema, places, mut generations, mut measured, times, .. } =
+        let Answers { mut views, schema, places, mut generations, measured, times, .. } =
             self.answers;
         let schema = schema.map(|(teller, told)| {
             // Where the teller shows a node counts, or else another: the map may have it where it
@@ -472,8 +473,6 @@ impl Asking {
         });
         let starters = self.request.starters.iter();
         let generations = starters.map(|node| (*node, in_time(generations.remove(node)))).collect();
-        let gauges = self.request.gauges.iter();
-        let measured = gauges.map(|gauge| (*gauge, in_time(measured.remove(gauge)))).collect();
         views.sort_by_key(|view| view.observer);
         let seen = times.get(observers / 2).copied().unwrap_or(ended);
         let asked = self.asked.unwrap_or(self.began);

@@ -107,7 +107,7 @@ pub struct Round {
     /// Of nodes that are about to start: their gossip generation, absent where their Cassandra is
     /// down, or why it can't be known.
     pub generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
-    /// What the gauges showed that the round was to measure.
+    /// What the gauges showed that the round was to measure; a gauge that was late is absent.
     pub measured: Measurements,
 }
 

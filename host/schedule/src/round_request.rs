@@ -39,7 +39,7 @@ pub enum Patience {
     #[default]
     Usual,
     /// Subjects and starters are waited for, whoever gains by the round's end: some gave no answer
-    /// in the newest rounds, in which nobody was healthy.
+    /// in the newest rounds, in which nobody was healthy; or a gauge was too slow.
     Long,
 }
 

@@ -182,6 +182,7 @@ fn the_work_of_a_neighbour_holds_a_start_and_that_of_a_stranger_does_not() {
         assert_eq!(world.order(), [3, 4, 5]);
         assert!(why(&world, FIRST).contains(name));
         assert_eq!(world.job.clone().round(world.now).gauges, [(THIRD, gauge)].into());
+        assert_eq!(world.job.explain(world.now)[&SECOND].kind(), "busy");
         world.gauges.clear();
         assert_eq!(world.go_on(HOUR), Some(End::Completed));
     }

@@ -20,6 +20,11 @@ use std::{io::IsTerminal, time::Duration};
 /// Prints what was found. Gives the exit code: under `--watch` that of the last whole look.
 pub(crate) async fn health(args: HealthArgs) -> Result<u8, Error> {
     only_for_jobs(&args.look, "table")?;
+    if args.interval < 1000 {
+        return Err(Error::usage(
+            "--interval: 1s at least, since each look runs nodetool on some nodes",
+        ));
+    }
     let (spec, passwords) = spec::survey(&args.look);
     let mut survey = Survey::read(&Caller::new(Looker::new(passwords)), &spec).await?;
     let (mut code, text) = look(&survey, &args).await?;

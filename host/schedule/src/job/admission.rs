@@ -197,7 +197,11 @@ impl Job {
                 .or_else(guarded)
                 .or_else(|| stale.clone())
                 .or_else(|| if fresh { self.baseline_holds(node, now) } else { None })
-                .or_else(|| if fresh { self.busy(guard, node) } else { None })
+                .or_else(|| match purpose {
+                    For::Starting => self.busy(guard, node),
+                    For::Explaining => self.told_busy(guard, node),
+                    For::Asking => None,
+                })
                 .or_else(|| unsure.clone());
             asking().for_each(|id| outs.put_out(guard, id, OutCause::Job(Phase::Running)));
             match held {
@@ -409,8 +413,10 @@ fn is_told(told: &Reason, reason: &Reason) -> bool {
     {
         return (a, was) == (b, is);
     }
-    if let (Reason::Busy { excess: a, .. }, Reason::Busy { excess: b, .. }) = (told, reason) {
-        return (a.gauge, a.value.is_ok()) == (b.gauge, b.value.is_ok());
+    if let (Reason::Busy { node: was, excess: a }, Reason::Busy { node: is, excess: b }) =
+        (told, reason)
+    {
+        return (was, a.gauge, a.value.is_ok()) == (is, b.gauge, b.value.is_ok());
     }
     told == reason || matches!((told, reason), (Reason::Alarm(_), Reason::Alarm(_)))
 }

@@ -32,13 +32,26 @@ impl Job {
         let oldest = round.asked.saturating_sub(self.policy.nodetool_timeout_ms);
         self.last_measured.retain(|_, (at, _)| *at >= oldest);
         self.measured.clone_from(&round.measured);
-        for (gauge, value) in &mut self.measured {
-            match (&*value, self.last_measured.get(gauge)) {
-                (Ok(new), _) => drop(self.last_measured.insert(*gauge, (round.ended, *new))),
-                (Err(_), Some((_, last))) if self.rounds.patience.is_short() => *value = Ok(*last),
-                (Err(_), _) => drop(self.last_measured.remove(gauge)),
+        for gauge in &self.rounds.gauges {
+            match round.measured.get(gauge) {
+                Some(Ok(new)) => drop(self.last_measured.insert(*gauge, (round.ended, *new))),
+                Some(Err(_)) => drop(self.last_measured.remove(gauge)),
+                None => {
+                    let last = self.last_measured.get(gauge).map(|(_, last)| *last);
+                    self.rounds.lacks_gauge |= last.is_none();
+                    self.measured.insert(*gauge, last.ok_or_else(|| "no answer yet".into()));
+                }
             }
         }
+    }
+
+    /// The same as [`Self::busy`] for one who has only the journal, which has no measurements: what
+    /// was told of a waiting node, where it concerns this node too.
+    pub(super) fn told_busy(&self, guard: &Guard, node: NodeId) -> Option<Reason> {
+        let limits = self.limits_around(guard, node);
+        limits.first()?;
+        let concerns = |reason: &&Reason| matches!(reason, Reason::Busy { node, excess } if limits.contains(&(*node, excess.gauge, excess.limit)));
+        self.state.nodes.values().filter_map(|run| run.held.as_ref()).find(concerns).cloned()
     }
 
     /// What a round has to measure for its subjects, and before these nodes start.

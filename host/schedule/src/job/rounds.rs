@@ -1,6 +1,6 @@
 //! When the next round of observation begins, and whom it asks.
 use super::{Holding, Job, Phase, admission::For};
-use crate::{Gate, Outcome, PassesBy, Patience, Reason, RoundRequest, Transition, observe};
+use crate::{Gate, Gauge, Outcome, PassesBy, Patience, Reason, RoundRequest, Transition, observe};
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
 use quorate_ring::{Liveness, NodeId};
 
@@ -30,6 +30,10 @@ pub(super) struct Rounds {
     pub(super) ever_failed: bool,
     /// How long the one under way waits for who is late.
     pub(super) patience: Patience,
+    /// What the one under way is to measure.
+    pub(super) gauges: BTreeSet<(NodeId, Gauge)>,
+    /// A gauge was too slow for the newest, and has no earlier value.
+    pub(super) lacks_gauge: bool,
     /// Of those that wait for single nodes, and in which nobody would start, the newest was brief.
     brief: bool,
     /// In how many, one after the other, a node gave no answer and none was healthy.
@@ -82,7 +86,10 @@ impl Job {
             self.rounds.brief = views && !self.rounds.brief;
         }
         let barren = self.rounds.barren / BARREN;
+        self.rounds.gauges = self.to_measure(&coming);
+        let lacks_gauge = core::mem::take(&mut self.rounds.lacks_gauge);
         self.rounds.patience = match () {
+            () if lacks_gauge => Patience::Long,
             () if hurry => Patience::Hurry,
             () if waits && self.rounds.brief => Patience::Brief,
             () if self.rounds.barren.is_multiple_of(BARREN) && barren.is_power_of_two() => {
@@ -107,7 +114,7 @@ impl Job {
             views: views || !steady.is_empty(),
             steady,
             questions: self.policy.all_gates().flat_map(Gate::asks).copied().collect(),
-            gauges: self.to_measure(&coming),
+            gauges: self.rounds.gauges.clone(),
             patience: self.rounds.patience,
         }
     }

@@ -332,11 +332,12 @@ impl World {
         self.lookout = Some(request);
     }
 
-    fn gauge(&self, gauge: &(NodeId, Gauge), brief: bool) -> Result<u64, String> {
-        if brief && self.slow.contains(&gauge.0) {
-            return Err("no answer in time".into());
-        }
-        self.gauges.get(gauge).cloned().unwrap_or(Ok(0))
+    /// None: the gauge is too slow for the round.
+    fn gauge(&self, gauge: &(NodeId, Gauge), patience: Patience) -> Option<Result<u64, String>> {
+        let is_late = patience != Patience::Long
+            && self.slow.contains(&gauge.0)
+            && self.job.watched().all(|id| id != gauge.0);
+        (!is_late).then(|| self.gauges.get(gauge).cloned().unwrap_or(Ok(0)))
     }
 
     fn generation(&self, node: &NodeId) -> Result<Option<u64>, String> {
@@ -435,7 +436,11 @@ impl World {
                 .filter(|id| !self.down.contains(id))
                 .map(view)
                 .collect(),
-            measured: request.gauges.iter().map(|it| (*it, self.gauge(it, brief))).collect(),
+            measured: request
+                .gauges
+                .iter()
+                .filter_map(|it| Some((*it, self.gauge(it, request.patience)?)))
+                .collect(),
             selves: request.subjects.iter().map(own).collect(),
             generations: request
                 .starters
