@@ -122,13 +122,13 @@ pub struct CallError {
     /// For people.
     pub message: String,
     /// What belongs to it: the end of what an action had printed, say.
-    pub extra: ErrorExtra,
+    pub extra: Box<ErrorExtra>,
 }
 
 impl CallError {
     /// An error without anything more.
     pub fn new(code: impl Into<String>, message: impl Into<String>) -> Self {
-        Self { code: code.into(), message: message.into(), extra: ErrorExtra::default() }
+        Self { code: code.into(), message: message.into(), extra: Box::default() }
     }
 
     /// The host gave up after this many milliseconds.
@@ -138,7 +138,7 @@ impl CallError {
             0 => format!("{} s", ms / 1000),
             _ => format!("{ms} ms"),
         };
-        Self { extra, ..Self::new("timed-out", format!("timed out after {time}")) }
+        Self { extra: Box::new(extra), ..Self::new("timed-out", format!("timed out after {time}")) }
     }
 
     /// It can't be known whether it happened.

@@ -11,13 +11,13 @@ pub struct Failure {
     pub message: String,
     /// What belongs to one that the host tells: the end of what an action had printed, and after
     /// how long the host gave up.
-    pub extra: ErrorExtra,
+    pub extra: Box<ErrorExtra>,
 }
 
 impl Failure {
     /// A failure.
     pub fn new(code: impl Into<String>, message: impl Into<String>) -> Self {
-        Self { code: code.into(), message: message.into(), extra: ErrorExtra::default() }
+        Self { code: code.into(), message: message.into(), extra: Box::default() }
     }
 
     /// The arguments make no sense: code `usage`.

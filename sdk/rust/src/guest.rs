@@ -110,7 +110,7 @@ fn written(answer: impl Serialize) -> Result<String, Error> {
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
         let Failure { code, message, extra } = failure;
-        let extra = match extra == ErrorExtra::default() {
+        let extra = match *extra == ErrorExtra::default() {
             true => String::new(),
             // It holds nothing that JSON can't.
             false => serde_json::to_string(&extra).unwrap_or_default(),
@@ -221,6 +221,6 @@ fn contract(message: String) -> CallError {
 fn call_error(error: Error) -> CallError {
     let Error { code, message, extra } = error;
     // What can't be read of it isn't worth losing the rest for.
-    let extra = serde_json::from_str(&extra).unwrap_or_else(|_| ErrorExtra::default());
+    let extra = serde_json::from_str(&extra).unwrap_or_default();
     CallError { code, message, extra }
 }
