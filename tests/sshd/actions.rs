@@ -182,6 +182,15 @@ fn peak_memory_kib() -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn two_hundred_megabytes_flow_in_bounded_memory() {
     const BYTES: u64 = 200_000_000;
+    // The peak is that of the process, so the test runs in a process that no other test shares.
+    if std::env::var_os("QUORATE_TEST_ALONE").is_none() {
+        let mut alone = std::process::Command::new(std::env::current_exe().unwrap());
+        alone.args(["two_hundred_megabytes_flow", "--nocapture"]).env("QUORATE_TEST_ALONE", "1");
+        let said = alone.output().unwrap();
+        let out = String::from_utf8_lossy(&said.stdout);
+        assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+        return println!("{}", out.lines().find(|line| line.contains("MB/s")).unwrap());
+    }
     let server = Server::start();
     let client = server.ssh();
     let action = action(&["sh", "-c", &format!("yes 0123456789abcdef | head -c {BYTES}")]);
@@ -191,7 +200,7 @@ async fn two_hundred_megabytes_flow_in_bounded_memory() {
     let took = begun.elapsed();
     assert_eq!(watch.seen.load(Ordering::SeqCst), BYTES);
     println!(
-        "{:.0} MB/s, frames up to {} bytes, peak memory of all tests {} KiB",
+        "{:.0} MB/s, frames up to {} bytes, peak memory {} KiB",
         BYTES as f64 / 1e6 / took.as_secs_f64(),
         watch.largest.lock().unwrap(),
         peak_memory_kib()
