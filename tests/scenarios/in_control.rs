@@ -48,6 +48,20 @@ impl Held {
     }
 }
 
+/// A limit on the size of files fails the write, as a used-up quota does.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cancel_fails_if_it_cannot_be_stored() {
+    let stage = Stage::new(1, 1, 3).await;
+    let held = Held::begin(&stage, &[]).await;
+    let limited = "trap '' XFSZ; ulimit -f 1; exec \"$0\" cancel \"$1\"";
+    let mut cancel =
+        stage.command_as(Path::new("/bin/sh"), &["-c", limited, QUORATE, &held.lines.job()]);
+    end_of(cancel.spawn().unwrap()).await.code(3).complains("disk");
+    held.let_go();
+    held.lines.end().await.code(0);
+    stage.end().await;
+}
+
 /// How often the command ran.
 fn runs(stage: &Stage) -> usize {
     fs::read_to_string(stage.home.path().join("ran")).unwrap().lines().count()

@@ -1,7 +1,7 @@
 //! Instructions for jobs: left by any process, read by the one that runs the job.
 use crate::{SqliteStore, database::fault, home::storage};
 use quorate_ports::{BoxFuture, Control, Instructed, Instruction, JobId, StoreError};
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params};
 use std::{path::Path, time::Duration};
 
 /// How often somebody looks whether there are new ones: who gives one waits for its answer.
@@ -21,24 +21,11 @@ impl SqliteStore {
         at: u64,
         what: Instruction,
     ) -> Result<Instructed, StoreError> {
-        let connection = self.connect()?;
         let text = serde_json::to_string(&what).map_err(|e| storage(&self.path, &e))?;
-        let mut insert = connection
-            .prepare(
-                "INSERT INTO instruction (job, id, at, by, what)
-                 SELECT ?1, max(?2, coalesce((SELECT max(id) FROM instruction WHERE job = ?1), 0)) + 1,
-                        ?3, ?4, ?5
-                 WHERE EXISTS (SELECT 1 FROM record WHERE job = ?1 AND seq = 0)
-                 RETURNING id",
-            )
-            .map_err(self.fault())?;
-        let given = params![job.0, answered as i64, at as i64, by, text];
-        let id: Result<i64, _> = insert.query_row(given, |row| row.get(0));
-        match id {
-            Ok(id) => Ok(Instructed { id: id as u64, at, by: by.to_owned(), what }),
-            Err(rusqlite::Error::QueryReturnedNoRows) => Err(StoreError::NoSuchJob(job.0.clone())),
-            Err(error) => Err(fault(&self.path, &error)),
-        }
+        let id =
+            insert(&mut self.connect()?, job, answered, by, at, &text).map_err(self.fault())?;
+        let id = id.ok_or_else(|| StoreError::NoSuchJob(job.0.clone()))?;
+        Ok(Instructed { id: id as u64, at, by: by.to_owned(), what })
     }
 
     /// The instructions for a job with numbers above this one, in order.
@@ -48,6 +35,33 @@ impl SqliteStore {
     pub fn instructions(&self, job: &JobId, above: u64) -> Result<Vec<Instructed>, StoreError> {
         read(&self.connect()?, &self.path, job, above)
     }
+}
+
+/// Returns the new instruction's number once it is on disk; `None` if the job doesn't exist.
+fn insert(
+    connection: &mut Connection,
+    job: &JobId,
+    answered: u64,
+    by: &str,
+    at: u64,
+    text: &str,
+) -> rusqlite::Result<Option<i64>> {
+    // Without a transaction, SQLite commits a statement with `RETURNING` only when the statement is
+    // reset, and rusqlite drops the error of a reset.
+    let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    let id = transaction
+        .query_row(
+            "INSERT INTO instruction (job, id, at, by, what)
+             SELECT ?1, max(?2, coalesce((SELECT max(id) FROM instruction WHERE job = ?1), 0)) + 1,
+                    ?3, ?4, ?5
+             WHERE EXISTS (SELECT 1 FROM record WHERE job = ?1 AND seq = 0)
+             RETURNING id",
+            params![job.0, answered as i64, at as i64, by, text],
+            |row| row.get(0),
+        )
+        .optional()?;
+    transaction.commit()?;
+    Ok(id)
 }
 
 fn read(
@@ -129,5 +143,25 @@ mod tests {
         assert_eq!(ask(40, Instruction::Resume).unwrap().id, 41);
         runs.remove(&job).unwrap();
         assert_eq!(runs.instructions(&job, 0).unwrap(), []);
+    }
+
+    /// A deferred constraint fails at the commit, as a write to a full disk does.
+    #[tokio::test]
+    async fn failed_commit_of_an_instruction_is_reported() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = SqliteStore::open(&Home::open(&dir.path().join("home")).unwrap()).unwrap();
+        let job = JobId("aa1".into());
+        let cluster = quorate_fixtures::Cluster::new("dc1 r1 1").keyspace("shop", "dc1=1");
+        let created = quorate_fixtures::created(cluster.topology(), Policy::default());
+        let record = Stamped { at: 0, record: Record::Created(Box::new(created)) };
+        store.append(&job, vec![record]).await.unwrap();
+        let trap = "CREATE TABLE parent (id INTEGER PRIMARY KEY);
+            CREATE TABLE child (id REFERENCES parent DEFERRABLE INITIALLY DEFERRED);
+            CREATE TRIGGER orphan AFTER INSERT ON instruction BEGIN INSERT INTO child VALUES (1); END";
+        store.connect().unwrap().execute_batch(trap).unwrap();
+
+        let error = store.instruct(&job, 0, "anna", 7, Instruction::Stop).unwrap_err();
+        assert!(error.to_string().contains("FOREIGN KEY"), "{error}");
+        assert_eq!(store.instructions(&job, 0).unwrap(), []);
     }
 }
