@@ -61,6 +61,26 @@ async fn a_killed_node_holds_the_job_though_observers_and_events_call_it_up() {
     ends_well(stage, job).await;
 }
 
+/// The process lives on, as after `nodetool disablebinary`. quorate is given no login.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn closed_cql_port_makes_a_suspect() {
+    let check = async |login| {
+        let stage = Stage::with(Stage::cql(1, CqlSpec { login, ..CqlSpec::default() })).await;
+        let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", stage.home.path().display());
+        let mut job = Lines::of(stage.spawn("run", &["--command", &waits]));
+        job.until("started").await;
+        stage.sim.wait_until(LONG, |sim| sim.cql_pings(2) >= 3).await.unwrap();
+        stage.sim.native_transport_off(2, true);
+        job.until_all(&[&stage.sim.nodes()[2].address.to_string(), "lost its CQL connection"])
+            .await;
+        stage.sim.native_transport_off(2, false);
+        let_go(&stage);
+        assert_eq!(stage.sim.cql_logins(), 0);
+        ends_well(stage, job).await;
+    };
+    tokio::join!(check(None), check(Some(("anna".into(), "secret".into()))));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_event_that_lies_holds_until_the_next_round() {
     let stage = three().await;

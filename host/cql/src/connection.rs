@@ -1,11 +1,12 @@
 //! The connection to one node: a wire that is only pinged, and a session for questions. The first
-//! needs no login, waits behind no query, and isn't spoilt by a login that fails.
+//! needs no login, waits behind none of our queries, and isn't spoilt by a login that fails.
 use crate::{
     CqlOptions, Stream,
     error::{at, error},
     events::Event,
     frame::WANTS_TLS,
     gauges,
+    held::HeldWire,
     login::Login,
     map::differences,
     natives::Natives,
@@ -65,7 +66,7 @@ enum Attempt {
 
 pub(crate) struct Connection {
     pub(crate) route: Route,
-    pub(crate) held: Wire,
+    pub(crate) held: HeldWire,
     login: Arc<Login>,
     natives: Natives,
     session: Mutex<Attempt>,
@@ -81,8 +82,7 @@ impl Connection {
         login: Arc<Login>,
         natives: Natives,
     ) -> Result<Self, CqlError> {
-        let held = route.wire(stream).await?;
-        match held.options().await {
+        match HeldWire::start(route.wire(stream).await?).await {
             // 5.0 says no more where it wants TLS; nor does a proxy before a node that is down.
             Err(cause) if cause.fault == CqlFault::Closed => {
                 let hint = match route.options.tls {
@@ -91,7 +91,7 @@ impl Connection {
                 };
                 Err(error(cause.fault, "the CQL port closed the connection at once", hint))
             }
-            answer => answer.map(|_| Self {
+            held => held.map(|held| Self {
                 route,
                 held,
                 login,
@@ -160,12 +160,12 @@ impl CqlConnection for Connection {
     fn ping(&self) -> CqlAnswer<'_, Duration> {
         Box::pin(async {
             self.is_meant()?;
-            Ok(self.held.options().await.map_err(|error| self.named(error))?.1)
+            self.held.ping().await.map_err(|error| self.named(error))
         })
     }
 
     fn ended(&self) -> BoxFuture<'_, CqlError> {
-        Box::pin(async { self.named(self.held.ended().await) })
+        Box::pin(async { self.named(self.held.wire.ended().await) })
     }
 
     fn own(&self) -> CqlAnswer<'_, OwnState> {
@@ -200,6 +200,10 @@ impl CqlConnection for Connection {
     fn differences<'a>(&'a self, map: &'a Topology) -> CqlAnswer<'a, Differences> {
         let host = &self.route.node.host;
         self.ask(move |it| async move { Ok(differences(host, &tables::owners(&it).await?, map)) })
+    }
+
+    fn smallest_gc_grace(&self) -> CqlAnswer<'_, Option<(u64, String)>> {
+        self.ask(|it| async move { tables::smallest_gc_grace(&it).await })
     }
 
     fn subscribe(&self) -> CqlAnswer<'_, Box<dyn Subscription>> {

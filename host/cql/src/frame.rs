@@ -21,6 +21,9 @@ const TLS_ALERT: u8 = 0x15;
 /// The stream of pushed events.
 pub(crate) const EVENTS: i16 = -1;
 
+/// The error code for a message that the node does not expect.
+pub(crate) const PROTOCOL_ERROR: i32 = 0x000a;
+
 /// One answer or event.
 #[derive(Debug)]
 pub(crate) struct Frame {
@@ -60,13 +63,12 @@ impl Frame {
 
     /// The body, where the frame is of this kind.
     pub(crate) fn body_of(self, opcode: ResponseOpcode) -> Result<Bytes, CqlError> {
-        const PROTOCOL: i32 = 0x000a;
         const UNAUTHORIZED: i32 = 0x2100;
         const INVALID: i32 = 0x2200;
         Err(match self.refusal() {
             None if self.opcode == opcode => return Ok(self.body),
             None => unreadable(format!("{:?} came instead of {opcode:?}", self.opcode)),
-            Some((PROTOCOL, text)) if text.contains("version") => other_version(),
+            Some((PROTOCOL_ERROR, text)) if text.contains("version") => other_version(),
             Some((UNAUTHORIZED, text)) => error(CqlFault::Untold, shown(text), GRANT),
             Some((INVALID, text)) => error(CqlFault::Untold, shown(text), ""),
             Some((code, text)) => {

@@ -15,6 +15,7 @@ mod frame;
 #[doc(hidden)]
 pub mod fuzzing;
 mod gauges;
+mod held;
 mod login;
 mod map;
 mod natives;

@@ -13,6 +13,7 @@ use scylla_cql::frame::{
     types::read_string,
 };
 use std::{
+    borrow::Cow,
     collections::HashMap,
     sync::{
         Arc,
@@ -32,6 +33,14 @@ const UNANSWERED: u32 = 3;
 
 /// Authenticators that take a role and a password in SASL PLAIN have one of these in their names.
 const PLAIN: [&str; 4] = ["Password", "LDAP", "Transitional", "Saslauthd"];
+
+/// Returns the options that every `STARTUP` has.
+pub(crate) fn startup_options() -> HashMap<Cow<'static, str>, Cow<'static, str>> {
+    HashMap::from([
+        ("CQL_VERSION".into(), "3.0.0".into()),
+        ("DRIVER_NAME".into(), "quorate".into()),
+    ])
+}
 
 /// The credentials, and what nodes have said to them.
 pub(crate) struct Login {
@@ -53,11 +62,8 @@ impl Login {
     }
 
     async fn start_up(&self, wire: Wire) -> Result<Session, CqlError> {
-        let offered = wire.options().await?.0.options;
-        let mut options = HashMap::from([
-            ("CQL_VERSION".into(), "3.0.0".into()),
-            ("DRIVER_NAME".into(), "quorate".into()),
-        ]);
+        let offered = wire.options().await?.options;
+        let mut options = startup_options();
         if offered.get("COMPRESSION").is_some_and(|kinds| kinds.iter().any(|kind| kind == "lz4")) {
             options.insert("COMPRESSION".into(), "lz4".into());
         }

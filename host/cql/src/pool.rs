@@ -105,7 +105,7 @@ impl Pool {
         let mut slot = slot.lock().await;
         slot.connection.as_deref().map_or(Ok(()), Connection::is_meant)?;
         let routes = match &slot.connection {
-            Some(connection) if connection.held.is_open() => return Ok(connection.clone()),
+            Some(connection) if connection.held.wire.is_open() => return Ok(connection.clone()),
             // While a node is down, something else may listen at its other addresses.
             Some(ended) => vec![ended.route.clone()],
             None => self.routes(node),

@@ -81,6 +81,21 @@ pub(crate) async fn keyspaces(session: &Session) -> Result<Vec<Keyspace>, CqlErr
     rows.iter().map(keyspace).collect()
 }
 
+pub(crate) async fn smallest_gc_grace(
+    session: &Session,
+) -> Result<Option<(u64, String)>, CqlError> {
+    let columns = ["keyspace_name", "table_name", "gc_grace_seconds"];
+    let rows = session.select(columns, "system_schema.tables").await?;
+    let grace = |[keyspace, table, seconds]: &[Cell; 3]| {
+        // Each node has its own rows in these two, so no deleted row can come back.
+        let is_replicated = |name: &&str| !["system", "system_schema"].contains(name);
+        let keyspace = keyspace.text().filter(is_replicated)?;
+        let seconds = seconds.count().filter(|seconds| *seconds > 0)?;
+        Some((seconds, format!("{keyspace}.{}", table.text()?)))
+    };
+    Ok(rows.iter().filter_map(grace).min())
+}
+
 pub(crate) async fn heartbeats(session: &Session) -> Result<Heartbeats, CqlError> {
     let columns = ["host_id", "generation", "heartbeat"];
     let rows = session.select(columns, "system_views.gossip_info").await?;

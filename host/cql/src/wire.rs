@@ -57,7 +57,7 @@ impl Wire {
     }
 
     /// The answer to a request, and how long it took from the sending.
-    async fn timed(
+    pub(crate) async fn timed(
         &self,
         request: &impl SerializableRequest,
     ) -> Result<(Frame, Duration), CqlError> {
@@ -79,13 +79,12 @@ impl Wire {
         Ok(self.timed(request).await?.0)
     }
 
-    /// What the node supports, and how long that answer took.
-    pub(crate) async fn options(&self) -> Result<(Supported, Duration), CqlError> {
-        let (frame, took) = self.timed(&Options).await?;
-        let body = frame.body_of(ResponseOpcode::Supported)?;
+    /// What the node supports.
+    pub(crate) async fn options(&self) -> Result<Supported, CqlError> {
+        let body = self.request(&Options).await?.body_of(ResponseOpcode::Supported)?;
         // Each empty text of two bytes would take 24 here.
         let mut body = body.get(..64 << 10).unwrap_or(&body);
-        Ok((Supported::deserialize(&mut body).map_err(unreadable)?, took))
+        Supported::deserialize(&mut body).map_err(unreadable)
     }
 
     pub(crate) fn is_open(&self) -> bool {

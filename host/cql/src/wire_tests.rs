@@ -1,5 +1,7 @@
 //! A server that means harm: every answer ends in an error, soon, with little memory.
-use crate::{Credentials, events::Event, login::Login, session::Session, wire::Wire};
+use crate::{
+    Credentials, events::Event, held::HeldWire, login::Login, session::Session, wire::Wire,
+};
 use quorate_ports::{CqlError, CqlFault, Secret};
 use std::{
     sync::{
@@ -12,6 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
 const ERROR: u8 = 0;
 const STARTUP: u8 = 1;
+const READY: u8 = 2;
 const AUTHENTICATE: u8 = 3;
 const OPTIONS: u8 = 5;
 const SUPPORTED: u8 = 6;
@@ -134,6 +137,25 @@ async fn a_role_whose_replica_is_down_has_no_wrong_password() {
 #[tokio::test(start_paused = true)]
 async fn a_password_that_gets_no_answer_is_sent_three_times() {
     assert_eq!(logins("PasswordAuthenticator", EVENT, "").await.0, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn ping_accepts_protocol_error_only_before_login() {
+    const PROTOCOL: i32 = 0x000a;
+    const OVERLOADED: i32 = 0x1001;
+    for (greeting, code, is_alive) in [
+        (AUTHENTICATE, PROTOCOL, true),
+        (AUTHENTICATE, OVERLOADED, false),
+        (READY, PROTOCOL, false),
+    ] {
+        let wire = served(move |stream, asked| match asked {
+            STARTUP => frame(stream, greeting, &[]),
+            OPTIONS => frame(stream, ERROR, &[ints(&[code]), texts(&["no"])].concat()),
+            other => panic!("the held wire sent opcode {other}"),
+        });
+        let ping = HeldWire::start(wire).await.unwrap().ping().await;
+        assert_eq!(ping.is_ok(), is_alive, "{greeting} {code}");
+    }
 }
 
 #[test]

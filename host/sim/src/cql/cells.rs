@@ -89,6 +89,24 @@ pub(super) fn keyspace(look: &Look<'_>, row: usize, column: &str) -> Value {
     }
 }
 
+/// One table for each keyspace, with the `gc_grace_seconds` that real nodes have by default.
+pub(super) fn table(look: &Look<'_>, row: usize, column: &str) -> Value {
+    let keyspace = look.world.spec.keyspaces[row].name.as_str();
+    let (name, gc_grace_seconds) = match keyspace {
+        "system" => ("local", 0),
+        "system_schema" => ("tables", 604_800),
+        "system_traces" => ("events", 0),
+        "system_auth" => ("roles", 7_776_000),
+        "system_distributed" => ("repair_history", 864_000),
+        _ => ("items", 864_000),
+    };
+    match column {
+        "keyspace_name" => one(keyspace),
+        "table_name" => one(name),
+        _ => one(gc_grace_seconds),
+    }
+}
+
 fn replication(replication: &Replication) -> Value {
     let (class, factors) = match replication {
         Replication::NetworkTopology(per_dc) => ("NetworkTopologyStrategy", per_dc.clone()),

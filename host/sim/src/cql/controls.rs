@@ -48,6 +48,12 @@ impl Sim {
         self.world.with_ports(|ports| ports.connections(node))
     }
 
+    /// The highest number of `OPTIONS` that one open connection to a node has sent.
+    #[must_use]
+    pub fn cql_pings(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.max_pings(node))
+    }
+
     /// How many open CQL connections to a node have registered for events.
     #[must_use]
     pub fn cql_subscriptions(&self, node: usize) -> usize {

@@ -5,7 +5,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use super::event::CqlEvent;
 use super::fault::CqlFault;
-use crate::cluster::{Cluster, Entry};
+use crate::cluster::{Cluster, Entry, Phase};
 use crate::happening::Happening;
 
 /// What the task of a connection hears from the ports.
@@ -18,6 +18,11 @@ pub(super) struct Line {
 /// An open connection. Dropping this value closes the connection.
 struct Open {
     node: usize,
+    /// Whether the server closes the connection when it closes its port. From 4.0 on that holds
+    /// only after `STARTUP`; until then the connection lasts as long as the process.
+    is_tracked: bool,
+    /// How many `OPTIONS` the connection has sent.
+    pings: usize,
     topics: BTreeSet<String>,
     /// Which nodes were up in the node's view at the last look; empty without a subscription.
     up: Vec<bool>,
@@ -71,7 +76,10 @@ impl Ports {
 
     /// Closes the connections of nodes that don't serve, and tells subscribers the `news`.
     pub(crate) fn follow(&mut self, cluster: &Cluster, news: &[Entry]) {
-        self.close(|node| !cluster.node(node).serves_clients());
+        self.close_where(|open| {
+            let node = cluster.node(open.node);
+            if open.is_tracked { !node.serves_clients() } else { node.phase == Phase::Down }
+        });
         for &(_, node, what) in news {
             for open in self.open.values_mut().filter(|open| !open.topics.is_empty()) {
                 let (observer, fault) = (open.node, self.faults[open.node]);
@@ -91,8 +99,12 @@ impl Ports {
 
     /// Closes the connections of the chosen nodes, and tells how many connections there were.
     pub(crate) fn close(&mut self, chosen: impl Fn(usize) -> bool) -> usize {
+        self.close_where(|open| chosen(open.node))
+    }
+
+    fn close_where(&mut self, chosen: impl Fn(&Open) -> bool) -> usize {
         let before = self.open.len();
-        self.open.retain(|_, open| !chosen(open.node));
+        self.open.retain(|_, open| !chosen(open));
         let closed = before - self.open.len();
         if closed > 0 {
             self.changed.send_replace(());
@@ -100,15 +112,29 @@ impl Ports {
         closed
     }
 
-    pub(super) fn connect(&mut self, node: usize) -> Line {
+    pub(super) fn connect(&mut self, node: usize, is_tracked: bool) -> Line {
         let (sender, events) = mpsc::unbounded_channel();
         let (closes, closed) = oneshot::channel();
-        let open =
-            Open { node, topics: BTreeSet::new(), up: Vec::new(), events: sender, _closes: closes };
+        let open = Open {
+            node,
+            is_tracked,
+            pings: 0,
+            topics: BTreeSet::new(),
+            up: Vec::new(),
+            events: sender,
+            _closes: closes,
+        };
         self.last_id += 1;
         self.open.insert(self.last_id, open);
         self.changed.send_replace(());
         Line { id: self.last_id, events, closed }
+    }
+
+    /// Notes that the client has sent `STARTUP`.
+    pub(super) fn track(&mut self, id: u64) {
+        if let Some(open) = self.open.get_mut(&id) {
+            open.is_tracked = true;
+        }
     }
 
     pub(super) fn disconnect(&mut self, id: u64) {
@@ -124,6 +150,17 @@ impl Ports {
         }
         open.topics.extend(topics.iter().copied().map(str::to_owned));
         self.changed.send_replace(());
+    }
+
+    pub(super) fn count_ping(&mut self, id: u64) {
+        if let Some(open) = self.open.get_mut(&id) {
+            open.pings += 1;
+            self.changed.send_replace(());
+        }
+    }
+
+    pub(super) fn max_pings(&self, node: usize) -> usize {
+        self.of(node).map(|open| open.pings).max().unwrap_or(0)
     }
 
     pub(super) fn count_login(&mut self) {

@@ -9,6 +9,7 @@ use super::connection::Connection;
 use super::session::Session;
 use super::tls;
 use crate::SimError;
+use crate::spec::Version;
 use crate::world::World;
 
 /// The CQL server of all nodes.
@@ -31,10 +32,11 @@ impl Server {
     /// A new connection; `None` where the node's port is closed.
     pub(crate) fn connect(&self, node: usize) -> Option<Connection> {
         let world = &self.world;
+        let is_tracked = world.version_of(node) == Version::V3_11_17;
         // The cluster stays locked, so that the node can't die between the look and the entry.
         let line = world.with(|cluster, _| {
             let serves = world.spec.cql.is_some() && cluster.node(node).serves_clients();
-            serves.then(|| world.with_ports(|ports| ports.connect(node)))
+            serves.then(|| world.with_ports(|ports| ports.connect(node, is_tracked)))
         })?;
         let session = Session::new(Arc::clone(world), node, line.id);
         Some(Connection { session, line, tls: self.tls.clone() })

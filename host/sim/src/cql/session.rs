@@ -71,7 +71,13 @@ impl Session {
     fn carry_out(&mut self, request: &Request) -> Answer {
         let plain = request.plain(self.lz4).ok_or_else(Refusal::malformed)?;
         let body = Reader(&plain);
+        if request.opcode == OPTIONS {
+            self.world.with_ports(|ports| ports.count_ping(self.id));
+        }
         match (request.opcode, self.stage) {
+            (OPTIONS, Stage::LoggingIn) => Err(Refusal::Protocol(
+                "Unexpected message OPTIONS, expecting SASL_RESPONSE".to_owned(),
+            )),
             (OPTIONS, _) => Ok((SUPPORTED, supported(self.world.version_of(self.node)))),
             (STARTUP, Stage::New) => self.startup(body),
             (AUTH_RESPONSE, Stage::LoggingIn) => self.log_in(body),
@@ -82,6 +88,7 @@ impl Session {
     }
 
     fn startup(&mut self, mut body: Reader<'_>) -> Answer {
+        self.world.with_ports(|ports| ports.track(self.id));
         let options = body.pairs().ok_or_else(Refusal::malformed)?;
         if !options.iter().any(|option| option.0 == "CQL_VERSION") {
             let message = "Missing value CQL_VERSION in STARTUP message";

@@ -62,6 +62,9 @@ const PEERS_V2: &[Column] = &[
 const KEYSPACES: &[Column] =
     &[("keyspace_name", Text), ("durable_writes", Boolean), ("replication", Map)];
 
+const TABLES: &[Column] =
+    &[("keyspace_name", Text), ("table_name", Text), ("gc_grace_seconds", Int)];
+
 const THREAD_POOLS: &[Column] = &[
     ("name", Text),
     ("active_tasks", Int),
@@ -133,6 +136,9 @@ impl Table {
             ("system", "peers_v2") if four => Some(Self::new(PEERS_V2, peers(look), cells::peer)),
             ("system_schema", "keyspaces") => {
                 Some(Self::new(KEYSPACES, 0..spec.keyspaces.len(), cells::keyspace))
+            }
+            ("system_schema", "tables") => {
+                Some(Self::new(TABLES, 0..spec.keyspaces.len(), cells::table))
             }
             ("system_views", _) if four => Self::view(look, name),
             _ if spec.keyspaces.iter().any(|known| known.name == keyspace) => None,
