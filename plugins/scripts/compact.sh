@@ -13,6 +13,14 @@
 . ./shared/common.sh
 . ./shared/data.sh
 
+# Prints the kernel's number of the device that holds a directory. The names that df shows don't tell
+# devices apart: one disk may have several, and different file systems may have the same.
+device_of() {
+  source=$(df -P "$1" | awk 'NR == 2 { print $1 }')
+  # Subvolumes of one disk have numbers of their own, but share the disk's free space.
+  if [ -b "$source" ]; then stat -L -c %t:%T "$source"; else stat -L -c %d "$1"; fi
+}
+
 # Prints a table's name, the kibibytes of its live files, those that are free, and its device.
 measure() {
   path=${1%/}
@@ -23,7 +31,8 @@ measure() {
   [ -n "$free" ] || fail "df doesn't tell the free space of $1; see --check-space"
   # A compaction may remove a file while ls looks.
   used=$(LC_ALL=C ls -ln "$1" 2>/dev/null | awk '/^-/ { sum += $5 } END { printf "%.0f", sum / 1024 }')
-  printf '%s\n' "$name $used $free $(df -P "$1" | awk 'NR == 2 { print $1 }')"
+  device=$(device_of "$1") || exit
+  printf '%s\n' "$name $used $free $device"
 }
 
 check_tables

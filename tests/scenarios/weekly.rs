@@ -89,6 +89,29 @@ async fn compact_needs_room_for_the_table() {
     stage.end().await;
 }
 
+/// The yaml names the data directory three times, and df has two names for its disk.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn compact_resolves_directories_and_devices() {
+    let stage = Stage::installed(Version::V5_0_4).await;
+    let disk = stage.sim.disk(0);
+    let large = disk.sstables("shop", "orders")[0].with_file_name("large");
+    fs::write(&large, vec![0; 3 << 20]).unwrap();
+    let data = large.ancestors().nth(3).unwrap();
+    let (link, second) = (data.with_file_name("link"), data.with_file_name("second"));
+    std::os::unix::fs::symlink(data, &link).unwrap();
+    fs::create_dir_all(second.join("shop/orders-1")).unwrap();
+    let [data, link, other] = [data, &link, &second].map(|path| path.display().to_string());
+    let list = format!("data_file_directories: [{data}/, {link},\n{other}/../link, {other}]\n");
+    fs::write(disk.yaml(), fs::read_to_string(disk.yaml()).unwrap() + &list).unwrap();
+    let df = r#"case $2 in *second*) name=b ;; *) name=a ;; esac
+        echo Filesystem; echo /dev/disk-$name 9216 4096 5120 45% /"#;
+    stage.program("df", df);
+    stage.job_on_seed("compact", &ORDERS).await.code(0);
+    fs::write(second.join("shop/orders-1/large"), vec![0; 3 << 20]).unwrap();
+    stage.job_on_seed("compact", &ORDERS).await.code(1).says("shop.orders may need 6 MiB");
+    stage.end().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn change_compaction_logs_in_to_jmx_and_reads_the_options_back() {
     const PASSWORD: &str = "Tq7mZ4vXr2";

@@ -348,3 +348,17 @@ fn who_waits_is_told_the_cure_but_for_what_passes() {
     let expected = "n1: nodetool info ended with exit status 1: who knows (see what it says: ssh n1 'nodetool info')";
     assert_eq!(ClusterError::from(error.clone()).told(), expected);
 }
+
+#[test]
+fn shell_remark_does_not_hide_a_stopped_node() {
+    let refused =
+        "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
+    for remark in
+        ["nodetool: line 41: [: : integer expression expected", "nodetool: 12: [: Illegal number"]
+    {
+        let error =
+            asked(&call("nodetool"), "version", &answer(1, "", &format!("{remark}\n{refused}\n")));
+        let Err(NodetoolError::Failed { cause, .. }) = error else { panic!("{error:?}") };
+        assert_eq!(cause, Some(parse::Cause::Refused));
+    }
+}

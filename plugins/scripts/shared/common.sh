@@ -2,6 +2,7 @@
 set -eu
 [ $# -gt 0 ] || set -- nodetool
 call=
+is_quiet=no
 for word; do
   call="$call '$(printf '%s\n' "$word" | sed "s/'/'\\\\''/g")'"
 done
@@ -11,19 +12,40 @@ fail() {
   exit 1
 }
 
+# Runs nodetool and passes its standard error on. If nodetool failed, the error message is added to
+# standard output. Start scripts and JVMs print warnings that look like errors, so with exit status
+# 0 only nodetool's own stack trace is a failure.
+run_nodetool() {
+  code=0
+  { errors=$(eval "$call"' "$@"' </dev/null 2>&1 >&3 3>&-) || code=$?; } 3>&1
+  case $code:$errors in 0:*'-- StackTrace --'*) code=2 ;; esac
+  [ -z "$errors" ] || [ "$code:$is_quiet" = 0:yes ] || printf '%s\n' "$errors" >&2
+  [ "$code" != 0 ] || return 0
+  echo
+  printf '%s\n' "$errors" | sed '/^-- StackTrace --/q' | grep -E '^(nodetool|error): ' | tail -n 1
+  return "$code"
+}
+
 # Runs nodetool, and prints its output once it has ended well. nodetool reports most errors on
 # standard output or above a stack trace, while quorate shows the last line of standard error.
 tool() (
   code=0
-  said=$(eval "$call"' "$@"' </dev/null 2>&1) || code=$?
-  # Some releases exit with 0 where they gave a table up.
-  if [ "$code" = 0 ] && ! printf '%s\n' "$said" | grep -q '^Aborted '; then
+  said=$(run_nodetool "$@") || code=$?
+  # Some releases exit with 0 where they gave a table up, and a wrapper may lose the exit status.
+  failed="^(Aborted [a-z]|-- StackTrace --|See 'nodetool help')"
+  if [ "$code" = 0 ] && ! printf '%s\n' "$said" | grep -Eq "$failed"; then
     [ -z "$said" ] || printf '%s\n' "$said"
     return
   fi
   printf '%s\n' "$said" >&2
-  why=$(printf '%s\n' "$said" | grep -E '^(nodetool:|error:|Aborted) ' | head -n 1)
+  why=$(printf '%s\n' "$said" | grep -E '^(nodetool: |error: |Aborted [a-z])' | head -n 1)
   fail "nodetool $1 failed: ${why:-exit status $code}"
+)
+
+# The same for a question that may follow a failure: its warnings would hide that failure's reason.
+ask() (
+  is_quiet=yes
+  tool "$@"
 )
 
 # Runs nodetool on what --keyspace-name and --table name.
@@ -68,13 +90,13 @@ release_is_from() {
 
 # Prints the rows of nodetool status: state, address, and more.
 members() {
-  told=$(tool status) || exit
+  told=$(ask status) || exit
   printf '%s\n' "$told" | grep -E '^[UD?][NLJM] ' || fail "nodetool status lists no node"
 }
 
 # Whether a row of nodetool compactionstats matches a pattern; the rows are left in $tasks.
 has_task() {
-  told=$(tool compactionstats) || exit
+  told=$(ask compactionstats) || exit
   tasks=$(printf '%s\n' "$told" | grep -E '^ *[0-9a-f-]{36} ' | grep -E "$1")
 }
 

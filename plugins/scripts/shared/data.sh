@@ -4,19 +4,23 @@ look() (
 . ./../lib/lifecycle/src/look.sh
 )
 
-# Prints the paths under a key of $yaml: one value, or a list in either style.
+# Prints the paths under a key of $yaml: one value, or a list in either style. If the key is there
+# twice, the last one counts.
 paths_under() {
   awk -v key="$1:" -v quotes="[\"']" '
     function path(text) {
       gsub("^[ \t]*" quotes "?|" quotes "?[ \t]*$", "", text)
-      if (text != "") print text
+      if (text != "") paths = paths text "\n"
     }
     { sub(/\r$/, ""); sub(/(^|[ \t])#.*/, "") }
-    /^[^ \t-]/ { gsub(quotes, "\""); sub(/^"/, ""); sub(/"? *:/, ":"); within = index($0, key) == 1 }
+    !is_open && /^[^ \t-]/ { gsub(quotes, "\""); sub(/^"/, ""); sub(/"? *:/, ":"); within = index($0, key) == 1 }
     !within { next }
-    index($0, key) == 1 { $0 = substr($0, length(key) + 1) }
+    index($0, key) == 1 { $0 = substr($0, length(key) + 1); paths = "" }
     sub(/^[ \t]*- /, "") { path($0); next }
+    /^[ \t]*\[/ { is_open = 1 }
+    /\][ \t]*$/ { is_open = 0 }
     { gsub(/\[|\]/, ""); count = split($0, all, ","); for (at = 1; at <= count; at++) path(all[at]) }
+    END { printf "%s", paths }
   ' "$yaml"
 }
 
@@ -24,24 +28,49 @@ check_readable() {
   [ -d "$1" ] && [ -r "$1" ] && [ -x "$1" ] || fail "$(id -un) can't read the directory $1; see --sudo"
 }
 
+# Prints the paths on standard input as the kernel resolves them, and each directory once. A relative
+# path starts at the working directory of the Cassandra that uses $conf.
+distinct_directories() (
+  while IFS= read -r directory; do
+    case $directory in
+    /*) ;;
+    *)
+      base=$(look working-directory "$conf") || exit
+      [ -n "$base" ] || fail "$yaml has the relative path $directory, and Cassandra's working directory isn't known; see --sudo"
+      directory=$base/$directory
+      ;;
+    esac
+    check_readable "$directory"
+    for known; do
+      [ ! "$known" -ef "$directory" ] || continue 2
+    done
+    set -- "$@" "$directory"
+    (cd -P "$directory" && pwd -P) || exit
+  done
+)
+
+is_data() {
+  [ -d "$1" ] && case $1 in */lost+found/) false ;; esac
+}
+
 # Calls a function with the directory of every table, each with a slash at its end.
 each_table() {
   found=$(look paths "$CONF_DIR") || exit
+  conf=$(printf '%s\n' "$found" | sed -n 's/^conf //p')
   yaml=$(printf '%s\n' "$found" | sed -n 's/^yaml //p')
   storage=$(printf '%s\n' "$found" | sed -n 's/^storage //p')
   data=$(paths_under data_file_directories) || exit
   [ -n "$data$storage" ] || fail "$yaml names no data_file_directories, and their default isn't known"
-  {
+  data=$({
     printf '%s\n' "${data:-$storage/data}"
     paths_under local_system_data_file_directory
-  } | while IFS= read -r directory; do
-    case $directory in /*) ;; *) fail "a data directory in $yaml isn't a plain, absolute path" ;; esac
-    check_readable "$directory"
+  } | distinct_directories) || exit
+  printf '%s\n' "$data" | while IFS= read -r directory; do
     for keyspace in "$directory"/*/; do
-      [ -d "$keyspace" ] && [ "$keyspace" != "$directory/lost+found/" ] || continue
+      is_data "$keyspace" || continue
       check_readable "$keyspace"
       for table in "$keyspace"*/; do
-        [ -d "$table" ] || continue
+        is_data "$table" || continue
         check_readable "$table"
         "$1" "$table" || exit
       done

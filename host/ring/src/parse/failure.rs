@@ -246,11 +246,18 @@ fn reason<'a>(command: &str, stderr: &'a str, stdout: &'a str) -> Option<(&'a st
 fn weight(line: &str, cause: Option<Cause>) -> u8 {
     match cause {
         Some(cause) if !cause.may_pass() => 4,
-        None if OWN.iter().any(|form| line.starts_with(form)) => 3,
+        None if OWN.iter().any(|form| line.starts_with(form)) && !is_shell_remark(line) => 3,
         Some(cause) if !cause.is_stopped() => 2,
         Some(_) => 1,
         None => 0,
     }
+}
+
+/// Returns whether the line comes from the shell that runs the start script, and not from nodetool:
+/// `nodetool: line 41: …` from bash, `nodetool: 41: …` from dash.
+fn is_shell_remark(line: &str) -> bool {
+    let place = line.strip_prefix("nodetool: ").and_then(|rest| rest.split_once(": "));
+    place.is_some_and(|(place, _)| place.trim_start_matches("line ").parse::<u32>().is_ok())
 }
 
 /// What each line of a stream says. A stack trace belongs to the line before it, and speaks where
