@@ -1,9 +1,12 @@
 //! `repair`, judged by the simulator's record of what ran on which replicas, and when.
 use crate::procedures::words;
 use crate::stage::{Lines, Stage, end_of, home_with_shared_cache, signal_process};
-use quorate_sim::{SimSpec, Version};
+use quorate_sim::{NodetoolFault, Sim, SimSpec, Version};
 use serde_json::Value;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::{
+    collections::BTreeSet,
+    hash::{DefaultHasher, Hash, Hasher},
+};
 
 /// One segment for each range of `shop`, without pauses.
 const SHOP: &str = "--plain --keyspace-name shop --segments 1 --intensity 1";
@@ -90,6 +93,64 @@ async fn a_new_intensity_counts_for_the_next_segment_and_a_stop_repeats_none() {
     assert_eq!(stage.sim.repairs().len(), 2);
     stage.call(&["continue", &job]).await.code(0);
     end_repaired(stage, 6).await;
+}
+
+/// A ring of nine ranges. Each has its owner and the next two nodes as replicas.
+async fn nine_nodes() -> Stage {
+    let data_centers = SimSpec::uniform(1, 1, 9).data_centers;
+    Stage::with(SimSpec { data_centers, vnodes: 1, ..Stage::installation(Version::V4_0_17) }).await
+}
+
+/// How many nodes have repaired their range.
+fn finished(sim: &Sim) -> usize {
+    let good = sim.repairs().into_iter().filter(|repair| repair.succeeded);
+    good.map(|repair| repair.coordinator).collect::<BTreeSet<_>>().len()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hung_repair_blocks_only_segments_on_its_replicas() {
+    let stage = nine_nodes().await;
+    stage.sim.hold("repair");
+    let flags = format!("{SHOP} --segment-timeout 3s --max-wait 300ms");
+    let mut job = Lines::of(stage.spawn("repair", &words(&flags)));
+    job.until(" job ").await;
+    stage.until(|sim| sim.held() > 0).await;
+    // The other segments begin only after the timeout.
+    job.until("waiting until Cassandra's repair is over").await;
+    stage.sim.hold_only_repairs_of(stage.sim.repairs()[0].coordinator);
+    job.until("waiting up to --hung-after: another repair runs on").await;
+    stage.until(|sim| finished(sim) == 4).await;
+    stage.sim.let_go();
+    job.end().await.code(0);
+    assert_eq!(stage.sim.unrepaired("shop"), []);
+    stage.end_unharmed().await;
+}
+
+/// The node is no target. Two ranges have no replica that shares a range with it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unmeasurable_node_blocks_only_segments_on_its_neighbours() {
+    let stage = nine_nodes().await;
+    let (command, stderr) = ("tpstats".into(), "error: Read timed out".into());
+    stage.sim.break_nodetool(8, Some(NodetoolFault::Refuses { command, code: 2, stderr })).unwrap();
+    let nodes = stage.sim.nodes();
+    let hosts: String =
+        nodes[1..8].iter().map(|node| format!(" --host {}", node.address)).collect();
+    let flags = format!("{SHOP} --via nodetool --max-wait 300ms{hosts}");
+    let mut job = Lines::of(stage.spawn_on_seed("repair", &words(&flags)));
+    job.until_all(&["waiting up to --hung-after", "which cannot be asked"]).await;
+    stage.until(|sim| finished(sim) == 2).await;
+    stage.sim.break_nodetool(8, None).unwrap();
+    job.end().await.code(0);
+    assert_eq!(finished(&stage.sim), 8);
+    stage.end_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whole_repair_on_3_11_marks_nothing_as_repaired() {
+    let stage = Stage::installed(Version::V3_11_17).await;
+    stage.job("repair", &words("--keyspace-name shop --whole")).await.code(0);
+    assert!(stage.sim.repairs().iter().all(|repair| !repair.marks_repaired));
+    end_repaired(stage, 3).await;
 }
 
 /// Anna's job is stopped after some segments. Another operator's job then runs for some segments,

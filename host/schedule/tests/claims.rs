@@ -64,6 +64,18 @@ fn replicas_rest_before_the_next_run_gets_them() {
 }
 
 #[test]
+fn run_behind_a_hung_holder_reserves_no_replicas() {
+    let mut world = running();
+    claim(&mut world, 0, &[0, 1]);
+    assert_eq!(granted(&mut world), [0]);
+    let held_since = world.now;
+    claim(&mut world, 1, &[1, 2]);
+    claim(&mut world, 2, &[2, 3]);
+    world.go_on(3_600_000);
+    assert_eq!(world.gone_on, [(held_since + 600_000, NodeId(2))]);
+}
+
+#[test]
 fn no_claim_is_granted_during_a_pause_or_without_the_lease() {
     let mut world = running();
     world.instruct(Instruction::Pause);

@@ -41,6 +41,12 @@ impl Sim {
         self.world.holds.change(|held| held.commands.push(command.to_owned()));
     }
 
+    /// Lets the waiting calls go on, and from now on holds only the repairs of this coordinator.
+    pub fn hold_only_repairs_of(&self, node: usize) {
+        let commands = vec![format!("repair on {node}")];
+        self.world.holds.change(|held| *held = Held { commands, calls: Vec::new() });
+    }
+
     /// How many calls wait because of [`Self::hold`].
     #[must_use]
     pub fn held(&self) -> usize {

@@ -22,6 +22,8 @@ pub struct Repair {
     pub ended: Option<Duration>,
     /// Whether the repair has ended with all replicas up throughout.
     pub succeeded: bool,
+    /// Whether a success marks the SSTables as repaired.
+    pub marks_repaired: bool,
 }
 
 /// Equal tokens stand for the whole ring.
@@ -70,6 +72,7 @@ mod tests {
             began: Duration::from_secs(began),
             ended: Some(Duration::from_secs(ended)),
             succeeded: true,
+            marks_repaired: false,
         }
     }
 

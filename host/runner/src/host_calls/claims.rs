@@ -32,7 +32,7 @@ pub(crate) struct Held {
 impl Drop for Held {
     fn drop(&mut self) {
         if self.rest_ms.is_none() {
-            self.wanted.readings.abandoned(self.run);
+            self.wanted.readings.abandoned(self.run, &self.wanted.replicas);
         }
         let _ = self.notes.send(Note::Event(Event::Releases(self.run, self.rest_ms.unwrap_or(0))));
     }
@@ -134,7 +134,7 @@ impl NodeCalls {
     pub(crate) fn mind_claim(&self, end: &Result<ActionOutcome, CallError>) {
         let is_well = end.as_ref().is_ok_and(|outcome| outcome.exit == Exit::Code(0));
         if let Some(held) = self.held().as_ref().filter(|_| !is_well) {
-            held.wanted.readings.abandoned(self.node);
+            held.wanted.readings.abandoned(self.node, &held.wanted.replicas);
         }
     }
 
@@ -164,14 +164,19 @@ impl NodeCalls {
                 began += held_ms;
                 continue;
             }
-            let awaited =
-                found.iter().find(|(node, excess)| !readings.has_outlasted(*node, excess));
-            match awaited {
+            let repair = found.iter().find(|(_, excess)| excess.gauge == Gauge::Repairs);
+            let other = found.iter().find(|(node, excess)| !readings.has_outlasted(*node, excess));
+            match repair.or(other) {
                 Some(first) if clock.now().saturating_sub(began) < *patience_ms => {
                     if !std::mem::replace(&mut has_told, true) {
                         self.log(LogLevel::Info, format!("waits: {}", self.unmet(first).text));
                     }
-                    self.pause(began, *patience_ms).await;
+                    // A claim that the journal already shows must keep its replicas.
+                    if repair.is_some() && heeds_down {
+                        began += self.wait_without_replicas(&wanted, began).await;
+                    } else {
+                        self.pause(began, *patience_ms).await;
+                    }
                     continue;
                 }
                 Some(_) => found.iter().for_each(|(node, excess)| readings.outlasts(*node, excess)),
@@ -180,6 +185,30 @@ impl NodeCalls {
             self.allowed.store(slept, Ordering::Relaxed);
             let down = down.into_iter().map(|node| self.whereabouts.target(node).key.0).collect();
             return Claimed { down, unmet: found.iter().map(|it| self.unmet(it)).collect() };
+        }
+    }
+
+    /// Waits until the repairs in the claim's way or the claim's patience are over, and gets the
+    /// replicas again. Other runs can use them meanwhile: else each waiting run would block its
+    /// neighbours, and those theirs. Returns for how many milliseconds the job held the run back.
+    async fn wait_without_replicas(&self, wanted: &Wanted, began: u64) -> u64 {
+        let Wanted { replicas, patience_ms, readings, .. } = wanted;
+        let (clock, mut held_ms) = (&*self.journal.clock, 0);
+        let _ = self.notes.send(Note::Event(Event::Releases(self.node, 0)));
+        loop {
+            let paused = clock.now();
+            self.pause(began + held_ms, *patience_ms).await;
+            let (not_up, down) = self.down_among(wanted).await;
+            let is_over = !down.is_empty()
+                || clock.now().saturating_sub(began + held_ms) >= *patience_ms
+                || readings.repairs_in_the_way(replicas, &not_up, paused + 1).await.is_empty();
+            // An empty claim is how the run learns that the job pauses or stops.
+            let asked = clock.now();
+            self.granted(&if is_over { replicas.clone() } else { BTreeSet::new() }).await;
+            held_ms += clock.now().saturating_sub(asked);
+            if is_over {
+                return held_ms;
+            }
         }
     }
 

@@ -8,6 +8,9 @@ use alloc::{
 };
 use quorate_ring::NodeId;
 
+/// A run that has held its replicas for so many milliseconds may hang.
+const LONG_HOLD_MS: u64 = 600_000;
+
 /// Who has which replicas, and who waits for which. A run is known by its node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Claims {
@@ -17,6 +20,8 @@ pub(super) struct Claims {
     waiting: Vec<(NodeId, BTreeSet<NodeId>)>,
     /// Until when nobody gets a replica.
     resting: BTreeMap<NodeId, u64>,
+    /// The holders whose claims are younger than [`LONG_HOLD_MS`], and until when that is so.
+    recent: BTreeMap<NodeId, u64>,
 }
 
 impl Claims {
@@ -31,17 +36,20 @@ impl Claims {
 
     pub(super) fn release(&mut self, run: NodeId, rest_until: u64) {
         self.withdraw(run);
+        self.recent.remove(&run);
         let freed = self.holders.extract_if(.., |_, holder| *holder == run);
         self.resting.extend(freed.map(|(replica, _)| (replica, rest_until)));
     }
 
     pub(super) fn next_deadline(&self) -> Option<u64> {
-        self.resting.values().copied().min()
+        let recent = self.recent.values().filter(|_| !self.waiting.is_empty());
+        self.resting.values().chain(recent).copied().min()
     }
 
     /// The runs that get their replicas now. Only the oldest of those that have to wait keeps
-    /// others from its replicas: so nobody waits for ever, and no queue forms behind each.
-    fn grant(&mut self) -> Vec<NodeId> {
+    /// others from its replicas: so nobody waits for ever, and no queue forms behind each. A run
+    /// that waits for a holder that may hang reserves nothing: it would spread the hang.
+    fn grant(&mut self, now: u64) -> Vec<NodeId> {
         let (mut granted, mut reserved) = (Vec::new(), BTreeSet::new());
         self.waiting.retain(|(run, replicas)| {
             let is_free = |replica: &NodeId| match self.holders.get(replica) {
@@ -51,9 +59,13 @@ impl Claims {
             let gets = replicas.iter().all(is_free);
             if gets {
                 self.holders.extend(replicas.iter().map(|replica| (*replica, *run)));
+                self.recent.insert(*run, now.saturating_add(LONG_HOLD_MS));
                 granted.push(*run);
             } else if reserved.is_empty() {
-                reserved.clone_from(replicas);
+                let mut holders = replicas.iter().filter_map(|replica| self.holders.get(replica));
+                if holders.all(|holder| holder == run || self.recent.contains_key(holder)) {
+                    reserved.clone_from(replicas);
+                }
             }
             !gets
         });
@@ -72,6 +84,7 @@ impl Job {
             |id: &NodeId| self.state.nodes.get(id).is_some_and(|it| it.phase == Phase::Running);
         self.claims.waiting.retain(|(run, _)| runs(run));
         self.claims.resting.retain(|_, until| *until > now);
+        self.claims.recent.retain(|_, until| *until > now);
         if self.claims.waiting.is_empty() {
             return;
         }
@@ -87,7 +100,7 @@ impl Job {
                 self.holds
                     .extend(self.claims.waiting.iter().map(|(run, _)| (*run, reason.clone())));
             }
-            None => self.effects.extend(self.claims.grant().into_iter().map(Effect::Granted)),
+            None => self.effects.extend(self.claims.grant(now).into_iter().map(Effect::Granted)),
         }
     }
 

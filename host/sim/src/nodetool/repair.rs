@@ -5,14 +5,16 @@ use super::options::Options;
 use super::{bad_use, storage};
 use crate::repairs::{Repair, holds};
 use crate::reply::Reply;
+use crate::spec::Version;
 use crate::world::World;
 
-const OPTIONS: [&str; 7] = [
+const OPTIONS: [&str; 8] = [
     "-full|--full",
     "-pr|--partitioner-range",
     "-st|--start-token=",
     "-et|--end-token=",
     "-j|--job-threads=",
+    "-dc|--in-dc=",
     "-seq|--sequential",
     "-dcpar|--dc-parallel",
 ];
@@ -41,6 +43,7 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Rep
         cluster.repairs.len()
     });
     world.holds.pass("repair").await;
+    world.holds.pass(&format!("repair on {node}")).await;
     tokio::time::sleep(world.spec.timings.repair).await;
     let succeeded = processes() == Some(before);
     world.with(|cluster, now| {
@@ -72,20 +75,46 @@ fn asked(world: &World, node: usize, options: &Options<'_>) -> Result<Repair, Re
     }
     let mut own: Vec<_> = all.iter().filter(|range| range.replicas.contains(&node)).collect();
     if options.has("-pr") {
+        if options.has("-dc") {
+            let why = "Primary range repair should be performed on all nodes in the cluster.";
+            return Err(Reply::thrown(why));
+        }
         own.retain(|range| range.replicas[0] == node);
     }
-    let ranges = match ["-st", "-et"].map(|name| options.value(name).map(str::parse::<i64>)) {
+    let ranges = match ["-st", "-et"].map(|name| options.value(name)) {
         [None, None] => own.iter().map(|range| (range.start, range.end)).collect(),
-        [Some(Ok(start)), Some(Ok(end))] if start != end => {
-            own.retain(|range| holds((range.start, range.end), (start, end)));
-            if own.is_empty() {
+        [start, end] => {
+            let asked = subranges(start.unwrap_or_default(), end.unwrap_or_default())
+                .ok_or_else(|| bad_use("Start and end tokens must be different."))?;
+            if !asked.iter().all(|it| own.iter().any(|range| holds((range.start, range.end), *it)))
+            {
                 return Err(failed("Requested range is not fully contained in a local range"));
             }
-            vec![(start, end)]
+            own.retain(|range| asked.iter().any(|it| holds((range.start, range.end), *it)));
+            asked
         }
-        _ => return Err(bad_use("Start and end tokens must be different.")),
+    };
+    let marks_repaired = match world.version_of(node) {
+        Version::V3_11_17 => !options.has("-st") && !options.has("-dc"),
+        Version::V4_0_17 | Version::V4_1_9 | Version::V5_0_4 => !options.has("-full"),
     };
     let replicas: BTreeSet<_> = own.iter().flat_map(|range| range.replicas.clone()).collect();
     let keyspace = keyspace.to_owned();
-    Ok(Repair { coordinator: node, keyspace, ranges, replicas, ..Repair::default() })
+    Ok(Repair {
+        coordinator: node,
+        keyspace,
+        ranges,
+        replicas,
+        marks_repaired,
+        ..Repair::default()
+    })
+}
+
+/// nodetool joins both values with a colon, and the server reads the result as a list of ranges.
+fn subranges(start: &str, end: &str) -> Option<Vec<(i64, i64)>> {
+    let range = |text: &str| {
+        let (start, end) = text.split_once(':')?;
+        Some((start.parse().ok()?, end.parse().ok()?)).filter(|(start, end)| start != end)
+    };
+    format!("{start}:{end}").split(',').map(range).collect()
 }

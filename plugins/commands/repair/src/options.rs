@@ -57,7 +57,7 @@ pub(crate) struct Pace {
     /// A segment that takes longer gets twice the time, and is then cut in halves.
     #[argument(default = "30m", tunable)]
     segment_timeout: Duration,
-    /// Fail a node whose Cassandra still repairs so long after nodetool has ended.
+    /// Fail a node that has waited so long for a repair to end, its own or another.
     #[argument(default = "3h", tunable)]
     hung_after: Duration,
     /// Which replicas read their data together: parallel, dc (one in each) or sequential.

@@ -55,7 +55,7 @@ pub fn run<H: Host + Nodetool + Replicas + Tunables>(
 ) -> Result<Outcome, Failure> {
     let scope = Scope::checked(args)?;
     let keyspaces = node.host().keyspaces()?;
-    let segments = segments::of_node(node.host(), &keyspaces, &scope)?;
+    let segments = segments::of_node(node.host(), node.facts(), &keyspaces, &scope)?;
     if node.context().stage != "check" {
         return turns::repair_all(node, &scope, &segments);
     }

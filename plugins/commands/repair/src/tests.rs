@@ -2,7 +2,7 @@
 use crate::{
     options::{Pace, Scope},
     plan, run,
-    segments::Segment,
+    segments::{Extent, Segment},
     turns::repair_all,
 };
 use quorate_sdk::{
@@ -27,15 +27,25 @@ fn arguments(given: Value) -> BTreeMap<String, Value> {
 }
 
 fn ran(stage: &str, given: Value, calls: &[Calls]) -> (Result<Outcome, Failure>, Scripted) {
+    let ranges = json!([{"start": "0", "end": "100", "replicas": ["n1", "n2"]}]);
+    ran_on(facts("UN"), ranges, stage, given, calls)
+}
+
+fn ran_on(
+    node: NodeFacts,
+    ranges: Value,
+    stage: &str,
+    given: Value,
+    calls: &[Calls],
+) -> (Result<Outcome, Failure>, Scripted) {
     let keyspaces = [("shop", 2), ("reaper_db", 1), ("system_traces", 2)];
     let keyspaces = keyspaces.map(|(name, replicas)| json!({"name": name, "replicas": replicas}));
-    let ranges = json!([{"start": "0", "end": "100", "replicas": ["n1", "n2"]}]);
     let before = [told("keyspaces", json!(keyspaces)), told("ranges shop", ranges)];
     let host = Scripted::new(before.into_iter().chain(calls.concat()));
     let arguments = arguments(given);
     let args = Args::new(arguments.clone());
     let context = RunContext { arguments, ..host.node_in(stage, "UN").context().clone() };
-    let end = run(&Node::new(host.clone(), facts("UN"), context), &args);
+    let end = run(&Node::new(host.clone(), node, context), &args);
     host.assert_finished();
     (end, host)
 }
@@ -79,6 +89,29 @@ fn bad(call: &'static str, reply: Reply, release: &'static str) -> Calls {
     [waited(call, reply, Reply::Node(facts("UN"))), vec![untuned()], released(release)].concat()
 }
 
+/// A try that times out. The claim is released before the wait for the server.
+fn timed_out(call: &'static str, wait: Reply) -> Calls {
+    let waits = vec![("wait stopped", late()), untuned(), ("wait no-repair", wait)];
+    [claimed(json!({})), vec![(call, late()), untuned()], released("release 0"), waits].concat()
+}
+
+/// A claim that only asks whether another repair runs.
+fn probed(call: &'static str, is_blocked: bool) -> Calls {
+    let unmet = json!({"unmet": [{"node": "n2", "gate": "no-repair", "value": 1, "text": ""}]});
+    [vec![told(call, if is_blocked { unmet } else { json!({}) })], released("release 0")].concat()
+}
+
+fn respite() -> Calls {
+    vec![untuned(), ("sleep 70", printed(""))]
+}
+
+fn two_ranges() -> Value {
+    json!([
+        {"start": "0", "end": "100", "replicas": ["n1", "n2"]},
+        {"start": "-9", "end": "-8", "replicas": ["n1", "n3"]},
+    ])
+}
+
 fn unmet(gate: &str) -> Calls {
     claimed(json!({"unmet": [{"node": "n2", "gate": gate, "value": 38, "text": ""}]}))
 }
@@ -96,7 +129,7 @@ fn each_mode_has_its_words() {
 
 #[test]
 fn a_slow_segment_is_waited_for_gets_twice_the_time_and_is_halved() {
-    let slow = || bad(ALL, late(), "release 0");
+    let slow = || timed_out(ALL, Reply::Node(facts("UN")));
     let (end, host) = ran("repair", json!({}), &[slow(), slow(), good(FIRST), good(SECOND)]);
     end.unwrap();
     assert_eq!(host.limits(), [1000, 0, 9, 2000, 0, 9, 2000, 2000].map(Some));
@@ -113,22 +146,56 @@ fn a_segment_is_given_up_after_three_failures_and_the_next_one_runs() {
 
 #[test]
 fn nothing_is_repeated_beside_a_repair_that_hangs() {
-    let (end, _) = ran("repair", json!({}), &[waited(ALL, late(), late())]);
-    assert!(end.unwrap_err().message.starts_with("a repair seems to hang"));
+    for calls in [timed_out(ALL, late()), waited(ALL, printed(""), late())] {
+        let (end, _) = ran("repair", json!({}), &[calls]);
+        assert!(end.unwrap_err().message.starts_with("a repair seems to hang"));
+    }
 }
 
 #[test]
-fn a_replica_that_is_down_or_repairs_has_its_segment_tried_once_more_at_the_end() {
-    for claim in [claimed(json!({"down": ["n2"]})), unmet("no-repair")] {
-        let skipped = [claim, released("release 0")].concat();
-        let respite = vec![untuned(), ("sleep 70", printed(""))];
-        let first = [skipped.clone(), good(SECOND), respite].concat();
-        let end = ran("repair", json!({"segments": 2}), &[first.clone(), good(FIRST)]).0;
-        assert_eq!(end, Ok(Outcome::done("repaired 2 segments of 1 keyspace")));
-        let calls = [first, skipped];
-        let message = ran("repair", json!({"segments": 2}), &calls).0.unwrap_err().message;
-        assert!(message.starts_with("1 of 2 segments") && message.contains("n2"), "{message}");
-    }
+fn segment_with_down_replica_is_retried_at_the_end() {
+    let skipped = [claimed(json!({"down": ["n2"]})), released("release 0")].concat();
+    let first = [skipped.clone(), good(SECOND), respite()].concat();
+    let end = ran("repair", json!({"segments": 2}), &[first.clone(), good(FIRST)]).0;
+    assert_eq!(end, Ok(Outcome::done("repaired 2 segments of 1 keyspace")));
+    let message = ran("repair", json!({"segments": 2}), &[first, skipped]).0.unwrap_err().message;
+    assert!(message.starts_with("1 of 2 segments") && message.contains("n2"), "{message}");
+}
+
+/// Two of three segments are blocked. Only the first of them waits, in each pass.
+#[test]
+fn blocked_segments_wait_while_other_segments_run() {
+    let other = vec![untuned(), told("claim n1 n3", json!({})), untuned()];
+    let first_pass = [
+        unmet("no-repair"),
+        released("release 0"),
+        probed("claim n1 n3", false),
+        other,
+        repaired("nodetool repair -full -st -9 -et -8 shop"),
+    ];
+    let before = [first_pass.concat(), respite(), probed("claim n1 n2", true), vec![untuned()]];
+    let ran = |rest: &[Calls]| {
+        let calls = [before.concat(), rest.concat()];
+        ran_on(facts("UN"), two_ranges(), "repair", json!({"segments": 2}), &calls)
+    };
+    let (end, host) = ran(&[probed("claim n1 n2", false), good(FIRST), good(SECOND)]);
+    assert_eq!(end, Ok(Outcome::done("repaired 3 segments of 1 keyspace")));
+    let reason = "> waiting up to --hung-after: another repair runs on n2 1/3";
+    assert!(host.lines().contains(&reason.into()), "{:?}", host.lines());
+    let message = ran(&[probed("claim n1 n2", true)]).0.unwrap_err().message;
+    assert_eq!(message, "2 of 3 segments of shop aren't repaired: another repair runs on n2");
+}
+
+#[test]
+fn whole_repair_lists_its_ranges_before_4_0() {
+    let old = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
+    let calls = [
+        vec![untuned(), told("claim n1 n2 n3", json!({})), untuned()],
+        repaired("nodetool repair -full -st 0 -et 100,-9:-8 shop"),
+    ];
+    let (end, host) = ran_on(old, two_ranges(), "repair", json!({"whole": true}), &calls);
+    end.unwrap();
+    assert_eq!(host.limits(), [None]);
 }
 
 #[test]
@@ -202,7 +269,8 @@ fn with_many_segments_the_phrase_of_progress_stays_the_same() {
     let scope = Scope::checked(&Args::new(arguments.clone())).unwrap();
     let context = RunContext { arguments, ..host.node("UN").context().clone() };
     let replicas = ["n1", "n2"].map(String::from).into();
-    let segments = vec![Segment { keyspace: "shop".into(), span: None, replicas }; 1001];
+    let segments =
+        vec![Segment { keyspace: "shop".into(), extent: Extent::Primary, replicas }; 1001];
     repair_all(&Node::new(host.clone(), facts("UN"), context), &scope, &segments).unwrap();
     assert!(host.lines()[1..].iter().all(|line| line.starts_with("> repairing shop")));
 }

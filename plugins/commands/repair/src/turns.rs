@@ -1,10 +1,15 @@
 //! Repairs segments, each while the run has the claim on its replicas.
 use crate::{
     options::{NO_REPAIR, Pace, Scope},
-    segments::Segment,
+    segments::{Extent, Segment},
 };
-use quorate_sdk::{Claimed, Condition, Failure, Host, Node, Nodetool, Outcome, Replicas, Tunables};
-use std::collections::BTreeSet;
+use quorate_sdk::{
+    Claim, Claimed, Condition, Failure, Host, Node, Nodetool, Outcome, Replicas, Tunables,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
 
 /// Failures after which a segment is given up.
 const TRIES: u32 = 3;
@@ -21,8 +26,10 @@ const TOLD_TURNS: u64 = 1000;
 /// What became of a segment, with the reason.
 enum End {
     Repaired,
-    /// Nothing was started.
+    /// Nothing was started: a replica is down.
     Skipped(String),
+    /// Nothing was started: another repair may use a replica.
+    Blocked(String),
     TooSlow(String),
     Failed(String),
 }
@@ -57,6 +64,12 @@ struct Turns<'a, H> {
     total: u64,
     /// What was warned of already, which would else be said at each segment.
     said: BTreeSet<String>,
+    /// Per set of replicas, why another repair blocks the set in this pass; `None` if none does.
+    blocked: BTreeMap<Rc<[String]>, Option<String>>,
+    /// Another repair has outlasted `--max-wait`. From then on, segments are postponed at once.
+    has_been_blocked: bool,
+    /// Another repair has outlasted `--hung-after` too. From then on, none is waited for.
+    has_given_up_waiting: bool,
 }
 
 /// Repairs what can be repaired, and fails at the end where something is left.
@@ -69,14 +82,24 @@ pub(crate) fn repair_all<H: Host + Nodetool + Replicas + Tunables>(
         return Ok(Outcome::skipped("the node has no primary range with several replicas"));
     }
     let total = segments.len();
-    let mut turns = Turns { node, scope, done: 0, total: total as u64, said: BTreeSet::new() };
+    let mut turns = Turns {
+        node,
+        scope,
+        done: 0,
+        total: total as u64,
+        said: BTreeSet::new(),
+        blocked: BTreeMap::new(),
+        has_been_blocked: false,
+        has_given_up_waiting: false,
+    };
     let mut keyspaces: Vec<_> =
         segments.chunk_by(|a, b| a.keyspace == b.keyspace).map(Tally::new).collect();
     keyspaces.iter_mut().try_for_each(|tally| turns.pass(tally, false))?;
     if keyspaces.iter().any(|tally| !tally.open.is_empty()) {
         // Skipping takes no time, so both passes could else fall into one short outage.
-        turns.progress("waiting to try the skipped segments again");
+        turns.progress("waiting to try the postponed segments again");
         node.sleep_ms(turns.pace()?.respite_ms());
+        turns.blocked.clear();
         keyspaces.iter_mut().try_for_each(|tally| turns.pass(tally, true))?;
     }
     let left: Vec<_> = keyspaces.iter().filter_map(Tally::left).collect();
@@ -85,6 +108,15 @@ pub(crate) fn repair_all<H: Host + Nodetool + Replicas + Tunables>(
     }
     let (total, keyspaces) = (counted(total, "segment"), counted(keyspaces.len(), "keyspace"));
     Ok(Outcome::done(format!("repaired {total} of {keyspaces}")))
+}
+
+/// Returns why another repair is in the claim's way, if one is.
+fn other_repair(claimed: &Claimed) -> Option<String> {
+    let unmet = claimed.unmet.iter().find(|unmet| unmet.gate == NO_REPAIR)?;
+    Some(match unmet.value {
+        Some(_) => format!("another repair runs on {}", unmet.node),
+        None => format!("another repair may run on {}, which cannot be asked", unmet.node),
+    })
 }
 
 fn counted(count: usize, what: &str) -> String {
@@ -96,14 +128,14 @@ impl<H: Host + Nodetool + Replicas + Tunables> Turns<'_, H> {
     fn pass(&mut self, tally: &mut Tally<'_>, is_last: bool) -> Result<(), Failure> {
         for segment in std::mem::take(&mut tally.open) {
             if tally.failed_in_a_row < IN_A_ROW {
-                match self.segment(segment, 0)? {
+                match self.segment_unless_blocked(segment, is_last)? {
                     End::Repaired => {
                         tally.repaired += 1;
                         tally.failed_in_a_row = 0;
                     }
-                    End::Skipped(why) if is_last => tally.reason = Some(why),
-                    End::Skipped(why) => {
-                        self.warn_once(&why, &format!("segments are skipped: {why}"));
+                    End::Skipped(why) | End::Blocked(why) if is_last => tally.reason = Some(why),
+                    End::Skipped(why) | End::Blocked(why) => {
+                        self.warn_once(&why, &format!("segments are postponed: {why}"));
                         tally.open.push(segment);
                         continue;
                     }
@@ -116,6 +148,49 @@ impl<H: Host + Nodetool + Replicas + Tunables> Turns<'_, H> {
             self.done += 1;
         }
         Ok(())
+    }
+
+    /// Repairs a segment, unless another repair blocks it. The last pass waits for that repair.
+    fn segment_unless_blocked(&mut self, segment: &Segment, is_last: bool) -> Result<End, Failure> {
+        loop {
+            let why = match self.known_block(segment)? {
+                Some(why) => why,
+                None => match self.segment(segment, 0)? {
+                    End::Blocked(why) => why,
+                    end => return Ok(end),
+                },
+            };
+            self.has_been_blocked = true;
+            if !is_last || self.has_given_up_waiting {
+                self.blocked.insert(segment.replicas.clone(), Some(why.clone()));
+                return Ok(End::Blocked(why));
+            }
+            self.progress(&format!("waiting up to --hung-after: {why}"));
+            let block = self.await_no_repair(segment, self.pace()?.hung_after_ms())?;
+            self.has_given_up_waiting = block.is_some();
+            self.blocked.insert(segment.replicas.clone(), block);
+        }
+    }
+
+    /// Returns why another repair blocks the segment, without waiting for that repair.
+    fn known_block(&mut self, segment: &Segment) -> Result<Option<String>, Failure> {
+        if self.has_been_blocked && !self.blocked.contains_key(&segment.replicas) {
+            let block = self.await_no_repair(segment, 0)?;
+            self.blocked.insert(segment.replicas.clone(), block);
+        }
+        Ok(self.blocked.get(&segment.replicas).cloned().flatten())
+    }
+
+    /// Returns why another repair still blocks the segment after this time.
+    fn await_no_repair(
+        &self,
+        segment: &Segment,
+        patience_ms: u64,
+    ) -> Result<Option<String>, Failure> {
+        let (host, nodes) = (self.node.host(), segment.replicas.to_vec());
+        let claimed = host.claim(&Claim { nodes, gates: vec![NO_REPAIR.into()], patience_ms })?;
+        host.release(0)?;
+        Ok(other_repair(&claimed))
     }
 
     fn segment(&mut self, segment: &Segment, halvings: u32) -> Result<End, Failure> {
@@ -140,22 +215,35 @@ impl<H: Host + Nodetool + Replicas + Tunables> Turns<'_, H> {
     fn turn(&mut self, segment: &Segment, is_doubled: bool) -> Result<End, Failure> {
         let host = self.node.host();
         let (claimed, pace) = self.claim(segment)?;
-        if let Some(why) = self.obstacle(&claimed)? {
+        if let Some(end) = self.obstacle(&claimed)? {
             host.release(0)?;
-            return Ok(End::Skipped(why));
+            return Ok(end);
         }
         self.progress(&format!("repairing {}", segment.keyspace));
         let words = segment.words(self.scope, pace.words()?);
-        let limit_ms = segment.span.is_some().then(|| pace.limit_ms(is_doubled));
+        let limit_ms =
+            matches!(segment.extent, Extent::Subrange(_)).then(|| pace.limit_ms(is_doubled));
         let begun_ms = host.now_ms();
         let end = match quorate_lifecycle::repair(self.node, &words, limit_ms) {
             Ok(()) => End::Repaired,
+            // The host knows of the timeout, and keeps other segments from these replicas while the
+            // repair goes on. Without the claim, other nodes can postpone such segments.
+            Err(failure) if failure.code == "timed-out" => {
+                self.release(begun_ms, 0)?;
+                return self.wait_out(failure);
+            }
             Err(failure) => self.wait_out(failure)?,
         };
-        let rest_ms = self.pace()?.rest_ms(host.now_ms().saturating_sub(begun_ms))?;
         let least_ms = if matches!(end, End::Failed(_)) { REST_AFTER_FAILURE_MS } else { 0 };
-        host.release(rest_ms.max(least_ms))?;
+        self.release(begun_ms, least_ms)?;
         Ok(end)
+    }
+
+    /// Releases the claim, with the rest that the intensity asks for.
+    fn release(&self, begun_ms: u64, min_rest_ms: u64) -> Result<(), Failure> {
+        let host = self.node.host();
+        let rest_ms = self.pace()?.rest_ms(host.now_ms().saturating_sub(begun_ms))?;
+        Ok(host.release(rest_ms.max(min_rest_ms))?)
     }
 
     /// Claims the replicas; anew where a person has changed the gates during the wait.
@@ -175,13 +263,13 @@ impl<H: Host + Nodetool + Replicas + Tunables> Turns<'_, H> {
     }
 
     /// Why the segment mustn't run, if there is a reason.
-    fn obstacle(&mut self, claimed: &Claimed) -> Result<Option<String>, Failure> {
+    fn obstacle(&mut self, claimed: &Claimed) -> Result<Option<End>, Failure> {
         if !claimed.down.is_empty() {
-            return Ok(Some(format!("a replica is down ({})", claimed.down.join(", "))));
+            let why = format!("a replica is down ({})", claimed.down.join(", "));
+            return Ok(Some(End::Skipped(why)));
         }
-        if let Some(unmet) = claimed.unmet.iter().find(|unmet| unmet.gate == NO_REPAIR) {
-            let runs = if unmet.value.is_some() { "runs" } else { "may run" };
-            return Ok(Some(format!("another repair {runs} on {} after --max-wait", unmet.node)));
+        if let Some(why) = other_repair(claimed) {
+            return Ok(Some(End::Blocked(why)));
         }
         for unmet in &claimed.unmet {
             let count = unmet.value.map_or("an unknown number of".into(), |it| it.to_string());
@@ -194,7 +282,7 @@ impl<H: Host + Nodetool + Replicas + Tunables> Turns<'_, H> {
         Ok(None)
     }
 
-    /// Keeps the claim until the server's repair is over, which outlives its nodetool.
+    /// Waits until the server's repair is over, which outlives its nodetool.
     fn wait_out(&self, failure: Failure) -> Result<End, Failure> {
         let end = match failure.code.as_str() {
             "timed-out" => End::TooSlow,
