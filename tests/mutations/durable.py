@@ -45,8 +45,8 @@ DURABLE = [
         "goes-on-unasked",
         "a node is stopped in the middle of its command although its neighbour died meanwhile",
         WAY,
-        "        if self.allowed.load(Ordering::Relaxed) == slept || !self.observes {",
-        "        if self.observes || !self.observes {",
+        "        if is_allowed || !self.observes {",
+        "        if is_allowed || self.observes || !self.observes {",
         by="runner/crashes",
     ),
     Mutation(

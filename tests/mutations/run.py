@@ -22,6 +22,7 @@ from actions import ACTIONS
 from durable import DURABLE
 from leases import LEASES
 from lookout import LOOKOUT
+from outages import OUTAGES
 from stages import STAGES
 from mutations import GUARDS, Mutation
 
@@ -37,7 +38,7 @@ TARGET = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").absolute()
 WORK = TARGET / "mutations"
 # What tests of theirs read.
 SAMPLES = "tests/cassandra/samples"
-MUTATIONS = GUARDS + ACTIONS + DURABLE + LEASES + LOOKOUT + STAGES
+MUTATIONS = GUARDS + ACTIONS + DURABLE + LEASES + LOOKOUT + OUTAGES + STAGES
 # Seconds until a build from nothing, with the tests behind it, counts as one that is stuck.
 BUILD_TIMEOUT = 600
 # Seconds until the tests of a mutation count as some that never end; and until a single one does.

@@ -421,6 +421,7 @@ pub(crate) fn action(argv: &[&str]) -> Action {
         timeout_ms: None,
         private: Vec::new(),
         fence: None,
+        known: None,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Actions: delivered, followed, and followed again after every break until they end.
 use crate::{
-    fenced::fenced,
+    fenced::{fenced, preceded},
     frames::{Ended, Frame, Frames},
     place::{Place, Reached},
     remote::{self, Bundle, Claim, Offsets},
@@ -365,6 +365,12 @@ impl Delivery<'_> {
                 }
             }
         };
+        // The connection may have been down for long, and what allowed the action may hold no more.
+        if starts && progress.sent && !watch.may_deliver() {
+            progress.settling = true;
+            let message = "the action is no longer allowed to start";
+            return Err(Stop::Again(Fault::new(FaultKind::Disconnected, message)));
+        }
         progress.sent = true;
         let stays = behind.is_none();
         shell.start(script, behind.map_or(Input::Open, Input::Bytes));
@@ -496,7 +502,7 @@ fn unstarted(progress: &Progress, fault: Fault) -> Stop {
 }
 
 fn unfit(place: Place<'_>, why: &str) -> Fault {
-    if let Some(fault) = fenced(why) {
+    if let Some(fault) = fenced(why).or_else(|| preceded(why)) {
         return fault;
     }
     let (why, hint) = place.cured(why);

@@ -31,6 +31,8 @@ struct Heard {
     out: Mutex<Vec<u8>>,
     told: Mutex<Vec<String>>,
     full: Mutex<u32>,
+    /// The action may not be delivered again.
+    is_withheld: bool,
 }
 
 impl ActionWatch for Heard {
@@ -47,6 +49,10 @@ impl ActionWatch for Heard {
     }
 
     fn claimed(&self) {}
+
+    fn may_deliver(&self) -> bool {
+        !self.is_withheld
+    }
 
     fn connection(&self, text: &str) {
         self.told.lock().unwrap().push(text.into());
@@ -276,6 +282,18 @@ fn remounted(times: u32) -> String {
          [ $n -gt {} ] || {{ echo 'mkdir: read-only file system' >&2; exit 1; }}\nexec $own \"$@\"",
         times.saturating_add(1)
     )
+}
+
+#[tokio::test]
+async fn withheld_action_is_not_delivered_again() {
+    // BusyBox has a mkdir of its own.
+    for mut node in nodes().into_iter().filter(|node| node.shell != "busybox") {
+        replace(&mut node, "mkdir", &remounted(0));
+        let heard = Heard { is_withheld: true, ..Heard::default() };
+        let end = run(&here(&node, &[]), &sh("echo x >>count"), &heard).await;
+        assert!(end.is_err_and(|fault| fault.message.contains("had not begun")), "{}", node.shell);
+        assert_eq!(count(&node.path("count")), 0);
+    }
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! An action that a node refuses, because another job is at work there.
+//! An action that a node refuses, because another job or another copy of the job has been there.
 use crate::remote;
 use quorate_ports::FaultKind;
 use quorate_ssh::Fault;
@@ -12,6 +12,14 @@ pub(crate) fn fenced(why: &str) -> Option<Fault> {
          (`quorate skip` leaves the node out)"
     );
     Some(Fault::new(FaultKind::Fenced, message))
+}
+
+/// Returns the fault for a node that has run an action of another copy of the job.
+pub(crate) fn preceded(why: &str) -> Option<Fault> {
+    let (_, name) = why.split_once(": preceded by ")?;
+    let attempt = name.rsplit(',').nth(1)?;
+    let message = format!("the command has run there in attempt {attempt} of that copy");
+    Some(Fault::new(FaultKind::Foreign, message))
 }
 
 #[cfg(test)]

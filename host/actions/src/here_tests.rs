@@ -79,6 +79,7 @@ fn action(node: &str, argv: &[&str]) -> Action {
         timeout_ms: None,
         private: Vec::new(),
         fence: None,
+        known: None,
     }
 }
 

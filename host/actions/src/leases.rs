@@ -1,8 +1,8 @@
 //! The port `Leases` for nodes that are reached over SSH: which jobs see each other there.
 use crate::{place::Nodes, probe::ask, remote, remote::Script, ssh::Ssh};
 use quorate_ports::{
-    BoxFuture, FaultKind, Fence, Lease, LeaseAnswer, Leases, NodeHost, SharedPlace, Tenant,
-    TransportError,
+    BoxFuture, FaultKind, Fence, Lease, LeaseAnswer, Leases, NodeHost, RunningAction, SharedPlace,
+    Tenant, TransportError,
 };
 use quorate_ssh::{Fault, one_line};
 use std::time::Duration;
@@ -36,6 +36,23 @@ impl Leases for Ssh {
     ) -> BoxFuture<'a, Result<Vec<Tenant>, TransportError>> {
         let told = told(&self.nodes, node, remote::holders(place));
         Box::pin(async move { told.await.map(|told| holders(&told)).map_err(at(node)) })
+    }
+
+    fn running<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        place: &'a SharedPlace,
+        id: &'a str,
+        stays_connected: bool,
+    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
+        Box::pin(async move {
+            let connection = self.nodes.connections.to(&node.host).await.map_err(at(node))?;
+            let told = told(&self.nodes, node, remote::running(place, id)).await;
+            if !stays_connected {
+                self.nodes.connections.let_go(connection, &node.host).await;
+            }
+            told.map(|told| running(&told)).map_err(at(node))
+        })
     }
 
     fn leave<'a>(
@@ -89,6 +106,14 @@ fn answer(told: &str) -> Result<LeaseAnswer, Fault> {
 fn holders(told: &str) -> Vec<Tenant> {
     let entries = told.lines().filter_map(|line| line.strip_prefix("lease "));
     entries.filter_map(remote::tenant).collect()
+}
+
+fn running(told: &str) -> Vec<RunningAction> {
+    let action = |entry: &str| {
+        let pid = entry.split(',').nth(5)?.parse().ok()?;
+        Some(RunningAction { tenant: remote::tenant(entry)?, pid })
+    };
+    told.lines().filter_map(|line| line.strip_prefix("running ")).filter_map(action).collect()
 }
 
 #[cfg(test)]

@@ -105,7 +105,10 @@ async fn look_before(
         ground.before_job(created, &created.policy, targets)
     );
     session.caller.heritage.learn_lease(&terms.wish);
-    prepared.victims = victims?;
+    prepared.victims = match victims {
+        Err(_) if terms.can_wait(session, &prepared.created.policy) => Vec::new(),
+        victims => victims?,
+    };
     prepared.warnings.extend(told?);
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! The lease on a job's cluster: who is refused, and what is asked for.
 use crate::{Error, Session, operator::operator};
 use quorate_journal::{Created, JobView, NodeHost, Place};
-use quorate_ports::{Lease, Logins, Nonce, SharedPlace, Tenant, Victim};
+use quorate_ports::{Cluster, Lease, Logins, Nonce, SharedPlace, Tenant, Victim};
 use quorate_ring::Topology;
-use quorate_runner::{Leased, holders, others};
-use quorate_schedule::{Holder, Phase, lease_nodes};
+use quorate_runner::{Fences, Leased, holders, others};
+use quorate_schedule::{Holder, Phase, Policy, lease_nodes};
 use quorate_spec::LeaseWish;
 use quorate_store::JobLock;
 use quorate_views::date_time;
@@ -95,6 +95,26 @@ impl LeaseTerms {
             }
         }
         Ok(victims)
+    }
+
+    /// Returns `true` if another job's lease does not refuse this job, because its window is closed.
+    /// The job asks for the lease when the window opens, and waits for it then.
+    pub(crate) fn can_wait(&self, session: &Session, policy: &Policy) -> bool {
+        self.wish.steal.is_none() && !policy.windows.is_open(session.clock.wall())
+    }
+
+    /// Returns where a job sees actions of other jobs; `None` if it never logs in to a node.
+    pub(crate) fn fences(
+        &self,
+        logins: &Arc<dyn Logins>,
+        cluster: &dyn Cluster,
+        view: &JobView,
+    ) -> Option<Fences> {
+        (view.created.place == Place::Node || !cluster.asks_from_here()).then(|| Fences {
+            leases: logins.clone(),
+            place: shared_place(&view.created.topology, self.dir.as_deref()),
+            own: nonce_of(view),
+        })
     }
 
     /// What a job asks for while it runs.

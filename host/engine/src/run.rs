@@ -5,7 +5,9 @@ use crate::{
 };
 use quorate_journal::JobView;
 use quorate_ports::{Cluster, CommandHost, Logins, StoreError, StrategyHost, Transport, Victim};
-use quorate_runner::{Deps, Heard, Leased, Live, RunnerError, Stop, TakeUp, Uploads, drive};
+use quorate_runner::{
+    Deps, Heard, Leased, Live, RunnerError, Stop, TakeUp, Uploads, drive_with_fences,
+};
 use quorate_schedule::End;
 use quorate_store::{FileOutputs, JobLock};
 use std::sync::Arc;
@@ -138,6 +140,7 @@ impl Run<'_> {
         live: mpsc::UnboundedSender<Live>,
         stop: watch::Receiver<Stop>,
     ) -> impl Future<Output = Driven> + Send + 'static {
+        let fences = self.terms.fences(&self.logins, &*self.cluster, &view);
         let deps = Deps {
             transport: self.transport.clone(),
             store: self.session.store.clone(),
@@ -152,7 +155,7 @@ impl Run<'_> {
             uploads: self.uploads.clone(),
             leased,
         };
-        drive(deps, view, self.take_up.clone(), live, stop)
+        drive_with_fences(deps, fences, view, self.take_up.clone(), live, stop)
     }
 }
 

@@ -60,3 +60,12 @@ pub struct Fence {
     /// has been begun goes on, since its node may be stopped.
     pub first: bool,
 }
+
+/// An action that runs on a node now, as its fence shows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunningAction {
+    /// Its job.
+    pub tenant: Tenant,
+    /// The process id of its program or of its supervisor.
+    pub pid: u32,
+}

@@ -1,5 +1,7 @@
 //! The lease on a cluster, and who has it.
-use crate::{BoxFuture, Fence, NodeHost, SharedPlace, Tenant, TransportError, Victim};
+use crate::{
+    BoxFuture, Fence, NodeHost, RunningAction, SharedPlace, Tenant, TransportError, Victim,
+};
 use quorate_schedule::LeaseAnswer;
 
 /// The lease on a cluster, as a job asks for it.
@@ -47,7 +49,17 @@ pub trait Leases: Send + Sync {
         place: &'a SharedPlace,
     ) -> BoxFuture<'a, Result<Vec<Tenant>, TransportError>>;
 
-    /// Takes a job's fence away from a node.
+    /// Lists the fenced actions that run on a node now. `id` is the node's [`Fence::node`]. Changes
+    /// nothing there. Without `stays_connected` the connection is closed afterwards.
+    fn running<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        place: &'a SharedPlace,
+        id: &'a str,
+        stays_connected: bool,
+    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>>;
+
+    /// Takes a job's fence away from a node. That of an action that still runs ends with it.
     fn leave<'a>(
         &'a self,
         node: &'a NodeHost,

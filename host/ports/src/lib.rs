@@ -28,7 +28,7 @@ pub use cql::{
     CQL_PASSWORD_VARIABLE, Cql, CqlAnswer, CqlConnection, CqlError, CqlFault, CqlNode, Differences,
     Heartbeats, Pushed, Subscription,
 };
-pub use fence::{Fence, SharedPlace, Tenant, Victim};
+pub use fence::{Fence, RunningAction, SharedPlace, Tenant, Victim};
 pub use files::{FileAnswer, FileCall, FileOperation, UploadFile};
 pub use lease::{Lease, Leases};
 pub use logins::Logins;
@@ -49,8 +49,8 @@ pub use store::{Store, StoreError};
 pub use strategy::{StrategyAnswer, StrategyHost};
 pub use told::{OwnState, SchemaTold};
 pub use transport::{
-    Action, ActionEnd, ActionWatch, Answer, FaultKind, Program, Query, ReadyNode, Transport,
-    TransportError,
+    Action, ActionEnd, ActionWatch, Answer, FaultKind, KnownActions, Program, Query, ReadyNode,
+    Transport, TransportError,
 };
 
 use std::{future::Future, pin::Pin};

@@ -65,6 +65,18 @@ pub struct Action {
     /// Tells other jobs that this one is at work on the node; none: the node goes on serving, or
     /// nothing runs there.
     pub fence: Option<Fence>,
+    /// Has the node refuse the action if another copy of the job has run something there that this
+    /// copy doesn't know of. `None`: no check is needed.
+    pub known: Option<KnownActions>,
+}
+
+/// The actions on one node, in one stage, that a copy of a job can account for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KnownActions {
+    /// All actions of other attempts up to this one.
+    pub attempt: u32,
+    /// The actions of the present attempt up to this sequence number.
+    pub seq: u32,
 }
 
 /// How an action ended.
@@ -93,6 +105,11 @@ pub trait ActionWatch: Send + Sync {
     /// There is one again, or still: the same.
     fn attached(&self, text: &str) {
         self.connection(text);
+    }
+    /// Returns `false` if the action must not be delivered again after a broken connection. It is
+    /// attached to if an earlier delivery has started it, and else never starts.
+    fn may_deliver(&self) -> bool {
+        true
     }
     /// Whether the action is to take its node down, so that its connection has to break.
     fn goes_down(&self) -> bool {

@@ -2,6 +2,7 @@
 mod beside;
 mod instructions;
 mod lease;
+mod other_jobs;
 mod runs;
 mod wall_clock;
 
@@ -43,6 +44,7 @@ use tokio::{
 };
 
 pub use lease::Leased;
+pub use other_jobs::Fences;
 
 /// How long the end of a job waits for the removal of outputs on nodes.
 const TIDY: Duration = Duration::from_secs(10);
@@ -113,6 +115,22 @@ pub async fn drive(
     live: mpsc::UnboundedSender<Live>,
     stop: watch::Receiver<Stop>,
 ) -> Result<Option<End>, RunnerError> {
+    let fences = deps.leased.as_ref().map(Fences::beside);
+    drive_with_fences(deps, fences, view, take_up, live, stop).await
+}
+
+/// Like [`drive`], for a job that may look for actions of other jobs without having a lease.
+///
+/// # Errors
+/// The journal can't be written.
+pub async fn drive_with_fences(
+    deps: Deps,
+    fences: Option<Fences>,
+    view: JobView,
+    take_up: TakeUp,
+    live: mpsc::UnboundedSender<Live>,
+    stop: watch::Receiver<Stop>,
+) -> Result<Option<End>, RunnerError> {
     let JobView { created, roster, job, blobs, unsettled, diverged, mark, .. } = view;
     let (notes, inbox) = mpsc::unbounded_channel();
     let (store, clock) = (deps.store.clone(), deps.clock.clone());
@@ -152,6 +170,9 @@ pub async fn drive(
         ending: BTreeMap::new(),
         waiters: BTreeMap::new(),
         suspects: watch::Sender::default(),
+        must_ask: watch::Sender::default(),
+        is_idle: watch::Sender::default(),
+        checks: other_jobs::Checks::new(fences),
         slept: Arc::default(),
         going_on: BTreeMap::new(),
         begun: BTreeMap::new(),
@@ -194,6 +215,11 @@ struct Driver {
     waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
     /// Who is under suspicion; runs hear only of new suspects.
     suspects: watch::Sender<Vec<NodeId>>,
+    /// [`Job::must_ask`], for the runs.
+    must_ask: watch::Sender<BTreeSet<NodeId>>,
+    /// [`Job::is_idle`], for the task that holds the lease.
+    is_idle: watch::Sender<bool>,
+    checks: other_jobs::Checks,
     /// How often this machine has slept since the job was taken up.
     slept: Arc<AtomicU32>,
     /// Runs that wait for a claim, or were interrupted and wait until they may go on.
@@ -272,8 +298,10 @@ impl Driver {
                     if let Event::PutBack(node) | Event::Fenced(node, _) = event {
                         self.abandon(node);
                     }
+                    self.follow_lease(&event);
                     event
                 }
+                Woken::Note(Note::OtherActions(check, nodes)) => self.other_actions(check, nodes),
                 // A person had the node run again before its last attempt was over.
                 Woken::Note(Note::Ended { node, attempt, .. })
                     if self.job.nodes().get(&node).is_none_or(|run| run.attempt != attempt) =>
@@ -420,6 +448,10 @@ impl Driver {
         let mut records = Vec::new();
         let mut over = None;
         let decided = self.now();
+        // Before anything is waited for: runs and the lease go on beside this loop.
+        self.must_ask.send_replace(self.job.must_ask().clone());
+        self.publish_idleness();
+        self.check_other_jobs();
         // Before any start: a node that goes is no reporter any more.
         if self.deps.cluster.cql().is_some()
             && let Some(request) = self.job.lookout()

@@ -3,8 +3,11 @@
 mod actions;
 mod claims;
 mod conditions;
+mod copies;
 mod digest;
+mod endings;
 pub(crate) mod files;
+mod outage;
 mod program;
 mod reboot;
 mod way;
@@ -41,6 +44,8 @@ const MOST_TOLD: usize = 256;
 const LONG_SLEEP_MS: u64 = 1_000;
 
 pub(crate) use actions::LAST_WORD;
+pub(crate) use copies::Copies;
+pub(crate) use outage::Outage;
 
 /// Nobody has allowed a command to touch its node.
 pub(crate) const NEVER: u32 = u32::MAX;
@@ -55,8 +60,10 @@ pub(crate) enum Note {
     Healthy(NodeId, oneshot::Sender<()>),
     /// Tell this run which gate of the node failed last.
     WhichGate(NodeId, oneshot::Sender<Option<GateFailure>>),
-    /// Wake this run, which was interrupted, when it may touch the node again.
+    /// Wake this run when the guard lets it touch the node again.
     GoOn(NodeId, oneshot::Sender<()>),
+    /// The check with this number has found actions of other jobs on these nodes.
+    OtherActions(u32, BTreeSet<NodeId>),
     /// Wake this run when it has these replicas.
     Claims(NodeId, BTreeSet<NodeId>, oneshot::Sender<()>),
     /// Tell this run the arguments that people have changed.
@@ -135,6 +142,8 @@ pub(crate) struct NodeCalls {
     pub(crate) windows: quorate_schedule::Windows,
     /// The shortest pause between two questions of a wait, in milliseconds.
     pub(crate) round_pause_ms: u64,
+    /// The job's argument `service`, if its command has one.
+    pub(crate) service: Option<String>,
     pub(crate) ranges: Arc<Ranges>,
     /// In a stage with claims.
     pub(crate) readings: Option<Arc<Readings>>,
@@ -153,6 +162,8 @@ pub(crate) struct NodeCalls {
     pub(crate) told: Mutex<Vec<Record>>,
     /// Has changed where a node came under suspicion since this run began.
     pub(crate) suspects: tokio::sync::watch::Receiver<Vec<NodeId>>,
+    pub(crate) outage: Outage,
+    pub(crate) copies: Copies,
     /// How often this machine has slept: what was allowed before it did counts no more.
     pub(crate) slept: Arc<AtomicU32>,
     /// How often that was when the command was allowed to touch its node; [`NEVER`]: it wasn't.

@@ -31,7 +31,7 @@ mod uploads;
 mod whereabouts;
 
 pub use discover::{DiscoverError, Discovered, cross_check, discover};
-pub use drive::{Deps, Leased, RunnerError, drive};
+pub use drive::{Deps, Fences, Leased, RunnerError, drive, drive_with_fences};
 pub use health::Checkup;
 pub use holders::{holders, others};
 pub use journal::Live;

@@ -47,6 +47,11 @@ impl Replay {
         let ran =
             |past: &PastAction| !matches!(past.close, None | Some(ActionClose::NotStarted(_)));
         live.touched.store(tries().any(ran), Ordering::Relaxed);
+        let is_unstarted =
+            |past: &&PastAction| matches!(past.close, Some(ActionClose::NotStarted(_)));
+        tries()
+            .filter(|past| !is_unstarted(past))
+            .for_each(|past| live.copies.reached(past.id.seq));
         live.allowed.store(NEVER, Ordering::Relaxed);
         let mut boots = tries().map(|past| &past.boot).filter(|boot| !boot.0.is_empty());
         live.boot_before = boots.next_back().cloned();
@@ -80,11 +85,14 @@ impl Replay {
         work: Work,
         payload: Option<Payload>,
     ) -> Result<ActionOutcome, CallError> {
-        match self.recall(&Request::Act(work.clone())).await {
+        let kind = work.kind.clone();
+        let end = match self.recall(&Request::Act(work.clone())).await {
             Some(PastCall { answer: Some(Answer::Act(answer)), .. }) => answer,
             Some(PastCall { tries, .. }) => self.live.run(work, tries, payload).await,
             None => self.live.run(work, Vec::new(), payload).await,
-        }
+        };
+        self.live.outage.acted(&kind, &end);
+        end
     }
 
     fn next(&self) -> Option<PastCall> {
@@ -131,10 +139,12 @@ impl HostCalls for Replay {
     ) -> BoxFuture<'_, Result<WaitResult, CallError>> {
         Box::pin(async move {
             let request = Request::Wait { condition: condition.clone(), timeout_ms };
-            match recalled!(self, request, Answer::Wait) {
+            let end = match recalled!(self, request, Answer::Wait) {
                 Some(answer) => answer,
-                None => self.live.wait(condition, timeout_ms).await,
-            }
+                None => self.live.wait(condition.clone(), timeout_ms).await,
+            };
+            self.live.outage.waited(&condition, end.is_ok());
+            end
         })
     }
 

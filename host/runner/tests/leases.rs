@@ -7,12 +7,13 @@ use fake::{Play, fault, once};
 use quorate_journal::{JobView, Record};
 use quorate_ports::{
     BoxFuture, FaultKind, Fence, Holder, HostCalls, JobId, Lease, LeaseAnswer, Leases, NodeHost,
-    Nonce, Outcome, RunInput, SharedPlace, Tenant, TransportError, Victim,
+    Nonce, Outcome, RunInput, RunningAction, SharedPlace, Tenant, TransportError, Victim,
 };
 use quorate_ring::NodeId;
 use quorate_runner::Leased;
 use quorate_schedule::{End, Phase, Policy, Reason, StopCause, Transition};
 use std::{
+    collections::BTreeMap,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -24,6 +25,8 @@ type Says = Box<dyn Fn(u8) -> Result<LeaseAnswer, TransportError> + Send + Sync>
 struct Nodes {
     tale: Arc<fake::Tale>,
     says: Mutex<Says>,
+    /// The actions that run on nodes, by their keys.
+    runs: Mutex<BTreeMap<String, Result<Vec<RunningAction>, TransportError>>>,
 }
 
 impl Leases for Nodes {
@@ -58,6 +61,20 @@ impl Leases for Nodes {
         panic!("a job that runs asks for the lease itself")
     }
 
+    fn running<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        _: &'a SharedPlace,
+        _: &'a str,
+        _: bool,
+    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
+        Box::pin(async move {
+            sleep(Duration::from_millis(20)).await;
+            self.tale.tell(format!("checked {}", node.key));
+            self.runs.lock().unwrap().get(&node.key.0).cloned().unwrap_or(Ok(Vec::new()))
+        })
+    }
+
     fn leave<'a>(
         &'a self,
         node: &'a NodeHost,
@@ -86,8 +103,13 @@ fn mine(_: u8) -> Result<LeaseAnswer, TransportError> {
 
 /// A job of nodes of which every pair shares a range.
 fn leased(nodes: u8, says: Says) -> (Play, Arc<Nodes>) {
-    let mut play = Play::new(nodes, Policy::default(), once());
-    let leases = Arc::new(Nodes { tale: play.tale.clone(), says: Mutex::new(says) });
+    leased_with(nodes, Policy::default(), says)
+}
+
+fn leased_with(nodes: u8, policy: Policy, says: Says) -> (Play, Arc<Nodes>) {
+    let mut play = Play::new(nodes, policy, once());
+    let (says, runs) = (Mutex::new(says), Mutex::default());
+    let leases = Arc::new(Nodes { tale: play.tale.clone(), says, runs });
     let place = SharedPlace { cluster: "c".into(), dir: None };
     let tenant = Tenant { holder: anna(), nonce: Nonce(7), run: 0, robbed: None };
     play.deps.leased = Some(Leased {
@@ -278,4 +300,75 @@ async fn a_node_in_the_middle_of_its_command_goes_on_once_a_stolen_lease_is_free
     let (end, ()) = tokio::join!(timeout(a_day, play.drive()), theft);
     assert_eq!(end.unwrap().unwrap(), Some(End::Stopped { left: 1 }));
     assert_eq!(play.tale.beginning("act ").len(), 2);
+}
+
+/// Has an action of the job with this nonce run on 10.0.0.3.
+fn occupy(leases: &Nodes, nonce: u64) {
+    let tenant = Tenant { holder: anna(), nonce: Nonce(nonce), run: 0, robbed: None };
+    let action = RunningAction { tenant, pid: 4711 };
+    leases.runs.lock().unwrap().insert("10.0.0.3".into(), Ok(vec![action]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn action_of_another_job_holds_starts_until_it_ends() {
+    let (play, leases) = leased(3, Box::new(mine));
+    occupy(&leases, 8);
+    let meanwhile = async {
+        sleep(Duration::from_secs(900)).await;
+        assert!(
+            play.tale.has("job x7 (restart) of anna@bastion2 still runs an action on 10.0.0.3")
+        );
+        // Silence does not show that it has ended.
+        let silent = Err(fault(FaultKind::Unreachable, "no route to host"));
+        leases.runs.lock().unwrap().insert("10.0.0.3".into(), silent);
+        sleep(Duration::from_secs(60)).await;
+        assert!(play.tale.beginning("act ").is_empty());
+        leases.runs.lock().unwrap().clear();
+        sleep(Duration::from_secs(6)).await;
+        assert_eq!(play.tale.beginning("act ").len(), 1);
+    };
+    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
+    assert_eq!(play.tale.beginning("checked 10.0.0.1").len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn own_fence_and_silent_node_hold_no_start() {
+    let (play, leases) = leased(3, Box::new(mine));
+    occupy(&leases, 7);
+    let silent = Err(fault(FaultKind::Unreachable, "no route to host"));
+    leases.runs.lock().unwrap().insert("10.0.0.2".into(), silent);
+    assert_eq!(play.drive().await, Ok(Some(End::Completed)));
+    assert!(play.tale.has("cannot check 1 node for actions of other jobs"));
+    assert_eq!(play.tale.beginning("checked ").len(), 3);
+}
+
+/// The clock shows 00:16:40 at first. The first window is long enough for one node.
+#[tokio::test(start_paused = true)]
+async fn job_holds_no_lease_while_its_window_is_closed() {
+    let mut policy = Policy { node_done_pause_ms: 60_000, ..Policy::default() };
+    policy.windows.between =
+        ["00:00-00:17 UTC", "00:30-01:00 UTC"].map(|w| w.parse().unwrap()).into();
+    let (play, leases) = leased_with(3, policy, Box::new(mine));
+    let acted = || play.tale.beginning("act ").len();
+    let meanwhile = async {
+        sleep(Duration::from_secs(30)).await;
+        assert_eq!((acted(), play.tale.beginning("released ").len()), (1, 3));
+        let tale = play.tale.clone();
+        *leases.says.lock().unwrap() = Box::new(move |n| {
+            tale.tell("asked while idle".into());
+            mine(n)
+        });
+        sleep(Duration::from_secs(760)).await;
+        assert!(!play.tale.has("asked while idle"));
+        // Another job has the lease when the window opens, and leaves an action behind.
+        *leases.says.lock().unwrap() = Box::new(|_| Ok(LeaseAnswer::Held(anna())));
+        sleep(Duration::from_secs(300)).await;
+        assert!(play.tale.has("no-lease"), "{:#?}", play.tale.all());
+        occupy(&leases, 8);
+        *leases.says.lock().unwrap() = Box::new(mine);
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(acted(), 1);
+        leases.runs.lock().unwrap().clear();
+    };
+    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
 }

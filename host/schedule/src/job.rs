@@ -11,6 +11,7 @@ mod lease;
 mod lookout;
 mod map;
 mod neighbours;
+mod outages;
 mod rounds;
 mod stages;
 
@@ -57,8 +58,12 @@ pub enum Event {
     Acting(NodeId),
     /// The node's command waits until the node is healthy.
     WaitHealthy(NodeId),
-    /// The node's command was cut off, and would touch the node again.
+    /// The node's command was cut off, or is in [`Job::must_ask`], and would touch the node again.
     AsksToGoOn(NodeId),
+    /// The node's command asks no more: its Cassandra is down, and it can only bring it back.
+    GoesOnUnasked(NodeId),
+    /// The nodes on which an action of another job runs; see [`Job::check_other_actions`].
+    OtherActions(BTreeSet<NodeId>),
     /// The node's start took too long to be written down, and nothing has reached the node: it
     /// waits again.
     PutBack(NodeId),
@@ -179,6 +184,8 @@ pub struct Job {
     propose_again: bool,
     /// Where it needs one: how it stands to the lease.
     lease: Option<Standing>,
+    idle: lease::Idle,
+    outages: outages::Outages,
     calendar: calendar::Calendar,
     holds: BTreeMap<NodeId, Reason>,
     effects: VecDeque<Effect>,
@@ -270,6 +277,8 @@ impl Job {
             proposing: false,
             propose_again: false,
             lease: None,
+            idle: lease::Idle::default(),
+            outages: outages::Outages::default(),
             calendar: calendar::Calendar::default(),
             holds: BTreeMap::new(),
             effects: VecDeque::new(),
@@ -330,6 +339,12 @@ impl Job {
     /// How many starts of this run of the job `--stop-after` has counted.
     pub fn starts(&self) -> u32 {
         self.state.started
+    }
+
+    /// Returns the last attempt on this node that a person has seen and had run again; 0 without a
+    /// retry. `u32::MAX` if the person overrides another copy of the job, whatever it has run.
+    pub fn retried_after(&self, node: NodeId) -> u32 {
+        self.state.retried_after.get(&node).copied().unwrap_or(0)
     }
 
     /// The number of the newest instruction that the job has answered; 0: none.
@@ -445,6 +460,11 @@ impl Job {
                 self.asking.insert(node);
             }
             Event::WaitHealthy(_) | Event::AsksToGoOn(_) => {}
+            Event::GoesOnUnasked(node) => {
+                self.asking.remove(&node);
+                self.went_on.insert(node, now);
+            }
+            Event::OtherActions(nodes) => self.other_actions(nodes, now),
             Event::Claims(node, replicas) => self.claims.ask(node, replicas),
             Event::Releases(node, rest_ms) => {
                 self.claims.release(node, now.saturating_add(rest_ms))
@@ -525,6 +545,7 @@ impl Job {
             self.start_allowed(now);
         }
         self.grant_claims(now);
+        self.follow_idleness(now);
         self.record_holds(now);
         self.finish(now);
     }
@@ -534,6 +555,7 @@ impl Job {
         self.look_at_windows(now);
         self.time_out(now);
         self.suspect(now);
+        self.follow_outages();
         let allowed = self.allowed_failures();
         if self.state.failed as usize > allowed {
             let cause = StopCause::Failures { failed: self.state.failed, allowed: allowed as u32 };

@@ -29,6 +29,8 @@ pub enum Suspicion {
     Still,
     /// Another node pushed the event that the node is down.
     ReportedDown,
+    /// An action of another job runs on the node, and may take it down at any time.
+    OtherJob,
 }
 
 impl Suspicion {
@@ -39,6 +41,7 @@ impl Suspicion {
             Self::Mute => "doesn't answer on its CQL port",
             Self::Still => "has a gossip heartbeat that stands still",
             Self::ReportedDown => "was reported down by an event",
+            Self::OtherJob => "still runs an action of another job",
         }
     }
 }

@@ -51,6 +51,13 @@ pub struct NodeRun {
 const GIVEN_UP: &str = "given-up";
 
 impl NodeRun {
+    /// The code of a failure: another copy of the job has run the command on the node.
+    pub const TAKEN: &str = "taken";
+
+    fn was_taken(&self) -> bool {
+        matches!(&self.outcome, Some(Outcome::Failed { code, .. }) if code == Self::TAKEN)
+    }
+
     /// The node as it waits for another attempt.
     fn waiting(&self) -> Self {
         let Self { attempt, out, lacks_data, .. } = *self;
@@ -102,6 +109,8 @@ pub(crate) struct State {
     pub(crate) down_first: Option<BTreeSet<NodeId>>,
     /// Targets that a person has asked to run again.
     pub(crate) retried: BTreeSet<NodeId>,
+    /// See [`crate::Job::retried_after`].
+    pub(crate) retried_after: BTreeMap<NodeId, u32>,
     /// The groups of the strategy's component.
     pub(crate) proposed: Option<Proposed>,
     /// The job stops once the nodes of an earlier answer have ended.
@@ -273,6 +282,8 @@ impl State {
             }
             Transition::Retried { node } => {
                 self.retried.insert(*node);
+                let seen = |run: &NodeRun| if run.was_taken() { u32::MAX } else { run.attempt };
+                self.retried_after.extend(self.nodes.get(node).map(|run| (*node, seen(run))));
                 let counts = self.nodes.get(node).is_some_and(|run| run.counts);
                 self.failed = self.failed.saturating_sub(counts.into());
                 self.change(*node, |run| *run = run.waiting());
@@ -427,6 +438,10 @@ impl State {
     fn take_part(&mut self, node: NodeId) {
         let run = self.nodes.entry(node).or_default();
         *run = NodeRun { stays_out: run.stays_out && run.out, ..run.waiting() };
+        match run.attempt {
+            0 => self.retried_after.remove(&node),
+            attempt => self.retried_after.insert(node, attempt),
+        };
         if let Some(stage) = self.stages.last_mut() {
             stage.nodes.insert(node, Phase::Waiting);
         }

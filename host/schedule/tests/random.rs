@@ -1,6 +1,6 @@
 //! Random clusters and mishaps through the whole job, in virtual time: whatever happens, no start
-//! breaks the guarantee, as the oracle tells it; and a job without mishaps ends with every node
-//! run.
+//! and no later take-down breaks the guarantee, as the oracle tells it; and a job without mishaps
+//! ends with every node run, and holds no run.
 #![allow(clippy::unwrap_used)]
 mod world;
 
@@ -136,6 +136,7 @@ fn world(chance: &mut Chance, mishaps: bool) -> World {
         world.manner(
             node,
             Manner {
+                prepares: chance.below(2) * chance.below(60_000),
                 takes: chance.below(20_000),
                 outcome,
                 up_after: if never { u64::MAX } else { chance.below(30_000) },
@@ -232,6 +233,26 @@ impl Judge {
         }
         None
     }
+
+    /// What a node breaks by going down after `news` went out. `before` includes `news`.
+    fn wrong_after_news(
+        &self,
+        node: usize,
+        before: &BTreeSet<usize>,
+        news: &BTreeSet<usize>,
+    ) -> Option<String> {
+        let then = before | &[node].into();
+        self.keyspaces.iter().find_map(|(replication, ranges)| {
+            let broken = broken(&self.members, ranges, replication, self.level, &then);
+            let mut own = broken.into_iter().filter(|range| range.members.contains(&node));
+            let range = own.find(|range| !range.members.is_disjoint(news))?;
+            Some(format!("{replication:?} {range:?}, out {then:?}"))
+        })
+    }
+}
+
+fn numbers(ids: &BTreeSet<NodeId>) -> BTreeSet<usize> {
+    ids.iter().map(|id| id.index()).collect()
 }
 
 /// Plays the world on and holds every start against the oracle. Returns how many it has judged.
@@ -256,8 +277,6 @@ impl Watch {
                 self.judge = Judge::new(&batch.seen, &self.guarantee);
                 self.of = batch.seen.clone();
             }
-            let numbers =
-                |ids: &BTreeSet<NodeId>| ids.iter().map(|id| id.index()).collect::<BTreeSet<_>>();
             let wrong = self.judge.wrong(
                 &numbers(&batch.starts),
                 &numbers(&batch.out_before),
@@ -274,6 +293,22 @@ impl Watch {
             }
         }
         self.judged = world.batches.len();
+    }
+
+    /// Judges the take-downs that followed news of an outage, by the ring that the job has read.
+    fn check_take_downs(&self, world: &mut World, seed: u64) {
+        for batch in std::mem::take(&mut world.take_downs) {
+            let is_known = self.of.topology().ring == world.job.topology().ring;
+            let (node, news) = (batch.starts.first().unwrap(), numbers(&batch.news));
+            if batch.seen != self.of || !is_known || batch.down_before.contains(node) {
+                continue;
+            }
+            let before = numbers(&batch.out_before);
+            if let Some(wrong) = self.judge.wrong_after_news(node.index(), &before, &news) {
+                tell(world);
+                panic!("{}\n{node:?} went down after news of {news:?}: {wrong}", again(seed));
+            }
+        }
     }
 }
 
@@ -321,13 +356,18 @@ fn mishap(world: &mut World, chance: &mut Chance) {
         }
         10 => world.signs.reported_down(NodeId(0), world.now),
         11 => world.signs.alarm("something".into(), world.now),
+        12 | 13 if node.index() < world.job.topology().nodes.len() => {
+            let is_own = world.job.nodes().get(&node).is_some_and(|run| run.out);
+            world.occupy([node].into_iter().filter(|_| !is_own).collect());
+        }
+        14..=16 => world.occupy(BTreeSet::new()),
         _ => {}
     }
 }
 
 #[test]
 fn whatever_happens_no_start_breaks_the_guarantee() {
-    let (mut starts, mut again_started) = (0, 0);
+    let (mut starts, mut again_started, mut held) = (0, 0, 0);
     let seeds = seeds();
     for seed in seeds.clone() {
         let mut chance = Chance(seed);
@@ -346,6 +386,8 @@ fn whatever_happens_no_start_breaks_the_guarantee() {
             }
             world.go_on(10_000);
             watch.check(&world, seed);
+            watch.check_take_downs(&mut world, seed);
+            held += world.held.len();
             mishap(&mut world, &mut chance);
         }
         starts += world.starts.len();
@@ -353,6 +395,7 @@ fn whatever_happens_no_start_breaks_the_guarantee() {
         again_started += attempts.count();
     }
     assert!(again_started > 0, "no node ran again");
+    assert!(held > 0, "no run was held by an outage");
     assert!(starts as u64 > (seeds.end - seeds.start), "{starts} starts only");
 }
 
@@ -394,6 +437,7 @@ fn a_job_without_mishaps_ends_with_every_node_run_once() {
             panic!("{}\nit ends as {:?}: {:#?}", again(seed), world.end, world.job.holds());
         }
         assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", again(seed));
+        assert_eq!(world.gone_on, [], "{}", again(seed));
         assert!(world.job.nodes().values().all(|r| r.phase == Phase::Done && !r.out));
     }
 }

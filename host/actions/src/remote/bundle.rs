@@ -7,8 +7,10 @@ use quorate_ssh::Fault;
 use std::{sync::LazyLock, time::Duration};
 
 /// The end of every bundle.
-pub(super) static SUPERVISE: LazyLock<String> =
-    LazyLock::new(|| format!("{}{}", *shared::FENCE, stripped(include_str!("supervise.sh"))));
+pub(super) static SUPERVISE: LazyLock<String> = LazyLock::new(|| {
+    let own = [include_str!("copies.sh"), include_str!("supervise.sh")].map(stripped).concat();
+    format!("{}{own}", *shared::FENCE)
+});
 
 /// Where the program finds its private files: a parameter of `launch`.
 const PRIVATE: &str = "\"$2\"";
@@ -40,6 +42,9 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Fault> 
     let mut head = String::from("#!/bin/sh\n");
     head.push_str(&limits(action.timeout_ms, grace));
     head.push_str(&shared::fenced(action.fence.as_ref())?);
+    head.push_str(&action.known.map_or("known_attempt=\n".into(), |known| {
+        format!("known_attempt={} known_seq={}\n", known.attempt, known.seq)
+    }));
     head.push_str("launch() {\n");
     let own = [
         ("QUORATE_NODE", action.id.node.0.clone()),
@@ -238,6 +243,7 @@ mod tests {
             timeout_ms: None,
             private: Vec::new(),
             fence: None,
+            known: None,
         }
     }
 

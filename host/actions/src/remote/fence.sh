@@ -19,6 +19,7 @@ besieged() {
 # Puts the fence up for the process $1 that began at $2, unless another job's is there. What has
 # been begun is never refused: its node may be stopped. Says in `unfit` why not.
 fence() {
+  mine=
   [ -n "$fenced" ] || return 0
   if ! enter; then
     [ -z "$first" ]
@@ -43,4 +44,9 @@ fence() {
     unfit="fenced $rival"
     return 1
   fi
+}
+# Adds an entry that counts while the program $1, which began at $2, runs, and no longer. It
+# may outlive its supervisor.
+fence_program() {
+  [ -z "$mine" ] || enroll "$fenced,$whose,$era,0,$1,$2,-,$who"
 }

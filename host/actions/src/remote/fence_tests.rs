@@ -3,7 +3,7 @@ use super::{
     lease::{job, lines, place, shared},
     *,
 };
-use crate::remote::{leave, shared::tenant};
+use crate::remote::{leave, running, shared::tenant};
 use quorate_ports::{Fence, Nonce};
 
 /// An action of a job's run on a node.
@@ -23,6 +23,13 @@ fn of(node: &Node, n: u64, seq: u32, text: &str) -> Action {
 
 fn entries(node: &Node) -> usize {
     fs::read_dir(place(node)).unwrap().count()
+}
+
+/// The jobs of the processes that a later job finds on the node.
+fn at_work(node: &Node) -> Vec<Nonce> {
+    let lines = lines(node, running(&shared(node), "3a1c").unwrap());
+    let entries = lines.iter().filter_map(|line| line.strip_prefix("running "));
+    entries.map(|entry| tenant(entry).unwrap().nonce).collect()
 }
 
 /// Who is at work there, where that refuses the action.
@@ -47,11 +54,12 @@ fn a_node_is_fenced_from_the_first_action_until_it_is_left() {
         assert_eq!(run(&beside).code(), 0, "{}", node.shell);
         // What has been begun isn't refused: its node may be stopped.
         assert_eq!(run(&of(&node, 2, 2, "true")).code(), 0, "{}", node.shell);
+        wait_for("the end of the supervisors", || at_work(&node).is_empty());
         for n in [1, 2] {
             let fence = of(&node, n, 1, "").fence.unwrap();
             assert_eq!(lines(&node, leave(&fence).unwrap()), ["looked"]);
         }
-        assert_eq!(entries(&node), 1, "{}: that of the other node", node.shell);
+        assert_eq!(entries(&node), 2, "{}: those of the other node", node.shell);
         let again = of(&node, 3, 1, "touch ran");
         assert_eq!(run(&again).code(), 0, "{}", node.shell);
         assert!(node.path("ran").exists(), "{}", node.shell);
@@ -65,7 +73,9 @@ fn a_fence_counts_as_long_as_its_action_runs_and_no_longer_than_its_time() {
         let attached = node.deliver(&slow, Offsets::default());
         wait_for("a claim", || node.directory(&slow).join("run").exists());
         // As if ten minutes had passed.
-        let entry = fs::read_dir(place(&node)).unwrap().next().unwrap().unwrap().path();
+        let mut all = fs::read_dir(place(&node)).unwrap().map(|entry| entry.unwrap().path());
+        // The program's own entry has no time.
+        let entry = all.find(|path| !path.to_str().unwrap().contains(",0,")).unwrap();
         let name = entry.file_name().unwrap().to_str().unwrap().to_owned();
         let mut fields: Vec<&str> = name.split(',').collect();
         fields[4] = "1";
@@ -131,5 +141,26 @@ fn many_actions_leave_few_entries() {
             assert_eq!(finished.code(), 0, "{}", node.shell);
         }
         assert!(entries(&node) <= 17, "{}: {}", node.shell, entries(&node));
+    }
+}
+
+/// After `skip` the job leaves the node, and a lost action has no supervisor.
+#[test]
+fn running_action_is_listed_until_its_program_ends() {
+    for node in nodes() {
+        let slow = of(&node, 1, 1, "until test -e go; do sleep 0.05; done");
+        let attached = node.deliver(&slow, Offsets::default());
+        wait_for("supervisor and program", || at_work(&node) == [Nonce(1); 2]);
+        assert_eq!(lines(&node, leave(slow.fence.as_ref().unwrap()).unwrap()), ["looked"]);
+        assert_eq!(at_work(&node), [Nonce(1); 2], "{}", node.shell);
+        let pids = fs::read_to_string(node.directory(&slow).join("pid")).unwrap();
+        let kill = format!("kill -KILL {}", pids.split(' ').next().unwrap());
+        assert!(std::process::Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+        wait_for("the program alone", || at_work(&node) == [Nonce(1)]);
+        fs::write(node.path("go"), "").unwrap();
+        wait_for("the program's end", || at_work(&node).is_empty());
+        drop(attached);
+        let next = node.deliver(&of(&node, 2, 1, "true"), Offsets::default()).finish();
+        assert_eq!(next.code(), 0, "{}", node.shell);
     }
 }

@@ -91,6 +91,23 @@ look)
   done
   ;;
 release) rm -f "$commons"/bid,"$whose",*,"$turn","$run",* "$commons"/lease,"$whose",*,"$turn","$run",* ;;
-leave) rm -f "$commons/$fenced,$whose",* ;;
+running)
+  tick
+  for entry in "$commons/$fenced",*; do
+    if counts "$entry" && runs; then say "running ${entry##*/}"; fi
+  done
+  ;;
+leave)
+  tick
+  set --
+  for entry in "$commons/$fenced,$whose",*; do
+    # An action that still runs keeps an entry, which ends with its process.
+    if counts "$entry" && runs; then
+      [ "$ends" -ne 0 ] && enroll "$fenced,$whose,$era,0,$maker,$made,-,$who" || continue
+    fi
+    set -- "$@" "$entry"
+  done
+  [ "$#" -eq 0 ] || rm -f "$@"
+  ;;
 esac
 say looked

@@ -26,7 +26,7 @@ use std::{
 pub(crate) use bundle::{Bundle, bundle};
 pub(crate) use key::{job_of, key, unsafe_name};
 pub use shared::check_lease_dir;
-pub(crate) use shared::{hold, holders, leave, release, tenant};
+pub(crate) use shared::{hold, holders, leave, release, running, tenant};
 
 /// Has a shell greet, and run the first line of its standard input. A greeting tells which boot the
 /// shell is of. It is part of the command because sshd takes no input before the command runs: to

@@ -18,6 +18,9 @@ use std::{
 #[path = "arrival_tests.rs"]
 mod arrival;
 
+#[path = "copies_tests.rs"]
+mod copies;
+
 #[path = "fence_tests.rs"]
 mod fence;
 
@@ -295,6 +298,7 @@ pub(crate) fn action(argv: &[&str]) -> Action {
         timeout_ms: None,
         private: Vec::new(),
         fence: None,
+        known: None,
     }
 }
 

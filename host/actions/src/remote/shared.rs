@@ -47,6 +47,11 @@ pub(crate) fn holders(place: &SharedPlace) -> Result<Script, Fault> {
     wants("look", place, TERM, "")
 }
 
+/// Lists the fenced actions that run on the node with this id.
+pub(crate) fn running(place: &SharedPlace, node: &str) -> Result<Script, Fault> {
+    wants("running", place, TERM, &format!("fenced={}", kind(node)))
+}
+
 /// Takes a fence away.
 pub(crate) fn leave(fence: &Fence) -> Result<Script, Fault> {
     let given = format!("{} fenced={}", of(&fence.tenant)?, kind(&fence.node));

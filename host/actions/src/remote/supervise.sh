@@ -1,7 +1,8 @@
 # The end of every bundle. Before it: launch (becomes the program), stage (writes its files), fence
-# (tells other jobs of this one), and limit, limit_whole, limit_ms, grace. `sh BUNDLE DIR MASK APART
-# MARK DIGEST` claims the action and sees it through. Every process that is started here counts
-# where an action is short. It is a function, so that all of it is read before its file is emptied.
+# (tells other jobs of this one), preceded (looks for other copies of the job), and limit,
+# limit_whole, limit_ms, grace. `sh BUNDLE DIR MASK APART MARK DIGEST` claims the action and sees it
+# through. Every process that is started here counts where an action is short. It is a function, so
+# that all of it is read before its file is emptied.
 supervise() {
   dir=$1 mask=$2 apart=$3 mark=$4 digest=$5
   # Nor must it die of telling somebody who is gone.
@@ -61,6 +62,7 @@ supervise() {
   { true >"$dir/run/$digest"; } 2>/dev/null || unstarted "its claim can not be written; is the disk full?"
   [ ! -e "${dir%/*}/over" ] || unstarted "the job is over"
   [ ! -e "$dir/run/ended" ] || unstarted "it was ended before it began"
+  ! preceded || unstarted "preceded by ${sibling##*/}"
   tell claimed
   exec >/dev/null 2>&1
   [ -n "$apart" ] || set -m
@@ -82,6 +84,7 @@ supervise() {
   [ ! -r "/proc/$program/stat" ] || read -r line <"/proc/$program/stat"
   set -- ${line##*) }
   printf '%s %s\n' "$program" "${20:--}" >>"$dir/pid"
+  fence_program "$program" "${20:--}"
   # The program's process has all that it needs; arguments and variables must not stay on the disk.
   # Emptying takes no process; the name goes with all others when the action is forgotten. Not with
   # `:`, which ends the shell where it can't be opened.

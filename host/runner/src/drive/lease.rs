@@ -1,16 +1,16 @@
 //! The lease on the job's cluster, asked for beside the loop, and the fences of its nodes.
-use super::Driver;
+use super::{Driver, other_jobs::fence_id};
 use crate::{clock_wait::until, host_calls::Note, whereabouts::Whereabouts};
 use quorate_ports::{Clock, Fence, Lease, LeaseAnswer, Leases, NodeHost};
 use quorate_ring::NodeId;
-use quorate_schedule::{Event, Phase, Standing, StopCause, Votes, lease_nodes};
+use quorate_schedule::{Event, NoLease, Phase, Standing, StopCause, Votes, lease_nodes};
 use std::{
     collections::BTreeSet,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 use tokio::{
-    sync::mpsc::UnboundedSender,
+    sync::{mpsc::UnboundedSender, watch},
     task::{AbortHandle, JoinSet},
     time::timeout,
 };
@@ -50,6 +50,8 @@ struct LeaseAsker {
     clock: Arc<dyn Clock>,
     notes: UnboundedSender<Note>,
     votes: Votes,
+    /// The job only waits for its window.
+    is_idle: watch::Receiver<bool>,
     /// The nodes that it lies on.
     nodes: BTreeSet<NodeId>,
     /// What is asked for by now, for who ends this.
@@ -68,6 +70,9 @@ impl LeaseAsker {
             self.step_back().await;
         }
         loop {
+            if *self.is_idle.borrow_and_update() {
+                self.wait_for_window().await;
+            }
             let began = self.clock.now();
             self.follow_map().await;
             if self.ask(began).await {
@@ -77,7 +82,10 @@ impl LeaseAsker {
                 continue;
             }
             if !self.votes.gives_way(self.clock.now()) {
-                until(&*self.clock, began.saturating_add(EVERY_MS)).await;
+                tokio::select! {
+                    () = until(&*self.clock, began.saturating_add(EVERY_MS)) => {}
+                    Ok(()) = self.is_idle.changed() => {}
+                }
                 continue;
             }
             // Another job came at the same time, and neither has enough. Each waits differently
@@ -88,6 +96,18 @@ impl LeaseAsker {
             let turn = self.leased.lease.turn.wrapping_mul(13);
             let chance = self.leased.lease.tenant.nonce.0.rotate_right(turn);
             until(&*self.clock, self.clock.now().saturating_add(chance % EVERY_MS)).await;
+        }
+    }
+
+    /// Gives the lease back, and returns when the job needs it again.
+    async fn wait_for_window(&mut self) {
+        self.tell(Standing::Missing(NoLease::Asking));
+        give_back(&self.leased, self.targets(&self.nodes)).await;
+        self.leased.lease.turn += 1;
+        self.asks_anew();
+        if self.is_idle.wait_for(|is_idle| !is_idle).await.is_err() {
+            // The job is over.
+            std::future::pending::<()>().await;
         }
     }
 
@@ -190,6 +210,7 @@ async fn give_back(leased: &Leased, targets: Vec<NodeHost>) {
 impl Driver {
     /// Begins to ask for the lease, where the job needs one.
     pub(super) fn take_lease(&mut self) -> Option<Asking> {
+        self.publish_idleness();
         let leased = self.deps.leased.as_mut()?;
         let was_robbed = matches!(self.job.stopping(), Some(StopCause::Stolen(_)));
         leased.lease.tenant.run = 2 * self.job.run() + if was_robbed { ROBBED } else { 0 };
@@ -205,6 +226,7 @@ impl Driver {
             clock: self.deps.clock.clone(),
             notes: self.notes.clone(),
             votes,
+            is_idle: self.is_idle.subscribe(),
             nodes: BTreeSet::new(),
         };
         let notes = self.notes.clone();
@@ -215,6 +237,11 @@ impl Driver {
             }
         });
         Some(Asking { task: task.abort_handle(), now })
+    }
+
+    pub(super) fn publish_idleness(&self) {
+        let is_idle = self.job.is_idle();
+        self.is_idle.send_if_modified(|known| std::mem::replace(known, is_idle) != is_idle);
     }
 
     /// The job is over: others may have its cluster, and the nodes where nothing of it runs.
@@ -238,9 +265,7 @@ impl Driver {
         let Lease { place, tenant, victims, .. } = self.deps.leased.as_ref()?.lease.clone();
         let gone = victims.iter().filter(|victim| victim.is_gone).map(|victim| victim.nonce);
         let gone = gone.collect();
-        let known = self.job.topology().node(node);
-        let host_id = known.host_id.as_ref().map(ToString::to_string);
-        let node = host_id.unwrap_or_else(|| known.address.to_string());
+        let node = fence_id(self.job.topology(), node);
         Some(Fence { place, node, tenant, gone, first: true })
     }
 

@@ -1,7 +1,7 @@
 //! The runs of the job's command on nodes: begun, repeated, ended.
 use super::{Driver, instructions::MOMENT};
 use crate::{
-    host_calls::{LAST_WORD, NodeCalls, Note},
+    host_calls::{Copies, LAST_WORD, NodeCalls, Note, Outage},
     kept_outputs::Kept,
     readings::Readings,
     replay::Replay,
@@ -169,6 +169,8 @@ impl Driver {
             most_age: most_age(policy),
             windows: policy.windows.clone(),
             round_pause_ms: policy.round_pause_ms,
+            service: (self.created.command.arguments.get("service"))
+                .and_then(|value| value.as_str().map(str::to_owned)),
             ranges: self.ranges.clone(),
             readings: self.readings.clone(),
             claim: Mutex::default(),
@@ -180,6 +182,8 @@ impl Driver {
             made: AtomicU32::new(0),
             told: Mutex::default(),
             suspects: self.suspects.subscribe(),
+            outage: Outage::new(self.must_ask.subscribe()),
+            copies: Copies::new(self.job.retried_after(node)),
             slept: self.slept.clone(),
             allowed: AtomicU32::new(self.slept.load(Ordering::Relaxed)),
             boot_before: None,

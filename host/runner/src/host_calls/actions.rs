@@ -3,6 +3,7 @@ use super::{
     NEVER, NodeCalls, Note,
     digest::{digest, summary},
     other,
+    outage::Delivery,
     program::program,
     reboot::Went,
 };
@@ -12,10 +13,10 @@ use crate::{
 };
 use quorate_journal::{ActionClose, Answer, PastAction, Record, Request, Sent};
 use quorate_ports::{
-    Action, ActionEnd, ActionId, ActionOutcome, Boot, BoxFuture, CallError, ClusterFault, Exit,
-    FaultKind, Fence, NodeHost, NodeOutput, OnLost, TransportError, Work, WorkKind,
+    Action, ActionEnd, ActionId, ActionOutcome, Boot, BoxFuture, CallError, Exit, FaultKind, Fence,
+    NodeHost, NodeOutput, OnLost, TransportError, Work, WorkKind,
 };
-use quorate_schedule::Event;
+use quorate_schedule::{Event, NodeRun};
 use std::{
     sync::{Arc, PoisonError, atomic::Ordering},
     time::Duration,
@@ -86,13 +87,14 @@ impl NodeCalls {
             // The last of a name counts: what it is told of the node is true.
             env.extend(told.variables);
         }
+        let seq = self.sequence.fetch_add(1, Ordering::Relaxed) + 1;
         Action {
             id: ActionId {
                 job: self.journal.job.clone(),
                 node: target.key.clone(),
                 stage: self.stage.clone(),
                 attempt: self.attempt,
-                seq: self.sequence.fetch_add(1, Ordering::Relaxed) + 1,
+                seq,
                 nonce: self.nonce,
             },
             digest: String::new(),
@@ -107,6 +109,7 @@ impl NodeCalls {
                 .fence
                 .clone()
                 .map(|fence| Fence { first: !self.touched.load(Ordering::Relaxed), ..fence }),
+            known: self.known_actions(seq),
         }
     }
 
@@ -122,63 +125,6 @@ impl NodeCalls {
     /// What is left of the node's time, in milliseconds.
     fn left(&self) -> Option<u64> {
         self.deadline().map(|at| at.saturating_sub(self.journal.clock.now()).max(1))
-    }
-
-    /// Ends what still runs of earlier attempts, where this one did nothing that would have ended
-    /// it.
-    pub(crate) async fn end_earlier(&self) {
-        let is_left = self.handed_on.unended().iter().any(|past| past.id.attempt < self.attempt);
-        if is_left
-            && self.may_go_on().await.is_ok()
-            && let Ok(target) = self.target().await
-        {
-            // Where it can't be ended, the node stays lost.
-            let _ = self.end_lost(&target).await;
-        }
-    }
-
-    /// Ends what still runs of a command that was ended itself. What became of the node, in words.
-    ///
-    /// # Errors
-    /// It can't be made sure that nothing runs any more.
-    pub(crate) async fn kill(&self) -> Result<&'static str, CallError> {
-        self.touched.store(true, Ordering::Relaxed);
-        let target = self.target().await.map_err(|error| other("moved", error.to_string()))?;
-        self.end_lost(&target).await?;
-        if !self.observes {
-            return Ok("");
-        }
-        Ok(match self.cluster.own(&target).await {
-            Ok(own) if own.serving => "; Cassandra runs there",
-            Ok(_) => {
-                "; Cassandra runs there and accepts no clients: where it was drained, or is being \
-                 drained, it has to be restarted"
-            }
-            Err(error) if error.fault == ClusterFault::Stopped => {
-                "; Cassandra is stopped there, and nobody starts it"
-            }
-            Err(error) if error.fault == ClusterFault::Starting => "; Cassandra is starting there",
-            Err(_) => "; whether Cassandra runs there can't be told",
-        })
-    }
-
-    /// Ends what still runs of earlier attempts, and writes that down.
-    async fn end_lost(&self, target: &NodeHost) -> Result<(), CallError> {
-        let lost = self.handed_on.unended().clone();
-        for past in &lost {
-            let ended = self.insist(|| self.transport.end(target, past)).await;
-            ended.map_err(|error| {
-                let what = format!("it can't be made sure that {} has ended: {error}", past.id);
-                other("transport", what)
-            })?;
-        }
-        let ended = |past: PastAction| {
-            let (action, close) = (past.id, ActionClose::Ended);
-            Record::Finished { action, node: self.node, close }
-        };
-        self.write(lost.into_iter().map(ended).collect()).await?;
-        self.handed_on.unended().clear();
-        Ok(())
     }
 
     /// What an action here is told of the node, which may have moved since its run began.
@@ -288,7 +234,7 @@ impl NodeCalls {
                 Tried::Ended { action, close, end: Err(CallError::Lost(why)), ran: None }
             }
         };
-        let allowed = open.is_none() && self.may_go_on().await?;
+        let allowed = open.is_none() && !self.only_restores(work) && self.may_go_on().await?;
         // A run whose node's time is over starts nothing more.
         let asked = self.journal.clock.now();
         if self.is_over() {
@@ -421,7 +367,7 @@ impl NodeCalls {
         if self.is_over() {
             return not("time-over", "the node's time is over".into());
         }
-        if let Some(what) = allowed_at.and(self.overtaken()) {
+        if let Some(what) = self.withheld(work) {
             call.tries.pop();
             return Ok(Tried::Unsent(action.id, what.into()));
         }
@@ -435,7 +381,15 @@ impl NodeCalls {
         // The node's supervisor ends what the host no longer waits for.
         action.timeout_ms = work.timeout_ms.into_iter().chain(self.left()).min();
         let watch = self.watch(output, work);
-        let end = self.until_late(ready.act(&action, &watch), &action.id, &watch).await;
+        let delivery = Delivery::new(self, work, &watch);
+        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;
+        if end.is_ok() {
+            self.copies.started(action.id.seq);
+        }
+        if let Some(why) = end.as_ref().err().and_then(|error| self.sends_anew(error, &delivery)) {
+            call.tries.pop();
+            return Ok(Tried::Unsent(action.id, why));
+        }
         match &end {
             Err(error) if error.kind == FaultKind::Foreign => self.taken(action.id, error).await,
             Err(error) if error.kind == FaultKind::Fenced => self.fenced(action.id, error).await,
@@ -443,6 +397,14 @@ impl NodeCalls {
         }
         let went = self.until_rebooted(work, &boot, &end, &watch).await;
         Ok(self.ended(target, output, action.id, (end, went), watch, work))
+    }
+
+    /// Returns why an action that never started is asked for again under a new id, if it is.
+    fn sends_anew(&self, error: &TransportError, delivery: &Delivery<'_>) -> Option<String> {
+        match error.kind == FaultKind::Foreign {
+            true => self.overrides_copy().then(|| error.to_string()),
+            false => delivery.withheld().map(String::from),
+        }
     }
 
     /// Another copy of the job has been at this point of its command on the node, or is there now:
@@ -454,7 +416,7 @@ impl NodeCalls {
         let close = ActionClose::NotStarted(error.to_string());
         // Where it can't be written, the job ends anyway.
         let _ = self.write(vec![Record::Finished { action, node: self.node, close }]).await;
-        let _ = self.notes.send(Note::CutShort(self.node, "taken", text));
+        let _ = self.notes.send(Note::CutShort(self.node, NodeRun::TAKEN, text));
         std::future::pending().await
     }
 

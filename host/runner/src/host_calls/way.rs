@@ -1,12 +1,10 @@
 //! Whether a run may touch its node, and how it gets there.
-use super::{NodeCalls, Note, stopped};
+use super::{NodeCalls, Note};
 use quorate_ports::{
-    Boot, BoxFuture, CallError, ClusterError, ClusterFault, FaultKind, NodeHost, ReadyNode,
-    TransportError,
+    Boot, BoxFuture, CallError, ClusterError, FaultKind, NodeHost, ReadyNode, TransportError,
 };
 use quorate_schedule::Event;
 use std::{sync::atomic::Ordering, time::Duration};
-use tokio::sync::oneshot;
 
 /// How long a node is waited for that isn't reached in the middle of its command, in milliseconds.
 const PATIENCE_MS: u64 = 600_000;
@@ -32,39 +30,30 @@ impl NodeCalls {
         } else if !self.windows.is_open(self.journal.clock.wall()) {
             Some("the window has closed meanwhile")
         } else {
-            let is_new = self.suspects.borrow().has_changed();
+            let is_new = self.suspects.borrow().has_changed() || self.must_ask();
             is_new.then_some("a node has come under suspicion meanwhile")
         }
     }
 
-    /// A run that was cut off, or whose machine slept, may have been away for days: whether its
-    /// node may be out now is decided anew before it does anything further there. Where no
-    /// Cassandra runs it can't make anything worse, and waiting would keep the node down. Whether
-    /// something was seen that allows it, which grows old.
+    /// Asks the guard again before an action if the run was cut off, its machine slept, or another
+    /// node has gone out. A node that is drained or stopped goes on at once: waiting would keep it
+    /// down. Returns `true` if the guard was asked; its answer expires.
     pub(super) async fn may_go_on(&self) -> Result<bool, CallError> {
         if self.overtaken().is_some() {
             self.put_back().await;
         }
         self.renew_claim().await;
         let slept = self.slept.load(Ordering::Relaxed);
-        if self.allowed.load(Ordering::Relaxed) == slept || !self.observes {
+        self.outage.set_down(false);
+        let is_allowed = self.allowed.load(Ordering::Relaxed) == slept && !self.must_ask();
+        if is_allowed || !self.observes {
             return Ok(false);
         }
         if !self.touched.load(Ordering::Relaxed) {
             self.put_back().await;
         }
-        let is_stopped = match self.target().await {
-            Ok(target) => {
-                let own = self.cluster.own(&target).await;
-                own.is_err_and(|error| error.fault == ClusterFault::Stopped)
-            }
-            Err(_) => false,
-        };
-        if !is_stopped {
-            let (wake, woken) = oneshot::channel();
-            let _ = self.notes.send(Note::GoOn(self.node, wake));
-            woken.await.map_err(|_| stopped())?;
-        }
+        let is_stopped = self.wait_for_guard().await?;
+        self.outage.set_down(is_stopped);
         self.allowed.store(slept, Ordering::Relaxed);
         // Its time doesn't pass while it is held.
         if let Some(limit) = self.limit {

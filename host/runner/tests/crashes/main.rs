@@ -1,6 +1,6 @@
 //! A process that runs a job is gone at any record of its journal, and another goes on: whatever
 //! else goes wrong, nothing runs twice, nothing is left out, and no node is taken down beside one
-//! that shares a range with it and was known to be down.
+//! that shares a range with it and was known to be down, or runs an action of another job.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 mod plans;
 mod ports;
@@ -11,8 +11,9 @@ use ports::{Crash, Ports, Process};
 use quorate_contract::OnLost;
 use quorate_fixtures::{Chance, Cluster, created, staged};
 use quorate_journal::{Answer, History, JobView, Record, Request, Stamped};
+use quorate_ports::{Nonce, SharedPlace};
 use quorate_ring::{NodeId, Topology};
-use quorate_runner::{Deps, Retry, RunnerError, Stop, TakeUp, drive};
+use quorate_runner::{Deps, Fences, Retry, RunnerError, Stop, TakeUp, drive_with_fences};
 use quorate_schedule::{
     End, FailureBudget, Instructed, Instruction, Phase, Policy, Setting, StopCause, Strategy,
     Transition,
@@ -81,7 +82,7 @@ impl Play {
             let event = if chance.one_in(2) { Event::Reboots(node) } else { Event::Dies(node) };
             world.later(at, event);
         }
-        let program = program::Program { seed };
+        let program = program::Program { seed, prepares: false };
         Self {
             mishaps,
             plan,
@@ -113,6 +114,7 @@ impl Play {
         let (now, epoch) = {
             let mut world = self.world.lock().unwrap();
             world.epoch += 1;
+            world.shown_down.clear();
             (world.now, world.epoch)
         };
         let process = runtime.block_on(async {
@@ -126,6 +128,8 @@ impl Play {
             })
         });
         let ports = Arc::new(Ports(process.clone()));
+        let place = SharedPlace { cluster: "test".into(), dir: None };
+        let fences = Some(Fences { leases: ports.clone(), place, own: Nonce(1) });
         let deps = Deps {
             transport: ports.clone(),
             store: ports.clone(),
@@ -144,7 +148,7 @@ impl Play {
         let (stop, stopped) = watch::channel(Stop::No);
         let mut driven: Driven = runtime.spawn(async move {
             let _stop = stop;
-            drive(deps, view, take_up, live, stopped).await
+            drive_with_fences(deps, fences, view, take_up, live, stopped).await
         });
         let end = runtime.block_on(async {
             let limit = Duration::from_secs(6 * 3600);
@@ -192,6 +196,13 @@ impl Play {
             }
             let then = world.now + gap;
             world.advance(then);
+            // Another job comes, is killed, and leaves an action behind.
+            let mut chance = Chance(then);
+            let node = NodeId(chance.below(NODES as u64) as u32);
+            let out = || JobView::fold(&world.journal).unwrap().job.out_by_job();
+            if self.mishaps && chance.one_in(3) && !out().contains_key(&node) {
+                world.occupy(node.index(), chance.below(120_000));
+            }
         }
         for Asleep { runtime, process, driven } in sleepers {
             // It wakes, and does what it was about to do.
@@ -344,6 +355,24 @@ fn a_job_goes_on_whatever_record_its_process_is_gone_at() {
 #[test]
 fn a_job_of_random_stages_goes_on_whatever_record_its_process_is_gone_at() {
     at_every_record(plans::random);
+}
+
+/// A node dies after the first starts, and the round that confirms one run shows it to the other.
+#[test]
+fn no_drain_follows_news_of_a_dead_neighbour() {
+    let mut held = 0;
+    for seed in seeds().flat_map(|seed| 16 * seed..16 * (seed + 1)) {
+        let (mut play, mut chance) = (Play::new(seed, false, Vec::new()), Chance(seed));
+        play.program.prepares = true;
+        let dies = Event::Dies(2 + chance.below(4) as usize);
+        play.world.lock().unwrap().later(2_000 + chance.below(8_000), dies);
+        let crash = (20 + chance.below(60) as usize, Crash::After);
+        play.play(chance.one_in(2).then_some(crash).as_slice());
+        play.check();
+        let is_held = |stamped: &Stamped| matches!(&stamped.record, Record::Log { text, .. } if text.starts_with("held before"));
+        held += play.records().iter().filter(|stamped| is_held(stamped)).count();
+    }
+    assert!(held > 0, "no run was held");
 }
 
 fn at_every_record(plan: fn(u64) -> Vec<plans::Planned>) {

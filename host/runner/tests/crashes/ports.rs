@@ -8,6 +8,9 @@ use quorate_ports::{
     OutputsError, OwnState, PastAction, Program, Query, ReadyNode, SchemaTold, Store, StoreError,
     Stream, Transport, TransportError,
 };
+use quorate_ports::{
+    Fence, Holder, Lease, LeaseAnswer, Leases, RunningAction, SharedPlace, Tenant,
+};
 use quorate_ring::{Member, NodeStatus, Topology};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
@@ -182,6 +185,9 @@ impl ReadyNode for Waiting<'_> {
             loop {
                 {
                     let mut world = process.world();
+                    if world.epoch == process.epoch {
+                        world.sends(node, &words[0]);
+                    }
                     let parcel = Parcel {
                         id: action.id.to_string(),
                         digest: action.digest.clone(),
@@ -200,6 +206,14 @@ impl ReadyNode for Waiting<'_> {
                 }
                 if let Some(end) = process.follows(node, &past, watch).await {
                     return end;
+                }
+                if !watch.may_deliver() {
+                    let claims = &mut process.world().machines[node].claims;
+                    if *claims.entry(past.id.to_string()).or_insert(Claim::Unstarted)
+                        == Claim::Unstarted
+                    {
+                        return Err(fault("it had not begun"));
+                    }
                 }
             }
         })
@@ -406,6 +420,58 @@ impl Ports {
             None => Ok(place),
             Some(_) => Err(error(ClusterFault::Stopped, "connection refused")),
         }
+    }
+}
+
+/// The job needs no lease here: it only looks for actions of other jobs.
+impl Leases for Ports {
+    fn hold<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        lease: &'a Lease,
+    ) -> BoxFuture<'a, Result<LeaseAnswer, TransportError>> {
+        panic!("{lease:?} is asked for")
+    }
+
+    fn release<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        lease: &'a Lease,
+    ) -> BoxFuture<'a, Result<(), TransportError>> {
+        panic!("{lease:?} is given back")
+    }
+
+    fn holders<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        place: &'a SharedPlace,
+    ) -> BoxFuture<'a, Result<Vec<Tenant>, TransportError>> {
+        panic!("leases are looked for in {place:?}")
+    }
+
+    fn running<'a>(
+        &'a self,
+        target: &'a NodeHost,
+        _: &'a SharedPlace,
+        _: &'a str,
+        _: bool,
+    ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
+        Box::pin(async move {
+            let node = self.0.connects(target).await?;
+            let (owner, host, command) = ("ben".into(), "laptop".into(), "run".into());
+            let holder = Holder { job: JobId("other".into()), owner, host, command, since: 0 };
+            let tenant = Tenant { holder, nonce: Nonce(2), run: 0, robbed: None };
+            let runs = self.0.world().machines[node].is_occupied;
+            Ok(runs.then_some(RunningAction { tenant, pid: 7 }).into_iter().collect())
+        })
+    }
+
+    fn leave<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        fence: &'a Fence,
+    ) -> BoxFuture<'a, Result<(), TransportError>> {
+        panic!("{fence:?} is left")
     }
 }
 

@@ -12,6 +12,8 @@ use std::sync::Arc;
 #[derive(Clone, Copy)]
 pub struct Program {
     pub seed: u64,
+    /// Every second node works for long before its drain, while rounds confirm the others.
+    pub prepares: bool,
 }
 
 /// What a command asks for next.
@@ -39,6 +41,9 @@ impl Program {
         let number = key.bytes().fold(self.seed, |sum, byte| sum * 31 + u64::from(byte));
         let mut chance = Chance(number);
         let mut steps = Vec::new();
+        if self.prepares && key.bytes().next_back().is_some_and(|digit| digit % 2 == 0) {
+            steps.extend([Step::Act("look"), Step::Sleep(150_000)]);
+        }
         let mut between = |steps: &mut Vec<Step>| {
             while chance.one_in(3) {
                 steps.push(match chance.below(5) {

@@ -5,7 +5,7 @@ use quorate_fixtures::Chance;
 use quorate_journal::{Record, Stamped};
 use quorate_ports::Stream;
 use quorate_schedule::Transition;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Racks of two nodes each: nodes of different racks share ranges.
 pub const NODES: usize = 6;
@@ -29,6 +29,8 @@ pub struct World {
     pub outputs: BTreeMap<(String, bool), (u64, Vec<u8>)>,
     /// Since when each node's command may touch it.
     permits: BTreeMap<usize, Permit>,
+    /// The nodes that the newest round of the present process showed as down.
+    pub shown_down: BTreeSet<usize>,
     /// What must never be.
     pub broken: Vec<String>,
 }
@@ -55,6 +57,8 @@ pub struct Machine {
     pub generation: u64,
     /// Nobody reaches it until then.
     pub dark_until: u64,
+    /// An action of another job runs there.
+    pub is_occupied: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -97,6 +101,8 @@ pub enum Event {
     Goes(usize, String, u32),
     /// Its Cassandra dies, and comes back by itself.
     Dies(usize),
+    /// The action of another job stops its Cassandra, and ends.
+    OtherJobEnds(usize),
 }
 
 fn rack(node: usize) -> usize {
@@ -114,6 +120,7 @@ impl World {
             up_since: 0,
             generation: 1_000,
             dark_until: 0,
+            is_occupied: false,
         };
         Self {
             now: 1_000_000,
@@ -125,6 +132,7 @@ impl World {
             epoch: 0,
             outputs: BTreeMap::new(),
             permits: BTreeMap::new(),
+            shown_down: BTreeSet::new(),
             broken: Vec::new(),
         }
     }
@@ -180,6 +188,7 @@ impl World {
             Event::Reboots(node) => {
                 let machine = &mut self.machines[node];
                 machine.boot += 1;
+                machine.is_occupied = false;
                 machine.dark_until = self.now + 15_000;
                 if machine.forgets {
                     machine.claims.clear();
@@ -190,6 +199,11 @@ impl World {
                     .filter(|run| !run.ended)
                     .for_each(|run| run.killed = true);
                 self.dies(node, 40_000);
+            }
+            Event::OtherJobEnds(node) => {
+                if std::mem::take(&mut self.machines[node].is_occupied) {
+                    self.dies(node, 60_000);
+                }
             }
             Event::Dies(node) => {
                 let away = 60_000 + self.chance.below(300_000);
@@ -285,9 +299,42 @@ impl World {
         }
     }
 
+    /// Another job leaves an action behind on a node, which runs for so long.
+    pub fn occupy(&mut self, node: usize, takes: u64) {
+        if self.machines[node].dark_until <= self.now {
+            self.machines[node].is_occupied = true;
+            self.later(takes, Event::OtherJobEnds(node));
+        }
+    }
+
+    /// The job sends an action. If it takes a live node down, no node of another rack may be known
+    /// as down or run an action of another job, whenever the run was allowed.
+    pub fn sends(&mut self, node: usize, word: &str) {
+        let machine = &self.machines[node];
+        let was_down = machine.down.is_some()
+            || machine.up_since + UNNOTICED_MS > self.now
+            || self.shown_down.contains(&node)
+            || self.permits.get(&node).is_none_or(|permit| permit.was_down);
+        if was_down || !["drain", "stop", "reboot"].contains(&word) {
+            return;
+        }
+        for other in (0..NODES).filter(|other| rack(*other) != rack(node)) {
+            let why = match (self.shown_down.contains(&other), self.machines[other].is_occupied) {
+                (true, _) => "was shown as down",
+                (_, true) => "runs an action of another job",
+                _ => continue,
+            };
+            self.broken
+                .push(format!("at {} {word} is sent to {node}, and {other} {why}", self.now));
+        }
+    }
+
     /// Appends records: from then on what follows from them may happen.
     pub fn append(&mut self, epoch: u64, records: &[Stamped]) {
         for Stamped { record, .. } in records {
+            if let Record::Step(Transition::Looked { down, .. }) = record {
+                self.shown_down = down.iter().map(|node| node.index()).collect();
+            }
             let node = match record {
                 Record::Step(Transition::Started { node, .. }) => Some((node, true)),
                 Record::Intended { node, .. } => Some((node, false)),

@@ -56,8 +56,8 @@ impl Job {
         }
     }
 
-    /// Lets commands go on that were cut off, as far as their nodes may be out now: others may have
-    /// gone down since they were started. What else bounds a start was decided then.
+    /// Lets commands go on that were cut off or that an outage affects, as far as their nodes may
+    /// be out now. What else bounds a start was decided at the start.
     pub(super) fn let_go_on(&mut self, now: u64) {
         if self.asking.is_empty() {
             return;
@@ -88,6 +88,7 @@ impl Job {
                 None => {
                     outs.put_out(guard, node, OutCause::Job(Phase::Running));
                     self.asking.remove(&node);
+                    self.outages.readmit(node);
                     self.went_on.insert(node, now);
                     self.effects.push_back(Effect::GoOn(node));
                 }
@@ -129,7 +130,7 @@ impl Job {
     }
 
     /// Makes what follows from the map and the policy, where it isn't there.
-    fn make_ready(&mut self) -> Ready {
+    pub(super) fn make_ready(&mut self) -> Ready {
         self.ready.take().unwrap_or_else(|| {
             let guard = Guard::new(&self.topology, &self.policy);
             let targets = self.state.nodes.keys().copied().collect();
@@ -187,8 +188,9 @@ impl Job {
                 Verdict::Admit => None,
                 Verdict::Hold(reason) => Some(reason),
             };
+            let unblocks = selection.admitted.is_empty() && self.goes_before_held_runs(node);
             let held = match self.holds_back(node, started, down, &occupied) {
-                _ if goes_first => self.stops(started),
+                _ if goes_first || unblocks => self.stops(started),
                 // The guard knows more: the range, its level, and everybody who is out.
                 Some(shares @ Reason::NeighbourRuns { .. }) => Some(guarded().unwrap_or(shares)),
                 other => other,
@@ -230,7 +232,7 @@ impl Job {
         selection
     }
 
-    fn bring_up_to_date(&self, guard: &Guard, outs: &mut Outs) {
+    pub(super) fn bring_up_to_date(&self, guard: &Guard, outs: &mut Outs) {
         let mut out = self.out_by_job();
         // Who began as another node holds ranges in the other's name, without their data.
         let others = out
@@ -379,6 +381,7 @@ impl Job {
             newest.knows_release(self.state.released_at)
                 && newest.asked >= self.state.taken_up_at
                 && newest.asked >= self.calendar.opened_at
+                && self.outages.trusts_round(newest.asked)
                 && now.saturating_sub(newest.asked) <= self.pace.oldest(&self.policy)
         });
         (!fresh).then_some(Reason::NoFreshRound)

@@ -8,7 +8,34 @@ use quorate_ring::NodeId;
 /// How long a node that another job keeps this one away from isn't tried again.
 const FENCED_MS: u64 = 60_000;
 
+/// Whether the job only waits for its window, and so needs no lease.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Idle {
+    is_idle: bool,
+    /// When it last stopped being idle. A lease from before that may have been given back.
+    ended_at: u64,
+}
+
 impl Job {
+    /// Returns `true` while the job only waits for its window. Its lease is given back meanwhile.
+    pub fn is_idle(&self) -> bool {
+        self.idle.is_idle
+    }
+
+    /// Drops the lease when the window is closed and no node is at work. Runs that wait for a claim
+    /// on replicas are not at work.
+    pub(super) fn follow_idleness(&mut self, now: u64) {
+        let waits =
+            |id: NodeId| matches!(self.holds.get(&id), Some(Reason::Window(_) | Reason::Paused(_)));
+        let is_idle = self.calendar.closed.is_some() && self.active().all(waits);
+        if is_idle && self.lease.is_some() {
+            self.needs_lease();
+        }
+        if core::mem::replace(&mut self.idle.is_idle, is_idle) && !is_idle {
+            self.idle.ended_at = now;
+        }
+    }
+
     /// From now on the job starts nothing without the lease.
     pub fn needs_lease(&mut self) {
         self.lease = Some(Standing::Missing(NoLease::Asking));
@@ -38,6 +65,11 @@ impl Job {
     pub(super) fn leased(&mut self, standing: Standing, now: u64) {
         if let Standing::Stolen(by) = &standing {
             self.stop(StopCause::Stolen(by.clone()), now);
+        }
+        if let Standing::Held { asked, .. } = standing
+            && (self.idle.is_idle || asked < self.idle.ended_at)
+        {
+            return;
         }
         // What was seen before another job gave way may not show what that one had begun.
         let waited = |lease: &Option<Standing>| {

@@ -103,7 +103,9 @@ impl Job {
             let counts = shown.is_none_or(|shown| *shown == joins && *sign != Suspicion::Closed);
             !is_out && counts && !self.topology.gone.contains(node)
         };
-        let nodes: BTreeMap<_, _> = self.signs.suspects(newest.asked).filter(is_news).collect();
+        let occupied = self.occupied().iter().map(|node| (*node, Suspicion::OtherJob));
+        let signs = self.signs.suspects(newest.asked).chain(occupied);
+        let nodes: BTreeMap<_, _> = signs.filter(is_news).collect();
         if nodes != self.state.suspects {
             self.step(Transition::Suspected { nodes }, now);
         }

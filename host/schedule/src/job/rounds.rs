@@ -136,7 +136,8 @@ impl Job {
     /// this process has asked for views, and nobody waits for a start or to go on. Where none has
     /// been started, all are asked, whether they serve or not.
     pub(super) fn fittest(&self, down: &BTreeSet<NodeId>, most: usize) -> Vec<NodeId> {
-        let out = self.out();
+        // Of three nodes with one dead, the third alone would be too few for a round.
+        let out = &self.out() - &self.held_by_outage();
         let unfit = [&out | down, out, BTreeSet::new()];
         let pick = |unfit: &BTreeSet<NodeId>| {
             observe::observers(&self.topology, unfit, self.rounds.made, most)

@@ -2,6 +2,8 @@
 //! rounds show what observers would see.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub, dead_code)]
 
+mod take_down;
+
 use quorate_fixtures::Cluster;
 use quorate_ring::{ClusterName, Liveness, Mode, NodeId, NodeStatus, RingShape, Topology};
 use quorate_schedule::{
@@ -27,7 +29,9 @@ pub fn meshed(text: &str) -> Cluster {
 /// How one node behaves.
 #[derive(Clone, Debug)]
 pub struct Manner {
-    /// The command's time.
+    /// How long the command works on its node while that still serves.
+    pub prepares: u64,
+    /// The command's time from then on.
     pub takes: u64,
     /// How it ends.
     pub outcome: Outcome,
@@ -42,6 +46,7 @@ pub struct Manner {
 impl Default for Manner {
     fn default() -> Self {
         Self {
+            prepares: 0,
             takes: 1000,
             outcome: Outcome::Done("done".into()),
             up_after: 0,
@@ -61,6 +66,8 @@ pub struct Batch {
     pub down_before: BTreeSet<NodeId>,
     /// The cluster as it was then.
     pub seen: Cluster,
+    /// For a take-down: who has gone out since it was allowed.
+    pub news: BTreeSet<NodeId>,
 }
 
 pub struct World {
@@ -132,6 +139,16 @@ pub struct World {
     pub closed: BTreeSet<NodeId>,
     /// Whose CQL connection stays open, and answers no more.
     pub frozen: BTreeSet<NodeId>,
+    /// Commands that have not taken their nodes down yet, and when they will.
+    pub preparing: BTreeMap<NodeId, u64>,
+    /// Those of them that wait for the guard.
+    pub held: BTreeSet<NodeId>,
+    /// The nodes on which an action of another job runs, as the job was told.
+    pub occupied: BTreeSet<NodeId>,
+    /// The moments at which commands took their nodes down after preparing.
+    pub take_downs: Vec<Batch>,
+    /// Per preparing command: who was out when it was last allowed.
+    allowed_beside: BTreeMap<NodeId, BTreeSet<NodeId>>,
 }
 
 fn called_down(round: &Round, node: NodeId) -> bool {
@@ -193,6 +210,11 @@ impl World {
             signs: Signs::default(),
             closed: BTreeSet::new(),
             frozen: BTreeSet::new(),
+            preparing: BTreeMap::new(),
+            held: BTreeSet::new(),
+            occupied: BTreeSet::new(),
+            take_downs: Vec::new(),
+            allowed_beside: BTreeMap::new(),
         }
     }
 
@@ -255,7 +277,7 @@ impl World {
             self.round = Some((self.now, self.job.round(self.now)));
             self.asked = self.statuses();
         }
-        let ends = self.running.values().copied().min();
+        let ends = self.running.values().chain(self.preparing.values()).copied().min();
         let round = self.round.as_ref().map(|(began, _)| began + self.round_takes);
         let due = match self.round {
             Some(_) => None,
@@ -270,6 +292,7 @@ impl World {
             self.maps += 1;
             self.tell(Event::Mapped(self.topology().into()));
         }
+        self.take_down_prepared();
         let over: Vec<_> =
             self.running.iter().filter(|(_, at)| **at <= self.now).map(|(id, _)| *id).collect();
         for node in over {
@@ -497,28 +520,32 @@ impl World {
                     self.record.push((self.now, transition));
                 }
                 Effect::Start { node, .. } => {
+                    let prepares = self.of(node).prepares > 0 && self.status(node).is_up_normal();
                     if self.down.remove(&node) {
                         self.rescued.insert(node);
                     }
                     assert_ne!(self.cluster.nodes[node.index()].status.mode, Mode::Joining);
                     self.ended.remove(&node);
                     self.starts.push((self.now, node));
-                    self.running.insert(node, self.now + self.of(node).takes);
+                    match prepares {
+                        true => self.prepare(node, self.now + self.of(node).prepares),
+                        false => drop(self.running.insert(node, self.now + self.of(node).takes)),
+                    }
                 }
-                Effect::Cancel(node) => {
-                    self.running.remove(&node);
-                }
+                Effect::Cancel(node) | Effect::GiveUp(node) => self.end_command(node),
                 Effect::Kill(node) => {
-                    self.running.remove(&node);
+                    self.end_command(node);
                     let (code, message) = ("killed".into(), "killed".into());
                     self.job
                         .handle(Event::Ended(node, Outcome::Failed { code, message }), self.now);
                 }
-                Effect::GiveUp(node) => {
-                    self.running.remove(&node);
-                }
                 Effect::Healthy(_) => {}
-                Effect::GoOn(node) | Effect::Granted(node) => self.gone_on.push((self.now, node)),
+                Effect::GoOn(node) | Effect::Granted(node) => {
+                    self.gone_on.push((self.now, node));
+                    if self.held.remove(&node) {
+                        self.prepare(node, self.now);
+                    }
+                }
                 Effect::ReadMap(nodes) if nodes.is_empty() => {
                     self.job.handle(Event::MapFailed("nobody is asked".into()), self.now);
                 }
@@ -534,8 +561,14 @@ impl World {
         if self.starts.len() > begun {
             let starts: BTreeSet<NodeId> = self.starts[begun..].iter().map(|(_, id)| *id).collect();
             let (seen, down_before) = self.seen.clone();
-            let out_before = self.out_before.union(&down_before).copied().collect();
-            self.batches.push(Batch { starts, out_before, down_before, seen });
+            let out_before = &(&self.out_before | &down_before) | &self.occupied;
+            self.batches.push(Batch {
+                starts,
+                out_before,
+                down_before,
+                seen,
+                news: BTreeSet::new(),
+            });
         }
         let by_job = self.job.nodes().iter().filter(|(_, run)| run.out).map(|(id, _)| *id);
         self.out_before = by_job.collect();

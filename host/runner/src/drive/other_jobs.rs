@@ -1,0 +1,214 @@
+//! Finds actions of other jobs that still run on the targets and on their neighbours.
+//!
+//! Such an action outlives its quorate and its lease, and may take its node down at any time. No
+//! other job starts a node while this one has the lease, so the nodes are checked once each time
+//! the lease is acquired. Only those with an action are then polled, until it has ended.
+use super::{Driver, Leased};
+use crate::{host_calls::Note, journal::Journal, whereabouts::Whereabouts};
+use quorate_journal::Record;
+use quorate_ports::{Leases, Nonce, RunningAction, SharedPlace};
+use quorate_ring::{Liveness, NodeId, Topology};
+use quorate_schedule::{Event, Standing};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use tokio::{
+    sync::{Semaphore, mpsc::UnboundedSender},
+    task::JoinSet,
+    time::{sleep, timeout},
+};
+
+/// The pause between two polls of a node with an action.
+const POLL: Duration = Duration::from_secs(2);
+
+const TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The most nodes that are asked at the same time.
+const PARALLEL: usize = 64;
+
+/// Where a job sees the fences of other jobs.
+#[derive(Clone)]
+pub struct Fences {
+    /// Asks the nodes.
+    pub leases: Arc<dyn Leases>,
+    /// Their directory on the nodes.
+    pub place: SharedPlace,
+    /// Identifies the job's own fences, which do not count.
+    pub own: Nonce,
+}
+
+impl Fences {
+    /// Returns the fences that lie beside a job's lease.
+    pub(super) fn beside(Leased { leases, lease, .. }: &Leased) -> Self {
+        Self { leases: leases.clone(), place: lease.place.clone(), own: lease.tenant.nonce }
+    }
+}
+
+/// The driver's state of the checks.
+#[derive(Default)]
+pub(super) struct Checks {
+    /// `None` if the job does not log in to nodes.
+    fences: Option<Fences>,
+    /// Until when the job is known to have the lease; 0 without it.
+    held_until: u64,
+    /// A check has begun since the lease was acquired.
+    is_current: bool,
+    /// The number of the newest check. Results of earlier ones are ignored.
+    number: u32,
+    /// Its task, which ends when the set is dropped.
+    task: JoinSet<()>,
+}
+
+impl Checks {
+    pub(super) fn new(fences: Option<Fences>) -> Self {
+        Self { fences, ..Self::default() }
+    }
+}
+
+type Answers = JoinSet<(NodeId, Result<Vec<RunningAction>, String>)>;
+
+/// One check, and the polls that follow it.
+struct Check {
+    number: u32,
+    fences: Fences,
+    whereabouts: Arc<Whereabouts>,
+    journal: Journal,
+    notes: UnboundedSender<Note>,
+    slots: Arc<Semaphore>,
+    /// The nodes whose connections stay open. The job has file descriptors for its targets only.
+    connected: BTreeSet<NodeId>,
+}
+
+/// Returns the name of a node in its fences: its host id, or else its address.
+pub(super) fn fence_id(topology: &Topology, node: NodeId) -> String {
+    let known = topology.node(node);
+    known.host_id.as_ref().map_or_else(|| known.address.to_string(), ToString::to_string)
+}
+
+impl Check {
+    async fn run(self, nodes: BTreeSet<NodeId>, mut occupied: BTreeSet<NodeId>) {
+        let mut answers = Answers::new();
+        nodes.union(&occupied).for_each(|node| self.ask(&mut answers, *node, Duration::ZERO));
+        // A node that is down counts as out anyway, and its machine may never answer.
+        let topology = self.whereabouts.topology();
+        let is_up = |node: &NodeId| topology.node(*node).status.liveness != Liveness::Down;
+        let mut awaited: BTreeSet<NodeId> = nodes.into_iter().filter(is_up).collect();
+        let (mut reported, mut failures) = (None, Vec::new());
+        loop {
+            if awaited.is_empty() && reported.as_ref() != Some(&occupied) {
+                self.warn_of_failures(&std::mem::take(&mut failures));
+                let _ = self.notes.send(Note::OtherActions(self.number, occupied.clone()));
+                reported = Some(occupied.clone());
+            }
+            let (node, answer) = match answers.join_next().await {
+                Some(Ok(answered)) => answered,
+                Some(Err(error)) if error.is_panic() => {
+                    std::panic::resume_unwind(error.into_panic())
+                }
+                Some(Err(_)) | None => return,
+            };
+            let was_awaited = awaited.remove(&node);
+            match answer {
+                Ok(actions) if actions.is_empty() => drop(occupied.remove(&node)),
+                Ok(actions) if occupied.insert(node) => self.warn_of_actions(node, &actions),
+                Err(why) if was_awaited => failures.push(why),
+                // An action counts until its node says that it has ended.
+                Ok(_) | Err(_) => {}
+            }
+            if occupied.contains(&node) {
+                self.ask(&mut answers, node, POLL);
+            }
+        }
+    }
+
+    fn ask(&self, answers: &mut Answers, node: NodeId, after: Duration) {
+        let (fences, whereabouts) = (self.fences.clone(), self.whereabouts.clone());
+        let slots = self.slots.clone();
+        let stays_connected = self.connected.contains(&node) || !after.is_zero();
+        answers.spawn(async move {
+            if !after.is_zero() {
+                sleep(after).await;
+            }
+            let _slot = slots.acquire().await;
+            let (target, id) = (whereabouts.target(node), fence_id(&whereabouts.topology(), node));
+            let asked = fences.leases.running(&target, &fences.place, &id, stays_connected);
+            let answer = match timeout(TIMEOUT, asked).await {
+                Ok(Ok(mut actions)) => {
+                    actions.retain(|action| action.tenant.nonce != fences.own);
+                    Ok(actions)
+                }
+                Ok(Err(error)) => Err(error.to_string()),
+                Err(_) => Err(format!("{}: no answer within {} s", target.host, TIMEOUT.as_secs())),
+            };
+            (node, answer)
+        });
+    }
+
+    fn warn_of_actions(&self, node: NodeId, actions: &[RunningAction]) {
+        let Some(first) = actions.first() else { return };
+        let of_job = actions.iter().filter(|action| action.tenant.nonce == first.tenant.nonce);
+        let pids: Vec<String> = of_job.map(|action| action.pid.to_string()).collect();
+        let text = format!(
+            "{} still runs an action on {} (pid {}): the node counts as out until that has ended",
+            first.tenant.holder,
+            self.whereabouts.target(node).key,
+            pids.join(", ")
+        );
+        self.journal.write_later(Record::Warning { text });
+    }
+
+    fn warn_of_failures(&self, failures: &[String]) {
+        let nodes = match failures.len() {
+            0 => return,
+            1 => "1 node".into(),
+            count => format!("{count} nodes"),
+        };
+        let text = format!("cannot check {nodes} for actions of other jobs: {}", failures[0]);
+        self.journal.write_later(Record::Warning { text });
+    }
+}
+
+impl Driver {
+    /// Notes how the job stands to the lease. Comes before the job itself learns of it, so that no
+    /// start precedes the check.
+    pub(super) fn follow_lease(&mut self, event: &Event) {
+        let Event::Lease(standing) = event else { return };
+        // Another job may have come and gone while the lease had lapsed.
+        self.checks.is_current &= self.now() < self.checks.held_until;
+        self.checks.held_until = match standing {
+            Standing::Held { until, .. } => *until,
+            Standing::Missing(_) | Standing::Stolen(_) => 0,
+        };
+        self.check_other_jobs();
+    }
+
+    /// Begins a check if one is due. A job that needs no lease checks whenever its window opens.
+    pub(super) fn check_other_jobs(&mut self) {
+        if self.job.is_idle() {
+            (self.checks.held_until, self.checks.is_current) = (0, false);
+            return;
+        }
+        let lacks_lease = self.deps.leased.is_some() && self.checks.held_until == 0;
+        if self.checks.is_current || lacks_lease || !self.job.policy().guards() {
+            return;
+        }
+        let Some(fences) = self.checks.fences.clone() else { return };
+        let (number, nodes) = (self.checks.number + 1, self.job.check_other_actions());
+        let connected = if nodes.len() > PARALLEL { &self.created.targets } else { &nodes };
+        let check = Check {
+            number,
+            fences,
+            whereabouts: self.whereabouts.clone(),
+            journal: self.journal.clone(),
+            notes: self.notes.clone(),
+            slots: Arc::new(Semaphore::new(PARALLEL)),
+            connected: connected.clone(),
+        };
+        let mut task = JoinSet::new();
+        task.spawn(check.run(nodes, self.job.occupied().clone()));
+        (self.checks.is_current, self.checks.number, self.checks.task) = (true, number, task);
+    }
+
+    /// Returns the event for a check's result.
+    pub(super) fn other_actions(&self, number: u32, nodes: BTreeSet<NodeId>) -> Event {
+        if number == self.checks.number { Event::OtherActions(nodes) } else { Event::Tick }
+    }
+}

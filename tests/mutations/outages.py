@@ -1,0 +1,89 @@
+"""The mistakes about outages that a job did not cause, and about copies of a job."""
+from mutations import ADMISSION, Mutation
+
+OUTAGES_RS = "host/schedule/src/job/outages.rs"
+OTHER_JOBS = "host/runner/src/drive/other_jobs.rs"
+REMOTE = "host/actions/src/remote"
+
+OUTAGES = [
+    Mutation(
+        "news-affects-no-run",
+        "a node is drained although its neighbour has long been known to be dead",
+        OUTAGES_RS,
+        "self.outages.affected.extend(affected);",
+        "drop(affected);",
+        by="schedule/random/whatever_happens",
+    ),
+    Mutation(
+        "runs-do-not-hear-news",
+        "the guard objects, and the run drains its node all the same",
+        "host/runner/src/host_calls/outage.rs",
+        "self.outage.must_ask.borrow().contains(&self.node)",
+        "self.outage.must_ask.borrow().contains(&NodeId(u32::MAX))",
+        by="runner/crashes/no_drain_follows_news",
+    ),
+    Mutation(
+        "held-run-and-dead-target-wait",
+        "a run waits for a dead target, which waits for that run",
+        ADMISSION,
+        "_ if goes_first || unblocks =>",
+        "_ if goes_first || unblocks && goes_first =>",
+        by="schedule/outages/dead_target_starts",
+    ),
+    Mutation(
+        "withheld-and-delivered",
+        "a drain is delivered after a long break, on a permit from before it",
+        "host/actions/src/act.rs",
+        "if starts && progress.sent && !watch.may_deliver() {",
+        "if starts && !progress.sent && !watch.may_deliver() && progress.claimed {",
+        by="actions/lib/withheld_action",
+    ),
+    Mutation(
+        "other-actions-are-not-out",
+        "a node goes down beside one that a killed job's action is about to stop",
+        "host/schedule/src/job/lookout.rs",
+        ".chain(occupied);",
+        ".chain(occupied.take(0));",
+        by="schedule/random/whatever_happens",
+    ),
+    Mutation(
+        "other-actions-are-not-found",
+        "a continued job drains a node beside an action that another job left behind",
+        OTHER_JOBS,
+        "action.tenant.nonce != fences.own",
+        "action.tenant.nonce == fences.own",
+        by="runner/crashes/a_job_goes_on_whatever",
+    ),
+    Mutation(
+        "start-before-the-check",
+        "a node starts before the others were checked for actions, or on a round from before their end",
+        ADMISSION,
+        "                && self.outages.trusts_round(newest.asked)\n",
+        "                && (self.outages.trusts_round(newest.asked) || newest.asked > 0)\n",
+        by="schedule/outages/action_of_another_job",
+    ),
+    Mutation(
+        "program-without-a-fence",
+        "a program that outlives its supervisor is seen by no other job",
+        f"{REMOTE}/supervise.sh",
+        '  fence_program "$program" "${20:--}"\n',
+        "",
+        by="actions/lib/running_action_is_listed",
+    ),
+    Mutation(
+        "copy-counts-attempts-alone",
+        "a copy of a job runs a command again under another attempt number",
+        f"{REMOTE}/supervise.sh",
+        "! preceded || unstarted",
+        "true || unstarted",
+        by="actions/lib/unknown_action_of_any_attempt",
+    ),
+    Mutation(
+        "idle-job-keeps-the-lease",
+        "a job that waits days for its window blocks every other job",
+        "host/runner/src/drive/lease.rs",
+        "if *self.is_idle.borrow_and_update() {",
+        "if *self.is_idle.borrow_and_update() && self.nodes.len() > 5 {",
+        by="runner/leases/job_holds_no_lease",
+    ),
+]
