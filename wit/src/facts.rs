@@ -117,6 +117,9 @@ pub enum Condition {
     },
     /// No Cassandra answers on the node, whose shell does.
     Stopped {},
+    /// Nothing shows that the job's `--service` would fail to stop or start Cassandra on the node.
+    /// If it is certain to fail, the wait fails at once with the code `service`.
+    ServiceControllable {},
     /// The node's shell answers.
     Reachable {},
     /// The node's machine was started anew.
@@ -140,6 +143,7 @@ impl fmt::Display for Condition {
             Self::NoRepair {} => f.write_str("no-repair"),
             Self::PendingCompactions { below } => write!(f, "pending-compactions<{below}"),
             Self::Stopped {} => f.write_str("stopped"),
+            Self::ServiceControllable {} => f.write_str("service-controllable"),
             Self::Reachable {} => f.write_str("reachable"),
             Self::BootChanged { .. } => f.write_str("boot-changed"),
         }

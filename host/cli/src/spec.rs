@@ -63,6 +63,7 @@ pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, P
         node_done_pause_ms: order.node_done_pause,
         windows: order.windows.into(),
         ignore_down_nodes: order.ignore_down_nodes,
+        allow_long_down: order.allow_long_down,
     };
     spec.hosts_variables = of::<VariablesArgs>(matches)?.hosts_variables;
     spec.job = job.enforced_job_id;
@@ -130,9 +131,13 @@ fn guarded(kept: &KeepArgs) -> Guarded {
     }
 }
 
+/// Combines `--sudo` and `--sudo-args`.
+pub(crate) fn sudo(user: Option<Option<String>>, words: Option<&str>) -> Option<Sudo> {
+    let args = words.into_iter().flat_map(str::split_whitespace).map(str::to_owned).collect();
+    user.map(|user| Sudo { user, args })
+}
+
 fn login(ssh: SshArgs) -> Login {
-    let words = ssh.sudo_args.iter().flat_map(|words| words.split_whitespace());
-    let args = words.map(str::to_owned).collect();
     Login {
         config: ssh.ssh_config,
         user: ssh.ssh_username,
@@ -142,7 +147,7 @@ fn login(ssh: SshArgs) -> Login {
         handshakes: ssh.ssh_handshakes,
         remote_dir: ssh.remote_dir,
         lease_dir: ssh.lease_dir,
-        sudo: ssh.sudo.map(|user| Sudo { user, args }),
+        sudo: sudo(ssh.sudo, ssh.sudo_args.as_deref()),
     }
 }
 
@@ -283,7 +288,7 @@ mod tests {
             "run --seed-host a,b --host c --host-file /hosts --inventory /inv --inventory-group db --dc-filter dc1 \
              --host-map /map -r --hosts-variables /vars --command 'nodetool version' --tag x --tag=-y --quick",
             "run --host a --strategy rack --strategy-arg pause --strategy-arg a=b --cluster-parallel --dc-parallel -j 4 \
-             --stop-after 2 --yes-through roll \
+             --stop-after 2 --yes-through roll --allow-long-down \
              --max-failures 10% --node-done-pause 90s --ignore-down-nodes --keep QUORUM,shop=ONE \
              --keyspace shop --rf shop:dc1=3,dc2=3/1 --rf old=2 --accept-outage tmp --max-out 40% \
              --allow-topology-change --strict --impact none --gate new-process --gate 'hints<3' --no-gate streams \

@@ -20,6 +20,9 @@ impl Continue {
         let wanted = [
             ("--retry-failed", self.retry_failed),
             ("--retry-lost", self.retry_lost),
+            ("--sudo", self.sudo.is_some()),
+            ("--service", self.service.is_some()),
+            ("--allow-long-down", self.allow_long_down),
             ("--stop-after", self.stop_after.is_some()),
             ("--yes-through", self.yes_through.is_some()),
             ("--max-job-age", self.max_age_ms.is_some()),

@@ -1,4 +1,7 @@
 //! Taking a job up again: what was cut off goes on, what wasn't started runs.
+mod correction;
+mod preflight;
+
 use crate::{
     Ended, Error, Heritage, Session,
     edges::{Asking, Way, connect, through},
@@ -8,22 +11,21 @@ use crate::{
     nodetool_call, notices,
     passwords::Needed,
     plugins::look_at_plugins,
-    preflight::Ground,
     remembered::{login_of, nodetool_of, spec_of},
     run::{Begun, Run},
     uploads,
     variables::{NodeVariables, Variables},
 };
-use quorate_journal::{Created, History, JobView, Notify, Place, Record, Stamped};
+use preflight::start_none;
+use quorate_journal::{Created, JobView, Notify, Record, Stamped};
 use quorate_ports::{CommandHost, JobId, Logins, StoreError, StrategyHost, Victim};
 use quorate_ring::NodeId;
 use quorate_runner::{NotTakenUp, Retry, TakeUp};
 use quorate_schedule::{End, Phase};
-use quorate_spec::{Cql, LeaseWish, Nodetool, PasswordFrom, Renotify};
+use quorate_spec::{Cql, LeaseWish, Nodetool, PasswordFrom, Renotify, Sudo};
 use quorate_store::JobLock;
 use quorate_views::{counted, duration};
 use std::{
-    collections::BTreeSet,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -44,6 +46,12 @@ pub struct Continue {
     pub retry_lost: bool,
     /// These nodes are run again, whatever became of them; what still runs there is ended first.
     pub retry: Vec<String>,
+    /// How sudo is called from now on.
+    pub sudo: Option<Sudo>,
+    /// The command's `--service` from now on.
+    pub service: Option<String>,
+    /// This time, nodes may start that have been down longer than `gc_grace_seconds`.
+    pub allow_long_down: bool,
     /// The job goes on although it was cancelled.
     pub reopen: bool,
     /// The job is taken from the process that has it, which may sleep.
@@ -268,6 +276,9 @@ impl Session {
         };
         let mut take_up = TakeUp { stop_after: take_up.stop_after.or(how.stop_after), ..take_up };
         drop(records);
+        self.replace_lost_components(&take_up, &mut view, &mut news).await?;
+        let corrected = correction::records(self, how, &view, &take_up).await?;
+        news.learn(self.clock.now(), &mut view, corrected)?;
         // The run of a process that passes it on was allowed when it began.
         if !how.same_run {
             look_at_plugins(self, &mut take_up, &view)?;
@@ -306,7 +317,7 @@ impl Session {
         let mut victims = self.caller.heritage.victims();
         if !how.same_run {
             victims = look_for_others(self, &way, &terms, &mut take_up, &view).await?;
-            look_before(self, &way, &mut take_up, down, &mut view, &mut news).await?;
+            preflight::check(self, how, &way, &mut take_up, down, &mut view, &mut news).await?;
         }
         Ok(Prepared::Ready(Box::new(Ready {
             view,
@@ -373,16 +384,6 @@ struct Ready {
     victims: Vec<Victim>,
 }
 
-/// An obstacle refuses the job, unless a node was cut off: that node may be stopped, and goes on
-/// while no other starts. Gives the line that says so.
-fn start_none(take_up: &mut TakeUp, obstacle: Error) -> Result<String, Error> {
-    if take_up.cut_off.is_empty() {
-        return Err(obstacle);
-    }
-    take_up.only_go_on();
-    Ok(format!("no other node is started: {}", obstacle.what))
-}
-
 /// While another job has the lease, nothing of this one begins. A node in the middle of its
 /// command, which may be stopped, goes on all the same.
 async fn look_for_others(
@@ -395,6 +396,7 @@ async fn look_for_others(
     let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
     let own = (&view.created, nonce_of(view));
     match terms.look(session, &way.logins, own, &view.former, topology, hosts).await {
+        Err(_) if terms.can_wait(session, view.job.policy()) => Ok(Vec::new()),
         Err(error) => {
             session.caller.tell(&start_none(take_up, error)?);
             Ok(Vec::new())
@@ -433,56 +435,6 @@ async fn variables(
         session.caller.tell(&unused.what);
     }
     Ok(of_nodes)
-}
-
-/// The nodes that are looked at before a job goes on, and those that would run as well and aren't
-/// looked at: no host has told their host ids yet, and whoever is there may be another node.
-fn looked_at(view: &JobView, take_up: &TakeUp) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
-    let nodes = view.job.nodes().iter();
-    // A node that was cut off may be stopped: it doesn't wait for a look at others that don't
-    // start.
-    let starts = take_up.stop_after != Some(0);
-    let runs = |phase: Phase| phase == Phase::Running || phase == Phase::Waiting && starts;
-    // Nor does anybody wait for a look at one that is away because it was told to reboot.
-    let away = |id: &NodeId| take_up.cut_off.get(id).is_some_and(History::goes_down);
-    let nodes = nodes.filter(|(id, run)| runs(run.phase) || take_up.again.contains(id));
-    nodes
-        .map(|(id, _)| *id)
-        .chain(view.job.still_to_come().into_iter().filter(|_| starts))
-        .filter(|id| !away(id))
-        .partition(|id| !view.roster.unproved.contains(id))
-}
-
-/// Those that weren't started must be able to take the job. A node in the middle of its command,
-/// which may be stopped, doesn't wait until they can: it goes on, and nothing else begins.
-async fn look_before(
-    session: &Session,
-    Way { logins: transport, cluster, .. }: &Way,
-    take_up: &mut TakeUp,
-    down: Option<BTreeSet<NodeId>>,
-    view: &mut JobView,
-    news: &mut News,
-) -> Result<(), Error> {
-    let policy = &view.created.policy;
-    let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
-    let caller = &session.caller;
-    let lease_dir = login_of(&view.created)?.lease_dir;
-    let ground = Ground { caller, transport, cluster, topology, hosts, lease_dir, down };
-    let (nodes, unproved) = looked_at(view, take_up);
-    if !unproved.is_empty() && policy.observes() && view.created.place == Place::Node {
-        let keys: Vec<&str> = unproved.iter().map(|id| view.key(*id).0.as_str()).collect();
-        let which = if keys.len() == 1 { "this node" } else { "these nodes" };
-        caller.tell(&format!(
-            "nothing looks at {which} before the job goes on, since no host has told the host id yet: {}",
-            keys.join(", ")
-        ));
-    }
-    let told = match ground.before_job(&view.created, policy, nodes).await {
-        Err(error) => vec![start_none(take_up, error)?.replace("\n       ", "; ")],
-        Ok(told) => told,
-    };
-    let warnings = told.into_iter().map(|text| Record::Warning { text }).collect();
-    news.learn(session.clock.now(), view, warnings)
 }
 
 /// What happens next, for the person who has the job go on.
@@ -580,24 +532,4 @@ fn lost_on(view: &JobView, node: NodeId) -> Error {
     Error::unreadable(what).at(key).hint(format!("look at {}", named(view, &lost))).hint(format!(
         "quorate continue {job} --retry-lost ends what still runs {there}, and runs the command from its beginning"
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use quorate_fixtures::{Cluster, created, view_of};
-    use quorate_schedule::Policy;
-
-    #[test]
-    fn a_node_that_has_not_told_its_host_id_is_not_looked_at() {
-        let topology = Cluster::new("dc1 r1 3").keyspace("shop", "dc1=3").topology();
-        let mut view = view_of(created(topology, Policy::default()), 0);
-        view.roster.unproved = [NodeId(1)].into();
-        let (looked, unproved) = looked_at(&view, &TakeUp::default());
-        assert_eq!(looked, [NodeId(0), NodeId(2)].into());
-        assert_eq!(unproved, [NodeId(1)].into());
-        // Nothing starts: nobody waits for a look.
-        let none = TakeUp { stop_after: Some(0), ..TakeUp::default() };
-        assert_eq!(looked_at(&view, &none).0, BTreeSet::new());
-    }
 }

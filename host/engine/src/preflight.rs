@@ -1,10 +1,13 @@
 //! The look at the nodes before a job: what would break it refuses it, the rest is told.
-use crate::{Caller, Error, descriptors::ready_for, lease::shared_place};
+mod downtime;
+mod long_down;
+
+use crate::{Caller, Error, descriptors::ready_for, lease::shared_place, remembered::spec_of};
 use quorate_journal::{Created, NodeHost, Place};
 use quorate_ports::{Cluster, Logins, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{Looking, look};
-use quorate_schedule::{Look, Policy, Trouble, troubles};
+use quorate_schedule::{Impact, Look, Policy, Trouble, troubles};
 use quorate_views::trouble_line;
 use std::{
     collections::BTreeSet,
@@ -23,6 +26,20 @@ const REBOOT: &str = "reboot";
 fn own_boot() -> Option<String> {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(boot.trim().to_owned()).filter(|boot| !boot.is_empty())
+}
+
+/// The checks that depend on what is left of a job.
+#[derive(Clone, Copy)]
+pub(crate) struct Checks {
+    /// A stage is left that takes nodes down, and so may stop and start them.
+    pub(crate) restarts: bool,
+    /// `--allow-long-down`.
+    pub(crate) allow_long_down: bool,
+}
+
+/// Returns `true` if the job was started with `--allow-long-down`.
+pub(crate) fn allows_long_down(created: &Created) -> Result<bool, Error> {
+    Ok(spec_of(created)?.is_some_and(|spec| spec.order.allow_long_down))
 }
 
 /// Where the look happens.
@@ -62,6 +79,7 @@ impl Ground<'_> {
         &self,
         nodes: &BTreeSet<NodeId>,
         thorough: bool,
+        service: Option<&str>,
     ) -> Result<Look, Error> {
         let hosts = nodes.iter().map(|id| self.hosts[id.index()].host.clone()).collect();
         ready_for(self.caller, &**self.transport, hosts).await?;
@@ -71,6 +89,7 @@ impl Ground<'_> {
             thorough,
             cluster: self.cluster.clone(),
             place: shared_place(self.topology, self.lease_dir.as_deref()),
+            service: service.map(str::to_owned),
             timeout: BRIEF,
         };
         let targets = nodes.iter().map(target).collect();
@@ -78,24 +97,61 @@ impl Ground<'_> {
         Ok(Look { nodes, down: self.down(), job: None, own_boot: None })
     }
 
-    /// Where nodes may be hurt, looks at those that a job will touch. Gives what a person should
-    /// know.
+    /// Checks the targets of a new job. Returns warnings.
     ///
     /// # Errors
-    /// Some of them can't take the job: each is named, with its cure.
+    /// Some of them can't take the job: each is named, with the fix.
     pub(crate) async fn before_job(
         &self,
         created: &Created,
         policy: &Policy,
-        mut nodes: BTreeSet<NodeId>,
+        nodes: BTreeSet<NodeId>,
     ) -> Result<Vec<String>, Error> {
+        let restarts = policy.impact == Impact::Down;
+        self.check(created, nodes, Checks { restarts, allow_long_down: allows_long_down(created)? })
+            .await
+    }
+
+    /// Checks the nodes that a job will still touch. Returns warnings.
+    ///
+    /// # Errors
+    /// Some of them can't take the job: each is named, with the fix.
+    pub(crate) async fn check(
+        &self,
+        created: &Created,
+        mut nodes: BTreeSet<NodeId>,
+        Checks { restarts, allow_long_down }: Checks,
+    ) -> Result<Vec<String>, Error> {
+        if created.policy.ignore_down_nodes {
+            let down = self.down();
+            nodes.retain(|node| !down.contains(node));
+        }
+        let mut warnings = Vec::new();
+        let service = created.command.arguments.get("service").and_then(|value| value.as_str());
+        let mut service = service.filter(|_| restarts);
+        if let Some(name) = created.variables.iter().find(|name| Looking::affects_service(name))
+            && service.take().is_some()
+        {
+            warnings.push(format!("--service is not checked, since --hosts-variables sets {name}"));
+        }
+        warnings.extend(self.probe(created, &nodes, service).await?);
+        if restarts {
+            warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);
+        }
+        Ok(warnings)
+    }
+
+    /// Probes the nodes' shells, if the job may hurt them.
+    async fn probe(
+        &self,
+        created: &Created,
+        nodes: &BTreeSet<NodeId>,
+        service: Option<&str>,
+    ) -> Result<Vec<String>, Error> {
+        let policy = &created.policy;
         // What runs here needs nothing on the nodes but what looks at them.
         if !policy.observes() || created.place != Place::Node {
             return Ok(Vec::new());
-        }
-        if policy.ignore_down_nodes {
-            let down = self.down();
-            nodes.retain(|node| !down.contains(node));
         }
         if nodes.len() > 1 {
             self.caller.tell(&format!("looking at {} nodes", nodes.len()));
@@ -103,7 +159,7 @@ impl Ground<'_> {
         let look = Look {
             job: Some(created.job.0.clone()),
             own_boot: if created.command.name == REBOOT { own_boot() } else { None },
-            ..self.look(&nodes, false).await?
+            ..self.look(nodes, false, service).await?
         };
         let found = troubles(&look);
         let keys = self.keys();

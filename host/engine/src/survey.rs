@@ -16,10 +16,18 @@ use quorate_journal::NodeHost;
 use quorate_ports::{Cluster, Logins, NodeKey};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{Checkup, Discovered, discover, second_view};
-use quorate_schedule::{Guard, Health, Look, Policy, Trouble, observers, troubles};
+use quorate_schedule::{
+    Guard, Health, Look, Policy, ServiceIssue, ServiceIssueKind, Trouble, observers, troubles,
+};
 use quorate_spec::{Guarded, Place, Spec};
 use quorate_views::{counted, findings, unsettled, work_of_others};
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// The default of `--service` in the bundled commands.
+const DEFAULT_SERVICE: &str = "service cassandra {verb}";
 
 /// Clusters that somebody wants to look at.
 pub struct Survey {
@@ -178,11 +186,22 @@ impl Survey {
     }
 
     /// Looks at every node of the cluster at a place, or at those that were named. `now` is
-    /// milliseconds since 1970.
+    /// milliseconds since 1970. `service` is the value of `--service`, if one was given.
     ///
     /// # Errors
     /// How its nodes are reached can't be told, or this process may not hold so many connections.
-    pub async fn examine(&self, place: usize, now: u64) -> Result<Examined, Error> {
+    pub async fn examine(
+        &self,
+        place: usize,
+        now: u64,
+        service: Option<&str>,
+    ) -> Result<Examined, Error> {
+        let is_usable = |text: &&str| text.contains("{verb}") && shlex::split(text).is_some();
+        if let Some(text) = service.filter(|text| !is_usable(text)) {
+            return Err(Error::usage(format!(
+                "--service '{text}' lacks {{verb}} or a closing quote"
+            )));
+        }
         let discovered = &self.found[place].discovered;
         let topology = &discovered.topology;
         let (hosts, nodes) = self.named(place).await?;
@@ -197,7 +216,8 @@ impl Survey {
             lease_dir: self.lease_dir.clone(),
             down: None,
         };
-        let look = ground.look(&nodes, true).await?;
+        let mut look = ground.look(&nodes, true, Some(service.unwrap_or(DEFAULT_SERVICE))).await?;
+        let service_notes = take_service_notes(&mut look, &ground.keys(), service.is_some());
         let policy = self.policy(topology)?;
         let mut unsettled = unsettled(topology);
         let mut notes = findings(topology, &Guard::new(topology, &policy), &policy);
@@ -215,7 +235,33 @@ impl Survey {
         notes.extend(work_of_others(topology, &ground.keys(), &told, now));
         let problem = told.values().find_map(|node| node.problem.as_ref());
         notes.extend(problem.map(|why| format!("{why}; `quorate health` shows all CQL ports")));
+        notes.extend(service_notes);
+        let reached = look.nodes.iter().filter(|it| it.probe.is_ok()).map(|it| it.node).collect();
+        notes.extend(ground.downtime_notes(&reached).await);
         let troubles = troubles(&look);
         Ok(Examined { keys: ground.keys(), look, troubles, unsettled, notes })
     }
+}
+
+/// Turns the findings about the service that are no fault of a node into notes: what can't be
+/// checked, and a default service that doesn't exist, since jobs may name another.
+fn take_service_notes(look: &mut Look, keys: &[NodeKey], is_named: bool) -> Vec<String> {
+    let mut notes: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for checked in &mut look.nodes {
+        let Ok(probe) = &mut checked.probe else { continue };
+        let is_note = |issue: &mut ServiceIssue| match issue.kind {
+            ServiceIssueKind::Unchecked => true,
+            ServiceIssueKind::Missing => !is_named,
+            ServiceIssueKind::Denied => false,
+        };
+        for issue in probe.service.extract_if(.., is_note) {
+            let nodes = notes.entry(format!("{}; {}", issue.text, issue.hint)).or_default();
+            nodes.push(&keys[checked.node.index()].0);
+        }
+    }
+    let line = |(text, nodes): (String, Vec<&str>)| match nodes.len() {
+        1 => format!("{}: {text}", nodes[0]),
+        count => format!("{} and {} more: {text}", nodes[0], count - 1),
+    };
+    notes.into_iter().map(line).collect()
 }

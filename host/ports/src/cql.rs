@@ -121,6 +121,9 @@ pub trait CqlConnection: Send + Sync {
     /// Whether Cassandra's own scheduler of repairs is switched on.
     fn repairs_by_itself(&self) -> CqlAnswer<'_, bool>;
 
+    /// The smallest non-zero `gc_grace_seconds` of the replicated tables, and a table that has it.
+    fn smallest_gc_grace(&self) -> CqlAnswer<'_, Option<(u64, String)>>;
+
     /// Where the node's system tables differ from a map.
     fn differences<'a>(&'a self, map: &'a Topology) -> CqlAnswer<'a, Differences>;
 

@@ -1,7 +1,8 @@
 //! A look at all nodes at the same time, before anything is done to them.
+pub(crate) mod service;
+
 use quorate_ports::{
-    Cluster, ClusterFault, FaultKind, NodeHost, Preflight, ProbeRequest, SharedPlace,
-    TransportError,
+    Cluster, ClusterFault, FaultKind, Logins, NodeHost, ProbeRequest, SharedPlace, TransportError,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{Checked, NoVersion, Unreached, UnreachedKind};
@@ -20,14 +21,24 @@ pub struct Looking {
     pub cluster: Arc<dyn Cluster>,
     /// Where jobs of all accounts are to see each other.
     pub place: SharedPlace,
+    /// The value of `--service`, if it is to be checked.
+    pub service: Option<String>,
     /// After this long a node counts as silent.
     pub timeout: Duration,
+}
+
+impl Looking {
+    /// Returns `true` if a node's variable of this name changes what `--service` runs or reaches.
+    /// The check runs without those variables, so it proves nothing then.
+    pub fn affects_service(variable: &str) -> bool {
+        service::VARIABLES.contains(&variable)
+    }
 }
 
 /// Looks at these nodes, all at once; the transport bounds how many connect at a time. In the order
 /// of the nodes.
 pub async fn look(
-    prober: Arc<dyn Preflight>,
+    prober: Arc<dyn Logins>,
     targets: Vec<(NodeId, NodeHost)>,
     looking: Looking,
 ) -> Vec<Checked> {
@@ -42,7 +53,15 @@ pub async fn look(
     for (node, target) in targets {
         let (prober, request, looking) = (prober.clone(), request.clone(), looking.clone());
         asked.spawn(async move {
-            let probe = prober.probe(&target, &request).await;
+            let mut probe = prober.probe(&target, &request).await;
+            if let Ok(probe) = &mut probe
+                && let Some(query) = looking.service.as_deref().and_then(service::query)
+            {
+                probe.service = match prober.query(&target, query).await {
+                    Ok(answer) => service::issues(&answer),
+                    Err(error) => vec![service::unchecked(&unreached(&error).message)],
+                };
+            }
             let version = match &probe {
                 Ok(probe) if looking.thorough && probe.absent.is_empty() => {
                     Some(version(&*looking.cluster, &target).await)

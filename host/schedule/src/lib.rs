@@ -57,7 +57,8 @@ pub use outcome::{Outcome, StopCause};
 pub use phase::{End, Phase};
 pub use policy::{FailureBudget, Guarantee, Impact, MaxOut, Policy, StagePolicy, Strategy};
 pub use preflight::{
-    Checked, Detaching, LiveAction, Look, NoVersion, Probe, Sharer, Skew, Unreached, UnreachedKind,
+    Checked, Detaching, LiveAction, Look, NoVersion, Probe, ServiceIssue, ServiceIssueKind, Sharer,
+    Skew, Unreached, UnreachedKind,
 };
 pub use proposal::{Group, Proposed};
 pub use reason::{OutCause, PassesBy, Reason, SetReason};

@@ -42,6 +42,37 @@ pub struct Probe {
     /// Sessions that one connection may have, up to as many as are used; `None` where that wasn't
     /// tried.
     pub sessions: Option<u32>,
+    /// Findings about `--service`; empty if there are none, or if it wasn't checked.
+    pub service: Vec<ServiceIssue>,
+}
+
+/// A finding about the command that stops and starts Cassandra on a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ServiceIssue {
+    /// The kind of finding.
+    pub kind: ServiceIssueKind,
+    /// What was found.
+    pub text: String,
+    /// What to do about it.
+    pub hint: String,
+}
+
+/// The kinds of [`ServiceIssue`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ServiceIssueKind {
+    /// The program, the unit or the init script doesn't exist.
+    Missing,
+    /// The login isn't allowed to control the service.
+    Denied,
+    /// The command may work, but that can't be checked.
+    Unchecked,
+}
+
+impl ServiceIssue {
+    /// Returns `true` if the stop or the start is certain to fail.
+    pub fn is_certain(&self) -> bool {
+        self.kind != ServiceIssueKind::Unchecked
+    }
 }
 
 /// How an action leaves the session of its connection.

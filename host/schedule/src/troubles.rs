@@ -75,6 +75,8 @@ pub enum TroubleKind {
     Tools,
     /// nodetool or another program of the job isn't there, or nodetool fails.
     Program,
+    /// The command of `--service` can't stop or start Cassandra, or that can't be checked.
+    Service,
     /// It runs quorate, and would be rebooted.
     OwnMachine,
     /// Nothing outlives its connection.
@@ -105,6 +107,7 @@ impl TroubleKind {
             Self::Space => "space",
             Self::Tools => "tools",
             Self::Program => "program",
+            Self::Service => "service",
             Self::OwnMachine => "own-machine",
             Self::Detachment => "detachment",
             Self::Sessions => "sessions",
@@ -222,6 +225,10 @@ fn of_probe(look: &Look, probe: &Probe) -> Vec<One> {
             format!("{program} isn't in the PATH of {}", probe.user),
             "make it findable for a login that isn't interactive (with --sudo: secure_path in sudoers)",
         ));
+    }
+    for issue in &probe.service {
+        let one = warns(TroubleKind::Service, &*issue.text, &*issue.hint);
+        found.push(One { breaks: issue.is_certain(), ..one });
     }
     if look.own_boot.is_some() && look.own_boot == probe.boot {
         found.push(breaks(

@@ -109,6 +109,12 @@ impl Sim {
         Ok(())
     }
 
+    /// Makes a node's login an ordinary one: systemd refuses its stop and start without sudo.
+    pub fn require_sudo(&self, node: usize) {
+        scripts::restrict(&self.world.root, node)
+            .expect("the simulation can't write its own files");
+    }
+
     /// Says how a node's machine reboots from now on.
     pub fn reboots(&self, node: usize, how: Reboot) {
         self.world.reboots.change(node, how);

@@ -23,11 +23,33 @@ if [ -s "$call.err" ]; then cat "$call.err" >&2; rm -f "$call.err"; fi
 exit "$code"
 "#;
 
-/// Runs the command as it is; who may do what is not simulated.
+/// Refuses a stop or a start as systemd does, if [`restrict`] has marked the node.
+const AUTHORISE: &str = r#"
+if [ -e "$QUORATE_TEST_PROC/ordinary-login" ] && [ -z "$SUDO_USER" ]; then
+    for word; do
+        case $word in start | stop | restart)
+            echo "Failed to $word cassandra.service: Access denied" >&2
+            echo "See system logs and 'systemctl status cassandra.service' for details." >&2
+            exit 4
+        esac
+    done
+fi"#;
+
+/// `id` of a login that is not root, also if the simulation runs as root.
+const ORDINARY_ID: &str = r#"#!/bin/sh
+PATH=/usr/bin:/bin
+if [ -z "$SUDO_USER" ] && [ "$(id -u)" = 0 ]; then
+    case $1 in -u) exec echo 1000 ;; -un) exec echo "$USER" ;; esac
+fi
+exec id "$@"
+"#;
+
+/// Runs the command as it is, and allows everything.
 const SUDO: &str = r#"#!/bin/sh
+list=
 while [ $# -gt 0 ]; do
     case $1 in
-    -l) exit 0 ;;
+    -l | -ll) list=yes; shift ;;
     -C | -D | -g | -h | -p | -R | -r | -T | -t | -U | -u) shift; [ $# -eq 0 ] || shift ;;
     --) shift; break ;;
     -*) shift ;;
@@ -36,11 +58,19 @@ while [ $# -gt 0 ]; do
     esac
 done
 [ $# -gt 0 ] || exit 0
+if [ -n "$list" ]; then
+    path=$(command -v "$1") || { echo "sudo: $1: command not found" >&2; exit 1; }
+    shift
+    exec echo "$path" "$@"
+fi
+export SUDO_USER="$USER"
 exec "$@"
 "#;
 
-/// Lets everybody reboot.
-const PKCHECK: &str = "#!/bin/sh\nexit 0\n";
+/// Allows everything, but for an ordinary login without sudo.
+const PKCHECK: &str = r#"#!/bin/sh
+[ ! -e "$QUORATE_TEST_PROC/ordinary-login" ] || [ -n "$SUDO_USER" ]
+"#;
 
 /// The folder of a node's programs.
 pub(crate) fn bin(root: &Path, node: usize) -> PathBuf {
@@ -80,8 +110,17 @@ pub(crate) fn install(root: &Path, node: usize, cqlsh: bool) -> std::io::Result<
         install_tool(root, node, "cqlsh")?;
     }
     machine::boots(&proc(root, node), true)?;
+    // The machine runs systemd, and `service` is its own and no wrapper.
+    fs::create_dir_all(proc(root, node).join("run/systemd/system"))?;
+    std::os::unix::fs::symlink(&bin, proc(root, node).join("sbin"))?;
     write_program(&bin.join("pkcheck"), PKCHECK.as_bytes())?;
     write_program(&bin.join("sudo"), SUDO.as_bytes())
+}
+
+/// Makes the node's login an ordinary one, which controls the service only through sudo.
+pub(crate) fn restrict(root: &Path, node: usize) -> std::io::Result<()> {
+    write_program(&bin(root, node).join("id"), ORDINARY_ID.as_bytes())?;
+    fs::write(proc(root, node).join("ordinary-login"), "")
 }
 
 /// (Re)places one program that asks the simulator.
@@ -96,6 +135,9 @@ pub(crate) fn install_tool(root: &Path, node: usize, tool: &str) -> std::io::Res
         text.push(b'\n');
     }
     text.extend(format!("tool={tool}\nnode={node}").bytes());
+    if matches!(tool, "service" | "systemctl") {
+        text.extend_from_slice(AUTHORISE.as_bytes());
+    }
     text.extend_from_slice(CALL.as_bytes());
     write_program(&bin(root, node).join(tool), &text)
 }

@@ -43,6 +43,9 @@ pub(crate) async fn service(world: &World, node: usize, argv: &[String]) -> Repl
 pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> Reply {
     let words: Vec<&str> =
         argv.iter().map(String::as_str).filter(|word| !word.starts_with('-')).collect();
+    if words.first() == Some(&"show") {
+        return show(world, node, words.last().copied().unwrap_or_default());
+    }
     let quiet = argv.iter().any(|word| word == "-q" || word == "--quiet");
     let (action, unit) = match words.as_slice() {
         [action, unit] => (*action, unit.trim_end_matches(".service")),
@@ -91,6 +94,17 @@ pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> Re
         }
         _ => Reply::of(1, "", format!("Unknown command verb '{action}'.\n")),
     }
+}
+
+/// Answers `systemctl show` with the two properties that say whether a unit exists and runs.
+fn show(world: &World, node: usize, unit: &str) -> Reply {
+    let (load, active) = match (unit.trim_end_matches(".service"), phase(world, node)) {
+        ("cassandra", Phase::Down) => ("loaded", "inactive"),
+        ("cassandra", Phase::Stopping) => ("loaded", "deactivating"),
+        ("cassandra", _) => ("loaded", "active"),
+        _ => ("not-found", "inactive"),
+    };
+    Reply::out(format!("LoadState={load}\nActiveState={active}\n"))
 }
 
 fn phase(world: &World, node: usize) -> Phase {

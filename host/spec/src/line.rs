@@ -171,6 +171,7 @@ impl Spec {
         line.values("--between", order.windows.between.iter().map(ToString::to_string));
         line.values("--not-between", order.windows.not_between.iter().map(ToString::to_string));
         line.flag("--ignore-down-nodes", order.ignore_down_nodes);
+        line.flag("--allow-long-down", order.allow_long_down);
         line.values(
             "--keep",
             guarantee.keep.iter().map(|keep| match &keep.keyspace {

@@ -39,6 +39,9 @@ pub struct Order {
     pub windows: Windows,
     /// Targets that are down are skipped.
     pub ignore_down_nodes: bool,
+    /// Targets may start that have been down longer than `gc_grace_seconds`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub allow_long_down: bool,
 }
 
 impl Default for Order {
@@ -55,6 +58,7 @@ impl Default for Order {
             node_done_pause_ms: 0,
             windows: Windows::default(),
             ignore_down_nodes: false,
+            allow_long_down: false,
         }
     }
 }

@@ -68,6 +68,7 @@ impl Output {
     }
 
     /// The last line that isn't blank, without control characters and cut after 200 characters.
+    /// systemd's closing "See … for details." is ignored if another line comes before it.
     pub fn last_line(&self) -> Option<String> {
         match self.is_truncated() && !self.tail.is_empty() {
             true => last_line(&String::from_utf8_lossy(&self.tail)),
@@ -82,7 +83,10 @@ impl Output {
 }
 
 fn last_line(text: &str) -> Option<String> {
-    let line = text.lines().map(str::trim).rfind(|line| !line.is_empty())?;
+    let mut lines = text.lines().map(str::trim).rev().filter(|line| !line.is_empty());
+    let last = lines.next()?;
+    let is_pointer = last.starts_with("See ") && last.ends_with(" for details.");
+    let line = lines.next().filter(|_| is_pointer).unwrap_or(last);
     let line: String = line.chars().filter(|c| !c.is_control()).take(200).collect();
     (!line.is_empty()).then_some(line)
 }
@@ -207,6 +211,19 @@ mod tests {
         finished.stderr = Output::default();
         finished.exit = Exit::Signal(9);
         assert_eq!(finished.describe(), "signal 9");
+    }
+
+    #[test]
+    fn reason_before_systemd_pointer_is_the_last_line() {
+        let reason = "Failed to stop cassandra.service: Access denied";
+        for pointer in [
+            "See system logs and 'systemctl status cassandra.service' for details.",
+            "See \"systemctl status cassandra.service\" and \"journalctl -xe\" for details.",
+        ] {
+            let both = Output::whole(format!("{reason}\n{pointer}\n"));
+            assert_eq!(both.last_line().as_deref(), Some(reason));
+            assert_eq!(Output::whole(pointer).last_line().as_deref(), Some(pointer));
+        }
     }
 
     #[test]

@@ -53,6 +53,10 @@ pub(crate) struct OrderArgs {
     /// Skip targets that are down; they still count as out
     #[arg(long)]
     pub(crate) ignore_down_nodes: bool,
+    /// Also run on targets that have been down longer than gc_grace_seconds; if they start, deleted
+    /// rows may come back
+    #[arg(long)]
+    pub(crate) allow_long_down: bool,
     #[command(flatten)]
     pub(crate) guarantee: GuaranteeArgs,
     /// What the command does to its node [default: as the command says]

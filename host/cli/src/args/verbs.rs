@@ -106,6 +106,10 @@ pub(crate) enum TopologyOutput {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DoctorArgs {
+    /// Check that this command can stop and start Cassandra, as jobs do before they drain a node
+    /// [default: service cassandra {verb}]
+    #[arg(long, value_name = "COMMAND")]
+    pub(crate) service: Option<String>,
     /// In which form
     #[arg(long, value_enum, default_value_t = Output::Text)]
     pub(crate) output: Output,
@@ -166,6 +170,19 @@ pub(crate) struct ContinueArgs {
     /// still runs of it there is ended first. May be repeated
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     pub(crate) retry: Vec<String>,
+    /// From now on, stop and start Cassandra with this command; {verb} becomes stop or start
+    #[arg(long, value_name = "COMMAND")]
+    pub(crate) service: Option<String>,
+    /// From now on, run everything on the nodes under sudo, as root or as USER
+    #[arg(long, value_name = "USER", num_args = 0..=1, require_equals = true, alias = "use-sudo")]
+    pub(crate) sudo: Option<Option<String>>,
+    /// More words for sudo, such as '-g cassandra'
+    #[arg(long, value_name = "WORDS", requires = "sudo", allow_hyphen_values = true)]
+    pub(crate) sudo_args: Option<String>,
+    /// This time, start nodes that have been down longer than gc_grace_seconds; deleted rows may
+    /// come back
+    #[arg(long)]
+    pub(crate) allow_long_down: bool,
     /// Go on with a job that was cancelled
     #[arg(long)]
     pub(crate) reopen: bool,

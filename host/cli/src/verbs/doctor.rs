@@ -22,7 +22,7 @@ pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, Error> {
             say("");
         }
         let Examined { keys, look, troubles, unsettled, notes } =
-            survey.examine(place, now()).await?;
+            survey.examine(place, now(), args.service.as_deref()).await?;
         let view = DoctorView {
             topology: &cluster.topology,
             keys: &keys,

@@ -3,12 +3,13 @@ use super::{NodeCalls, other};
 use crate::{
     Questions,
     clock_wait::until,
+    preflight::service,
     rounds::{schema_of, statuses},
 };
 use quorate_contract::{Condition, LiveFacts, NodeFacts, NodeState, WaitResult};
 use quorate_ports::{CallError, ClusterError, ClusterFault, Gauge, NodeHost};
 use quorate_ring::{NodeId, NodeStatus};
-use quorate_schedule::{Excess, observers};
+use quorate_schedule::{Excess, ServiceIssue, observers};
 
 /// The longest pause between two questions, in milliseconds: each may start a JVM on the node.
 const LONGEST_PAUSE_MS: u64 = 30_000;
@@ -40,6 +41,9 @@ impl NodeCalls {
         }
         let (clock, limit_ms) = (&*self.journal.clock, timeout_ms.unwrap_or(u64::MAX));
         let began = clock.now();
+        if matches!(condition, Condition::ServiceControllable {}) {
+            self.check_service().await?;
+        }
         while let Err(why) = self.holds(condition).await {
             if clock.now().saturating_sub(began) >= limit_ms {
                 return Err(CallError::NotHealthy { limit_ms, gate: condition.to_string(), why });
@@ -109,12 +113,34 @@ impl NodeCalls {
                 Err(error) => Err(told(error)),
                 Ok(_) => Err("its Cassandra answers".into()),
             },
+            // `poll` has checked it: waiting would not change the answer.
+            Condition::ServiceControllable {} => Ok(()),
             Condition::Reachable {} => self.boot(&target().await?).await.map(drop),
             Condition::BootChanged { from } => match self.boot(&target().await?).await? {
                 None => Err("it doesn't tell one boot from another".into()),
                 Some(boot) if boot == *from => Err("it wasn't started anew".into()),
                 Some(_) => Ok(()),
             },
+        }
+    }
+
+    /// Fails if the job's `--service` is certain to fail on the node. The preflight has warned of
+    /// what can't be checked.
+    async fn check_service(&self) -> Result<(), CallError> {
+        let has_other_environment =
+            self.variables.iter().any(|(name, _)| service::VARIABLES.contains(&name.as_str()));
+        let query = self.service.as_deref().and_then(service::query);
+        let Some(query) = query.filter(|_| self.tells.is_none() && !has_other_environment) else {
+            return Ok(());
+        };
+        let target = self.target_again().await.map_err(|error| other("transport", told(error)))?;
+        let answer = self.insist(|| self.transport.query(&target, query.clone())).await;
+        let answer = answer.map_err(|error| other("transport", error.to_string()))?;
+        match service::issues(&answer).into_iter().find(ServiceIssue::is_certain) {
+            Some(ServiceIssue { text, hint, .. }) => {
+                Err(other("service", format!("Cassandra was not stopped: {text}; {hint}")))
+            }
+            None => Ok(()),
         }
     }
 

@@ -220,7 +220,9 @@ fn nothing_listens<H: Host + Nodetool>(node: &Node<H>) -> bool {
     let told = node.nodetool(["version"]).finish();
     told.is_ok_and(|told| {
         let text = [told.stderr.head, told.stderr.tail].concat();
-        String::from_utf8_lossy(&text).contains("Connection refused")
+        let is_refusal =
+            |line: &str| line.contains("Failed to connect") && line.contains("Connection refused");
+        String::from_utf8_lossy(&text).lines().any(is_refusal)
     })
 }
 

@@ -45,9 +45,11 @@ fn late() -> Reply {
 fn up(rest: impl IntoIterator<Item = (&'static str, Reply)>) -> Scripted {
     let first = [
         (CHECKS, machine("b1", true)),
+        ("wait service-controllable", healthy()),
         ("nodetool disablebinary --force", ok()),
         ("nodetool drain", ok()),
         ("shell service cassandra stop", ok()),
+        ("wait stopped", Reply::Node(facts("DN"))),
         ("shell sync", ok()),
     ];
     Scripted::new(first.into_iter().chain(rest))
@@ -82,7 +84,9 @@ fn a_machine_that_cannot_be_rebooted_keeps_its_cassandra() {
 fn a_machine_whose_cassandra_is_down_is_rebooted_all_the_same() {
     let host = Scripted::new([
         ("script [] sudo reboot", machine("b1", true)),
+        ("wait service-controllable", healthy()),
         ("shell svc stop", exit(1, "not running")),
+        ("refresh n1", away()),
         ("shell sync", ok()),
         ("script [] b1 sudo reboot", ok()),
         (LOOKS, machine("b2", true)),
@@ -219,7 +223,9 @@ fn what_no_start_of_the_machine_mounts_is_told_before_anything_is_stopped() {
     for (flag, back) in [("ignore-mounts", machine("b2", false)), ("await-mounts", seen("b2"))] {
         let host = Scripted::new([
             (CHECKS, seen("b1")),
+            ("wait service-controllable", healthy()),
             ("shell service cassandra stop", ok()),
+            ("wait stopped", Reply::Node(facts("DN"))),
             ("shell sync", ok()),
             (REBOOTS, ok()),
             (LOOKS, back),
@@ -236,7 +242,9 @@ fn what_no_start_of_the_machine_mounts_is_told_before_anything_is_stopped() {
 fn a_cassandra_that_was_down_stays_so_where_the_reboot_is_refused() {
     let host = Scripted::new([
         (CHECKS, machine("b1", false)),
+        ("wait service-controllable", healthy()),
         ("shell service cassandra stop", ok()),
+        ("wait stopped", Reply::Node(facts("DN"))),
         ("shell sync", ok()),
         (REBOOTS, exit(1, "Access denied")),
         (LOOKS, machine("b1", false)),
@@ -250,7 +258,9 @@ fn a_cassandra_that_was_down_stays_so_where_the_reboot_is_refused() {
 fn a_cassandra_that_is_down_gets_what_should_have_been_mounted() {
     let host = Scripted::new([
         (CHECKS, machine("b1", false)),
+        ("wait service-controllable", healthy()),
         ("shell service cassandra stop", ok()),
+        ("wait stopped", Reply::Node(facts("DN"))),
         ("shell sync", ok()),
         (REBOOTS, ok()),
         (LOOKS, machine("b2", false)),

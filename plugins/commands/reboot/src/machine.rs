@@ -154,10 +154,14 @@ mod tests {
         std::fs::create_dir_all(&random).unwrap();
         std::fs::write(random.join("boot_id"), "b1\n").unwrap();
         let mounts = "proc /proc proc rw 0 0\n/dev/vda1 / ext4 rw 0 0\n/dev/vdb /a\\040b xfs rw 0 0\n\
-                      tank/a /tank zfs rw 0 0\n/dev/vdb /bound xfs rw 0 0\n";
+                      tank/a /tank zfs rw 0 0\n/dev/vdb /bound xfs rw 0 0\n\
+                      /dev/vdd /data/1 xfs rw 0 0\n/dev/vde /data2 xfs rw 0 0\n\
+                      /dev/vdf /a\\0111 xfs rw 0 0\n";
         std::fs::write(proc.join("mounts"), mounts).unwrap();
         let fstab = "# a comment\n\nUUID=1 / ext4 defaults 0 1\n/dev/vdc /spare xfs noauto 0 0\n\
                      UUID=2 none swap sw 0 0\n/a /bound none bind 0 0\n\
+                     UUID=3 /data//1/ xfs rw\nUUID=4 /proc/self/root/dev/../data2 xfs rw\n\
+                     UUID=5 /a\\0111/ xfs rw\n\
                      LABEL=x /lazy ext4 noauto,x-systemd.automount 0 0\n/dev/vdb /a\\040b xfs";
         std::fs::write(proc.join("fstab"), fstab).unwrap();
         let mut sh = std::process::Command::new("sh");
@@ -175,8 +179,8 @@ mod tests {
         let machine = Machine::read(&told);
         assert!(machine.boot.starts_with("b1:"), "{told}");
         let points = |set: &BTreeSet<String>| set.iter().cloned().collect::<Vec<_>>().join(" | ");
-        assert_eq!(points(&machine.mounts), "/ | /a b | /bound | /tank");
-        assert_eq!(points(&machine.listed), "/ | /a b | /lazy");
+        assert_eq!(points(&machine.mounts), "/ | /a\t1 | /a b | /bound | /data/1 | /data2 | /tank");
+        assert_eq!(points(&machine.listed), "/ | /a\t1 | /a b | /data/1 | /data2 | /lazy");
         assert!(["/bound", "/tank"].iter().all(|point| machine.units.contains(*point)), "{told}");
     }
 

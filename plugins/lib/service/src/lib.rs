@@ -7,8 +7,8 @@ mod words;
 pub use words::split;
 
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Condition, Failure, Host, Node, NodeFacts, NodeFactsExt,
-    Nodetool, OnLost, Shell, argument,
+    Args, Argument, ArgumentKind, Condition, Failure, Finished, Host, Node, NodeFacts,
+    NodeFactsExt, Nodetool, OnLost, Shell, argument,
 };
 
 const SERVICE: &str = "service cassandra {verb}";
@@ -20,6 +20,20 @@ const CLOSE: [&str; 2] = ["disablebinary", "--force"];
 const CLOSE_SINCE: u32 = 5;
 /// How long a Cassandra may still answer after its service was told to stop.
 const STOP_MS: u64 = 120_000;
+/// How long one wait for the stop lasts before the node is asked what still answers.
+const STOP_STEP_MS: u64 = 5_000;
+/// Words by which systemd, init scripts and the kernel refuse a login, in lower case.
+const DENIALS: [&str; 6] = [
+    "access denied",
+    "authentication required",
+    "permission denied",
+    "not permitted",
+    "be root",
+    "as root",
+];
+
+/// The code of a failure that another `--service`, or `--sudo`, can fix.
+pub const REFUSED: &str = "service";
 
 /// The argument `--service`, split into words.
 pub struct Service(Vec<String>);
@@ -59,8 +73,28 @@ impl Service {
         self.0.iter().map(|word| word.replace(VERB, verb)).collect()
     }
 
-    /// Stops the node's Cassandra; one that is up is drained first where `drains` says so. Of a
-    /// node that is down already it is only logged that its service can't be stopped.
+    /// Checks that this login can stop and start the service on the node: the program exists, the
+    /// login may run it, and the unit or init script exists. Changes nothing.
+    ///
+    /// The host makes the check, with the job's `--service`, so a command needs no grant for it.
+    ///
+    /// # Errors
+    /// The stop or the start is certain to fail (code [`REFUSED`]), or the node can't be reached.
+    pub fn check<H: Host>(&self, node: &Node<H>) -> Result<(), Failure> {
+        match node.host().wait(&Condition::ServiceControllable {}, None) {
+            Ok(_) => Ok(()),
+            Err(error) if error.code == REFUSED => Err(error.into()),
+            Err(error) if error.code == "invalid" => {
+                node.warn("this quorate is too old to check the service before it is stopped");
+                Ok(())
+            }
+            Err(error) => Err(Failure::from(error).because("cannot check the service")),
+        }
+    }
+
+    /// Checks the service, stops the node's Cassandra, and verifies that it is gone. A node that is
+    /// up is drained first if `drains` says so. A stop that fails is only logged if Cassandra is
+    /// gone all the same, so that the caller starts it again.
     ///
     /// # Errors
     /// The step that failed. After the drain, the message says that the node is drained.
@@ -69,30 +103,39 @@ impl Service {
         node: &Node<H>,
         drains: bool,
     ) -> Result<(), Failure> {
-        let up = node.facts().is_up();
-        let drained = up && drains;
-        if drained {
-            drain(node)?;
+        self.check(node)?;
+        if !(drains && node.facts().is_up()) {
+            return self.stop(node, false);
         }
+        drain(node)?;
+        let what = "Cassandra is drained on this node and serves nobody until it is restarted";
+        self.stop(node, true).map_err(|failure| failure.because(what))
+    }
+
+    fn stop<H: Host + Shell>(&self, node: &Node<H>, drained: bool) -> Result<(), Failure> {
         node.progress("stopping");
+        let line = self.argv("stop").join(" ");
         // A service that is told twice to stop, or to start, does it once: what got lost may be
         // repeated.
-        let stop = node.shell(self.argv("stop")).on_lost(OnLost::Again);
-        if drained {
-            let what = "Cassandra is drained on this node and serves nobody until it is restarted";
-            stop.check().map_err(|failure| failure.because(what))?;
-        } else if up {
-            stop.check()?;
-        } else {
-            let stopped = stop.finish()?;
-            if !stopped.succeeded() {
-                let what = stopped.describe();
+        let stopped = node.shell(self.argv("stop")).on_lost(OnLost::Again).finish()?;
+        if stopped.succeeded() {
+            return verify_stop(node, &line, drained);
+        }
+        let what = stopped.describe();
+        if !node.facts().is_up() {
+            // A node that an earlier attempt drained is down too, and its process still runs.
+            let mode = node.refresh().ok().and_then(|facts| facts.live?.mode);
+            if mode.as_deref() != Some("DRAINED") {
                 node.warn(&format!(
                     "the node was down already; its service wasn't stopped: {what}"
                 ));
+                return Ok(());
             }
+        } else if node.wait(Condition::Stopped {}, Some(0)).is_ok() {
+            node.warn(&format!("Cassandra has stopped, although {line} failed: {what}"));
+            return Ok(());
         }
-        Ok(())
+        Err(failed(&line, &stopped))
     }
 
     /// Starts the node's Cassandra; one that runs goes on.
@@ -102,8 +145,12 @@ impl Service {
     pub fn bring_up<H: Host + Shell>(&self, node: &Node<H>) -> Result<(), Failure> {
         node.progress("starting");
         let start = node.shell(self.argv("start")).on_lost(OnLost::Again);
-        start.check().map_err(|failure| failure.because("Cassandra is stopped on this node"))?;
-        Ok(())
+        let failure = match start.finish() {
+            Ok(started) if started.succeeded() => return Ok(()),
+            Ok(started) => failed(&self.argv("start").join(" "), &started),
+            Err(failure) => failure,
+        };
+        Err(failure.because("Cassandra is stopped on this node"))
     }
 
     /// Stops a Cassandra that may run, be half started or be dead, without a drain. Some services
@@ -117,9 +164,50 @@ impl Service {
         if !stopped.succeeded() {
             node.warn(&format!("the service's stop failed: {}", stopped.describe()));
         }
-        node.wait(Condition::Stopped {}, Some(STOP_MS))?;
-        Ok(())
+        match node.wait(Condition::Stopped {}, Some(STOP_MS)) {
+            Err(failure) if !stopped.succeeded() => {
+                Err(failure.because(failed(&self.argv("stop").join(" "), &stopped)))
+            }
+            waited => waited.map(drop),
+        }
     }
+}
+
+/// Waits until the process is gone, after a stop that reported success. Fails only if the old
+/// process certainly still runs.
+fn verify_stop<H: Host>(node: &Node<H>, line: &str, drained: bool) -> Result<(), Failure> {
+    for _ in 0..STOP_MS / STOP_STEP_MS {
+        let unconfirmed = match node.wait(Condition::Stopped {}, Some(STOP_STEP_MS)) {
+            Err(failure) if failure.code == "timed-out" => failure,
+            waited => return waited.map(drop),
+        };
+        // A nodetool that runs in Cassandra's container is gone with it, and never says "stopped".
+        let Ok(facts) = node.refresh() else {
+            node.warn(&format!("Cassandra no longer answers, but may still run: {unconfirmed}"));
+            return Ok(());
+        };
+        // A drained process never serves again: a supervisor has started a new one.
+        if drained && facts.live.is_some_and(|live| live.serving == Some(true)) {
+            return Ok(());
+        }
+    }
+    let message = format!(
+        "{line} reported success, but Cassandra still runs after {} s. If it was started by hand \
+         or by another service, stop it that way, or name that service with --service",
+        STOP_MS / 1000
+    );
+    Err(Failure::new(REFUSED, message))
+}
+
+/// Describes a stop or start that failed, with the fix if the login wasn't allowed to run it.
+fn failed(line: &str, finished: &Finished) -> Failure {
+    let what = finished.describe();
+    let lower = what.to_lowercase();
+    if DENIALS.iter().any(|denial| lower.contains(denial)) {
+        let hint = "this login may not control the service: try --sudo";
+        return Failure::new(REFUSED, format!("{line}: {what} ({hint})"));
+    }
+    Failure::new("exit", format!("{line}: {what}"))
 }
 
 /// Whether a node's drain would refuse requests on connections that it still holds open.

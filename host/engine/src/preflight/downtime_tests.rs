@@ -1,0 +1,134 @@
+//! Runs `downtime.sh` on the files of a made-up package installation.
+use super::*;
+use std::{
+    fs::{self, File},
+    process::Command,
+    time::{SystemTime, UNIX_EPOCH},
+};
+use tempfile::TempDir;
+
+const LOG: &str = "var/log/cassandra/system.log";
+const SEGMENT: &str = "var/lib/cassandra/commitlog/CommitLog-7-1.log";
+const NEW_SEGMENT: &str = "var/lib/cassandra/commitlog/CommitLog-7-2.log";
+const HOUR: u64 = 3600;
+
+struct Node(TempDir);
+
+impl Node {
+    fn new() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
+    fn write(&self, path: &str, seconds_ago: u64, text: &str) {
+        let path = self.0.path().join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, text).unwrap();
+        let time = SystemTime::now() - Duration::from_secs(seconds_ago);
+        File::options().write(true).open(path).unwrap().set_modified(time).unwrap();
+    }
+
+    fn verdict(&self, gc_grace: &GcGrace) -> Verdict {
+        let output = Command::new("sh")
+            .args(["-c", include_str!("downtime.sh"), "sh", ""])
+            .env_clear()
+            .envs([("PATH", "/usr/bin:/bin"), ("TZ", "UTC")])
+            .env("QUORATE_TEST_PROC", self.0.path())
+            .output()
+            .unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stderr), "");
+        Downtime::parse(&String::from_utf8_lossy(&output.stdout)).verdict(gc_grace)
+    }
+
+    fn expect_too_long(&self, age: &str) {
+        let verdict = self.verdict(&None);
+        let expected = format!("has been down for {age}, longer than gc_grace_seconds (10 days");
+        assert!(matches!(&verdict, Verdict::TooLong(t) if t.starts_with(&expected)), "{verdict:?}");
+    }
+}
+
+fn line(seconds_ago: u64, text: &str) -> String {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+    let time = quorate_views::date_time((now - seconds_ago) * 1000);
+    format!("INFO  [main] {time}:00,123 CassandraDaemon.java:1 - {text}\n")
+}
+
+/// A run that began 100 days ago and logged its last line so long ago.
+fn served_until(seconds_ago: u64) -> String {
+    line(100 * DAY, "Configuration location: file:/etc/cassandra/cassandra.yaml")
+        + &line(100 * DAY, "Startup complete")
+        + &line(seconds_ago, "Redistributing index summaries")
+}
+
+fn failed_start(seconds_ago: u64) -> String {
+    line(seconds_ago, "Configuration location: file:/etc/cassandra/cassandra.yaml")
+        + &line(seconds_ago, "Exception encountered during startup")
+}
+
+#[test]
+fn age_is_held_against_hint_window_and_gc_grace() {
+    let node = Node::new();
+    node.write(SEGMENT, HOUR, "");
+    assert_eq!(node.verdict(&None), Verdict::Harmless);
+    let short = Some((600, "shop.queue".to_owned()));
+    let text =
+        "has been down for 60 minutes, longer than gc_grace_seconds (10 minutes, shop.queue)";
+    assert_eq!(node.verdict(&short), Verdict::TooLong(text.into()));
+    node.write(SEGMENT, 5 * HOUR, "");
+    assert!(matches!(node.verdict(&None), Verdict::Warn(text) if text.contains("needs a repair")));
+    for yaml in ["max_hint_window: 1d # long\n", "max_hint_window_in_ms: 21600000\n"] {
+        node.write("etc/cassandra/cassandra.yaml", 0, yaml);
+        assert_eq!(node.verdict(&None), Verdict::Harmless, "{yaml}");
+    }
+    node.write(SEGMENT, 40 * DAY, "");
+    node.expect_too_long("40 days");
+}
+
+#[test]
+fn commit_log_is_found_through_the_yaml() {
+    let node = Node::new();
+    let yaml = format!("commitlog_directory: '{}/a b'\r\n", node.0.path().display());
+    node.write("etc/cassandra/cassandra.yaml", 0, &yaml);
+    node.write("a b/CommitLog-7-1.log", 11 * DAY, "");
+    node.expect_too_long("11 days");
+}
+
+#[test]
+fn failed_start_does_not_make_node_fresh() {
+    let node = Node::new();
+    node.write(NEW_SEGMENT, HOUR, "");
+    node.write(LOG, HOUR, &(served_until(40 * DAY) + &failed_start(DAY) + &failed_start(HOUR)));
+    node.expect_too_long("40 days");
+    let bound = line(HOUR, "Cassandra version: 4.1.9")
+        + &line(HOUR, "Starting listening for CQL clients on /10.0.0.1:9042")
+        + &line(HOUR, "Exception encountered during startup");
+    node.write(LOG, HOUR, &(served_until(40 * DAY) + &bound));
+    node.expect_too_long("40 days");
+    node.write(LOG, HOUR, &(failed_start(12 * DAY) + &failed_start(HOUR)));
+    node.expect_too_long("at least 12 days");
+    node.write(SEGMENT, 30 * DAY, "");
+    node.expect_too_long("30 days");
+}
+
+#[test]
+fn log_rotation_does_not_make_node_fresh() {
+    let node = Node::new();
+    node.write(LOG, 0, "");
+    node.write(&format!("{LOG}.1"), HOUR, &served_until(40 * DAY));
+    node.expect_too_long("40 days");
+    node.write(LOG, 0, &failed_start(0));
+    node.expect_too_long("40 days");
+}
+
+#[test]
+fn start_that_completed_resets_the_age() {
+    let node = Node::new();
+    let again = line(HOUR, "Cassandra version: 5.0.4") + &line(HOUR, "Startup complete");
+    node.write(LOG, 0, &(served_until(40 * DAY) + &failed_start(DAY) + &again + &failed_start(0)));
+    assert_eq!(node.verdict(&None), Verdict::Harmless);
+}
+
+#[test]
+fn unknown_age_is_reported() {
+    let verdict = Node::new().verdict(&None);
+    assert!(matches!(&verdict, Verdict::Warn(t) if t.starts_with("cannot tell")), "{verdict:?}");
+}

@@ -1,0 +1,295 @@
+use super::*;
+use quorate_sdk::{
+    CallError, NodeFacts, OnLost,
+    testing::{Reply, Scripted, args, exit, facts, ok},
+};
+use serde_json::json;
+
+fn healthy() -> Reply {
+    Reply::Node(facts("UN"))
+}
+
+fn gone() -> Reply {
+    Reply::Node(facts("DN"))
+}
+
+fn still_answers() -> Reply {
+    Reply::Error(CallError::timed_out(5_000))
+}
+
+fn no_answer() -> Reply {
+    Reply::Error(CallError::new("nodetool", "no such container"))
+}
+
+fn drained() -> Reply {
+    let live = json!({"mode": "DRAINED", "serving": false});
+    Reply::Node(NodeFacts { live: serde_json::from_value(live).unwrap(), ..facts("DN") })
+}
+
+/// A host whose service passes the check, and that then expects these calls.
+fn checked(calls: impl IntoIterator<Item = (&'static str, Reply)>) -> Scripted {
+    Scripted::new([("wait service-controllable", healthy())].into_iter().chain(calls))
+}
+
+/// A node that is up and runs this release.
+fn of(host: &Scripted, version: Option<&str>) -> Node<Scripted> {
+    let node = host.node("UN");
+    let version = version.map(str::to_owned);
+    Node::new(host.clone(), NodeFacts { version, ..facts("UN") }, node.context().clone())
+}
+
+#[test]
+fn a_node_is_drained_stopped_started_and_waited_for() {
+    let host = checked([
+        ("nodetool disablebinary --force", ok()),
+        ("nodetool drain", ok()),
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", gone()),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", healthy()),
+    ]);
+    let end = run(&host.node("UN"), &args([("wait-timeout", json!(60_000))]));
+    assert_eq!(end, Ok(Outcome::done("restarted, healthy after 42 s, 5.0.4")));
+    assert_eq!(
+        host.lines(),
+        [
+            "> closing clients' connections",
+            "> draining",
+            "> stopping",
+            "> starting",
+            "> waiting until healthy"
+        ]
+    );
+    assert_eq!(host.limits(), [None, None, None, Some(5_000), Some(60_000)]);
+    assert!(host.requests().iter().all(|request| request.options.on_lost == OnLost::Again));
+    host.assert_finished();
+}
+
+#[test]
+fn a_node_that_is_down_is_not_drained_and_may_refuse_to_stop() {
+    let host = checked([
+        ("shell service cassandra stop", exit(1, "not running\n")),
+        ("refresh n1", no_answer()),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", healthy()),
+    ]);
+    run(&host.node("DN"), &args([])).unwrap();
+    assert_eq!(
+        host.lines()[1],
+        "warn: the node was down already; its service wasn't stopped: exit status 1: not running"
+    );
+    host.assert_finished();
+}
+
+#[test]
+fn before_5_0_and_where_the_release_is_unknown_the_drain_closes_connections() {
+    for version in [Some("3.0.29"), Some("3.11.17"), Some("4.1.9"), Some("odd"), None] {
+        let host = checked([
+            ("nodetool drain", ok()),
+            ("shell service cassandra stop", ok()),
+            ("wait stopped", gone()),
+            ("shell service cassandra start", ok()),
+            ("wait healthy", healthy()),
+        ]);
+        run(&of(&host, version), &args([])).unwrap();
+        host.assert_finished();
+    }
+    for version in ["5.0.4", "5.0-rc1", "5.1-SNAPSHOT", "6.0", "10.0.0"] {
+        let lost = Reply::Error(CallError::lost("the node was rebooted"));
+        let host = checked([
+            ("nodetool disablebinary --force", ok()),
+            ("nodetool drain", lost),
+            ("nodetool enablebinary", ok()),
+        ]);
+        run(&of(&host, Some(version)), &args([])).unwrap_err();
+        host.assert_finished();
+    }
+}
+
+#[test]
+fn a_failing_drain_leaves_the_node_running() {
+    let refused = || exit(1, "Connection refused");
+    let host = checked([("nodetool drain", refused())]);
+    let failure = run(&of(&host, Some("4.1.9")), &args([])).unwrap_err();
+    let drain = "nodetool drain: exit status 1: Connection refused";
+    assert_eq!(failure, Failure::new("exit", drain));
+    host.assert_finished();
+
+    let host = checked([
+        ("nodetool disablebinary --force", ok()),
+        ("nodetool drain", refused()),
+        ("nodetool enablebinary", ok()),
+    ]);
+    let failure = run(&host.node("UN"), &args([])).unwrap_err();
+    assert_eq!(failure, Failure::new("exit", drain));
+    assert_eq!(host.lines().last().unwrap(), "> letting clients in again");
+    host.assert_finished();
+}
+
+#[test]
+fn clients_that_stay_shut_out_are_told_of() {
+    let host = checked([
+        ("nodetool disablebinary --force", Reply::Error(CallError::lost("no answer"))),
+        ("nodetool drain", exit(1, "Connection refused")),
+        ("nodetool enablebinary", exit(2, "the node is draining")),
+    ]);
+    let failure = run(&host.node("UN"), &args([])).unwrap_err();
+    assert_eq!(
+        failure,
+        Failure::new(
+            "exit",
+            "clients may be shut out \
+             (nodetool enablebinary: exit status 2: the node is draining): \
+             nodetool drain: exit status 1: Connection refused"
+        )
+    );
+    host.assert_finished();
+}
+
+#[test]
+fn where_closing_connections_fails_the_drain_does_it() {
+    let host = checked([
+        ("nodetool disablebinary --force", exit(1, "unexpected")),
+        ("nodetool drain", ok()),
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", gone()),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", healthy()),
+    ]);
+    run(&host.node("UN"), &args([])).unwrap();
+    assert_eq!(
+        host.lines()[1],
+        "warn: the drain closes clients' connections itself: \
+         nodetool disablebinary --force: exit status 1: unexpected"
+    );
+    host.assert_finished();
+}
+
+#[test]
+fn a_drained_node_that_does_not_stop_is_said_to_serve_nobody() {
+    let host = checked([
+        ("nodetool disablebinary --force", ok()),
+        ("nodetool drain", ok()),
+        ("shell service cassandra stop", exit(5, "timeout")),
+        ("wait stopped", still_answers()),
+    ]);
+    let failure = run(&host.node("UN"), &args([])).unwrap_err();
+    assert_eq!(
+        failure.message,
+        "Cassandra is drained on this node and serves nobody until it is restarted: \
+         service cassandra stop: exit status 5: timeout"
+    );
+    host.assert_finished();
+}
+
+#[test]
+fn a_node_that_is_up_and_does_not_stop_is_not_started() {
+    let host = checked([("shell svc stop", exit(5, "timeout")), ("wait stopped", still_answers())]);
+    let given = args([("no-drain", json!(true)), ("service", json!("svc {verb}"))]);
+    let failure = run(&host.node("UN"), &given).unwrap_err();
+    assert_eq!(failure, Failure::new("exit", "svc stop: exit status 5: timeout"));
+    host.assert_finished();
+}
+
+#[test]
+fn a_node_that_does_not_start_is_said_to_be_stopped() {
+    let host = checked([
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", gone()),
+        ("shell service cassandra start", exit(1, "bad yaml")),
+    ]);
+    let failure = run(&host.node("UN"), &args([("no-drain", json!(true))])).unwrap_err();
+    assert_eq!(
+        failure.message,
+        "Cassandra is stopped on this node: service cassandra start: exit status 1: bad yaml"
+    );
+}
+
+#[test]
+fn a_node_that_does_not_become_healthy_in_time_fails() {
+    let host = checked([
+        ("nodetool disablebinary --force", ok()),
+        ("nodetool drain", ok()),
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", gone()),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", Reply::Error(CallError::timed_out(60_000))),
+    ]);
+    let failure = run(&host.node("UN"), &args([])).unwrap_err();
+    assert_eq!(failure.message, "waiting until healthy: timed out after 60 s");
+    assert_eq!((failure.code.as_str(), failure.extra.timeout_ms), ("timed-out", Some(60_000)));
+}
+
+#[test]
+fn a_service_without_a_verb_is_refused_when_planning() {
+    for wrong in ["service cassandra stop", "", "'svc {verb}"] {
+        let context = PlanContext {
+            cluster: "test".into(),
+            arguments: [("service".to_owned(), json!(wrong))].into(),
+            ..Default::default()
+        };
+        assert_eq!(plan(&context).unwrap_err().code, "usage", "{wrong}");
+    }
+}
+
+#[test]
+fn refused_service_leaves_the_node_untouched() {
+    let refusal = Reply::Error(CallError::new("service", "systemd has no unit casandra"));
+    let host = Scripted::new([("wait service-controllable", refusal)]);
+    let failure = run(&host.node("UN"), &args([])).unwrap_err();
+    assert_eq!(failure, Failure::new("service", "systemd has no unit casandra"));
+}
+
+#[test]
+fn stop_that_stops_nothing_fails_clearly() {
+    let looks =
+        (0..24).flat_map(|_| [("wait stopped", still_answers()), ("refresh n1", drained())]);
+    let stop = [("nodetool drain", ok()), ("shell service cassandra stop", ok())];
+    let host = checked(stop.into_iter().chain(looks));
+    let failure = run(&of(&host, None), &args([])).unwrap_err();
+    assert_eq!(failure.code, "service");
+    let text = "service cassandra stop reported success, but Cassandra still runs after 120 s";
+    assert!(failure.message.contains(text), "{failure}");
+    host.assert_finished();
+}
+
+#[test]
+fn nodetool_that_stops_with_its_container_is_no_failure() {
+    let host = checked([
+        ("nodetool drain", ok()),
+        ("shell service cassandra stop", ok()),
+        ("wait stopped", still_answers()),
+        ("refresh n1", no_answer()),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", healthy()),
+    ]);
+    run(&of(&host, None), &args([])).unwrap();
+    host.assert_finished();
+}
+
+#[test]
+fn node_is_started_if_a_failed_stop_ended_it() {
+    let host = checked([
+        ("nodetool drain", ok()),
+        ("shell service cassandra stop", exit(1, "timeout")),
+        ("wait stopped", gone()),
+        ("shell service cassandra start", ok()),
+        ("wait healthy", healthy()),
+    ]);
+    run(&of(&host, None), &args([])).unwrap();
+    host.assert_finished();
+}
+
+#[test]
+fn denied_stop_shows_its_reason_and_names_sudo() {
+    let said = "Failed to stop cassandra.service: Access denied\n\
+                See system logs and 'systemctl status cassandra.service' for details.\n";
+    let host =
+        checked([("shell service cassandra stop", exit(4, said)), ("refresh n1", drained())]);
+    let failure = run(&host.node("DN"), &args([])).unwrap_err();
+    assert_eq!(
+        failure.message,
+        "service cassandra stop: exit status 4: Failed to stop cassandra.service: Access \
+         denied (this login may not control the service: try --sudo)"
+    );
+}
