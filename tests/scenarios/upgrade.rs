@@ -69,8 +69,20 @@ async fn a_node_that_does_not_come_up_gets_its_release_and_its_settings_back() {
     let before = stage.yamls();
     let breaks = "test $VERSION = 4.1.9 || echo 'rpc_port: 9160' >>$CONF_DIR/cassandra.yaml";
     let said = upgrade(&stage, "--to 5.0.4 --roll-back-after 5s", breaks).await;
-    said.code(1).says("Please remove properties [rpc_port]");
+    let job = said.code(1).says("Please remove properties [rpc_port]").says("a new job").job();
+    let shown = stage.call(&["show", &job]).await.says("rolled back to 4.1.9, healthy");
+    assert!(!shown.out.contains("still out"), "{}", shown.out);
     assert_eq!((releases(&stage), stage.launches()), ([V4_1_9; 3], [0, 0, 2]));
     assert_eq!(stage.yamls(), before);
+    stage.end_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removed_key_on_one_node_stops_no_node() {
+    let stage = Stage::installed(V4_1_9).await;
+    let yaml = format!("{}commitlog_sync_batch_window_in_ms: 2\n", stage.yamls()[2]);
+    std::fs::write(stage.sim.disk(2).yaml(), yaml).unwrap();
+    upgrade(&stage, "--to 5.0.4", "").await.code(1).says("commitlog_sync_batch_window_in_ms");
+    assert_eq!((stage.ran("drain"), stage.launches()), ([0; 3], [0; 3]));
     stage.end_unharmed().await;
 }

@@ -116,7 +116,13 @@ impl Disk {
         let version = self.installed()?;
         let settings = Settings::read(&fs::read_to_string(self.yaml())?, version)?;
         let sstables = self.open_sstables(&settings.data_directories(&self.home), version)?;
-        *self.process() = Process { format: settings.format(version), settings, sstables };
+        let format = settings.format(version);
+        // 5.0 in the mode CASSANDRA_4 writes `nb`, and so reads no `oa`.
+        if let Some(data) = sstables.iter().find(|data| name_of(data).get(..1) > format.get(..1)) {
+            let what = format!("Detected unreadable sstables {}", data.display());
+            return Err(io::Error::other(what));
+        }
+        *self.process() = Process { format, settings, sstables };
         let knows_itself = !self.rows("system", "local").is_empty();
         // Every start flushes this table, so a new release leaves files in its own format at once.
         if let Some(local) = self.table("system", "local") {
@@ -155,4 +161,29 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 
 fn name_of(path: &Path) -> &str {
     path.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mode_cassandra_4_refuses_newer_sstables() {
+        let home = tempfile::tempdir().unwrap();
+        let local = Table { keyspace: "system".into(), name: "local", folder: "system/l".into() };
+        let disk =
+            Disk { home: home.path().into(), tables: vec![local], process: Mutex::default() };
+        for folder in ["conf", "lib"] {
+            fs::create_dir(disk.home.join(folder)).unwrap();
+        }
+        fs::write(disk.home.join("lib/apache-cassandra-5.0.4.jar"), "classes").unwrap();
+        let start = |mode: &str| {
+            fs::write(disk.yaml(), format!("partitioner: p\nendpoint_snitch: s\n{mode}")).unwrap();
+            disk.open().map(drop).map_err(|error| error.to_string())
+        };
+        assert_eq!((start(""), start("storage_compatibility_mode: NONE")), (Ok(()), Ok(())));
+        for mode in ["", "storage_compatibility_mode: CASSANDRA_4"] {
+            assert!(start(mode).unwrap_err().contains("unreadable sstables"), "{mode}");
+        }
+    }
 }

@@ -1,19 +1,23 @@
 //! One node's way back to the old release, after a failure or for `--back`.
 use crate::{
-    data,
+    data, java,
     options::Options,
     prepare::arrived,
     record::{Layout, Phase, Record},
     server::{self, Access},
 };
-use quorate_lifecycle::{Release, Started, try_start};
-use quorate_sdk::{Failure, Node, NodeFactsExt, Outcome, STAYS_OUT};
+use quorate_lifecycle::{Release, Started, full_repair_options, try_start};
+use quorate_sdk::{Failure, Node, Outcome, STAYS_OUT};
 
 /// The stage `check` of `--back`.
 pub(crate) fn check(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    let Some(record) = way_back(node, options, server::running(node)?.as_ref())? else {
+    let running = server::running(node)?;
+    let Some(record) = way_back(node, options, running.as_ref())? else {
         return Ok(arrived(options));
     };
+    if running.is_some() {
+        options.service.check(node)?;
+    }
     let changed = record.changed_since(node)?;
     if !changed.is_empty() {
         node.warn(&format!(
@@ -32,10 +36,7 @@ pub(crate) fn run(node: &Node<impl Access>, options: &Options) -> Result<Outcome
     if record.phase.lacks_data() {
         mend(node, options, &mut record)?;
     } else {
-        match running.is_some() && node.facts().is_up() {
-            true => server::stop(node, &options.service)?,
-            false => server::stop_anyhow(node, &options.service)?,
-        }
+        server::stop_in_any_state(node, &options.service, running.is_some())?;
         take_back(node, options, &mut record)?;
     }
     Ok(Outcome::done(format!("taken back from {} to {}", record.to, record.from)))
@@ -63,20 +64,37 @@ fn way_back(
             if record.phase == Phase::New {
                 require_old_directories(node, &record)?;
             }
-            needs_snapshot(node, options, &record)?;
+            require_way(node, options, &record)?;
             Ok(Some(record))
         }
     }
+}
+
+/// Fails if the old release couldn't start on the node's data, or would lack its Java.
+pub(crate) fn require_way(
+    node: &Node<impl Access>,
+    options: &Options,
+    record: &Record,
+) -> Result<(), Failure> {
+    needs_snapshot(node, options, record)?;
+    java::require_old(node, options, record)
 }
 
 /// Fails where the node has writes in a directory that its old yaml doesn't name.
 fn require_old_directories(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
     let now = record.paths.directories(node)?;
     let Layout { data, others } = &record.layout;
-    let mut used = now.data.iter().chain(&now.local_system_data).chain([&now.commitlog]);
-    match used.find(|dir| !data.contains(dir) && !others.contains(dir)) {
+    let old = [&data[..], others].concat();
+    let used = now.data.into_iter().chain(now.local_system_data).chain([now.commitlog]);
+    let renamed: Vec<_> = used.filter(|dir| !old.contains(dir)).collect();
+    if renamed.is_empty() {
+        return Ok(());
+    }
+    let old = data::identify(node, record, &old)?;
+    let mut pairs = renamed.iter().zip(data::identify(node, record, &renamed)?);
+    match pairs.find(|(_, identity)| !old.contains(identity)) {
         None => Ok(()),
-        Some(dir) => {
+        Some((dir, _)) => {
             let what =
                 format!("the old yaml doesn't name {dir}: the node would lack what is there");
             Err(Failure::new("not-ready", what))
@@ -92,7 +110,8 @@ fn needs_snapshot(
 ) -> Result<bool, Failure> {
     if record.phase != Phase::Restoring {
         let Some(why) = data::unreadable(node, record, &record.from)? else {
-            return data::require_old_names(node, record).map(|()| false);
+            data::require_old_names(node, record)?;
+            return data::require_old_mode(node, record).map(|()| false);
         };
         if !options.from_snapshot {
             let way = "--back --from-snapshot goes back without the writes since the snapshot";
@@ -135,6 +154,8 @@ fn reinstall(
     options.service.halt(node)?;
     installed?;
     record.restore_configuration(node)?;
+    record.restore_service(node)?;
+    java::restore(node, options, record)?;
     if restores { record.enter(node, Phase::Unrepaired) } else { Ok(()) }
 }
 
@@ -171,10 +192,11 @@ fn repair(node: &Node<impl Access>, options: &Options, record: &Record) -> Resul
         }
     }
     // The restart ends the repair of an earlier attempt, and the stage's gates ask for one.
+    options.service.check(node)?;
     server::stop_anyhow(node, &options.service)?;
     start(node, options, record)?;
     node.progress("repairing");
-    quorate_lifecycle::repair(node, &["-full".into()], None)
+    quorate_lifecycle::repair(node, &full_repair_options(node, Some(&record.from))?, None)
 }
 
 fn stays_out(record: &Record, what: &str) -> Failure {

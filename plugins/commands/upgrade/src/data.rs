@@ -1,6 +1,12 @@
 //! A node's SSTables: which release reads them, and how they are exchanged for the snapshot's.
-use crate::{matrix, record::Record, server::Access};
-use quorate_lifecycle::Release;
+use crate::{
+    matrix,
+    options::{STORAGE_MODE, STORAGE_MODES},
+    record::Record,
+    server::Access,
+    yaml,
+};
+use quorate_lifecycle::{Line, Release};
 use quorate_sdk::{Failure, Node, OnLost};
 
 const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("data.sh"));
@@ -32,6 +38,58 @@ pub(crate) fn require_old_names(node: &Node<impl Access>, record: &Record) -> Re
         record.tag
     );
     Err(Failure::new("not-ready", what))
+}
+
+/// Fails if the old yaml has the mode `CASSANDRA_4`, in which 5.0 refuses its own SSTable format.
+pub(crate) fn require_old_mode(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+    if !record.from.has_storage_mode() || !has_formats_of_5(node, record)? {
+        return Ok(());
+    }
+    let path = record.old_yaml(node)?;
+    if yaml::storage_mode(&yaml::read(node, record, &path)?, &record.paths)? != STORAGE_MODES[0] {
+        return Ok(());
+    }
+    let what = format!(
+        "{} doesn't start on SSTables of the format oa in the old yaml's mode {}: first set \
+         {STORAGE_MODE} in {path} to the node's present mode",
+        record.from, STORAGE_MODES[0]
+    );
+    Err(Failure::new("not-ready", what))
+}
+
+/// Whether live SSTables have the format `oa`, which 5.0 writes from the mode UPGRADING on.
+pub(crate) fn has_formats_of_5(node: &Node<impl Access>, record: &Record) -> Result<bool, Failure> {
+    let formats = script(node, "listing SSTables", "formats", record, &record.layout.data)?;
+    Ok(formats.lines().any(|format| format.starts_with('o')))
+}
+
+/// Returns a text for each directory that is the same for every path that leads there.
+pub(crate) fn identify(
+    node: &Node<impl Access>,
+    record: &Record,
+    dirs: &[String],
+) -> Result<Vec<String>, Failure> {
+    let lines = script(node, "resolving directories", "identify", record, dirs)?;
+    Ok(lines.lines().map(str::to_owned).collect())
+}
+
+/// Names the tables that use the compaction strategy that 5.0 has removed, going by the snapshot.
+pub(crate) fn date_tiered(
+    node: &Node<impl Access>,
+    record: &Record,
+) -> Result<Option<String>, Failure> {
+    if !record.crosses_lines() || record.to.line() < Line(5, 0) {
+        return Ok(None);
+    }
+    let title = "reading the tables' definitions";
+    let tables = script(node, title, "date-tiered", record, &record.layout.data)?;
+    let (to, tables) = (&record.to, tables.lines().collect::<Vec<_>>().join(", "));
+    Ok((!tables.is_empty()).then(|| {
+        format!(
+            "{to} doesn't start with DateTieredCompactionStrategy: change {tables} to \
+             TimeWindowCompactionStrategy first"
+        )
+    }))
 }
 
 /// The formats of the live SSTables, one a line.

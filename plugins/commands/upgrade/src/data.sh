@@ -38,6 +38,17 @@ legacy-auth)
     done
   done | sort -u
   ;;
+identify)
+  # Two spellings of one directory get the same line.
+  for dir; do stat -L -c %d:%i "$dir" 2>/dev/null || readlink -m "$dir"; done
+  ;;
+date-tiered)
+  # A snapshot holds its table's definition. A comment there has its quotes doubled.
+  for dir; do
+    printf '%s\0' "$dir"/*/*/snapshots/"$tag"/schema.cql |
+      xargs -0 grep -lsE "'class' *: *'(org[.]apache[a-z.]*)?DateTieredCompactionStrategy'" || :
+  done | sed -E 's|.*/([^/]*)/([^/-]*)[^/]*/snapshots/[^/]*/schema.cql$|\1.\2|' | sort -u
+  ;;
 has-snapshot)
   for dir; do
     for file in "$dir"/system/local*/snapshots/"$tag"/*-Data.db; do [ ! -f "$file" ] || exit 0; done

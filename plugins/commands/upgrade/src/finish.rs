@@ -1,8 +1,8 @@
 //! The stages after the last install: `settle`, the storage modes and `sstables`.
 use crate::{
     options::{Options, STORAGE_MODE, STORAGE_MODES},
-    prepare::{parse, refused},
     server::{self, Access},
+    yaml::{self, parse, refused},
 };
 use quorate_lifecycle::{Paths, Process, Release, Started, try_start};
 use quorate_sdk::{
@@ -42,8 +42,7 @@ pub(crate) fn storage_mode(
     let (mode, paths) = (STORAGE_MODES[place], Paths::find(node, options.args)?);
     let (text, file) = paths.read_yaml(node)?;
     let mut yaml = parse(&text, &paths)?;
-    let now = yaml.scalar(STORAGE_MODE).map_err(|why| refused(&paths, why))?;
-    let now = now.unwrap_or(STORAGE_MODES[0]);
+    let now = yaml::storage_mode(&yaml, &paths)?;
     // A tool such as Puppet may have written the mode without a restart.
     let runs_with_file = || -> Result<bool, Failure> {
         Ok(Process::find(node)?.is_some_and(|it| it.serves && !it.is_surely_older_than(&file)))

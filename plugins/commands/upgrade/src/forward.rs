@@ -1,13 +1,14 @@
 //! One node's way to the new release: drain, stop, install, configure, start.
 use crate::{
-    back,
-    options::{Options, STORAGE_MODE, STORAGE_MODES},
-    prepare::{Standing, arrived, ensure_snapshot, parse, refused},
-    record::{Layout, Phase, Record},
+    back, java,
+    options::Options,
+    prepare::{Standing, arrived, ensure_snapshot},
+    record::{Phase, Record},
     server::{self, Access},
+    yaml,
 };
-use quorate_lifecycle::{Directories, Started, try_start};
-use quorate_sdk::{Failure, Node, NodeFactsExt, Outcome};
+use quorate_lifecycle::{Started, try_start};
+use quorate_sdk::{Failure, Node, Outcome};
 
 /// The gates whose failure says that the node didn't come up. With any other the node serves, or
 /// can't be observed, and the old release would mend nothing.
@@ -18,12 +19,14 @@ const BAD_INSTALL: [&str; 3] = ["exit", "yaml", "absent"];
 /// Upgrades a node from wherever an earlier attempt has left it.
 pub(crate) fn upgrade(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
     let running = server::running(node)?;
-    let serves = running.is_some() && node.facts().is_up();
+    let answers = running.is_some();
     let mut record = match Standing::of(node, options, running)? {
         Standing::Arrived => return Ok(arrived(options)),
         Standing::Before(mut record) => {
+            options.service.check(node)?;
             ensure_snapshot(node, &record)?;
             record.keep_configuration(node)?;
+            java::keep(node, &record)?;
             record.enter(node, Phase::Changing)?;
             server::stop(node, &options.service)?;
             record
@@ -34,10 +37,7 @@ pub(crate) fn upgrade(node: &Node<impl Access>, options: &Options) -> Result<Out
         }
         Standing::Between(record) => {
             options.installer.require()?;
-            match serves {
-                true => server::stop(node, &options.service)?,
-                false => server::stop_anyhow(node, &options.service)?,
-            }
+            server::stop_in_any_state(node, &options.service, answers)?;
             if record.phase == Phase::Changing {
                 record.restore_configuration(node)?;
             }
@@ -46,8 +46,17 @@ pub(crate) fn upgrade(node: &Node<impl Access>, options: &Options) -> Result<Out
     };
     match install_and_start(node, options, &mut record)? {
         Started::Healthy(healthy) => {
-            let (Record { from, to, .. }, seconds) = (record, healthy.waited_ms.div_ceil(1000));
-            Ok(Outcome::done(format!("upgraded from {from} to {to}, healthy after {seconds} s")))
+            let (Record { from, to, .. }, seconds) = (&record, healthy.waited_ms.div_ceil(1000));
+            let mut text = format!("upgraded from {from} to {to}, healthy after {seconds} s");
+            match java::changed_heap(node, &record) {
+                Ok(None) => {}
+                Ok(Some(change)) => {
+                    node.warn(&change);
+                    text = format!("{text}; {change}");
+                }
+                Err(failure) => node.warn(&format!("the heap wasn't compared: {failure}")),
+            }
+            Ok(Outcome::done(text))
         }
         Started::Not(cause) => Err(roll_back(node, options, &mut record, &cause)),
     }
@@ -84,22 +93,17 @@ fn install(node: &Node<impl Access>, options: &Options, record: &Record) -> Resu
     options.installer.install(node, record, &record.to)?;
     // An install may have started the service, before its configuration was ready.
     options.service.halt(node)?;
+    java::advance(node, record)?;
     options.installer.adapt(node, record)?;
 
-    let paths = &record.paths;
-    let (text, _) = paths.read_yaml(node)?;
-    if Layout::from(Directories::of(&text, paths)?) != record.layout {
-        return Err(refused(paths, "the directories have changed: the node would lack its data"));
+    // Cassandra refuses a wrong key before it writes anything. With these faults it would start.
+    let new = yaml::read(node, record, &record.paths.yaml)?;
+    let mut fault = yaml::harm(node, record, &new)?;
+    if fault.is_none() && record.leaves_3() && !options.ignores_startup_check {
+        let old = yaml::read(node, record, &record.old_yaml(node)?)?;
+        fault = yaml::closed_ssl_port(node, record, &old, &new)?;
     }
-    if record.to.has_storage_mode() && record.crosses_lines() {
-        let yaml = parse(&text, paths)?;
-        let mode = yaml.scalar(STORAGE_MODE).map_err(|why| refused(paths, why))?;
-        if mode.is_some_and(|mode| mode != STORAGE_MODES[0]) {
-            let why = format!("{STORAGE_MODE} has to be {} at first", STORAGE_MODES[0]);
-            return Err(refused(paths, why));
-        }
-    }
-    Ok(())
+    fault.map_or(Ok(()), |why| Err(yaml::refused(&record.paths, why)))
 }
 
 /// Takes the node back, and tells how that ended and why it was needed.
@@ -109,12 +113,38 @@ fn roll_back(
     record: &mut Record,
     cause: &Failure,
 ) -> Failure {
-    node.warn(&format!("taking the node back to {}: {cause}", record.from));
-    let end = server::stop_anyhow(node, &options.service)
+    let end = stop_for_roll_back(node, options, record, cause)
         .and_then(|()| back::take_back(node, options, record));
     let mut failure = end.err().unwrap_or_else(|| {
         Failure::new("rolled-back", format!("rolled back to {}, healthy", record.from))
     });
     failure.message += &format!("; the upgrade had failed: {cause}");
     failure
+}
+
+/// Stops the node, unless the new release was started and has closed the way back: a start that is
+/// only slow is then the node's best chance.
+fn stop_for_roll_back(
+    node: &Node<impl Access>,
+    options: &Options,
+    record: &Record,
+    cause: &Failure,
+) -> Result<(), Failure> {
+    let (was_started, to) = (record.phase == Phase::New, &record.to);
+    let may_be_slow = was_started && cause.code == "timed-out";
+    if was_started {
+        let state = match may_be_slow {
+            true => format!("the node is left on {to} and wasn't stopped, so it may still come up"),
+            false => "the node wasn't taken back".into(),
+        };
+        back::require_way(node, options, record).map_err(|failure| failure.because(state))?;
+    }
+    node.warn(&format!("taking the node back to {}: {cause}", record.from));
+    server::stop_anyhow(node, &options.service)?;
+    // The process may have written its first files since the look above, or in its drain.
+    if may_be_slow && let Err(failure) = back::require_way(node, options, record) {
+        options.service.bring_up(node).map_err(|start| start.because(&failure))?;
+        return Err(failure.because(format!("the node is left on {to} and was started again")));
+    }
+    Ok(())
 }

@@ -1,14 +1,15 @@
 //! How a release gets onto a node: the operator's scripts, a package, or a tarball.
 use crate::{record::Record, server::Access};
 use quorate_lifecycle::Release;
-use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, Node, OnLost, Upload, WriteOptions, argument,
-};
+use quorate_sdk::{Args, Argument, ArgumentKind, Failure, Node, Upload, WriteOptions, argument};
 
 const PACKAGE: &str = concat!(include_str!("strict.sh"), include_str!("package.sh"));
 const TARBALL: &str = concat!(include_str!("strict.sh"), include_str!("tarball.sh"));
 const LINK: &str = "/opt/cassandra";
 const WAYS: &str = "give one of --install-script, --install, --tarball and --tarball-url";
+/// Words of an install script that edits the yaml, brings another `conf`, or has a tool do so.
+const CONFIGURING_WORDS: [&str; 8] =
+    ["yaml", "tar", "ln", "rsync", "ansible", "puppet", "chef", "salt"];
 
 enum Way<'a> {
     Script(&'a str),
@@ -97,7 +98,53 @@ impl<'a> Installer<'a> {
 
     /// Whether anything is downloaded ahead.
     pub(crate) fn fetches(&self) -> bool {
-        self.fetch_script.is_some() || !matches!(self.way, None | Some(Way::Script(_)))
+        self.fetch_script.is_some() || self.is_at_hand()
+    }
+
+    /// Whether the new release's files can be looked at after `fetch`.
+    pub(crate) fn is_at_hand(&self) -> bool {
+        !matches!(self.way, None | Some(Way::Script(_)))
+    }
+
+    pub(crate) fn uses_packages(&self) -> bool {
+        matches!(self.way, Some(Way::Package(_)))
+    }
+
+    /// Returns the kind of install as trial.sh names it, and `--link`.
+    pub(crate) fn source(&self) -> (&str, &str) {
+        let way = match self.way {
+            None | Some(Way::Script(_)) => "script",
+            Some(Way::Package(tool)) => tool,
+            Some(Way::Upload(_) | Way::Url { .. }) => "tarball",
+        };
+        (way, self.link)
+    }
+
+    /// Whether the install script looks as if it converts or replaces the configuration itself.
+    pub(crate) fn may_change_configuration(&self) -> bool {
+        let Some(Way::Script(text)) = self.way else { return false };
+        // dpkg's options that keep the files.
+        let text = text.to_ascii_lowercase().replace("confold", "").replace("confdef", "");
+        let mut words = text.split(|c: char| !c.is_ascii_alphanumeric());
+        words.any(|word| word.starts_with("conf") || CONFIGURING_WORDS.contains(&word))
+    }
+
+    /// Says why a tarball's release wouldn't find the node's files, if it wouldn't.
+    pub(crate) fn misplaced(
+        &self,
+        node: &Node<impl Access>,
+        record: &Record,
+    ) -> Result<Option<String>, Failure> {
+        // A fetch script may still make the link. `fetch` checks the same after it.
+        if !self.is_at_hand() || self.uses_packages() || self.fetch_script.is_some() {
+            return Ok(None);
+        }
+        let words: Vec<_> = ["check", self.link].into_iter().chain(directories(record)).collect();
+        let call = record.hook(node, &record.to, TARBALL, &words);
+        match call.titled("checking the installation").internal().check() {
+            Err(failure) if failure.code == "exit" => Ok(Some(failure.message)),
+            end => end.map(|_| None),
+        }
     }
 
     /// Brings the new release onto a node that goes on serving.
@@ -108,7 +155,10 @@ impl<'a> Installer<'a> {
         }
         let (url, sha256) = match &self.way {
             None | Some(Way::Script(_)) => return Ok(()),
-            Some(Way::Package(tool)) => return run(PACKAGE, &["fetch", tool]),
+            Some(Way::Package(tool)) => {
+                run(PACKAGE, &["fetch", tool])?;
+                return warn_of_new_java(node, record, tool);
+            }
             Some(Way::Url { url, sha256 }) => (*url, *sha256),
             Some(Way::Upload(file)) => {
                 let path = format!("{}-{}.tar.gz", self.link, file.sha256);
@@ -117,7 +167,7 @@ impl<'a> Installer<'a> {
             }
         };
         let mut words = vec!["fetch", self.link, sha256, url];
-        words.extend(record.layout.data.iter().chain(&record.layout.others).map(String::as_str));
+        words.extend(directories(record));
         run(TARBALL, &words)
     }
 
@@ -131,6 +181,10 @@ impl<'a> Installer<'a> {
         let run = |text, words: &[&str]| hook(node, record, "installing", release, text, words);
         match self.way.as_ref().ok_or(Failure::usage(WAYS))? {
             Way::Script(script) => run(script, &[]),
+            // rpm overwrites the service's settings, whether or not they were edited.
+            Way::Package("dnf") => {
+                run(PACKAGE, &["install", "dnf"]).and_then(|()| record.restore_settings(node))
+            }
             Way::Package(tool) => run(PACKAGE, &["install", tool]),
             _ if *release == record.from => run(TARBALL, &["back", self.link]),
             _ => run(TARBALL, &["install", self.link]),
@@ -144,6 +198,19 @@ impl<'a> Installer<'a> {
     }
 }
 
+fn warn_of_new_java(node: &Node<impl Access>, record: &Record, tool: &str) -> Result<(), Failure> {
+    let call = record.hook(node, &record.to, PACKAGE, &["new-java", tool]);
+    let packages = call.titled("looking for a new Java").internal().check()?.stdout.text()?;
+    let packages = packages.lines().collect::<Vec<_>>().join(", ");
+    if !packages.is_empty() {
+        node.warn(&format!(
+            "{} also installs {packages}, which may become the machine's default Java",
+            record.to
+        ));
+    }
+    Ok(())
+}
+
 fn hook(
     node: &Node<impl Access>,
     record: &Record,
@@ -154,16 +221,9 @@ fn hook(
 ) -> Result<(), Failure> {
     let title = format!("{doing} {release}");
     node.progress(&title);
-    let other = if *release == record.to { &record.from } else { &record.to };
-    node.script(text, words.iter().copied())
-        .titled(title)
-        .env("VERSION", release.to_string())
-        .env("FROM_VERSION", other.to_string())
-        .env("CONF_DIR", &record.paths.conf_dir)
-        .env("CLUSTER", &node.context().cluster)
-        .env("DC", &node.facts().data_center)
-        .env("RACK", &node.facts().rack)
-        .on_lost(OnLost::Again)
-        .check()
-        .map(drop)
+    record.hook(node, release, text, words).titled(title).check().map(drop)
+}
+
+fn directories(record: &Record) -> impl Iterator<Item = &str> {
+    record.layout.data.iter().chain(&record.layout.others).map(String::as_str)
 }

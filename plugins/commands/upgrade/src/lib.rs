@@ -4,15 +4,20 @@
 
 mod back;
 mod data;
+mod findings;
 mod finish;
 mod forward;
 mod install;
+mod java;
 mod matrix;
 mod options;
 mod prepare;
 mod record;
+mod report;
 mod server;
 mod stages;
+mod trial;
+mod yaml;
 
 pub use server::Access;
 pub use stages::{manifest, plan, run};

@@ -3,24 +3,6 @@
 use quorate_lifecycle::{Line, Release};
 use quorate_sdk::Failure;
 
-/// Keys of 3.x's cassandra.yaml with which 4.0 doesn't start.
-pub(crate) const REMOVED_IN_4: [&str; 14] = [
-    "index_interval",
-    "request_scheduler",
-    "request_scheduler_id",
-    "request_scheduler_options",
-    "rpc_max_threads",
-    "rpc_min_threads",
-    "rpc_port",
-    "rpc_recv_buff_size_in_bytes",
-    "rpc_send_buff_size_in_bytes",
-    "rpc_server_type",
-    "start_rpc",
-    "streaming_socket_timeout_in_ms",
-    "thrift_framed_transport_size_in_mb",
-    "thrift_prepared_statements_cache_size_mb",
-];
-
 /// What is known of a line.
 pub(crate) struct Row {
     /// The lines that may follow.
@@ -29,22 +11,24 @@ pub(crate) struct Row {
     pub(crate) javas: &'static [u32],
     /// The first letters of the SSTable formats that the line reads; `d` is the format `bti`.
     formats: &'static str,
+    /// The version of the JVM agent jamm, which cassandra-env.sh names.
+    pub(crate) jamm: &'static str,
 }
 
 /// The row of a release's line; fails for a line that this command doesn't know.
 pub(crate) fn row(release: &Release) -> Result<Row, Failure> {
-    let (next, javas, formats): (&[Line], &[u32], _) = match release.line() {
-        Line(3, 0) => (&[Line(3, 11), Line(4, 0), Line(4, 1)], &[8], "jklm"),
-        Line(3, 11) => (&[Line(4, 0), Line(4, 1)], &[8], "jklm"),
-        Line(4, 0) => (&[Line(4, 1), Line(5, 0)], &[8, 11], "mn"),
-        Line(4, 1) => (&[Line(5, 0)], &[8, 11], "mn"),
-        Line(5, 0) => (&[], &[11, 17], "mnod"),
+    let (next, javas, formats, jamm): (&[Line], &[u32], _, _) = match release.line() {
+        Line(3, 0) => (&[Line(3, 11), Line(4, 0), Line(4, 1)], &[8], "jklm", "0.3.0"),
+        Line(3, 11) => (&[Line(4, 0), Line(4, 1)], &[8], "jklm", "0.3.0"),
+        Line(4, 0) => (&[Line(4, 1), Line(5, 0)], &[8, 11], "mn", "0.3.2"),
+        Line(4, 1) => (&[Line(5, 0)], &[8, 11], "mn", "0.3.2"),
+        Line(5, 0) => (&[], &[11, 17], "mnod", "0.4.0"),
         _ => {
             let what = format!("upgrade knows 3.0, 3.11, 4.0, 4.1 and 5.0, and not {release}");
             return Err(Failure::usage(what));
         }
     };
-    Ok(Row { next, javas, formats })
+    Ok(Row { next, javas, formats, jamm })
 }
 
 /// Fails unless one upgrade leads from one release to the other.

@@ -1,5 +1,5 @@
 //! The command's arguments.
-use crate::{install::Installer, matrix};
+use crate::{findings::OVERRIDE, install::Installer, matrix};
 use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{
     Args, Argument,
@@ -20,6 +20,8 @@ pub(crate) struct Options<'a> {
     pub(crate) to: Release,
     pub(crate) back: bool,
     pub(crate) from_snapshot: bool,
+    pub(crate) any_java: bool,
+    pub(crate) ignores_startup_check: bool,
     pub(crate) installer: Installer<'a>,
     pub(crate) service: Service,
     /// How long a node has to become healthy.
@@ -54,6 +56,12 @@ impl<'a> Options<'a> {
                  snapshot; the node then lacks the writes since, until it is repaired",
             ),
             argument("any-java", Flag, "Don't check that the new release runs on the nodes' Java"),
+            argument(
+                OVERRIDE,
+                Flag,
+                "Only warn if the new release is not expected to start with a node's \
+                 configuration or tables",
+            ),
             argument(
                 "storage-mode",
                 Text,
@@ -90,6 +98,8 @@ impl<'a> Options<'a> {
             to,
             back: args.flag("back")?,
             from_snapshot: args.flag("from-snapshot")?,
+            any_java: args.flag("any-java")?,
+            ignores_startup_check: args.flag(OVERRIDE)?,
             installer: Installer::read(args)?,
             service: Service::read(args)?,
             limit_ms: args.duration_ms("roll-back-after")?.unwrap_or(ROLL_BACK_MINUTES * 60_000),

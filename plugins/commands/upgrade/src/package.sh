@@ -1,5 +1,6 @@
 # `fetch TOOL` downloads the packages of $VERSION and $FROM_VERSION; `install TOOL` installs those
 # of $VERSION. The way back then needs no repository, which often lists only its newest release.
+# `new-java TOOL` names the packages of Java that the install would add.
 cache=${QUORATE_TEST_ROOT:-}/var/cache/quorate
 policy=${QUORATE_TEST_ROOT:-}/usr/sbin/policy-rc.d
 # Ubuntu's needrestart would restart other services after the install.
@@ -55,6 +56,12 @@ fetch:*)
   download "$VERSION"
   download "$FROM_VERSION"
   if [ "$tool" = apt ]; then apt_install --download-only; else dnf_install --downloadonly; fi
+  ;;
+new-java:apt) apt_install --download-only --simulate | sed -nE 's/^Inst ([^ ]*(jre|jdk)[^ ]*) [(].*/\1/p' ;;
+new-java:dnf)
+  # With -q, dnf wouldn't list what it has to install.
+  LC_ALL=C dnf -y --disableplugin=versionlock install --downloadonly "$cache/$VERSION"/*.rpm |
+    sed -nE '/^Installing/,/^(Upgrading|Transaction)/s/^ +(java-[0-9][^ ]*).*/\1/p'
   ;;
 install:apt)
   forbid_starts

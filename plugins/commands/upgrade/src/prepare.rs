@@ -1,12 +1,15 @@
 //! The stages before any node stops: `check`, `fetch` and `snapshot`.
 use crate::{
-    data, matrix,
+    data,
+    findings::{self, Finding},
+    java::Java,
+    matrix,
     options::Options,
     record::{Phase, Record},
     server::{self, Access},
+    trial,
 };
-use quorate_confedit::Yaml;
-use quorate_lifecycle::{Line, Paths, Release, check_tag, free_bytes, repairs_by_itself};
+use quorate_lifecycle::{Paths, Release, check_tag, free_bytes, repairs_by_itself};
 use quorate_sdk::{Condition, Failure, Node, NodeFactsExt, OnLost, Outcome};
 
 /// Bytes that each data directory needs for the flushes of the snapshot and of the drain.
@@ -76,23 +79,19 @@ pub(crate) fn arrived(options: &Options) -> Outcome {
     Outcome::skipped(format!("runs {} already", options.to))
 }
 
-/// Parses the text of a node's cassandra.yaml.
-pub(crate) fn parse(text: &str, paths: &Paths) -> Result<Yaml, Failure> {
-    Yaml::parse(text).map_err(|refusal| refused(paths, refusal))
-}
-
-/// What is wrong with a node's cassandra.yaml.
-pub(crate) fn refused(paths: &Paths, why: impl ToString) -> Failure {
-    Failure::new("yaml", why.to_string()).because(&paths.yaml)
-}
-
 /// Names everything that stands in the way of a node's upgrade.
 pub(crate) fn check(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
     let record = match Standing::by_map(node, options)? {
-        Standing::Arrived => return Ok(arrived(options)),
+        Standing::Arrived => {
+            if options.storage_mode > 0 {
+                options.service.check(node)?;
+            }
+            return Ok(arrived(options));
+        }
         Standing::Between(_) => return Ok(Outcome::done("goes on with an unfinished upgrade")),
         Standing::Before(record) => record,
     };
+    options.service.check(node)?;
     warn_of_repairs(node)?;
     let mut obstacles = Vec::new();
     for dir in &record.layout.data {
@@ -100,12 +99,22 @@ pub(crate) fn check(node: &Node<impl Access>, options: &Options) -> Result<Outco
             obstacles.push(format!("less than 1 GiB is free in {dir}"));
         }
     }
+    let (installer, java) = (&options.installer, Java::find(node, &record)?);
+    obstacles.extend(installer.misplaced(node, &record)?);
+    if installer.config_script.is_none() {
+        let found = trial::unconverted_yaml(node, options, &record)?;
+        obstacles.extend(findings::obstacle(node, options, found));
+    }
+    // The config script may need what `fetch` brings.
+    if !installer.fetches() {
+        let found = trial::run(node, options, &record, &java)?;
+        obstacles.extend(findings::obstacle(node, options, found));
+    }
     if record.crosses_lines() {
         let unreadable = data::unreadable(node, &record, &record.to)?;
         obstacles.extend(unreadable.map(|why| format!("{why}: run upgradesstables first")));
-        obstacles.extend(wrong_java(node, options)?);
-        if record.from.line() < Line(4, 0) && record.to.line() >= Line(4, 0) {
-            obstacles.extend(removed_keys(node, options, &record)?);
+        obstacles.extend(java.misfit(options)?);
+        if record.leaves_3() {
             obstacles.extend(data::legacy_auth(node, &record)?);
         }
         for quiet in [Condition::SchemaAgreed {}, Condition::NoStreams {}, Condition::NoRepair {}] {
@@ -130,60 +139,39 @@ fn warn_of_repairs(node: &Node<impl Access>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn wrong_java(node: &Node<impl Access>, options: &Options) -> Result<Option<String>, Failure> {
-    if options.args.flag("any-java")? {
-        return Ok(None);
-    }
-    let ask = node.script(include_str!("java.sh"), [""; 0]).titled("java -version");
-    let told = ask.on_lost(OnLost::Again).internal().check()?.stdout.text()?;
-    let javas = matrix::row(&options.to)?.javas;
-    let found = match told.trim().parse::<u32>() {
-        Ok(java) if javas.contains(&java) => return Ok(None),
-        Ok(java) => format!("Java {java}"),
-        Err(_) => "no Java".into(),
-    };
-    let javas = javas.iter().map(u32::to_string).collect::<Vec<_>>().join(" or ");
-    Ok(Some(format!(
-        "{} needs Java {javas}, and the login has {found}: give --any-java if the service or the \
-         install has another",
-        options.to
-    )))
-}
-
-fn removed_keys(
-    node: &Node<impl Access>,
-    options: &Options,
-    Record { to, paths, .. }: &Record,
-) -> Result<Option<String>, Failure> {
-    if options.installer.config_script.is_some() {
-        return Ok(None);
-    }
-    let yaml = parse(&paths.read_yaml(node)?.0, paths)?;
-    let keys: Vec<_> = matrix::REMOVED_IN_4.into_iter().filter(|key| yaml.has(key)).collect();
-    Ok((!keys.is_empty()).then(|| {
-        format!("{to} doesn't start with {} in the yaml: see --config-script", keys.join(", "))
-    }))
-}
-
-/// Downloads the new release while the node serves.
+/// Downloads the new release while the node serves, and tries its start-up.
 pub(crate) fn fetch(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    let (Standing::Before(record) | Standing::Between(record)) = Standing::by_map(node, options)?
-    else {
-        return Ok(arrived(options));
-    };
-    options.installer.fetch(node, &record)?;
+    match Standing::by_map(node, options)? {
+        Standing::Arrived => return Ok(arrived(options)),
+        Standing::Between(record) => options.installer.fetch(node, &record)?,
+        Standing::Before(record) => {
+            options.installer.fetch(node, &record)?;
+            let found = trial::run(node, options, &record, &Java::find(node, &record)?)?;
+            refuse(node, options, found)?;
+        }
+    }
     Ok(Outcome::done(format!("fetched {}", options.to)))
 }
 
-/// Takes a snapshot of every keyspace.
+/// Takes a snapshot of every keyspace, and checks the tables' definitions in it.
 pub(crate) fn snapshot(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    let tag = match Standing::by_map(node, options)? {
+    let record = match Standing::by_map(node, options)? {
         Standing::Arrived => return Ok(arrived(options)),
         Standing::Between(record) => return Ok(Outcome::skipped(format!("keeps {}", record.tag))),
-        Standing::Before(record) => record.tag,
+        Standing::Before(record) => record,
     };
-    take_snapshot(node, &tag, node.context().attempt > 1)?;
-    Ok(Outcome::done(format!("took the snapshot {tag}")))
+    take_snapshot(node, &record.tag, node.context().attempt > 1)?;
+    refuse(node, options, data::date_tiered(node, &record)?.map(Finding::certain))?;
+    Ok(Outcome::done(format!("took the snapshot {}", record.tag)))
+}
+
+fn refuse(
+    node: &Node<impl Access>,
+    options: &Options,
+    found: impl IntoIterator<Item = Finding>,
+) -> Result<(), Failure> {
+    let obstacle = findings::obstacle(node, options, found);
+    obstacle.map_or(Ok(()), |what| Err(Failure::new("not-ready", what)))
 }
 
 /// Takes the snapshot where it is missing: somebody may have cleared it during the pause, or the

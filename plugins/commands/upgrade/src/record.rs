@@ -1,8 +1,8 @@
 //! What a node keeps of its upgrade, so that a later attempt or job knows the old release, its
 //! configuration and its directories while no Cassandra runs.
-use crate::server::Access;
-use quorate_lifecycle::{Directories, Paths, Release};
-use quorate_sdk::{Failure, Node, OnLost};
+use crate::{report::Report, server::Access};
+use quorate_lifecycle::{Directories, Line, Paths, Release};
+use quorate_sdk::{Call, Failure, Node, OnLost};
 
 const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("record.sh"));
 
@@ -79,10 +79,8 @@ impl Record {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let all = |name: &str| -> Vec<String> {
-            let values = text.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-            values.map(str::to_owned).collect()
-        };
+        let report = Report(text.into());
+        let all = |name| -> Vec<String> { report.all(name).map(str::to_owned).collect() };
         let one = |name| all(name).pop();
         let phase = one("phase")?;
         Some(Self {
@@ -125,6 +123,24 @@ impl Record {
         script(node, "restoring the configuration", "restore", &self.configuration()).map(drop)
     }
 
+    /// Puts back the service's settings that lie outside of the configuration's directory.
+    pub(crate) fn restore_settings(&self, node: &Node<impl Access>) -> Result<(), Failure> {
+        let title = "restoring the service's settings";
+        script(node, title, "restore-settings", &self.configuration()).map(drop)
+    }
+
+    /// Puts back these settings and cassandra.in.sh, which fits only the old release.
+    pub(crate) fn restore_service(&self, node: &Node<impl Access>) -> Result<(), Failure> {
+        let title = "restoring the service's files";
+        script(node, title, "restore-service", &self.configuration()).map(drop)
+    }
+
+    /// Returns the path of the copy of the old cassandra.yaml.
+    pub(crate) fn old_yaml(&self, node: &Node<impl Access>) -> Result<String, Failure> {
+        let path = script(node, "finding the old yaml", "old-yaml", &self.configuration())?;
+        Ok(path.trim_end_matches('\n').into())
+    }
+
     /// Names the copied files that were changed after the record was written.
     pub(crate) fn changed_since(&self, node: &Node<impl Access>) -> Result<String, Failure> {
         let told = script(node, "comparing the configuration", "changed", &self.configuration())?;
@@ -145,6 +161,35 @@ impl Record {
     pub(crate) fn crosses_lines(&self) -> bool {
         self.from.line() != self.to.line()
     }
+
+    /// Whether the upgrade leads from 3.x to 4.x.
+    pub(crate) fn leaves_3(&self) -> bool {
+        self.from.line() < Line(4, 0) && self.to.line() >= Line(4, 0)
+    }
+
+    /// Prepares a script that gets the variables of an install of either release.
+    pub(crate) fn hook<'a>(
+        &self,
+        node: &'a Node<impl Access>,
+        release: &Release,
+        text: &str,
+        words: &[&str],
+    ) -> Call<'a> {
+        let other = if *release == self.to { &self.from } else { &self.to };
+        node.script(text, words.iter().copied())
+            .env("VERSION", release.to_string())
+            .env("FROM_VERSION", other.to_string())
+            .env("CONF_DIR", &self.paths.conf_dir)
+            .env("CLUSTER", &node.context().cluster)
+            .env("DC", &node.facts().data_center)
+            .env("RACK", &node.facts().rack)
+            .on_lost(OnLost::Again)
+    }
+}
+
+/// Returns the name of the node's directory in `~/.quorate-upgrade`.
+pub(crate) fn id(node: &Node<impl Access>) -> &str {
+    node.facts().host_id.as_deref().unwrap_or(&node.facts().address)
 }
 
 fn script(
@@ -153,8 +198,17 @@ fn script(
     verb: &str,
     rest: &[String],
 ) -> Result<String, Failure> {
-    let id = node.facts().host_id.as_deref().unwrap_or(&node.facts().address);
-    let words = [verb, id].into_iter().chain(rest.iter().map(String::as_str));
-    let call = node.script(SCRIPT, words).titled(title).on_lost(OnLost::Again);
-    call.internal().check()?.stdout.text()
+    run(node, SCRIPT, title, verb, rest.iter().map(String::as_str))
+}
+
+/// Runs a script that takes `VERB ID ...`, and returns its output.
+pub(crate) fn run<'a>(
+    node: &'a Node<impl Access>,
+    text: &str,
+    title: &str,
+    verb: &'a str,
+    rest: impl IntoIterator<Item = &'a str>,
+) -> Result<String, Failure> {
+    let call = node.script(text, [verb, id(node)].into_iter().chain(rest));
+    call.titled(title).on_lost(OnLost::Again).internal().check()?.stdout.text()
 }

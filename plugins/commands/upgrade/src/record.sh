@@ -1,5 +1,5 @@
 # What a node keeps of its last upgrade, apart from the installation, which an install may replace.
-# `read ID`, `write ID LINE...`, `keep|changed|new-uuids|restore ID TAG CONF_DIR YAML`.
+# `read ID`, `write ID LINE...`, `VERB ID TAG CONF_DIR YAML`.
 state=$HOME/.quorate-upgrade/$2
 (umask 077 && mkdir -p "$state")
 
@@ -10,6 +10,12 @@ put_back() {
   mkdir -p "${2%/*}"
   cp -p "$1" "$2"
 }
+
+# Files of the packages that lie outside of the configuration. rpm overwrites them without a copy.
+# The settings fit any release; the include file belongs to its own.
+settings='etc/default/cassandra etc/security/limits.d/cassandra.conf'
+include=usr/share/cassandra/cassandra.in.sh
+root=${QUORATE_TEST_ROOT:-}
 
 case $1 in
 read) [ ! -e "$state/record" ] || cat "$state/record" ;;
@@ -22,18 +28,34 @@ write)
   ;;
 keep)
   kept=$state/$3
-  rm -rf "$kept/conf" "$kept/yaml"
+  rm -rf "$kept/conf" "$kept/yaml" "$kept/service"
   mkdir -p "$kept/replaced"
   cp -RLp "$4" "$kept/conf"
   # A marker of `configure` that came back would have a later roll-back restore an outdated file.
   find "$kept/conf" -type f -name '*.quorate-*' -delete
   cp -p "$5" "$kept/yaml"
+  mkdir "$kept/service"
+  for file in $settings $include; do
+    [ ! -r "$root/$file" ] || cp -p "$root/$file" "$kept/service/"
+  done
   find "$kept" -exec sync {} +
   ;;
 changed)
   cd "$state/$3/conf"
   find . -type f | sort | while IFS= read -r file; do
     [ ! "$4/$file" -nt "$state/record" ] || cmp -s "$file" "$4/$file" || printf '%s\n' "${file#./}"
+  done
+  for file in $settings $include; do
+    copy=$state/$3/service/${file##*/}
+    [ ! -f "$copy" ] || [ ! "$root/$file" -nt "$state/record" ] || cmp -s "$copy" "$root/$file" || echo "/$file"
+  done
+  ;;
+old-yaml) printf '%s\n' "$state/$3/yaml" ;;
+restore-settings | restore-service)
+  kept=$state/$3 files=$settings
+  [ "$1" = restore-settings ] || files="$files $include"
+  for file in $files; do
+    [ ! -f "$kept/service/${file##*/}" ] || put_back "$kept/service/${file##*/}" "$root/$file"
   done
   ;;
 new-uuids)

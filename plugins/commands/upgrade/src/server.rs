@@ -1,6 +1,8 @@
 //! The Cassandra of a node: which release runs, and how it is stopped before an install.
 use quorate_lifecycle::Release;
-use quorate_sdk::{Failure, Files, Host, Node, Nodetool, OnLost, Replicas, Script, Shell};
+use quorate_sdk::{
+    Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas, Script, Shell,
+};
 use quorate_service::Service;
 
 /// How long a Cassandra that may be half started gets for its drain.
@@ -49,4 +51,17 @@ pub(crate) fn stop_anyhow(node: &Node<impl Access>, service: &Service) -> Result
         node.info(&format!("the node is stopped without a drain: {failure}"));
     }
     service.halt(node)
+}
+
+/// Stops the Cassandra that an earlier attempt or job has left. `answers`: it answers nodetool.
+pub(crate) fn stop_in_any_state(
+    node: &Node<impl Access>,
+    service: &Service,
+    answers: bool,
+) -> Result<(), Failure> {
+    // A node that is down has nothing to lose, and a broken install may have removed its service.
+    if answers {
+        service.check(node)?;
+    }
+    if answers && node.facts().is_up() { stop(node, service) } else { stop_anyhow(node, service) }
 }

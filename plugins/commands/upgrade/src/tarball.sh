@@ -1,20 +1,64 @@
 # Each release lies in LINK-VERSION, and LINK points to the one in use.
-# `fetch LINK SHA256 URL DIR...` unpacks $VERSION; without a URL the tarball was sent ahead.
+# `check LINK DIR...` fails if the new release wouldn't find these directories or $CONF_DIR.
+# `fetch LINK SHA256 URL DIR...` also unpacks $VERSION; without a URL the tarball was sent ahead.
 # `install LINK` carries the configuration over and turns the link; `back LINK` only turns it.
 verb=$1 link=$2
 new=$link-$VERSION old=$link-$FROM_VERSION
 umask 022
 [ -L "$link" ] || fail "$link isn't a symbolic link to the installation; see --link"
+real=$(cd -P "$link" && pwd)
+# Links in the old installation that the new one gets too.
+carried='conf data logs'
+
+# Follows a path as the kernel does. Prints `/` when it passes $link, each name that it looks up in
+# the installation's top directory, and `.` if it ends there.
+steps() (
+  rest=$1 hops=0
+  cd /
+  while [ -n "$rest" ]; do
+    name=${rest%%/*}
+    case $rest in */*) rest=${rest#*/} ;; *) rest= ;; esac
+    case $name in
+    '' | .) continue ;;
+    ..) cd -P .. && continue ;;
+    esac
+    if same_file . "$real"; then printf '%s\n' "$name"; fi
+    if [ -L "$name" ]; then
+      [ $((hops += 1)) -le 40 ] || exit 0
+      if [ "$name" = "${link##*/}" ] && same_file . "${link%/*}/"; then echo /; fi
+      rest=$(readlink "./$name")/$rest
+      case $rest in /*) cd / ;; esac
+    else
+      cd -P "./$name" 2>/dev/null || exit 0
+    fi
+  done
+  if same_file . "$real"; then echo .; fi
+)
+
+# Whether a path uses more of the installation than the links that are carried over.
+needs_installation() {
+  steps "$1" | while IFS= read -r name; do
+    case " $carried " in *" $name "*) [ ! -L "$real/$name" ] || continue ;; esac
+    [ "$name" = / ] || echo yes
+  done | grep -q yes
+}
+
+check() {
+  for dir; do
+    needs_installation "$dir" || continue
+    fail "$dir lies in the installation, where $VERSION wouldn't find it; name a place outside of $real" \
+      "in cassandra.yaml, or make $link/data a link to one"
+  done
+  if needs_installation "$CONF_DIR" && ! steps "$CONF_DIR" | grep -qx /; then
+    fail "$CONF_DIR stays with $FROM_VERSION; name it through $link with --conf-dir"
+  fi
+}
 
 fetch() {
   sha256=$3 url=$4 file=$link-$3.tar.gz
   shift 4
   trap 'rm -rf "$file" "$new.part"' EXIT
-  real=$(cd -P "$link" && pwd)
-  for dir; do
-    case $dir in "$link"/* | "$real"/*) fail "$dir lies in the installation, where $VERSION wouldn't find it" ;; esac
-  done
-  case $CONF_DIR in "$real"/*) fail "$CONF_DIR stays with $FROM_VERSION; name it through $link with --conf-dir" ;; esac
+  check "$@"
   [ -e "$old" ] || ln -s "$real" "$old"
   [ "$link" -ef "$old" ] || [ "$link" -ef "$new" ] || fail "$old isn't the installation that $link points to"
   if [ -e "$new" ]; then
@@ -34,14 +78,21 @@ fetch() {
   mv "$new.part" "$new"
 }
 
-if [ "$verb" = fetch ]; then
+case $verb in
+check)
+  shift 2
+  check "$@"
+  exit
+  ;;
+fetch)
   fetch "$@"
   exit
-fi
+  ;;
+esac
 [ -d "$new" ] || fail "$new isn't there"
 if [ "$verb" = install ]; then
   # What the old installation keeps elsewhere stays there.
-  for name in conf logs; do
+  for name in $carried; do
     [ -L "$old/$name" ] || continue
     [ -L "$new/$name" ] || [ ! -e "$new/$name" ] || mv -T "$new/$name" "$new/$name.unused"
     ln -sfn "$(readlink -f "$old/$name")" "$new/$name"

@@ -9,7 +9,7 @@ case $* in
 *) [ ! -f var/lib/dpkg/updates/1 ] && [ $NEEDRESTART_SUSPEND ] || exit 100
   usr/sbin/policy-rc.d; [ $? = 101 ] && [ ! -f fails-$VERSION ] && cp "$last" installed ;;
 esac"#;
-const DNF: &str = r#"for last; do :; done
+pub(crate) const DNF: &str = r#"for last; do :; done
 case $* in
 *' download '*) echo ${last#*-} >"$5/c.rpm" ;;
 *--downloadonly* | *list) ;;

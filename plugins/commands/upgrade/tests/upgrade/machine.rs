@@ -2,7 +2,7 @@
 //! Cassandra runs. `calls` lists what has changed the node.
 use quorate_sdk::{testing, *};
 use serde_json::Value;
-use std::{fs, process::Command, rc::Rc};
+use std::{fs, io::Seek, io::Write, process::Command, rc::Rc};
 
 const SETUP: &str = r#"
 mkdir -p bin conf logs data/commitlog data/data/system/local-1 data/data/shop/t-1/.index
@@ -19,7 +19,7 @@ clearsnapshot) rm -rf data/data/*/*/snapshots ;;
 info) printf '%s\n' 'Gossip active: true' 'Native Transport active: true' 'Uptime (seconds): 10' ;;
 getautorepairconfig) echo 'enabled: true' ;;
 repair) echo "$*" >>calls; [ -f loses-server ] || echo 'Repair command #1 finished' ;;
-*) echo "$*" >>calls ;;
+*) echo "$*" >>calls; [ ! -f "on-$1" ] || . "./on-$1" ;;
 esac"#;
 const SERVICE: &str = r#"
 [ "$1" != date ] || exec echo 20
@@ -49,7 +49,10 @@ impl Machine {
         sh.args(["-c", text, "sh"]).args(words).current_dir(root).env_clear();
         sh.env("PATH", format!("{}:{}", self.path("bin"), env!("PATH")));
         sh.envs(roots.map(|name| (name, root))).envs(&request.options.env);
-        let end = sh.output().unwrap();
+        let mut input = tempfile::tempfile().unwrap();
+        input.write_all(&request.stdin).unwrap();
+        input.rewind().unwrap();
+        let end = sh.stdin(input).output().unwrap();
         let (stdout, stderr) = (Output::whole(end.stdout), Output::whole(end.stderr));
         Finished { exit: Exit::Code(end.status.code().unwrap()), stdout, stderr }
     }
@@ -63,6 +66,28 @@ impl Machine {
 
     pub(crate) fn program(&self, name: &str, text: &str) {
         self.sh(&format!("cat >bin/{name} <<'END'\n#!/bin/sh\n{text}\nEND\nchmod +x bin/{name}"));
+    }
+
+    /// Writes a file, and the directories above it.
+    pub(crate) fn write(&self, name: &str, text: &str) {
+        let path = std::path::PathBuf::from(self.path(name));
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// Gives the login this Java, and the node enough disk for `check`.
+    pub(crate) fn ready(release: &str, java: &str) -> Self {
+        let machine = Self::on(release);
+        let refuses = "case $* in *ConcMark*) echo \"Unrecognized VM option 'UseConcMarkSweepGC'\"; \
+                       exit 1 ;; esac";
+        machine.program("java", &format!("{refuses}; echo 'openjdk version \"{java}\"' >&2"));
+        machine.program("df", "echo; echo 'disk 9 9 9000000 1% /'");
+        machine
+    }
+
+    /// The messages since the last look.
+    pub(crate) fn said(&self) -> String {
+        self.sh("touch said; cat said; rm said")
     }
 
     /// The calls since the last look.

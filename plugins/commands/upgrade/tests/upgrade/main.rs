@@ -5,3 +5,5 @@ mod installs;
 mod machine;
 mod nodes;
 mod plans;
+mod startup;
+mod way_back;

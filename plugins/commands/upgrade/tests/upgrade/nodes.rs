@@ -7,12 +7,12 @@ const INSTALL: &str = "echo install $VERSION >>calls; echo $VERSION >installed";
 const BREAK: &str = "echo 'unknown: 1' >>$CONF_DIR/cassandra.yaml";
 
 /// Arguments whose install does something more for the new release.
-fn to(release: &str, more: &str) -> Value {
+pub(crate) fn to(release: &str, more: &str) -> Value {
     let script = format!("{INSTALL}; [ $VERSION = {release} ] || exit 0; {more}");
     json!({"to": release, "install-script": script})
 }
 
-fn back(release: &str, from_snapshot: bool) -> Value {
+pub(crate) fn back(release: &str, from_snapshot: bool) -> Value {
     json!({"to": release, "install-script": INSTALL, "back": true, "from-snapshot": from_snapshot})
 }
 
@@ -156,7 +156,8 @@ fn a_node_from_its_snapshot_loses_no_file_and_stays_out_until_it_is_repaired() {
     }
     machine.sh("rm loses-server");
     machine.run("back", &args).unwrap();
-    assert!(machine.calls().ends_with("start, repair -full"));
+    // Before 4.0, a repair that names no data center would mark the data as repaired.
+    assert!(machine.calls().ends_with("start, repair -full -dc dc1"));
 }
 
 #[test]

@@ -1,0 +1,43 @@
+//! Reasons why the new release may not start. Only a certain one refuses a node.
+use crate::{options::Options, server::Access};
+use quorate_sdk::Node;
+
+/// The flag that turns every finding into a warning.
+pub(crate) const OVERRIDE: &str = "ignore-startup-check";
+
+pub(crate) struct Finding {
+    pub(crate) text: String,
+    pub(crate) is_certain: bool,
+}
+
+impl Finding {
+    pub(crate) fn certain(text: String) -> Self {
+        Self { text, is_certain: true }
+    }
+
+    pub(crate) fn possible(text: String) -> Self {
+        Self { text, is_certain: false }
+    }
+
+    /// Keeps the finding certain only if the condition holds.
+    pub(crate) fn certain_if(self, condition: bool) -> Self {
+        Self { is_certain: self.is_certain && condition, ..self }
+    }
+}
+
+/// Warns of the findings that don't refuse the node, and returns the others as one obstacle.
+pub(crate) fn obstacle(
+    node: &Node<impl Access>,
+    options: &Options,
+    findings: impl IntoIterator<Item = Finding>,
+) -> Option<String> {
+    let mut certain = Vec::new();
+    for finding in findings {
+        match finding.is_certain && !options.ignores_startup_check {
+            true => certain.push(finding.text),
+            false => node.warn(&finding.text),
+        }
+    }
+    let what = certain.join("; ");
+    (!certain.is_empty()).then(|| format!("{what} (--{OVERRIDE} goes on anyway)"))
+}

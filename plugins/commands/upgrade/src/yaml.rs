@@ -1,0 +1,156 @@
+//! What the new release demands of cassandra.yaml.
+use crate::{
+    data,
+    findings::Finding,
+    options::{STORAGE_MODE, STORAGE_MODES},
+    record::{Layout, Record},
+    server::Access,
+};
+use quorate_confedit::Yaml;
+use quorate_lifecycle::{
+    Directories, Line, Paths, Release,
+    settings::{self, Support},
+};
+use quorate_sdk::{Failure, Node, NodeFacts};
+
+const ENCRYPTION: &str = "server_encryption_options";
+/// The names that 4.0 and 4.1 have for the switch; 4.1 takes both.
+const LEGACY_PORT: [&str; 2] =
+    ["enable_legacy_ssl_storage_port", "legacy_ssl_storage_port_enabled"];
+
+/// Reads and parses a cassandra.yaml, or a copy of it.
+pub(crate) fn read(node: &Node<impl Access>, record: &Record, path: &str) -> Result<Yaml, Failure> {
+    let paths = Paths { yaml: path.into(), ..record.paths.clone() };
+    parse(&paths.read_yaml(node)?.0, &paths)
+}
+
+/// Parses the text of a node's cassandra.yaml.
+pub(crate) fn parse(text: &str, paths: &Paths) -> Result<Yaml, Failure> {
+    Yaml::parse(text).map_err(|refusal| refused(paths, refusal))
+}
+
+/// Makes the failure for a fault in a node's cassandra.yaml.
+pub(crate) fn refused(paths: &Paths, why: impl ToString) -> Failure {
+    Failure::new("yaml", why.to_string()).because(&paths.yaml)
+}
+
+/// Returns the storage mode in which 5.0 starts with this yaml.
+pub(crate) fn storage_mode<'a>(yaml: &'a Yaml, paths: &Paths) -> Result<&'a str, Failure> {
+    let mode = yaml.scalar(STORAGE_MODE).map_err(|why| refused(paths, why))?;
+    Ok(mode.unwrap_or(STORAGE_MODES[0]))
+}
+
+/// Lists what is wrong with the yaml that the new release would start with.
+pub(crate) fn findings(
+    node: &Node<impl Access>,
+    record: &Record,
+    old: &Yaml,
+    new: &Yaml,
+) -> Result<Vec<Finding>, Failure> {
+    let mut found = keys(record, old, new);
+    found.extend(harm(node, record, new)?.map(Finding::certain));
+    found.extend(closed_ssl_port(node, record, old, new)?.map(Finding::certain));
+    if record.from.has_storage_mode()
+        && storage_mode(new, &record.paths)? == STORAGE_MODES[0]
+        && data::has_formats_of_5(node, record)?
+    {
+        found.push(Finding::certain(format!(
+            "{} doesn't start on SSTables of the format oa with {STORAGE_MODE}: {}, the default",
+            record.to, STORAGE_MODES[0]
+        )));
+    }
+    Ok(found)
+}
+
+fn keys(record: &Record, old: &Yaml, new: &Yaml) -> Vec<Finding> {
+    let (Record { from, to, .. }, keys) = (record, new.keys());
+    let mut found = Vec::new();
+    for key in &keys {
+        let advice = || settings::advice(key, to.line());
+        let is_removed =
+            record.crosses_lines() && settings::support(key, from) == Support::Accepted;
+        let finding = match settings::support(key, to) {
+            Support::Accepted => {
+                let is_twin = |other: &&str| other > key && keys.contains(other);
+                let twin = settings::other_names(key).into_iter().find(is_twin);
+                twin.map(|twin| {
+                    Finding::possible(format!("{to} may refuse {key} beside {twin}: keep one"))
+                })
+            }
+            Support::Doubtful if !is_removed => (record.crosses_lines() || !old.has(key))
+                .then(|| Finding::possible(format!("{to} may not know {key}{}", advice()))),
+            Support::Rejected | Support::Doubtful => Some(Finding::certain(format!(
+                "{to} doesn't start with {key} in the yaml{}",
+                advice()
+            ))),
+            Support::NoTable => None,
+        };
+        found.extend(finding);
+    }
+    found
+}
+
+/// Says why a start with this yaml would succeed and do harm, if it would.
+pub(crate) fn harm(
+    node: &Node<impl Access>,
+    record: &Record,
+    new: &Yaml,
+) -> Result<Option<String>, Failure> {
+    let (old, now) = (&record.layout, Layout::from(Directories::of(new.text(), &record.paths)?));
+    if now != *old {
+        let identify = |dirs| data::identify(node, record, dirs);
+        let sorted = |mut dirs: Vec<String>| {
+            dirs.sort();
+            dirs
+        };
+        if sorted(identify(&now.data)?) != sorted(identify(&old.data)?)
+            || identify(&now.others)? != identify(&old.others)?
+        {
+            return Ok(Some("the directories have changed: the node would lack its data".into()));
+        }
+    }
+    let is_first_start = record.to.has_storage_mode() && record.crosses_lines();
+    let is_too_early = is_first_start && storage_mode(new, &record.paths)? != STORAGE_MODES[0];
+    Ok(is_too_early.then(|| format!("{STORAGE_MODE} has to be {} at first", STORAGE_MODES[0])))
+}
+
+/// Says why the nodes that still run 3.x couldn't reach this one, if they couldn't. They send
+/// encrypted traffic to `ssl_storage_port`, which 4.x opens only on request.
+pub(crate) fn closed_ssl_port(
+    node: &Node<impl Access>,
+    record: &Record,
+    old: &Yaml,
+    new: &Yaml,
+) -> Result<Option<String>, Failure> {
+    fn value<'a>(yaml: &'a Yaml, key: &str) -> Option<&'a str> {
+        yaml.scalar(key).ok().flatten()
+    }
+    let is_on = |name: &&str| {
+        let value = value(new, &format!("{ENCRYPTION}.{name}")).unwrap_or_default();
+        ["true", "yes", "on"].iter().any(|on| value.eq_ignore_ascii_case(on))
+    };
+    let port = value(old, "ssl_storage_port").unwrap_or("7001");
+    if !record.leaves_3()
+        || LEGACY_PORT.iter().any(is_on)
+        || value(new, "storage_port").unwrap_or("7000") == port
+    {
+        return Ok(None);
+    }
+    let (own, scope) = (node.facts(), value(old, &format!("{ENCRYPTION}.internode_encryption")));
+    let encrypts = |peer: &NodeFacts| match scope {
+        Some("all") => true,
+        Some("dc") => peer.data_center != own.data_center,
+        Some("rack") => peer.data_center != own.data_center || peer.rack != own.rack,
+        _ => false,
+    };
+    let runs_3 = |peer: &NodeFacts| Release::of(peer).is_ok_and(|it| it.line() < Line(4, 0));
+    let nodes = node.host().topology()?.nodes;
+    let peer = nodes.iter().find(|peer| peer.key != own.key && encrypts(peer) && runs_3(peer));
+    Ok(peer.map(|peer| {
+        format!(
+            "{} runs 3.x and encrypts to port {port}, which {} opens only with `{}: true` in \
+             {ENCRYPTION}",
+            peer.address, record.to, LEGACY_PORT[0]
+        )
+    }))
+}

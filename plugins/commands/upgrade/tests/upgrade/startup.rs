@@ -1,0 +1,224 @@
+//! What is found out about the new release's start-up before any node is stopped.
+use crate::{machine::Machine, nodes::to};
+use serde_json::{Value, json};
+
+const YAML: &str = "conf/cassandra.yaml";
+const REMOVED: &str = "commitlog_sync_batch_window_in_ms";
+const AGENT: &str = "JVM_OPTS=\"$JVM_OPTS -javaagent:$CASSANDRA_HOME/lib/jamm-0.3.2.jar\"\n";
+
+fn with(mut args: Value, name: &str, value: impl Into<Value>) -> Value {
+    args[name] = value.into();
+    args
+}
+
+/// Runs a stage that has to refuse the node, and returns its message.
+fn refusal(machine: &Machine, stage: &str, args: &Value) -> String {
+    let failure = machine.run(stage, args).expect_err(stage);
+    assert_eq!((&*failure.code, &*machine.calls()), ("not-ready", ""), "{failure}");
+    failure.message
+}
+
+/// Runs a stage that has to pass, and returns its warnings.
+fn warnings(machine: &Machine, stage: &str, args: &Value) -> String {
+    machine.said();
+    machine.run(stage, args).unwrap();
+    machine.said()
+}
+
+/// Without namespaces a config script isn't tried, and what remains is a warning.
+fn can_isolate(machine: &Machine) -> bool {
+    let unshare = "unshare $([ $(id -u) = 0 ] || echo -r) -mnpf --mount-proc true";
+    machine.sh(&format!("if {unshare}; then echo yes; fi")) == "yes"
+}
+
+/// Turns a node of 4.1 into one that runs from the link `c`, and returns the upgrade to 5.0.
+fn tarball(machine: &Machine) -> Value {
+    let sha256 = machine.sh("mkdir -p old/lib new/lib new/conf; mv conf installed old; ln -s old c
+         ln -s c/conf c/installed .; touch old/lib/jamm-0.3.2.jar; echo 5.0.4 >new/installed
+         touch new/lib/apache-cassandra-5.0.4.jar new/lib/jamm-0.4.0.jar
+         echo 'JVM_OPTS=\"$JVM_OPTS -javaagent:$CASSANDRA_HOME/lib/jamm-0.4.0.jar\"' \
+           >new/conf/cassandra-env.sh
+         tar -czf upload new; sha256sum upload | cut -c 1-64");
+    let upload = json!({"name": "upload", "sha256": sha256, "size": 1});
+    json!({"to": "5.0.4", "link": machine.path("c"), "tarball": upload})
+}
+
+#[test]
+fn check_refuses_keys_that_the_release_lacks() {
+    for (from, release, key) in [
+        ("4.1.9", "5.0.4", REMOVED),
+        ("4.0.17", "5.0.99", REMOVED),
+        ("3.11.17", "4.1.9", "thrift_max_message_length_in_mb"),
+    ] {
+        let (machine, args) = (Machine::ready(from, "11"), to(release, ""));
+        machine.write(YAML, &format!("\"{key}\": 2\n"));
+        assert!(refusal(&machine, "check", &args).contains(key));
+        assert!(
+            warnings(&machine, "check", &with(args, "ignore-startup-check", true)).contains(key)
+        );
+        let converts = to(release, "sed -i /_in_/d $CONF_DIR/cassandra.yaml");
+        assert!(warnings(&machine, "check", &converts).contains(key));
+    }
+}
+
+#[test]
+fn config_script_is_tried_and_changes_nothing_live() {
+    let machine = Machine::ready("4.1.9", "11");
+    let yaml = format!("{REMOVED}: 2\nnum_tokens: 16");
+    machine.write(YAML, &yaml);
+    let script = |text: &str| with(to("5.0.4", ""), "config-script", text);
+    let careless = script("touch ~/touched; echo 'a: 1' >~/conf/cassandra.yaml");
+    assert!(warnings(&machine, "check", &careless).contains("couldn't be tried"));
+    if can_isolate(&machine) {
+        let by_its_path = script("#!/bin/sh -e\nsed -i /window/d ~/conf/cassandra.yaml");
+        assert_eq!(warnings(&machine, "check", &by_its_path), "");
+        assert!(refusal(&machine, "check", &script("true")).contains(REMOVED));
+        let breaks = script("echo 'a: [' >$CONF_DIR/cassandra.yaml");
+        assert!(refusal(&machine, "check", &breaks).contains("after --config-script"));
+    }
+    machine.program("unshare", "echo 'Operation not permitted' >&2; exit 1");
+    let said = warnings(&machine, "check", &careless);
+    assert!(said.contains("not permitted") && said.contains(REMOVED), "{said}");
+    assert_eq!(machine.sh(&format!("[ ! -e touched ]; cat {YAML}")), yaml.replace('\n', ", "));
+}
+
+#[test]
+fn fetch_refuses_a_jar_that_the_tarball_lacks() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    machine.write("conf/cassandra-env.sh", AGENT);
+    let args = tarball(&machine);
+    assert!(refusal(&machine, "fetch", &args).contains("c/lib/jamm-0.3.2.jar"));
+    if can_isolate(&machine) {
+        let stock = "cp ~/c/conf.dist/cassandra-env.sh $CONF_DIR; touch ~/c/lib/own.jar";
+        assert_eq!(warnings(&machine, "fetch", &with(args, "config-script", stock)), "");
+        machine.sh("[ ! -e old/lib/own.jar ]; [ ! -e c-5.0.4/lib/own.jar ]; grep 0.3.2 conf/*.sh");
+    }
+}
+
+#[test]
+fn fetch_refuses_options_that_end_the_start() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    let args = tarball(&machine);
+    machine.write("conf/jvm11-server.options", "-XX:+UseConcMarkSweepGC\n");
+    assert_eq!(warnings(&machine, "fetch", &args), "");
+    machine.sh("mv conf/jvm11-server.options conf/jvm-server.options");
+    assert!(refusal(&machine, "fetch", &args).contains("UseConcMarkSweepGC"));
+    let other_java = with(args.clone(), "any-java", true);
+    assert!(warnings(&machine, "fetch", &other_java).contains("UseConcMarkSweepGC"));
+    machine.write("conf/cassandra-env.sh", "echo set both sizes; exit 1");
+    assert!(refusal(&machine, "fetch", &args).contains("set both sizes"));
+}
+
+#[test]
+fn packages_keep_edited_files_and_may_bring_java() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    for (release, jamm) in [("4.1.9", "0.3.2"), ("5.0.4", "0.4.0")] {
+        let root = format!("var/cache/quorate/{release}/c.deb");
+        machine.write(&format!("{root}/usr/share/cassandra/lib/jamm-{jamm}.jar"), "");
+        machine.write(&format!("{root}/usr/share/cassandra/cassandra.in.sh"), release);
+        let env = AGENT.replace("0.3.2", jamm);
+        machine.write(&format!("{root}/etc/cassandra/cassandra-env.sh"), &env);
+    }
+    machine.sh("cp -r var/cache/quorate/4.1.9/c.deb/* .; mv conf/* etc/cassandra; rmdir conf
+         ln -s etc/cassandra conf; touch usr/share/cassandra/lib/own.jar
+         echo -javaagent:$HOME/usr/share/cassandra/lib/own.jar=7070 >conf/jvm-server.options");
+    machine.program("dpkg-deb", "cp -r $2/. $3");
+    machine.program("apt-get", "");
+    let args = json!({"to": "5.0.4", "install": "apt"});
+    assert_eq!(warnings(&machine, "fetch", &args), "");
+
+    machine.program("apt-get", "echo 'Inst openjdk-17-jre-headless (17.0.2 Debian [amd64])'");
+    machine.sh("echo '# mine' | tee -a conf/cassandra-env.sh usr/share/cassandra/cassandra.in.sh");
+    assert!(refusal(&machine, "fetch", &args).contains("jamm-0.3.2.jar"));
+    let said = machine.said();
+    assert!(said.contains("openjdk-17-jre-headless") && said.contains("cassandra.in.sh"), "{said}");
+}
+
+#[test]
+fn changed_heap_is_named_before_and_after() {
+    let machine = Machine::ready("3.11.17", "1.8.0_402");
+    machine.write("conf/jvm.options", "-Xms31G\n-Xmx31G\n");
+    let process = |heap| {
+        let words = format!(
+            "java -Xmx{heap} -cp $HOME/conf:x org.apache.cassandra.service.CassandraDaemon"
+        );
+        format!("mkdir -p 7; printf '%s\\0' {words} >7/cmdline")
+    };
+    let args = to("4.0.17", &process("8G"));
+    assert!(warnings(&machine, "check", &args).contains("from 31G to a default"));
+    machine.write("conf/jvm-server.options", "-Xmx31744M\n");
+    machine.sh(&process("31G"));
+    assert_eq!(warnings(&machine, "check", &args), "");
+    assert!(warnings(&machine, "canary", &args).contains("changed from 31G to 8G"));
+}
+
+#[test]
+fn encrypted_peers_on_3_need_the_legacy_port() {
+    let (machine, args) = (Machine::ready("3.11.17", "1.8.0_402"), to("4.0.17", ""));
+    let encrypts = |scope, more| {
+        let yaml = format!("server_encryption_options:\n  internode_encryption: {scope}\n{more}");
+        machine.write(YAML, &yaml);
+    };
+    for (scope, more) in [
+        ("dc", ""),
+        ("all", "  enable_legacy_ssl_storage_port: true"),
+        ("all", "ssl_storage_port: 7000"),
+    ] {
+        encrypts(scope, more);
+        assert_eq!(warnings(&machine, "check", &args), "");
+    }
+    encrypts("all", "");
+    assert!(refusal(&machine, "check", &args).contains("enable_legacy_ssl_storage_port"));
+
+    // The last chance, for a config script that couldn't be tried: 4.0 is never started.
+    machine.sh("echo 3.11.17 >neighbour");
+    assert_eq!(machine.run("canary", &args).unwrap_err().code, "rolled-back");
+    assert_eq!(machine.calls().matches("start").count(), 1);
+    machine.sh("echo 4.0.17 >neighbour");
+    machine.run("canary", &args).unwrap();
+}
+
+#[test]
+fn snapshot_refuses_date_tiered_tables_for_5_0() {
+    let (machine, args) = (Machine::on("4.1.9"), to("5.0.4", ""));
+    let schema = |text| machine.write("data/data/shop/t-1/schema.cql", text);
+    schema("AND comment = 'was {''class'': ''DateTieredCompactionStrategy''}'");
+    machine.run("snapshot", &args).unwrap();
+    machine.sh("rm -r data/data/*/*/snapshots");
+    schema("{'class': 'org.apache.cassandra.db.compaction.DateTieredCompactionStrategy'}");
+    assert!(refusal(&machine, "snapshot", &args).contains("change shop.t to"));
+}
+
+#[test]
+fn tarball_carries_a_data_link_over() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    let args = tarball(&machine);
+    machine.sh("ln -s ../data old/data
+         echo \"data_file_directories: [$HOME/c/data/data]\" >conf/cassandra.yaml");
+    for stage in ["check", "fetch", "canary"] {
+        machine.run(stage, &args).unwrap();
+    }
+    assert_eq!(machine.sh("cat running c/data/data/shop/t-1/*.db"), "5.0.4, old");
+}
+
+#[test]
+fn check_resolves_paths_into_the_installation() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    let args = tarball(&machine);
+    machine
+        .sh("mkdir old/hints; ln -s c/hints alias; ln -s ../data old/disk; ln -s hints old/data");
+    for (path, is_refused) in [
+        ("alias", true),
+        ("./c//hints", true),
+        ("data/../old/hints", true),
+        ("c/disk/hints", true),
+        ("c/data", true),
+        ("c/../data/hints", false),
+        ("cache", false),
+    ] {
+        machine.write(YAML, &format!("hints_directory: {}", machine.path(path)));
+        let message = machine.run("check", &args).err().map(|failure| failure.message);
+        let lies_inside = message.map(|text| text.contains("lies in the installation"));
+        assert_eq!(lies_inside, is_refused.then_some(true), "{path}");
+    }
+}
