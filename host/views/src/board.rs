@@ -5,6 +5,7 @@ use crate::{
     lines::{self, health},
     paint::Hue,
     progress::{Progress, progress},
+    rollback::is_still_out,
     stages::position,
     time::duration,
 };
@@ -300,7 +301,7 @@ impl Board {
 
 fn failure(view: &JobView, node: NodeId) -> String {
     let run = &view.job.nodes()[&node];
-    let out = if run.out { ", still out" } else { "" };
+    let out = if is_still_out(view, run) { ", still out" } else { "" };
     match &run.outcome {
         Some(Outcome::Failed { code, message }) => {
             format!("{}{out}", lines::failure(code, message))

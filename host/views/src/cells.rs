@@ -1,5 +1,5 @@
 //! One character per node: cstar's where cstar has one.
-use crate::paint::Hue;
+use crate::{paint::Hue, rollback::is_still_out};
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
 use quorate_schedule::Phase;
@@ -34,7 +34,7 @@ pub fn cell(view: &JobView, node: NodeId) -> Cell {
         (Phase::Done, false) => ('+', Hue::Good),
         (Phase::Done, true) => ('-', Hue::Bad),
         (Phase::Skipped, _) => ('s', Hue::Quiet),
-        (Phase::Failed, false) if !run.out => ('!', Hue::Bad),
+        (Phase::Failed, false) if !is_still_out(view, run) => ('!', Hue::Bad),
         (Phase::Failed, _) => ('X', Hue::Bad),
     };
     Cell { character, hue }

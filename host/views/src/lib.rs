@@ -17,6 +17,7 @@ mod paint;
 mod plan;
 mod progress;
 mod reasons;
+mod rollback;
 mod show;
 mod stages;
 mod svg;

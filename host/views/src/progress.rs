@@ -1,6 +1,7 @@
 //! How far a job is, and how a run of it ended.
 use crate::{
     counted,
+    rollback::all_rolled_back,
     stages::{dropped, position, stopped_between},
     time::duration,
 };
@@ -84,7 +85,24 @@ pub fn end_line(view: &JobView, end: Option<&End>) -> String {
         return line;
     }
     let stage = position(view, view.newest_at).map(|it| format!("{it}: ")).unwrap_or_default();
-    stage + &nodes_end(view, end, &job, &time)
+    stage + &nodes_end(view, end, &job, &time) + &missing_nodes(view, end)
+}
+
+/// Names the failed nodes of a job that went on without them: their failures may be hours old.
+fn missing_nodes(view: &JobView, end: Option<&End>) -> String {
+    const MAX_NAMES: usize = 20;
+    let goes_on = view.job.policy().outlives_failures();
+    if !goes_on || !matches!(end, Some(End::Failed { .. })) {
+        return String::new();
+    }
+    let failed = view.job.failed_nodes();
+    let names: Vec<&str> =
+        failed.iter().take(MAX_NAMES).map(|node| view.key(*node).0.as_str()).collect();
+    let more = match failed.len() - names.len() {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    format!("; not done on {}{more}", names.join(", "))
 }
 
 /// The same of the nodes of one stage. `job`: as `continue` takes it.
@@ -111,6 +129,13 @@ fn nodes_end(view: &JobView, end: Option<&End>, job: &str, time: &str) -> String
                 let key = view.key(node);
                 format!(
                     "; {key} may lack data, and stays out until `quorate continue {job} --retry {key}` has run there"
+                )
+            } else if all_rolled_back(view) {
+                // A retry would repeat the change that has just failed.
+                "; rolled back and healthy: correct the change, then start a new job".into()
+            } else if failed_on_service(view) {
+                format!(
+                    "; fix the service command: `quorate continue {job} --retry-failed` takes --sudo and --service"
                 )
             } else if view.job.next_stage().is_some() && !view.job.has_stage_to_come() {
                 format!(
@@ -142,6 +167,15 @@ fn nodes_end(view: &JobView, end: Option<&End>, job: &str, time: &str) -> String
 fn lacking_data(view: &JobView) -> Option<NodeId> {
     let mut failed = view.job.in_phase(Phase::Failed);
     failed.find(|node| view.job.nodes()[node].lacks_data && view.job.takes_part(*node))
+}
+
+/// Whether a node failed in a way that another `--service`, or `--sudo`, can fix.
+fn failed_on_service(view: &JobView) -> bool {
+    use quorate_schedule::Outcome;
+    view.job.in_phase(Phase::Failed).filter(|node| view.job.may_retry(*node)).any(|node| {
+        let outcome = &view.job.nodes()[&node].outcome;
+        matches!(outcome, Some(Outcome::Failed { code, .. }) if code == "service")
+    })
 }
 
 /// What the command of a node did last whose process died, and what goes on with it.

@@ -5,6 +5,7 @@ use crate::{
     lines::{failure, held, out_of_time},
     progress::{cut_off, progress, state},
     reasons::reason_json,
+    rollback::is_still_out,
     stages::{counted_in, dropped, stages_json, stages_table},
     time::{duration, timestamp},
 };
@@ -66,7 +67,7 @@ fn what(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> String {
     let gate = || run.gate.as_ref().map(|gate| gate.text(topology)).unwrap_or_default();
     match (&run.outcome, run.phase) {
         (Some(Outcome::Failed { code, message }), _) => {
-            let out = if run.out { ", still out" } else { "" };
+            let out = if is_still_out(view, run) { ", still out" } else { "" };
             format!("{}{out}", failure(code, message))
         }
         (None, Phase::Failed) => out_of_time(view, node, run),

@@ -1,0 +1,23 @@
+//! Nodes whose command took its change back: `configure` and `upgrade` after a failed start.
+use quorate_journal::JobView;
+use quorate_schedule::{NodeRun, Outcome, Phase};
+
+/// Whether the command rolled its change back and then saw the node pass every gate. The code alone
+/// doesn't say so: `configure` also gives it to a node that serves and isn't healthy.
+fn is_rolled_back(run: &NodeRun) -> bool {
+    let Some(Outcome::Failed { code, message }) = &run.outcome else { return false };
+    let state = message.split([':', ';']).next().unwrap_or_default();
+    code == "rolled-back" && state.ends_with(", healthy")
+}
+
+/// Whether a failed node is shown as still out. A failure ends a job before another round can
+/// confirm the node, so after a healthy roll-back the command's word is the newest.
+pub(crate) fn is_still_out(view: &JobView, run: &NodeRun) -> bool {
+    run.out && !(view.job.end().is_some() && run.gate.is_none() && is_rolled_back(run))
+}
+
+/// Whether nodes have failed in the present stage, and all of them were rolled back.
+pub(crate) fn all_rolled_back(view: &JobView) -> bool {
+    let mut failed = view.job.in_phase(Phase::Failed).peekable();
+    failed.peek().is_some() && failed.all(|node| is_rolled_back(&view.job.nodes()[&node]))
+}
