@@ -16,6 +16,8 @@ mod plugin_args;
 mod printing;
 mod program;
 mod prompt;
+#[cfg(test)]
+mod released_tests;
 mod screen;
 mod shown_job;
 mod signals;

@@ -1,4 +1,6 @@
 //! The commands and strategies that there are: components, by name.
+mod replace;
+
 use crate::{
     Error,
     bundled::{self, is_reserved},

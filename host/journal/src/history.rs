@@ -147,6 +147,8 @@ impl History {
                 | Record::Found { .. }
                 | Record::Addresses(_)
                 | Record::Warning { .. }
+                | Record::ComponentReplaced(_)
+                | Record::Corrected(_)
                 | Record::HandedOver
                 | Record::Adopted { .. }
                 | Record::Notify(_)

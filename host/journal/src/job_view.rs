@@ -216,6 +216,8 @@ impl JobView {
                 self.roster.addresses.clone_from(&self.created.addresses);
             }
             Record::Granted(granted) => self.granted.push((**granted).clone()),
+            Record::ComponentReplaced(replacement) => replacement.apply_to(&mut self.created),
+            Record::Corrected(correction) => correction.apply_to(&mut self.created),
             Record::HandedOver => self.handed_over = true,
             Record::Adopted { mark, before } => {
                 self.handed_over = false;

@@ -7,6 +7,7 @@
 mod action;
 mod blob;
 mod call;
+mod correction;
 mod error;
 mod history;
 mod holds;
@@ -14,6 +15,7 @@ mod job_view;
 mod notice;
 mod notices;
 mod record;
+mod replacement;
 mod roster;
 mod used;
 
@@ -22,6 +24,7 @@ pub use blob::{Blob, Noted};
 pub use call::{
     ActionOutcome, Answer, CallError, Captured, JobCall, Part, Request, Work, WorkKind,
 };
+pub use correction::Correction;
 pub use error::RecordError;
 pub use history::{History, HistoryError, PastAction, PastCall};
 pub use holds::HeldBy;
@@ -33,5 +36,6 @@ pub use record::{
     AWAY, ActionClose, Asked, Command, Component, Created, FORMAT, Granted, LogLevel, NodeHost,
     OLDEST, Record, RunStart, Sent, Stamped, Told, decode, encode,
 };
+pub use replacement::{Replacement, Role};
 pub use roster::{Roster, follow};
 pub use used::{Used, used};

@@ -135,6 +135,8 @@ impl Notices {
             | Record::Found { .. }
             | Record::Addresses(_)
             | Record::Granted(_)
+            | Record::ComponentReplaced(_)
+            | Record::Corrected(_)
             | Record::HandedOver
             | Record::Adopted { .. }
             | Record::Warning { .. } => {}

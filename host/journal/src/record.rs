@@ -1,5 +1,8 @@
 //! The records and their text form.
-use crate::{ActionId, Answer, Blob, Boot, Exit, Nonce, Noted, Notice, Part, RecordError, Request};
+use crate::{
+    ActionId, Answer, Blob, Boot, Exit, Nonce, Noted, Notice, Part, RecordError, Replacement,
+    Request,
+};
 use quorate_contract::NodeFacts;
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
@@ -35,6 +38,10 @@ pub enum Record {
     /// The job began with an installed plugin, as its command or its strategy: what that was
     /// granted. Written together with `created`; what comes with quorate has none.
     Granted(Box<Granted>),
+    /// The job's bundled command or strategy is gone, and a later release's takes its place.
+    ComponentReplaced(Box<Replacement>),
+    /// The operator corrected `--sudo` or `--service` when the job was continued.
+    Corrected(Box<crate::Correction>),
     /// The job changed.
     Step(Transition),
     /// A component's run begins on a node. Written together with its `started`.

@@ -2,6 +2,8 @@
 //! The process of the newer one was killed and another went on.
 #![allow(clippy::unwrap_used)]
 
+mod golden;
+
 use quorate_journal::{
     Answer, Blob, FORMAT, FoldError, History, HistoryError, JobView, OLDEST, Record, Request,
     Stamped, Used, decode, encode, used,

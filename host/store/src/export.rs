@@ -5,7 +5,7 @@ use crate::{
     home::storage,
     outputs::directory,
 };
-use quorate_journal::{Record, Stamped, decode, encode};
+use quorate_journal::{Created, Record, Stamped, decode, encode};
 use quorate_ports::{JobId, StoreError as Error};
 use rusqlite::OptionalExtension;
 use std::{
@@ -13,6 +13,9 @@ use std::{
     io::{self, BufWriter, Write},
     path::Path,
 };
+
+/// The tag of [`Record::ComponentReplaced`] in a record's text.
+const REPLACED: &str = "\"component-replaced\"";
 
 impl SqliteStore {
     /// The newest record of a job.
@@ -29,7 +32,7 @@ impl SqliteStore {
     }
 
     /// Writes a job: its journal as it is at one moment, with one more record if that is given, the
-    /// components that it began with, and its outputs if wanted. Those may be newer than the
+    /// components that it runs with, and its outputs if wanted. Those may be newer than the
     /// journal. `name`: where it is written to, for people.
     ///
     /// # Errors
@@ -51,7 +54,7 @@ impl SqliteStore {
         let mut rows = query.query([&job.0]).map_err(self.fault())?;
         let mut to = BufWriter::new(to);
         let mut writing = Writing::begin(&mut to, job).map_err(fault)?;
-        let mut created = None;
+        let mut created: Option<Box<Created>> = None;
         while let Some(row) = rows.next().map_err(self.fault())? {
             let body = row.get_ref(0).map_err(self.fault())?;
             let body = body.as_str().map_err(|error| storage(&self.path, &error))?;
@@ -61,6 +64,13 @@ impl SqliteStore {
                     return Err(Error::Removing(job.clone()));
                 };
                 created = Some(first);
+            }
+            // The search spares decoding every record of a long journal.
+            if let Some(created) = created.as_mut().filter(|_| body.contains(REPLACED)) {
+                let record = decode(body).map_err(|error| storage(&self.path, &error))?;
+                if let Record::ComponentReplaced(replacement) = record.record {
+                    replacement.apply_to(created);
+                }
             }
             writing.record(body).map_err(fault)?;
         }

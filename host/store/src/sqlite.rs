@@ -109,7 +109,10 @@ impl SqliteStore {
             .prepare(
                 "SELECT json_extract(body, '$.record.created.command.digest'),
                         json_extract(body, '$.record.created.strategy.digest')
-                 FROM record WHERE seq = 0",
+                 FROM record WHERE seq = 0
+                 UNION ALL
+                 SELECT json_extract(body, '$.record.\"component-replaced\".digest'), NULL
+                 FROM record WHERE instr(body, '\"component-replaced\"') AND json_valid(body)",
             )
             .map_err(self.fault())?;
         let digests = |row: &rusqlite::Row<'_>| Ok([row.get(0)?, row.get(1)?]);

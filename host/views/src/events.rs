@@ -68,6 +68,8 @@ pub fn event_json(view: &JobView, stamped: &Stamped, verbosity: u8) -> Option<Va
         }
         // Told by what follows from them, and by `plugin why`.
         Record::Addresses(_) | Record::Granted(_) => None,
+        // A warning follows it.
+        Record::ComponentReplaced(_) | Record::Corrected(_) => None,
         // Nothing runs just then.
         Record::HandedOver | Record::Adopted { .. } => None,
         // Told to others.

@@ -92,6 +92,8 @@ pub fn event_line(view: &JobView, stamped: &Stamped, verbosity: u8) -> Option<St
         | Record::Blob(_)
         | Record::Addresses(_)
         | Record::Granted(_)
+        | Record::ComponentReplaced(_)
+        | Record::Corrected(_)
         | Record::HandedOver
         | Record::Adopted { .. }
         | Record::Notify(_)

@@ -194,6 +194,8 @@ fn others() -> Vec<Record> {
             | Record::Found { .. }
             | Record::Addresses(_)
             | Record::Granted(_)
+            | Record::ComponentReplaced(_)
+            | Record::Corrected(_)
             | Record::HandedOver
             | Record::Adopted { .. }
             | Record::Notify(_)

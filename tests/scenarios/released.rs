@@ -1,0 +1,66 @@
+//! Stored data and interfaces of released versions: the samples in `tests/golden`.
+mod events;
+mod jobs;
+mod outputs;
+#[path = "../golden/samples.rs"]
+mod samples;
+
+use crate::stage::Stage;
+use quorate_sim::{CqlSpec, SimSpec, Version};
+use rusqlite::Connection;
+use std::{fs, path::Path};
+
+/// The network and the operator's home directory in all samples.
+const NETWORK: &str = "192.0.2.";
+const HOME: &str = "/home/ann";
+
+/// The cluster that the samples were recorded on, at other addresses, and an operator's machine.
+struct Recorded(Stage);
+
+impl Recorded {
+    async fn start() -> Self {
+        // The seed that `quorate demo --name shop` derives, which decides host ids and tokens.
+        let seed = "shop".bytes().fold(0, |seed, byte| seed * 31 + u64::from(byte));
+        let spec = SimSpec {
+            cluster_name: "shop".into(),
+            seed,
+            cql: Some(CqlSpec::default()),
+            data_directories: 2,
+            ..Stage::installation(Version::V5_0_4)
+        };
+        let stage = Stage::with(spec).await;
+        fs::copy(stage.sim.ssh_config(), stage.home.path().join("ssh_config")).unwrap();
+        Self(stage)
+    }
+
+    /// Starts the cluster, with the jobs of a `state.sql`.
+    async fn with_database(dump: &Path) -> Self {
+        let recorded = Self::start().await;
+        recorded.database().execute_batch(&samples::text(dump)).unwrap();
+        recorded.relocate_jobs();
+        recorded
+    }
+
+    fn database(&self) -> Connection {
+        Connection::open(self.0.home.path().join(".quorate/state.db")).unwrap()
+    }
+
+    /// Replaces the addresses and paths of a sample by this test's.
+    fn relocate(&self, text: &str) -> String {
+        let seed = self.0.sim.seed();
+        let network = seed.strip_suffix('1').unwrap();
+        text.replace(NETWORK, network).replace(HOME, self.0.home.path().to_str().unwrap())
+    }
+
+    fn relocate_jobs(&self) {
+        for text in [NETWORK, HOME] {
+            self.replace_in_journals(text, &self.relocate(text));
+        }
+    }
+
+    fn replace_in_journals(&self, old: &str, new: &str) {
+        self.database()
+            .execute("UPDATE record SET body = replace(body, ?1, ?2)", [old, new])
+            .unwrap();
+    }
+}

@@ -1,0 +1,102 @@
+//! The JSON events and notices of released versions keep their members.
+use super::{
+    outputs::{assert_keeps_members, shape},
+    samples::{differences, entries, golden, json_lines, of_all_releases, text},
+};
+use quorate_journal::{JobView, News, Notice, Record, Stamped, decode};
+use quorate_ring::NodeId;
+use quorate_schedule::{End, Transition};
+use quorate_views::{
+    ErrorView, OutputLine, asked_json, ended_json, error_json, event_json, journal_json, left_json,
+    left_out_json, not_begun_json, notice_json, output_json, waiting_json,
+};
+use serde_json::Value;
+use std::{collections::BTreeSet, path::Path};
+
+/// The members that hold sentences for people, which may be reworded.
+const PROSE: [&str; 5] = ["text", "why", "cure", "request", "answer"];
+
+fn records(journal: &Path) -> Vec<Stamped> {
+    text(journal).lines().map(|line| decode(line).unwrap()).collect()
+}
+
+#[test]
+fn released_journals_yield_the_released_events() {
+    for sample in of_all_releases("events").iter().flat_map(|directory| entries(directory)) {
+        let release = sample.parent().unwrap().parent().unwrap();
+        let records = records(&release.join("journals").join(sample.file_name().unwrap()));
+        let mut view = JobView::new(&records[0]).unwrap();
+        let mut today = records[1..].iter().filter_map(|record| {
+            view.apply(record).unwrap();
+            event_json(&view, record, 2)
+        });
+        for old in json_lines(&text(&sample)) {
+            // Each record has a time of its own. Records that had no event may have one by now.
+            let new = today.find(|new| new["time"] == old["time"]);
+            let new = new.unwrap_or_else(|| panic!("{}: no event for {old}", sample.display()));
+            assert_eq!(differences(&old, &new, &PROSE), [""; 0], "{old}");
+        }
+    }
+}
+
+/// Returns today's events of the kinds that `watch` doesn't print, with every optional member.
+fn other_events() -> Vec<Value> {
+    let (node, at) = (NodeId(0), 0);
+    let records = records(&golden("e8d04ec/journals/stages.jsonl"));
+    let starts = |it: &Stamped| matches!(it.record, Record::Step(Transition::Started { .. }));
+    let mut view = JobView::fold(&records[..=records.iter().position(starts).unwrap()]).unwrap();
+    let record = Record::Progress { node, text: "draining".into(), part: None };
+    view.apply(&Stamped { at, record }).unwrap();
+    let line = OutputLine { text: "a".into(), lossy: true, partial: true };
+    let error = ErrorView { text: "a", at: "b", hint: "c", exit_code: 3, nothing_touched: true };
+    let created = |journal: &str| {
+        let first = self::records(&golden(&format!("e8d04ec/journals/{journal}.jsonl"))).remove(0);
+        event_json(&JobView::new(&first).unwrap(), &first, 0).unwrap()
+    };
+    vec![
+        created("every-kind"),
+        created("stages"),
+        output_json(&view, at, node, "stdout", 1, &line),
+        asked_json(&view, at, false),
+        waiting_json(&view, at),
+        journal_json(&view, at, Some("locked")),
+        journal_json(&view, at, None),
+        left_json(&view, at, 1),
+        ended_json(&view, at, None, 5),
+        error_json(at, &error),
+        not_begun_json(at, &["shop".into()]),
+        left_out_json(at, 1),
+    ]
+}
+
+#[test]
+fn released_process_events_and_notices_keep_their_members() {
+    let today = other_events();
+    for old in of_all_releases("other-events.jsonl").iter().flat_map(|it| json_lines(&text(it))) {
+        let name = old["event"].as_str().unwrap();
+        let before = shape(&old);
+        let same_kind: Vec<_> = today.iter().filter(|new| new["event"] == name).collect();
+        let is_kept = same_kind.iter().any(|new| before.is_subset(&shape(new)));
+        assert!(is_kept, "members of {old} are gone from {same_kind:?}");
+    }
+
+    let view = JobView::fold(&records(&golden("e8d04ec/journals/local.jsonl"))).unwrap();
+    let (news, nodes) = (News::Ended(End::Completed), vec![NodeId(0)]);
+    let new = notice_json(&view, &Notice { id: "a".into(), news, nodes, text: "b".into() }, 0);
+    for old in of_all_releases("notice.json") {
+        assert_keeps_members(&json_lines(&text(&old))[0], &new, "notice");
+    }
+}
+
+/// A test of `host/views` holds the headings of the page against the code.
+#[test]
+fn every_documented_event_has_a_sample() {
+    let mut files: Vec<_> = of_all_releases("events").iter().flat_map(|it| entries(it)).collect();
+    files.extend(of_all_releases("other-events.jsonl"));
+    let events = files.iter().flat_map(|file| json_lines(&text(file)));
+    let sampled: BTreeSet<_> = events.map(|it| it["event"].as_str().unwrap().to_owned()).collect();
+    let page = text(&golden("../../docs/json.md"));
+    let headings = page.lines().filter_map(|line| line.strip_prefix("### `")?.strip_suffix('`'));
+    let documented: BTreeSet<_> = headings.map(str::to_owned).collect();
+    assert_eq!(documented, sampled, "new events need samples in tests/golden/unreleased");
+}

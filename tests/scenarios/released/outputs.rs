@@ -1,0 +1,72 @@
+//! Command lines of released versions end with the same exit code, and print the same JSON keys.
+use super::{
+    Recorded,
+    samples::{json_lines, of_all_releases, text},
+};
+use crate::plugins::component;
+use serde_json::Value;
+use std::{collections::BTreeSet, fs};
+
+/// Returns the path and type of every member that has a value.
+///
+/// Null and a missing member mean the same. A list of texts or numbers may be empty.
+pub(super) fn shape(value: &Value) -> BTreeSet<String> {
+    let below = |name: &str, value: &Value| -> Vec<String> {
+        shape(value).iter().map(|rest| format!("{name}{rest}")).collect()
+    };
+    match value {
+        Value::Null => BTreeSet::new(),
+        Value::Bool(_) => [": boolean".into()].into(),
+        Value::Number(_) => [": number".into()].into(),
+        Value::String(_) => [": string".into()].into(),
+        Value::Array(items) => {
+            let nested = items.iter().filter(|item| item.is_object() || item.is_array());
+            nested.flat_map(|item| below("[]", item)).chain([": list".into()]).collect()
+        }
+        Value::Object(members) => {
+            members.iter().flat_map(|(name, value)| below(&format!(".{name}"), value)).collect()
+        }
+    }
+}
+
+/// Fails unless `new` has every member of `old`, with the same type.
+pub(super) fn assert_keeps_members(old: &Value, new: &Value, what: &str) {
+    let (before, now) = (shape(old), shape(new));
+    let gone: Vec<_> = before.difference(&now).collect();
+    assert!(gone.is_empty(), "{what}: {gone:?} are gone from {new}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn released_calls_keep_exit_codes_and_json_keys() {
+    for calls in of_all_releases("calls.jsonl") {
+        let recorded = Recorded::with_database(&calls.with_file_name("state.sql")).await;
+        let stage = &recorded.0;
+        let old_lock = text(&calls.with_file_name("plugins.lock"));
+        let lock = stage.home.path().join(".quorate/plugins.lock");
+        fs::write(&lock, &old_lock).unwrap();
+        component(stage, "restart");
+
+        for call in json_lines(&recorded.relocate(&text(&calls))) {
+            let line = call["args"].as_str().unwrap();
+            let said = stage.call(&line.split(' ').collect::<Vec<_>>()).await;
+            assert_eq!(call["exit"], said.code, "{line}\n{}\n{}", said.out, said.err);
+            if let Some(old) = call.get("output") {
+                // One object, or a job's events, of which the sample has the last.
+                let whole = serde_json::from_str(&said.out);
+                let new = whole.unwrap_or_else(|_| json_lines(&said.out).pop().unwrap());
+                assert_keeps_members(old, &new, line);
+            }
+        }
+
+        // One of the calls installs a plugin, which writes the whole file again.
+        let new_lock = text(&lock);
+        assert_ne!(new_lock, old_lock);
+        for old in old_lock.split("\n[").skip(1) {
+            let name = old.lines().next().unwrap();
+            let new = new_lock.split("\n[").find(|entry| entry.starts_with(name)).unwrap();
+            let lost: Vec<_> = old.lines().filter(|it| new.lines().all(|new| new != *it)).collect();
+            assert_eq!(lost, [""; 0], "{name} in\n{new_lock}");
+        }
+        recorded.0.end().await;
+    }
+}
