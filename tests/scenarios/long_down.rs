@@ -6,19 +6,16 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-/// Three nodes, of which the last is dead.
-async fn with_dead_node() -> (Stage, String) {
+async fn installed() -> Stage {
     let spec = SimSpec { cql: Some(CqlSpec::default()), ..Stage::installation(Version::V5_0_4) };
-    let stage = Stage::with(spec).await;
-    stage.kill(2).await;
-    let address = stage.sim.nodes()[2].address.to_string();
-    (stage, address)
+    Stage::with(spec).await
 }
 
-/// Dates the dead node's commit log and log so many hours back.
-fn died_hours_ago(stage: &Stage, hours: u64) {
-    let disk = stage.sim.disk(2);
-    let time = SystemTime::now() - Duration::from_secs(hours * 3600);
+/// Kills a node, and dates its commit log and its log so many days back.
+async fn kill_days_ago(stage: &Stage, node: usize, days: u64) {
+    stage.kill(node).await;
+    let disk = stage.sim.disk(node);
+    let time = SystemTime::now() - Duration::from_secs(days * 86_400);
     for path in [disk.home().join("data/commitlog/CommitLog-7-1.log"), disk.log()] {
         File::create(path).unwrap().set_modified(time).unwrap();
     }
@@ -26,8 +23,9 @@ fn died_hours_ago(stage: &Stage, hours: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_dead_for_weeks_starts_only_with_the_flag() {
-    let (stage, dead) = with_dead_node().await;
-    died_hours_ago(&stage, 40 * 24);
+    let stage = installed().await;
+    let dead = stage.sim.nodes()[2].address.to_string();
+    kill_days_ago(&stage, 2, 40).await;
     let reason = format!("{dead}: has been down for 40 days, longer than gc_grace_seconds");
     let start = ["--command", "service cassandra start"];
     for (command, flags) in [("restart", &[][..]), ("run", &start)] {
@@ -42,13 +40,14 @@ async fn node_dead_for_weeks_starts_only_with_the_flag() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn continue_refuses_node_that_became_too_old() {
-    let (stage, dead) = with_dead_node().await;
-    died_hours_ago(&stage, 5);
-    let said = stage.job("restart", &["--host", &dead, "--stop-after", "0"]).await.code(4);
-    let job = said.says("has been down for 5 hours").says("needs a repair").job();
-    died_hours_ago(&stage, 11 * 24);
+    let stage = installed().await;
+    let job = stage.job("restart", &["--stop-after", "1"]).await.code(4).job();
+    let is_waiting =
+        |node: &usize| !stage.sim.nodetool_arguments(*node).concat().contains(&"drain".to_owned());
+    let node = (0..3).find(is_waiting).unwrap();
+    kill_days_ago(&stage, node, 11).await;
     stage.call(&["continue", &job]).await.code(3).complains("has been down for 11 days");
-    assert!(!stage.sim.is_live(2));
-    stage.call(&["continue", &job, "--allow-long-down"]).await.code(0).says("1 node done");
+    assert!(!stage.sim.is_live(node));
+    stage.call(&["continue", &job, "--allow-long-down"]).await.code(0).says("3 nodes done");
     stage.end().await;
 }

@@ -32,16 +32,15 @@ async fn forgotten_sudo_is_refused_and_continue_adds_it() {
     stage.job("restart", &[]).await.code(3).complains(reason).complains("add --sudo");
     assert_nothing_drained(&stage);
 
-    // The login loses its rights while a job is stopped.
-    let [first, last] = [0, 2].map(|node| stage.sim.nodes()[node].address.to_string());
-    let flags = ["--host", &first, "--host", &last, "--stop-after", "0"];
-    let job = stage.job("restart", &flags).await.code(4).job();
+    // The job goes on without sudo in its service command, so only `--sudo` lets it finish.
+    let sudo = ["--service", "sudo service cassandra {verb}", "--stop-after", "1"];
+    let job = stage.job("restart", &sudo).await.code(4).job();
     stage.sim.require_sudo(0);
     stage.sim.require_sudo(2);
-    stage.call(&["continue", &job]).await.code(3).complains(reason);
-    assert_nothing_drained(&stage);
-    stage.call(&["continue", &job, "--sudo", "--stop-after", "1"]).await.code(4);
-    stage.call(&["continue", &job]).await.code(0).says("2 nodes done");
+    let plain = ["continue", &job, "--service", "service cassandra {verb}"];
+    stage.call(&plain).await.code(3).complains(reason);
+    stage.call(&[&plain[..], &["--sudo", "--stop-after", "1"]].concat()).await.code(4);
+    stage.call(&["continue", &job]).await.code(0).says("3 nodes done");
     stage.end().await;
 }
 

@@ -239,6 +239,7 @@ mod tests {
             repeated: name == "tag",
             secret: false,
             tunable: false,
+            program: false,
             trailing: name == "argv",
             conflicts: Vec::new(),
         };
@@ -259,6 +260,7 @@ mod tests {
             impact: Impact::Down,
             gates: Vec::new(),
             programs: Vec::new(),
+            variables: Vec::new(),
             minimum_host: None,
             lighter_stages: Vec::new(),
         }

@@ -283,7 +283,8 @@ impl Session {
         if !how.same_run {
             look_at_plugins(self, &mut take_up, &view)?;
         }
-        let command = self.components.command_of(&view.created).await?;
+        let permissions = self.components.permissions_of(&view)?;
+        let command = self.components.command_with(&view.created, permissions).await?;
         let strategy = self.components.strategy_of(&view.created).await?;
         let (manifest, values) = (command.manifest(), &view.created.command.arguments);
         let uploads = spec_of(&view.created)?.map(|spec| uploads::reopen(manifest, spec, values));

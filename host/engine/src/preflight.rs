@@ -7,7 +7,7 @@ use quorate_journal::{Created, NodeHost, Place};
 use quorate_ports::{Cluster, Logins, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{Looking, look};
-use quorate_schedule::{Impact, Look, Policy, Trouble, troubles};
+use quorate_schedule::{Impact, Look, Policy, ServiceIssueKind, Trouble, troubles};
 use quorate_views::trouble_line;
 use std::{
     collections::BTreeSet,
@@ -150,17 +150,25 @@ impl Ground<'_> {
     ) -> Result<Vec<String>, Error> {
         let policy = &created.policy;
         // What runs here needs nothing on the nodes but what looks at them.
-        if !policy.observes() || created.place != Place::Node {
+        if !policy.observes() || !policy.needs_lease() || created.place != Place::Node {
             return Ok(Vec::new());
         }
         if nodes.len() > 1 {
             self.caller.tell(&format!("looking at {} nodes", nodes.len()));
         }
-        let look = Look {
+        let mut look = Look {
             job: Some(created.job.0.clone()),
             own_boot: if created.command.name == REBOOT { own_boot() } else { None },
             ..self.look(nodes, false, service).await?
         };
+        // A half-installed node may lack its unit until the job has put it back. It is down, so
+        // nothing is drained there.
+        for checked in look.nodes.iter_mut().filter(|checked| look.down.contains(&checked.node)) {
+            let issues = checked.probe.iter_mut().flat_map(|probe| &mut probe.service);
+            for issue in issues.filter(|issue| issue.kind == ServiceIssueKind::Missing) {
+                issue.kind = ServiceIssueKind::Unchecked;
+            }
+        }
         let found = troubles(&look);
         let keys = self.keys();
         let (breaking, bearable): (Vec<Trouble>, Vec<Trouble>) =

@@ -274,6 +274,7 @@ async fn prepare_one(
         policy::choose(wished, &launch.spec, &found.topology, &hosts)?;
     let cluster = found.topology.cluster.as_str();
     session.components.are_allowed(&*launch.command, component.as_ref(), cluster)?;
+    session.components.check_named_programs(&*launch.command, &launch.arguments, cluster)?;
     let guard = Guard::new(&found.topology, &policy);
     let is_costly = |(family, _): &(&Family, usize)| !family.accepted;
     // A keyspace whose replication factor isn't known counts as costly with `--strict` only.

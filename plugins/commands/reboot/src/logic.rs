@@ -25,6 +25,7 @@ pub fn manifest() -> Manifest {
             argument("no-drain", ArgumentKind::Flag, "Stop the node without any nodetool command"),
             Argument {
                 default: Some(REBOOT.into()),
+                program: true,
                 ..argument(
                     "reboot-command",
                     ArgumentKind::Text,

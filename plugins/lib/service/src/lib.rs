@@ -43,6 +43,7 @@ impl Service {
     pub fn argument() -> Argument {
         Argument {
             default: Some(SERVICE.into()),
+            program: true,
             ..argument(
                 "service",
                 ArgumentKind::Text,
