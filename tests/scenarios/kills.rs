@@ -24,7 +24,7 @@ const PLACES: [(&str, &str); 18] = [
     ),
     ("upgrade --back", "check back:help settle"),
     ("repair", "check repair:repair repair:repair"),
-    ("backup", "snapshot:snapshot upload:help clear:clearsnapshot"),
+    ("backup", "snapshot:snapshot upload:help upload:clearsnapshot"),
     ("restore", "check download tables:snapshot load:import clear"),
     ("scrub --mode online", "online:scrub"),
     ("scrub --mode offline", "check offline:sstablescrub"),

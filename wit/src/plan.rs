@@ -60,6 +60,14 @@ pub struct Stage {
     /// With the impact `none`: runs take turns by `replicas.claim`, and the job needs the lease.
     #[serde(skip_serializing_if = "is_default")]
     pub claims: bool,
+    /// With the impact `load`: the node serves throughout, so the guard does not count it as out.
+    /// The strategy and the gates still apply. The manifest's `lighter-stages` must name the stage.
+    #[serde(skip_serializing_if = "is_default")]
+    pub keeps_serving: bool,
+    /// With `keeps_serving`: the stage only reads the node's data, so it needs no lease. Nodes are
+    /// observed only if there is a gate, and a failure stops the stage only with `--max-failures`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub read_only: bool,
     /// Gates besides the manifest's. A stage with the impact `none` has neither.
     #[serde(skip_serializing_if = "is_default")]
     pub gates: Vec<String>,

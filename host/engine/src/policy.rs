@@ -30,7 +30,10 @@ pub(crate) async fn wished(
     stages: &[Stage],
 ) -> Result<Wished, Error> {
     let order = &spec.order;
-    let declared = heaviest(manifest, stages);
+    let is_read_only = |stage: &Stage| stage.read_only || stage.impact == Some(Impact::None);
+    // Stages that only read put no node at risk, whatever the strategy is.
+    let declared =
+        if stages.iter().all(is_read_only) { Impact::None } else { heaviest(manifest, stages) };
     let impact = spec.impact.unwrap_or(scheduled(declared));
     if order.strategy.is_some() && stages.iter().all(|stage| stage.strategy.is_some()) {
         let what = format!("--strategy: each stage of `{}` has its own", manifest.name);
@@ -42,7 +45,8 @@ pub(crate) async fn wished(
     let lowered = impact == schedule::Impact::None && declared != Impact::None;
     let own_words = components.is_in_own_words(&manifest.name);
     if lowered && !spec.force && !own_words {
-        let what = format!("`{}` takes nodes down, whatever --impact says", manifest.name);
+        let does = if declared == Impact::Down { "takes nodes down" } else { "loads its nodes" };
+        let what = format!("`{}` {does}, whatever --impact says", manifest.name);
         return Err(
             Error::usage(what).hint("leave --impact out, or add --force if that is what you want")
         );
@@ -114,6 +118,7 @@ fn scheduled(impact: Impact) -> schedule::Impact {
 
 /// A policy with what bounds each stage, as it is in the heaviest one. `--impact` speaks of the
 /// heaviest stages, `--strategy` of those that name none, and `--gate` of those with an impact.
+/// With `--impact load` or `down`, a stage that keeps its node serving is guarded like any other.
 pub(crate) fn with_stages(
     usual: Policy,
     spec: &Spec,
@@ -124,14 +129,21 @@ pub(crate) fn with_stages(
     let all_gates = gates::chosen(spec, manifest, stages, spec.impact.unwrap_or(scheduled(most)))?;
     let bounded = |stage: &Stage| {
         let declared = stage.impact.unwrap_or(manifest.impact);
-        let impact = spec.impact.filter(|_| declared == most).unwrap_or(scheduled(declared));
-        let is_light = impact == schedule::Impact::None;
-        let own = stage.strategy.as_deref().and_then(Strategy::native);
+        let asked = spec.impact.filter(|_| declared == most);
         let mut gates = all_gates.of(spec, manifest, stage);
+        let needs_no_rounds = stage.read_only && gates.is_empty();
+        let impact =
+            asked.unwrap_or(scheduled(if needs_no_rounds { Impact::None } else { declared }));
+        let is_light = impact == schedule::Impact::None;
+        let mut planned = stage.clone();
+        if asked.is_some() && !is_light {
+            (planned.keeps_serving, planned.read_only) = (false, false);
+        }
+        let own = stage.strategy.as_deref().and_then(Strategy::native);
         gates.retain(|_| !is_light);
         let at_once = is_light && own == Some(Strategy::All);
         StagePolicy {
-            planned: stage.clone(),
+            planned,
             named: None,
             impact,
             strategy: own.unwrap_or(usual.strategy),
@@ -251,6 +263,35 @@ mod tests {
         let policy = policy(json!([{"name": "a", "gates": ["new-process"]}, {"name": "b"}]));
         assert_eq!(policy.stages[0].gates, [Gate::NewProcess].into());
         assert_eq!(policy.stages[1].gates, [].into());
+    }
+
+    fn transfer(read_only: bool, change: impl Fn(&mut Spec)) -> [bool; 3] {
+        let manifest = json!({"name": "a", "version": "1", "summary": "s", "impact": "load"});
+        let mut spec = Spec::new("a", Targets::default());
+        change(&mut spec);
+        let stage = Stage { keeps_serving: true, read_only, ..Stage::new("b", "") };
+        let stages = [Stage::at_once("a", ""), stage];
+        let policy = with_stages(Policy::default(), &spec, &from_value(manifest).unwrap(), &stages);
+        let policy = policy.unwrap();
+        [policy.observes(), policy.guards(), policy.needs_lease()]
+    }
+
+    #[test]
+    fn read_only_stage_is_observed_only_for_gates() {
+        assert_eq!(transfer(true, |_| ()), [false, false, false]);
+        let gate = |spec: &mut Spec| spec.gates.extend([Gate::SchemaAgreed]);
+        assert_eq!(transfer(true, gate), [true, false, false]);
+    }
+
+    #[test]
+    fn serving_stage_that_writes_keeps_gates_and_lease() {
+        assert_eq!(transfer(false, |_| ()), [true, false, true]);
+    }
+
+    #[test]
+    fn impact_flag_brings_guard_and_lease_back() {
+        let load = |spec: &mut Spec| spec.impact = Some(schedule::Impact::Load);
+        assert_eq!([transfer(true, load), transfer(false, load)], [[true; 3]; 2]);
     }
 
     #[test]

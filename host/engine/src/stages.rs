@@ -48,7 +48,8 @@ fn wrong(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option<&'stati
     let checks = [
         (is_before(&stage.name), "comes twice"),
         (
-            impact < manifest.impact && !manifest.lighter_stages.contains(&stage.name),
+            (impact < manifest.impact || stage.keeps_serving)
+                && !manifest.lighter_stages.contains(&stage.name),
             "makes less of what it does to nodes than its manifest, which is what was agreed to: \
              the manifest's lighter-stages have to name it",
         ),
@@ -67,6 +68,11 @@ fn wrong(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option<&'stati
             "has again-elsewhere, which needs once and the impact none",
         ),
         (stage.claims && has_impact, "has claims, which need the impact none"),
+        (
+            stage.keeps_serving && (impact != Impact::Load || stage.risks_data),
+            "has keeps-serving, which needs the impact load and excludes risks-data",
+        ),
+        (stage.read_only && !stage.keeps_serving, "has read-only, which needs keeps-serving"),
         (stage.risks_data && !has_impact, "has risks-data, and no impact: no node would stay out"),
         (
             !stage.gates.is_empty() && !has_impact,
@@ -92,8 +98,14 @@ mod tests {
             checked(&manifest, from_value(plan).unwrap())
         };
         assert!(after_look(json!({"name": "c", "select": {"done-of": "look"}})).is_ok());
+        let load = json!({"name": "a", "version": "1", "summary": "s", "impact": "load"});
+        let unguarded = json!({"stages": [{"name": "c", "keeps-serving": true}]});
+        let refusal = checked(&from_value(load).unwrap(), from_value(unguarded).unwrap());
+        assert!(refusal.unwrap_err().contains("lighter-stages"));
         for (stage, wanted) in [
             (json!({"name": "c", "impact": "none"}), "lighter-stages"),
+            (json!({"name": "b", "keeps-serving": true}), "needs the impact load"),
+            (json!({"name": "b", "read-only": true}), "needs keeps-serving"),
             (json!({"name": "look"}), "comes twice"),
             (json!({"name": "../x"}), "letters"),
             (json!({"name": "b", "select": {"rest-of": "b"}}), "doesn't come before"),

@@ -5,7 +5,7 @@ use alloc::{
     string::String,
     vec::Vec,
 };
-use quorate_contract::Stage;
+use quorate_contract::{AfterFailure, Stage};
 use quorate_ring::{KeyspaceName, NodeId, Replication};
 use serde::{Deserialize, Serialize};
 
@@ -111,6 +111,9 @@ pub struct Policy {
     pub strategy_is_dynamic: bool,
     /// The guard is off: `--strategy all` given by hand, taken at its word.
     pub unguarded: bool,
+    /// The present stage's nodes serve throughout, so the guard does not count them as out.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub keeps_serving: bool,
     /// What the guard keeps.
     pub guarantee: Guarantee,
     /// What the command does to its node.
@@ -162,6 +165,7 @@ impl Default for Policy {
             strategy: Strategy::Topology,
             strategy_is_dynamic: false,
             unguarded: false,
+            keeps_serving: false,
             guarantee: Guarantee::default(),
             impact: Impact::Down,
             gates: BTreeSet::new(),
@@ -195,6 +199,19 @@ impl Policy {
         self.observes() || self.stages.iter().any(StagePolicy::is_felt)
     }
 
+    /// Whether the job goes on without a node that has failed in one of its stages.
+    pub fn outlives_failures(&self) -> bool {
+        self.stages.iter().any(|stage| stage.planned.after_failure == AfterFailure::GoOn)
+    }
+
+    /// Whether the job needs the cluster's lease: a stage has claims, or an impact and writes.
+    pub fn needs_lease(&self) -> bool {
+        let needs = |stage: &StagePolicy| {
+            stage.planned.claims || stage.impact != Impact::None && !stage.planned.read_only
+        };
+        if self.stages.is_empty() { self.observes() } else { self.stages.iter().any(needs) }
+    }
+
     /// Most nodes running or unconfirmed at a time, by the operator and by the stage.
     pub(crate) fn concurrency(&self) -> Option<u32> {
         self.max_concurrency.into_iter().chain(self.stage_concurrency).min()
@@ -218,7 +235,7 @@ impl Policy {
 
     /// Whether the guard decides about starts.
     pub fn guards(&self) -> bool {
-        self.observes() && !self.unguarded
+        self.observes() && !self.unguarded && !self.keeps_serving
     }
 }
 
@@ -247,6 +264,6 @@ pub struct StagePolicy {
 impl StagePolicy {
     /// Whether clients may feel the stage.
     pub fn is_felt(&self) -> bool {
-        self.impact != Impact::None || self.planned.claims
+        self.impact != Impact::None || self.planned.claims || self.planned.keeps_serving
     }
 }

@@ -26,6 +26,7 @@ impl Policy {
         self.impact = stage.impact;
         self.strategy = stage.strategy;
         self.unguarded = stage.unguarded;
+        self.keeps_serving = stage.planned.keeps_serving;
         self.gates.clone_from(&stage.gates);
         self.dc_parallel = stage.dc_parallel;
         self.stable_ms = stage.stable_ms;

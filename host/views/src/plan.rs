@@ -88,7 +88,9 @@ impl PlanView<'_> {
                 waves.as_ref().map(|it| format!(" in {}", counted(it.waves.len(), "wave")));
             let extent = counted(nodes.len(), "node") + &in_waves.unwrap_or_default();
             let _ = writeln!(text, "\n{}", stage_lines(policy, place, &extent).join("\n"));
-            let is_shown = self.whole || policy.stages[place].impact != Impact::None;
+            let is_shown = self.whole
+                || policy.stages[place].impact != Impact::None
+                || policy.stages[place].planned.keeps_serving;
             let waves =
                 waves.filter(|_| is_shown).map(|it| self.waves_text(&it)).unwrap_or_default();
             text.extend(
@@ -214,6 +216,7 @@ impl PlanView<'_> {
 pub(crate) fn keeps(created: &Created) -> String {
     let policy = &created.policy;
     match (policy.observes(), policy.unguarded) {
+        _ if policy.keeps_serving => "every node serving; no node counts as out".into(),
         (false, _) if policy.is_felt() => {
             "every node serving; no replica works for two at once".into()
         }

@@ -77,9 +77,9 @@ impl Disk {
         Ok(())
     }
 
-    /// Moves the SSTables of a folder into the table.
+    /// Moves the SSTables of a folder into the table. Unreadable formats are ignored silently.
     pub(crate) fn import(&self, table: &Table, folder: &Path) -> io::Result<()> {
-        for data in data_files(folder) {
+        for data in data_files(folder).into_iter().filter(|data| self.can_read(data)) {
             let name = self.next_name(table, format_of(&data));
             self.adopt(&data, self.folders(table)[0].join(name))?;
         }
@@ -89,10 +89,19 @@ impl Disk {
     /// Opens the SSTables that somebody has put into the table's folders.
     pub(crate) fn refresh(&self, table: &Table) -> io::Result<()> {
         let open = self.sstables(&table.keyspace, table.name);
-        for data in self.lying(table).iter().filter(|data| !open.contains(data)) {
+        for data in
+            self.lying(table).iter().filter(|data| !open.contains(data) && self.can_read(data))
+        {
             self.adopt(data, data.with_file_name(self.next_name(table, format_of(data))))?;
         }
         Ok(())
+    }
+
+    /// A process reads no major version of the format above the one that it writes.
+    fn can_read(&self, data: &Path) -> bool {
+        let written = self.process().format;
+        let oldest = if written.starts_with('m') { "jb" } else { "ma" };
+        format_of(data) >= oldest && format_of(data).get(..1) <= written.get(..1)
     }
 
     fn adopt(&self, from: &Path, to: PathBuf) -> io::Result<()> {

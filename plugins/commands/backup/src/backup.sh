@@ -22,6 +22,43 @@ claim_tag() {
 note_snapshot() {
     snapshot_files "$@" >"$work/snapshot"
     [ -s "$work/snapshot" ] || fail "the snapshot $TAG isn't in $*: is --conf-dir right?"
+    missing=$(find_missing <"$work/snapshot")
+    [ -z "$missing" ] ||
+        fail "the snapshot $TAG is incomplete in the data directories of cassandra.yaml: $missing" \
+            "is missing. Is --conf-dir right, and was Cassandra restarted after the last edit?"
+}
+
+# Reads the paths of the snapshot's files, and prints the first thing that they lack. Cassandra
+# writes one manifest.json for each table, into any data directory, and lists every Data.db there.
+# WANTED holds a word KEYSPACE/TABLE for each table that the operator has named.
+find_missing() {
+    awk -F / '
+        {
+            at = NF - 1
+            while ($at != ENVIRON["TAG"] || $(at - 1) != "snapshots") at--
+            table = name = $(at - 3) "/" $(at - 2)
+            sub(/-[^-\/]*$/, "", name)
+            names[name] = tables[table] = 1
+            file = table
+            while (at < NF) file = file "/" $(++at)
+            present[file] = 1
+            if (file != table "/manifest.json") next
+            while ((getline line <$0) > 0) {
+                gsub(/\\/, "", line)
+                count = split(line, words, "\"")
+                for (at = 2; at <= count; at += 2) {
+                    if (words[at] ~ /-Data\.db$/) listed[table "/" words[at]] = 1
+                }
+            }
+            close($0)
+        }
+        function need(what, found) { if (!found) { print what; exit } }
+        END {
+            for (file in listed) need(file, file in present)
+            for (table in tables) need(table "/manifest.json", (table "/manifest.json") in present)
+            count = split(ENVIRON["WANTED"], words, " ")
+            for (at = 1; at <= count; at++) need(words[at], words[at] in names)
+        }'
 }
 
 read_draft() { cat "$work/draft.json"; }
@@ -39,7 +76,8 @@ link_tree() {
         table=$tree/${table%-*}
         mkdir -p "$table"
         cp -Rl "$snapshot/." "$table"
-        rm -f "$table/manifest.json"
+        # A table without other files keeps Cassandra's manifest, which shows that it was empty.
+        [ "$(ls -A "$table")" = manifest.json ] || rm -f "$table/manifest.json"
     done
 }
 
@@ -77,7 +115,10 @@ sum_up() { sum_up_list "$list"; }
 upload_manifest() {
     cat >"$work/manifest/manifest.json"
     transfer "$work/manifest" manifest
+    : >"$work/uploaded"
 }
+
+is_uploaded() { [ ! -f "$work/uploaded" ] || echo yes; }
 
 clean_up() {
     for data; do rm -rf "$data/.quorate-$TAG"; done

@@ -1,6 +1,6 @@
 //! What each stage of `backup` does on a node.
 use crate::stages::{label, upload_command};
-use quorate_lifecycle::{Paths, check_tag};
+use quorate_lifecycle::{DirectorySettings, Paths, Release, check_tag};
 use quorate_node_data::{BackupManifest, FileList, Origin, Transfer, answer, place, step};
 use quorate_sdk::{
     Args, Call, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script, Shell,
@@ -9,7 +9,7 @@ use quorate_sdk::{
 /// Runs one stage on one node.
 ///
 /// # Errors
-/// The step that failed. The snapshot stays then, for the next attempt.
+/// The step that failed. After a failed upload the snapshot stays, for the next attempt.
 pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files>(
     node: &Node<H>,
     args: &Args,
@@ -22,15 +22,14 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files>(
         node.shell(["medusa", "backup", "--backup-name", &tag]).check()?;
         return Ok(Outcome::done(format!("medusa has made {tag}")));
     }
-    let found = Paths::find(node, args)?.directories(node)?;
-    let directories = found.data.into_iter().chain(found.local_system_data).collect();
-    let backup = Backup { node, tag, directories };
+    let settings = Paths::find(node, args)?.directory_settings(node)?;
+    let settings = settings.with_working_directory(node)?;
+    let backup = Backup { node, tag, directories: settings.sstables()? };
     match stage {
-        "snapshot" => backup.snapshot(&Transfer::read(args)?),
-        "upload" => backup.upload(upload_command(args)?).map_err(|failure| {
-            failure.because(format!("{} is incomplete, and its snapshot stays", backup.tag))
-        }),
-        "clear" => backup.clear(),
+        "snapshot" => backup.snapshot(&Transfer::read(args)?, &settings),
+        "upload" => backup.upload_and_clear(upload_command(args)?),
+        // Jobs that were planned before `upload` cleared the snapshot have this stage.
+        "clear" => backup.clear().map(|()| Outcome::done(format!("backed up as {}", backup.tag))),
         other => Err(Failure::usage(format!("backup has no stage '{other}'"))),
     }
 }
@@ -50,9 +49,22 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
         answer(self.node.nodetool(["clearsnapshot", "-t", &self.tag])).map(drop)
     }
 
-    fn snapshot(&self, what: &Transfer) -> Result<Outcome, Failure> {
-        let manifest = BackupManifest::new(&self.tag, Origin::ask(self.node)?);
+    fn snapshot(&self, what: &Transfer, settings: &DirectorySettings) -> Result<Outcome, Failure> {
+        let mut manifest = BackupManifest::new(&self.tag, Origin::ask(self.node)?);
+        if Release::parse(&manifest.origin.release).is_ok_and(|it| it.has_storage_mode()) {
+            manifest.storage_mode = Some(settings.storage_mode()?.into());
+        }
         self.step("claim_tag").stdin(manifest.to_json()?).check()?;
+        // The job goes on without a node that fails here, so no later stage would clear it.
+        self.take_snapshot(what).inspect_err(|_| {
+            if let Err(failure) = self.clear() {
+                self.node.warn(&format!("the snapshot {} may remain: {failure}", self.tag));
+            }
+        })?;
+        Ok(Outcome::done(format!("took the snapshot {}", self.tag)))
+    }
+
+    fn take_snapshot(&self, what: &Transfer) -> Result<(), Failure> {
         // An earlier attempt may have left a part of the snapshot.
         self.clear_snapshot()?;
         let mut words = vec!["snapshot".into(), "-t".into(), self.tag.clone()];
@@ -62,13 +74,29 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
         }
         self.node.progress("taking the snapshot");
         self.node.nodetool(words).check()?;
-        self.step("note_snapshot").check()?;
-        Ok(Outcome::done(format!("took the snapshot {}", self.tag)))
+        // A keyspace may have no table, so only named tables must be in the snapshot.
+        let wanted = what.tables.join(" ").replace('.', "/");
+        self.step("note_snapshot").env("WANTED", wanted).check().map(drop)
     }
 
-    fn upload(&self, command: &str) -> Result<Outcome, Failure> {
+    fn upload_and_clear(&self, command: &str) -> Result<Outcome, Failure> {
+        let tag = &self.tag;
+        let summary = self.upload(command).map_err(|failure| {
+            failure.because(format!("{tag} is incomplete, and its snapshot stays"))
+        })?;
+        self.clear().map_err(|failure| {
+            failure.because(format!("{tag} is complete in the store, but wasn't cleared here"))
+        })?;
+        Ok(Outcome::done(format!("backed up as {tag}: {summary}")))
+    }
+
+    /// Uploads the files and then the manifest, unless an earlier attempt has. Returns a summary.
+    fn upload(&self, command: &str) -> Result<String, Failure> {
         let mut manifest = BackupManifest::parse(&answer(self.step("read_draft"))?)?;
         let place = place(&self.tag, &manifest.origin.cluster, &manifest.origin.identity);
+        if self.node.context().attempt > 1 && answer(self.step("is_uploaded"))?.trim() == "yes" {
+            return Ok(format!("an earlier attempt uploaded it to {place}"));
+        }
         let upload = |name| self.step(name).env("TRANSFER", command).env("PLACE", &place);
         self.node.progress("hashing and uploading");
         upload("upload_data").check()?;
@@ -77,12 +105,12 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
         let summary = format!("uploaded {} files, {mebibytes} MiB, to {place}", files.count);
         manifest.files = Some(files);
         upload("upload_manifest").stdin(manifest.to_json()?).check()?;
-        Ok(Outcome::done(summary))
+        Ok(summary)
     }
 
-    fn clear(&self) -> Result<Outcome, Failure> {
+    fn clear(&self) -> Result<(), Failure> {
+        self.node.progress("clearing the snapshot");
         self.clear_snapshot()?;
-        self.step("clean_up").check()?;
-        Ok(Outcome::done(format!("backed up as {}", self.tag)))
+        self.step("clean_up").check().map(drop)
     }
 }

@@ -2,8 +2,8 @@
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
 use quorate_sdk::{
-    Args, Argument, ArgumentKind::Text, Failure, Impact, Manifest, PlanContext, PlanDocument,
-    Stage, argument,
+    AfterFailure, Args, Argument, ArgumentKind::Text, Failure, Impact, Manifest, PlanContext,
+    PlanDocument, Stage, argument,
 };
 
 const LABEL: &str = "backup";
@@ -28,7 +28,7 @@ pub fn manifest() -> Manifest {
     ];
     Manifest {
         arguments: [own, Transfer::arguments("Only this keyspace; all without it")].concat(),
-        lighter_stages: vec!["snapshot".into(), "clear".into()],
+        lighter_stages: ["snapshot", "upload", "medusa"].map(Into::into).into(),
         programs: vec!["medusa".into()],
         ..quorate_sdk::manifest(
             "backup",
@@ -48,7 +48,7 @@ pub(crate) fn upload_command(args: &Args) -> Result<&str, Failure> {
     command.ok_or_else(|| Failure::usage("backup needs --upload COMMAND or --tool medusa"))
 }
 
-/// The stages `snapshot`, `upload` and `clear`, or `medusa` alone.
+/// The stages `snapshot` and `upload`, or `medusa` alone. A node that fails holds no other back.
 ///
 /// # Errors
 /// With what is wrong with the arguments.
@@ -56,16 +56,22 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     check_tag(label(&args)?)?;
     let max_concurrency = Some(Transfer::read(&args)?.nodes);
-    let bounded = |name, summary| Stage { max_concurrency, ..Stage::new(name, summary) };
+    let after_failure = AfterFailure::GoOn;
+    let bounded = |name, summary| Stage {
+        max_concurrency,
+        keeps_serving: true,
+        read_only: true,
+        after_failure,
+        ..Stage::new(name, summary)
+    };
     let stages = match args.text("tool")? {
         Some("medusa") => vec![bounded("medusa", "run medusa backup")],
         Some(other) => return Err(Failure::usage(format!("--tool knows medusa, not '{other}'"))),
         None => {
             Transfer::check_command("upload", upload_command(&args)?)?;
             vec![
-                Stage::at_once("snapshot", "flush and take a snapshot"),
-                bounded("upload", "upload the snapshot, then its manifest"),
-                Stage::at_once("clear", "clear this job's snapshot"),
+                Stage { after_failure, ..Stage::at_once("snapshot", "flush and take a snapshot") },
+                bounded("upload", "upload the snapshot and its manifest, then clear the snapshot"),
             ]
         }
     };

@@ -3,7 +3,7 @@
 use command_backup::{plan, run};
 use quorate_node_data::{BackupManifest, testing::Machine};
 use quorate_sdk::{
-    Failure, Outcome, PlanContext,
+    Failure, Node, Outcome, PlanContext, RunContext,
     testing::{Scripted, args, ok},
 };
 use serde_json::json;
@@ -27,7 +27,6 @@ fn the_manifest_comes_last_and_names_every_file() {
 
     machine.sh("rm outage");
     stage(&machine, "upload").unwrap();
-    stage(&machine, "clear").unwrap();
     let text = machine.sh(&format!("cat {PLACE}/manifest/manifest.json"));
     let manifest = BackupManifest::parse(&text).unwrap();
     assert_eq!(manifest.origin.schema_versions, ["d8210030-20a4-3f05-b2ef-ea154a6d8ef6"]);
@@ -97,4 +96,79 @@ fn an_upload_fails_with_any_part_of_its_pipeline() {
     stage(&machine, "snapshot").unwrap();
     let end = run(&machine.node("upload"), &args([("upload", json!("false | cat"))]));
     assert!(end.unwrap_err().message.contains("is incomplete"));
+}
+
+#[test]
+fn snapshot_outside_the_named_directories_is_refused_and_cleared() {
+    // Line 2 of the yaml names the directory with the manifest, line 3 the one without.
+    for (line, missing) in [(3, "-big-Data.db is missing"), (2, "manifest.json is missing")] {
+        let machine = Machine::default();
+        machine.sh(&format!("sed -i {line}d cassandra.yaml"));
+        let failure = stage(&machine, "snapshot").unwrap_err();
+        assert!(failure.message.contains(missing), "{failure}");
+        assert_eq!(machine.sh("find d1 d2/ -name '*backup-job'"), "");
+    }
+}
+
+#[test]
+fn manifests_of_both_json_libraries_are_compared() {
+    let one_line = r#"{"files":["nb-1-big-Data.db",".by_user\/nb-8-big-Data.db"]}"#;
+    let pretty = "{\n  \"files\" : [ \".by_user/nb-8-big-Data.db\" ],\n  \"expires_at\" : null\n}";
+    for manifest in [one_line, pretty] {
+        let machine = Machine::default();
+        std::fs::write(format!("{}/manifest", machine.root), manifest).unwrap();
+        machine.sh(r#"echo 'mkdir -p d2/shop/carts-01/snapshots/$3
+                cp manifest d2/shop/carts-01/snapshots/$3/manifest.json' >before-snapshot"#);
+        let failure = stage(&machine, "snapshot").unwrap_err();
+        assert!(failure.message.contains("carts-01/.by_user/nb-8-big-Data.db is"), "{failure}");
+    }
+}
+
+#[test]
+fn named_table_must_be_in_the_snapshot() {
+    let machine = Machine::default();
+    let snapshot = |tables| {
+        let names = [("keyspace-name", json!(["shop"])), ("table", tables)];
+        run(&machine.node("snapshot"), &args(names))
+    };
+    let failure = snapshot(json!(["carts", "items"])).unwrap_err();
+    assert!(failure.message.contains("shop/items is missing"), "{failure}");
+    snapshot(json!(["carts"])).unwrap();
+}
+
+#[test]
+fn other_cassandra_blocks_only_a_node_that_runs() {
+    let machine = Machine::default();
+    stage(&machine, "snapshot").unwrap();
+    machine.sh(r"mkdir 7 conf
+        printf 'java\0-cp\0%s/conf\0org.apache.cassandra.service.CassandraDaemon' $PWD >7/cmdline");
+    let failure = stage(&machine, "upload").unwrap_err();
+    assert!(failure.message.contains("(from CASSANDRA_CONF)"), "{failure}");
+    machine.sh("rm up");
+    stage(&machine, "upload").unwrap();
+}
+
+#[test]
+fn retry_after_failed_clear_uploads_nothing() {
+    let machine = Machine::default();
+    stage(&machine, "snapshot").unwrap();
+    machine.sh("echo 'rm -r d1/*/*/snapshots; exit 1' >before-clearsnapshot");
+    assert!(stage(&machine, "upload").unwrap_err().message.contains("is complete in the store"));
+    machine.sh("rm before-clearsnapshot; : >outage");
+    let first = machine.node("upload");
+    let context = RunContext { attempt: 2, ..first.context().clone() };
+    let retry = Node::new(&machine, first.facts().clone(), context);
+    run(&retry, &args([("upload", json!(UPLOAD))])).unwrap();
+    assert_eq!(machine.sh("find d1 d2/ -name '*backup-job'"), "");
+}
+
+#[test]
+fn work_directory_belongs_to_cassandra_not_to_root() {
+    let machine = Machine::default();
+    // Plays root on a node whose tables belong to 999, so that any account can run this test.
+    machine.sh(r#"mkdir -p d1/system/local-02 d1/lost+found/a-b; echo 'echo 0' >bin/id
+        echo 'case $3 in *local-02 | *carts-01) echo 999:998 ;; *) echo 0:998 ;; esac' >bin/stat
+        echo 'echo "$2" >>owners' >bin/chown; chmod +x bin/*"#);
+    stage(&machine, "snapshot").unwrap();
+    assert_eq!(machine.sh("cat owners"), "999:998\n999:998");
 }

@@ -48,10 +48,28 @@ inventory() {
 # Two mounts of one file system take no links between them either.
 can_link() { [ "$(stat -c '%d %m' "$1/.")" = "$(stat -c '%d %m' "$into/.")" ]; }
 
-is_within() {
-    case $(realpath -m "$1")/ in "$(realpath -m "$2")"/*) return 0 ;; esac
+# is_within PATH DIRECTORY, also through links and bind mounts. The path need not exist.
+is_within() (
+    path=$(realpath -m "$1") top=$(realpath -m "$2")
+    while [ -n "$path" ]; do
+        if [ "$path" = "$top" ] || [ "$path" -ef "$top" ]; then return 0; fi
+        path=${path%/*}
+    done
     return 1
-}
+)
+
+# Prints a mount point at or below a keyspace. A bind mount may have the data directory's device.
+find_mount() (
+    real=$(realpath "$1") mounts=${QUORATE_TEST_PROC:-/proc}/mounts
+    [ -r "$mounts" ] || return 0
+    # The kernel writes a blank as \040, which printf knows as \0040.
+    points=$(printf '%b' "$(cut -d ' ' -f 2 "$mounts" | sed 's/\\/\\0/g')")
+    for name in $(keyspaces "$1"); do
+        printf '%s\n' "$points" | while IFS= read -r point; do
+            case $point/ in "$real/$name"/*) printf '%s\n' "$point" ;; esac
+        done
+    done | sed -n 1p
+)
 
 check_shape() (
     while [ $# -gt 0 ]; do
@@ -59,8 +77,7 @@ check_shape() (
         shift
         need_owner "$data"
         for other; do
-            if is_within "$data" "$other" || is_within "$other" "$data" ||
-                [ "$data" -ef "$other" ]; then
+            if is_within "$data" "$other" || is_within "$other" "$data"; then
                 fail "the data directories $data and $other overlap"
             fi
         done
@@ -70,6 +87,8 @@ check_shape() (
         device=$(stat -c %d "$data/.")
         odd=$(search "$data" -type d -printf '%D %p\n' | sed "/^$device /d" | sed -n 1p)
         [ -z "$odd" ] || fail "$data/${odd#* } is a file system of its own: move it by hand"
+        odd=$(find_mount "$data")
+        [ -z "$odd" ] || fail "$odd is a mount point: move it by hand"
     done
 )
 
@@ -78,6 +97,7 @@ check_others() (
     for old; do
         for name in $(keyspaces "$old"); do
             printf '%s\n' "$OTHERS" | while IFS= read -r other; do
+                [ -n "$other" ] || continue
                 ! is_within "$other" "$old/$name" || fail "$other would be moved like a keyspace"
             done
         done
@@ -162,7 +182,7 @@ link_tables() {
     names=$(keyspaces "$1")
     for name in $names; do
         chmod --reference="$1/$name" "$2/$name"
-        give "$1/$name" "$2/$name"
+        [ "$(id -u)" != 0 ] || chown -h --reference="$1/$name" "$2/$name"
         cp -alf "$2/$name" "$into"
     done
 }

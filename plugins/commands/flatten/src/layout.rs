@@ -1,6 +1,6 @@
 //! A node's data directories, and the two edits of its `cassandra.yaml`.
 use quorate_confedit::{Refusal, Yaml};
-use quorate_lifecycle::{Directories, Paths};
+use quorate_lifecycle::{DirectorySettings, Paths};
 use quorate_sdk::{Args, Failure, FileFacts, Files, Host, Node, Script};
 
 /// Cassandra refuses to start with a key that it doesn't know, and names the key. So neither a
@@ -25,17 +25,15 @@ impl Layout {
     ) -> Result<Self, Failure> {
         let paths = Paths::find(node, args)?;
         let (text, file) = paths.read_yaml(node)?;
-        let found = Directories::of(&text, &paths)?;
-        let mut directories = found.data;
+        let settings = DirectorySettings::parse(&text, &paths)?;
+        let mut directories = settings.data()?;
         if let Some(into) = args.text("into")? {
-            let is_it = |path: &String| path.trim_end_matches('/') == into.trim_end_matches('/');
-            let index = directories.iter().position(is_it).ok_or_else(|| {
+            let index = Paths::position(node, into, &directories)?.ok_or_else(|| {
                 Failure::usage(format!("--into {into} is none of {}", directories.join(", ")))
             })?;
             directories[..=index].rotate_right(1);
         }
-        let mut others = vec![found.commitlog, found.hints, found.saved_caches];
-        others.extend(found.local_system_data);
+        let others = other_directories(node, &settings.with_working_directory(node)?);
         let is_locked = Yaml::parse(&text).map_err(refused)?.has(LOCK);
         Ok(Self { directories, others, file, is_locked, text })
     }
@@ -62,6 +60,17 @@ impl Layout {
         edit(&mut yaml).map_err(refused)?;
         Ok(yaml.text().into())
     }
+}
+
+/// Returns the directories that flatten must leave alone. One that can't be resolved blocks
+/// nothing: a relative one is known while the node runs, which is when the check is made.
+fn other_directories<H: Host>(node: &Node<H>, settings: &DirectorySettings) -> Vec<String> {
+    let all = [settings.commitlog(), settings.hints(), settings.saved_caches()];
+    let all = all.into_iter().chain(settings.local_system_data().transpose());
+    let warn = |failure: &Failure| {
+        node.warn(&format!("make sure that this directory is in no data directory: {failure}"));
+    };
+    all.filter_map(|directory| directory.inspect_err(warn).ok()).collect()
 }
 
 fn refused(refusal: Refusal) -> Failure {

@@ -26,11 +26,14 @@ pub fn run<H: Host + Nodetool + Script + Shell + Files>(
         _ if flatten.layout.is_flat() && flatten.noted.is_empty() => {
             Ok(Outcome::skipped("the node has one data directory"))
         }
-        "check" if flatten.has_begun() => Ok(Outcome::done("an earlier flatten is unfinished")),
+        "check" if flatten.has_begun() => {
+            flatten.service.check(node).map(|()| Outcome::done("an earlier flatten is unfinished"))
+        }
         "check" => flatten.check().map(|_| Outcome::done("there is room, and no names collide")),
         "flatten" if flatten.has_begun() => {
             let finish = |()| flatten.finish(&flatten.noted, &flatten.layout.file);
-            flatten.stop().and_then(finish).map_err(stays_out)
+            let stopped = flatten.service.check(node).and_then(|()| flatten.stop());
+            stopped.and_then(finish).map_err(stays_out)
         }
         "flatten" => {
             let identity = flatten.check()?;
@@ -96,6 +99,7 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
             return Err(Failure::new("refused", message));
         }
         self.step("check_directories").check()?;
+        self.service.check(self.node)?;
         match self.identity() {
             // An earlier attempt has stopped the node.
             Err(_) if !self.noted.is_empty() => Ok(self.noted.clone()),

@@ -163,3 +163,41 @@ fn a_retry_starts_no_node_that_has_lost_its_lock_or_was_down_for_ten_days() {
         machine.sh("test ! -f up");
     }
 }
+
+#[test]
+fn into_is_resolved_as_the_kernel_does() {
+    for name in ["d2", "/d 2/.", "up-one/../../d 2"] {
+        let machine = machine();
+        machine.sh("ln -s d1/shop up-one");
+        let all = data(&machine, "d1 d2");
+        let into = args([("into", json!(format!("{}/{name}", machine.root)))]);
+        run(&machine.node("flatten"), &into).unwrap();
+        assert_eq!(data(&machine, "d2"), all, "{name}");
+    }
+}
+
+#[test]
+fn bind_mount_below_a_linked_directory_is_refused() {
+    let machine = machine();
+    machine.sh(r#"sed -i 's/d 2/d2/' cassandra.yaml
+        printf '/dev/a %s/d\\0402/shop/carts-01 xfs rw 0 0\n' "$(pwd -P)" >mounts"#);
+    let failure = stage(&machine, "check").unwrap_err();
+    assert!(failure.message.contains("d 2/shop/carts-01 is a mount point"), "{failure}");
+}
+
+#[test]
+fn relative_cache_directory_does_not_block() {
+    let machine = machine();
+    machine.sh("echo 'saved_caches_directory: data/saved_caches' >>cassandra.yaml");
+    stage(&machine, "flatten").unwrap();
+}
+
+#[test]
+fn uncontrollable_service_is_refused_before_the_drain() {
+    let machine = machine();
+    machine.sh("echo 'exit 1' >before-service-controllable");
+    for name in ["check", "flatten"] {
+        assert_eq!(stage(&machine, name).unwrap_err().code, "service");
+    }
+    machine.sh("test -f up; ! grep -e drain -e disablebinary calls");
+}

@@ -1,6 +1,7 @@
 //! The command `restore`: tables of a backup, verified and loaded into running nodes.
 
 mod fit;
+mod formats;
 mod logic;
 mod stages;
 

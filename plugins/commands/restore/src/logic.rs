@@ -1,6 +1,6 @@
 //! What each stage of `restore` does on a node.
-use crate::{fit, stages::Options};
-use quorate_lifecycle::{Paths, Release};
+use crate::{fit, formats::Reader, stages::Options};
+use quorate_lifecycle::{DirectorySettings, Paths, Release};
 use quorate_node_data::{BackupManifest, FileList, Origin, answer, place, step};
 use quorate_sdk::{Args, Call, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script};
 
@@ -12,11 +12,15 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    let options = Options::read(args)?;
+    let settings = Paths::find(node, args)?.directory_settings(node)?;
+    let settings = settings.with_working_directory(node)?;
     let restore = Restore {
         node,
-        options: Options::read(args)?,
+        options,
         name: format!("restore-{}", node.context().job),
-        directories: Paths::find(node, args)?.directories(node)?.data,
+        directories: settings.data()?,
+        settings,
     };
     match node.context().stage.as_str() {
         "check" => restore.check(),
@@ -37,12 +41,16 @@ struct Restore<'a, H> {
     /// The name of this job's directory and of its snapshot.
     name: String,
     directories: Vec<String>,
+    settings: DirectorySettings,
 }
 
 impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
-        let script = include_str!("restore.sh");
-        step(self.node, script, name, &self.directories).env("RESTORE", &self.name)
+        self.step_in(name, &self.directories)
+    }
+
+    fn step_in(&self, name: &str, directories: &[String]) -> Call<'_> {
+        step(self.node, include_str!("restore.sh"), name, directories).env("RESTORE", &self.name)
     }
 
     fn transfer(&self, name: &str, origin: &Origin) -> Result<(), Failure> {
@@ -56,12 +64,27 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         BackupManifest::parse(&answer(self.step("read_manifest"))?)
     }
 
-    /// The backup's origin, where the backup belongs on the node as it is `now`.
-    fn fitting(&self, now: &Origin) -> Result<Origin, Failure> {
+    /// The backup's manifest, if the backup belongs on the node as it is `now`.
+    fn fitting(&self, now: &Origin) -> Result<BackupManifest, Failure> {
         let manifest = self.manifest()?;
         let list = FileList::parse(&answer(self.step("sum_up"))?)?;
         fit::check(&manifest, &list, now, &self.options)?;
-        Ok(manifest.origin)
+        Ok(manifest)
+    }
+
+    /// Refuses chosen SSTables that the node can't read. `import` would ignore them and end well.
+    fn check_formats(&self, manifest: &BackupManifest, now: &Origin) -> Result<(), Failure> {
+        let release = Release::parse(&now.release)?;
+        let reader = if release.has_storage_mode() {
+            let local = answer(self.step_in("local_files", &self.settings.sstables()?))?;
+            Reader::with_storage_mode(release, self.settings.storage_mode()?, &local)
+        } else if Release::parse(&manifest.origin.release)?.line() == release.line() {
+            // A node of the same line had these files open.
+            return Ok(());
+        } else {
+            Reader::new(release)
+        };
+        reader.check(&answer(self.step("chosen_versions"))?, manifest)
     }
 
     fn compare_rings(&self, then: &Origin, now: &Origin, may_differ: bool) -> Result<(), Failure> {
@@ -83,8 +106,9 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         }
         self.transfer("download_manifest", &now)
             .map_err(|failure| failure.because("no complete backup was found"))?;
-        let then = self.fitting(&now)?;
-        self.compare_rings(&then, &now, self.options.other_ring)?;
+        let manifest = self.fitting(&now)?;
+        let then = &manifest.origin;
+        self.compare_rings(then, &now, self.options.other_ring)?;
         if (&then.data_center, &then.rack) != (&now.data_center, &now.rack) {
             self.node.warn(&format!(
                 "the backup was taken in rack {:?} of {:?}: this node may hold other ranges",
@@ -94,6 +118,7 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         let what = &self.options.what;
         let wanted = if what.tables.is_empty() { &what.keyspaces } else { &what.tables };
         self.step("choose_files").env("WANTED", wanted.join(" ").replace('.', "/")).check()?;
+        self.check_formats(&manifest, &now)?;
         Ok(Outcome::done(match then.schema_versions == now.schema_versions {
             true => "the backup fits this node",
             false => "the backup fits this node; the schema has changed since",
@@ -139,7 +164,9 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         // The job may have stood before this stage for days. The tables may be truncated by now, so
         // another ring is no reason to leave them empty.
         let now = Origin::ask(self.node)?;
-        self.compare_rings(&self.fitting(&now)?, &now, true)?;
+        let manifest = self.fitting(&now)?;
+        self.compare_rings(&manifest.origin, &now, true)?;
+        self.check_formats(&manifest, &now)?;
         let imports = Release::parse(&now.release)?.has_import();
         let links = answer(self.step("link_sstables"))?;
         let mut lines = links.lines();

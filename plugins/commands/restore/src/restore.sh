@@ -26,13 +26,43 @@ sum_up() {
     sum_up_list "$list"
 }
 
+# Older backups list no empty table of system_auth, since Cassandra writes no schema.cql for it. A
+# backup of all keyspaces, which holds `system`, shows that the node had no rows there.
+is_empty_auth() {
+    case $1 in
+    system_auth | system_auth/roles | system_auth/role_members | system_auth/role_permissions) ;;
+    system_auth/resource_role_permissons_index | system_auth/network_permissions) ;;
+    system_auth/cidr_groups | system_auth/cidr_permissions | system_auth/identity_to_role) ;;
+    *) return 1 ;;
+    esac
+    grep -qF ' system/' "$list"
+}
+
 # WANTED holds words KEYSPACE or KEYSPACE/TABLE.
 choose_files() {
     for name in $WANTED; do
-        grep -F " $name/" "$list" || fail "the backup holds nothing of $name"
+        grep -F " $name/" "$list" || is_empty_auth "$name" || fail "the backup holds nothing of $name"
     done >"$work/chosen"
     cut -d ' ' -f 3 "$work/chosen" | cut -d / -f 1,2 | sort -u >"$work/tables"
     need_room "$1" "$(kibibytes <"$work/chosen")"
+}
+
+# Reads paths, and prints each version of the SSTable format `big` among them once.
+versions() {
+    sed -nE 's|.*/([a-z]{2})-[0-9a-z_]+-big-Data\.db$|\1|p; s|.*-([a-z]{2})-[0-9]+-Data\.db$|\1|p' |
+        sort -u
+}
+
+# Indexes aren't loaded, so their files don't count.
+chosen_versions() { sed '\|/\.|d' "$work/chosen" | versions; }
+
+# Every start flushes system.local, so its files show what the running process writes.
+local_files() {
+    for data; do
+        for file in "$data"/system/local-*/*-Data.db; do
+            [ ! -f "$file" ] || echo "${file##*/}"
+        done
+    done
 }
 
 kibibytes() { awk '{ bytes += $2 } END { printf "%.0f", bytes / 1024 + 1 }'; }
@@ -83,7 +113,7 @@ find_tables() {
 # attempt. It builds secondary indexes itself. Prints the links' directory, then the tables.
 link_sstables() {
     rm -rf "$work/load"
-    mkdir "$work/load"
+    mkdir -p "$work/load" "$work/data"
     echo "$work/load"
     cd "$work/data"
     while read -r table; do

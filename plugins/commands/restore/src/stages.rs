@@ -26,7 +26,7 @@ pub fn manifest() -> Manifest {
     ];
     Manifest {
         arguments: [own, Transfer::arguments("A keyspace to restore; at least one")].concat(),
-        lighter_stages: ["check", "tables", "clear"].map(Into::into).into(),
+        lighter_stages: ["check", "download", "tables", "load", "clear"].map(Into::into).into(),
         ..quorate_sdk::manifest(
             "restore",
             env!("CARGO_PKG_VERSION"),
@@ -83,11 +83,13 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Stage::at_once("check", "compare the backup's manifest with the node"),
         Stage {
             max_concurrency: Some(what.nodes),
+            keeps_serving: true,
             ..Stage::new("download", "download the files and verify each")
         },
         Stage::at_once("tables", "see that every table exists"),
         Stage {
             no_way_back: Some(merges(&what, context)),
+            keeps_serving: true,
             ..Stage::new("load", "load the SSTables")
         },
         Stage::at_once("clear", "remove the download"),

@@ -11,10 +11,16 @@ use std::collections::BTreeMap;
 
 /// A node with a backup, to which the link `b` leads.
 fn backed_up(release: &str) -> Machine {
+    backed_up_after(release, ":")
+}
+
+/// The same, with a line of shell that changes the node first.
+fn backed_up_after(release: &str, change: &str) -> Machine {
     let machine = Machine::default();
+    machine.sh(change);
     machine.sh(&format!("echo {release} >release; ln -s store/backup-job/test/token_-5 b"));
     let upload = r#"mkdir -p "store/$REMOTE_DIR"; cp -R "$LOCAL_DIR/." "store/$REMOTE_DIR""#;
-    for stage in ["snapshot", "upload", "clear"] {
+    for stage in ["snapshot", "upload"] {
         command_backup::run(&machine.node(stage), &args([("upload", json!(upload))])).unwrap();
     }
     machine
@@ -175,4 +181,65 @@ fn nobody_is_told_to_truncate_what_would_not_come_back() {
     let [_, told] = ["check", "tables"].map(|stage| run(&machine.node(stage), &args).unwrap());
     let advice = "every table exists; don't truncate what the backup doesn't hold: shop.newer";
     assert_eq!(told, Outcome::done(advice));
+}
+
+const MODE_NONE: &str = "echo 'storage_compatibility_mode: NONE' >>cassandra.yaml";
+
+fn with_sstable(release: &str, name: &str) -> Machine {
+    backed_up_after(release, &format!("{MODE_NONE}; echo new >d1/shop/carts-01/{name}-Data.db"))
+}
+
+#[test]
+fn format_that_the_storage_mode_cannot_read_is_refused() {
+    let machine = with_sstable("5.0.4", "oa-3gqb_0ymq_2ktz42e1oyy6kxkvbc-big");
+    machine.sh("sed -i /^storage/d cassandra.yaml");
+    let why =
+        "mode NONE holds SSTables of the format oa, which 5.0.4 in the storage mode CASSANDRA_4";
+    assert_refused(&machine, "check", why);
+    // Older manifests have no mode.
+    machine.sh("sed -i /storage-mode/d b/manifest/manifest.json");
+    assert_refused(&machine, "check", "set storage_compatibility_mode");
+    machine.sh(&format!("{MODE_NONE}; mkdir -p d2/system/local-02"));
+    machine.sh(": >d2/system/local-02/nb-1-big-Data.db");
+    assert_refused(&machine, "check", "has another mode by now");
+    machine.sh(": >d2/system/local-02/oa-2-big-Data.db");
+    restore(&machine, json!({})).unwrap();
+}
+
+#[test]
+fn storage_mode_is_checked_again_before_the_load() {
+    let machine = with_sstable("5.0.4", "oa-3-big");
+    machine.sh("echo 'sed -i /^storage/d cassandra.yaml' >before-snapshot");
+    assert_refused(&machine, "load", "format oa");
+}
+
+#[test]
+fn format_that_is_too_old_is_refused() {
+    for (name, why) in [("la-3-big", "format la"), ("shop-carts-ka-3", "format ka")] {
+        let machine = with_sstable("3.11.17", name);
+        machine.sh("echo 4.1.9 >release");
+        assert_refused(&machine, "check", why);
+    }
+    let machine = with_sstable("3.11.17", "me-3-big");
+    machine.sh("echo 5.0.4 >release");
+    restore(&machine, json!({})).unwrap();
+}
+
+#[test]
+fn node_without_roles_restores_system_auth() {
+    let machine = backed_up_after("5.0.4", "mkdir -p d1/system_auth/roles-03");
+    let auth = |table| json!({"keyspace-name": ["system_auth"], "table": [table]});
+    restore(&machine, auth("roles")).unwrap();
+    restore(&machine, json!({"keyspace-name": ["system_auth"]})).unwrap();
+    assert!(restore(&machine, auth("rols")).unwrap_err().contains("holds nothing of"));
+    machine.sh("test ! -e loaded");
+}
+
+/// Older backups have no line of an empty table, as if the table had not been there.
+#[test]
+fn older_full_backup_without_roles_restores_system_auth() {
+    let auth = || json!({"keyspace-name": ["system_auth"]});
+    let local = "mkdir -p d1/system/local-02; : >d1/system/local-02/nb-1-big-Data.db";
+    restore(&backed_up_after("5.0.4", local), auth()).unwrap();
+    assert!(restore(&backed_up("5.0.4"), auth()).unwrap_err().contains("holds nothing of"));
 }

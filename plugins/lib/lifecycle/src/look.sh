@@ -1,4 +1,5 @@
-# Looks at a node and changes nothing: `paths [CONF_DIR]`, `process`, `free DIR`, `last-error LOG`.
+# Looks at a node and changes nothing: `paths [CONF_DIR [stopped]]`, `working-directory CONF_DIR`,
+# `position DIR CANDIDATE...`, `process`, `free DIR`, `last-error LOG`.
 fail() {
   printf '%s\n' "$*" >&2
   exit 1
@@ -19,29 +20,55 @@ directory() (
   esac 2>/dev/null
 )
 
-# Takes the paths of the Cassandra that runs: with $conf of the one that uses it.
+# is_same DIR PATH: whether a path of $process leads to the directory. In a container the path
+# means something else than it does here.
+is_same() {
+  [ -n "$2" ] && { [ "$1" -ef "$2" ] || [ "$1" -ef "$process/root$2" ]; }
+}
+
+# Takes the paths of the Cassandra that runs: with $conf of the one that uses it. Sets $other to
+# the configuration of a Cassandra that is known to use another one.
 from_process() {
-  wanted=$conf found=
+  wanted=$conf found= other=
   for file in $(grep -ls 'service[.]CassandraDaemon' "${QUORATE_TEST_PROC:-/proc}"/[0-9]*/cmdline); do
     process=${file%/*}
     words=$(tr '\0' '\n' 2>/dev/null <"$file") || continue
     printf '%s\n' "$words" | grep -qx 'org.apache.cassandra.service[.]CassandraDaemon' || continue
-    its_yaml=$(property config | sed 's|^file:/*|/|')
+    its_yaml=$(property config | sed 's|^file:/*|/|; s/%20/ /g')
     # Cassandra's start script puts the configuration first on the class path.
-    its_conf=$(directory "$(printf '%s\n' "$words" | sed -nE '/^-(cp|classpath)$/{n;s/:.*//p;q;}')")
+    first=$(directory "$(printf '%s\n' "$words" | sed -nE '/^-(cp|classpath)$/{n;s/:.*//;p;q;}')")
+    its_conf=$first
     [ -d "$its_conf" ] || its_conf=${its_yaml%/*}
-    [ -z "$wanted" ] || [ "$wanted" -ef "$its_conf" ] || [ "$wanted" -ef "${its_yaml%/*}" ] || continue
-    [ -n "$its_conf" ] || fail "the running Cassandra doesn't show its configuration; name it with --conf-dir"
-    [ -z "$found" ] || [ "$found" = "$its_conf $its_yaml" ] ||
+    if [ -n "$wanted" ] && ! is_same "$wanted" "$first" && ! is_same "$wanted" "${its_yaml%/*}"; then
+      if [ -d "$its_conf" ]; then other=$its_conf; else is_hidden=yes; fi
+      continue
+    fi
+    [ -n "$wanted$its_conf" ] || fail "the running Cassandra doesn't show its configuration; name it with --conf-dir"
+    # A yaml in a container is known here by the name that the operator gave.
+    if [ -n "$wanted" ] && [ "$wanted/${its_yaml##*/}" -ef "$process/root$its_yaml" ]; then
+      [ -z "$its_yaml" ] || its_yaml=$wanted/${its_yaml##*/}
+    fi
+    its_file=${its_yaml:-${wanted:-$its_conf}/cassandra.yaml}
+    [ -z "$found" ] || [ "$found" = "$its_file" ] || [ "$found" -ef "$its_file" ] ||
       fail "several Cassandras run on this machine; name the configuration of this node with --conf-dir"
-    found="$its_conf $its_yaml" conf=${wanted:-$its_conf} yaml=$its_yaml
+    found=$its_file conf=${wanted:-$its_conf} yaml=$its_yaml
     logs=$(directory "$(property logdir)")
     storage=$(directory "$(property storagedir)")
+    cwd=$(directory .)
   done
 }
 
+# Whether the configuration is that of a Debian or RPM package, under any name.
+is_packaged() {
+  case $conf in /etc/cassandra*) return 0 ;; esac
+  [ "$conf" -ef /etc/cassandra ] || [ "$conf" -ef /etc/cassandra/conf ]
+}
+
+# paths CONF_DIR [stopped]: exits with 3 if Cassandra runs with another configuration, unless the
+# caller knows that this node is stopped.
 paths() {
-  conf=${1:-${CASSANDRA_CONF:-}} home=${CASSANDRA_HOME:-} yaml= logs= storage=
+  conf=${1:-${CASSANDRA_CONF:-}} home=${CASSANDRA_HOME:-} yaml= logs= storage= is_hidden=
+  case $conf in /*) conf=$(directory "$conf") ;; esac
   from_process
   for usual in ${home:+"$home/conf"} /etc/cassandra/conf /etc/cassandra /opt/cassandra/conf "$HOME/conf"; do
     [ -n "$conf" ] || [ ! -f "$usual/cassandra.yaml" ] || conf=$usual
@@ -50,16 +77,45 @@ paths() {
   conf=${conf%/}
   : "${yaml:=$conf/cassandra.yaml}" "${logs:=${CASSANDRA_LOG_DIR:-}}"
   [ -f "$yaml" ] || fail "$(id -un) finds no file $yaml; see --conf-dir and --sudo"
-  [ -n "$home" ] || [ ! -f "${conf%/*}/bin/cassandra" ] || home=${conf%/*}
-  case ${home:-/usr/share/cassandra}:$conf in
-  /usr/share/cassandra:/etc/cassandra*) : "${logs:=/var/log/cassandra}" "${storage:=/var/lib/cassandra}" ;;
-  *) [ -z "$home" ] || : "${logs:=$home/logs}" "${storage:=$home/data}" ;;
-  esac
+  if [ -n "$other" ] && [ -z "$found$is_hidden${2:-}" ]; then
+    if [ -n "$1" ]; then source=--conf-dir; else source=CASSANDRA_CONF; fi
+    printf '%s\n' "no running Cassandra uses the configuration in $conf (from $source); the one that runs uses $other" >&2
+    exit 3
+  fi
+  if [ -z "$home" ]; then
+    # The name is tried first, since an upgrade may point a link in it elsewhere.
+    for parent in "${conf%/*}" "$(cd -P "$conf/.." 2>/dev/null && pwd)"; do
+      [ -n "$home" ] || [ ! -f "$parent/bin/cassandra" ] || home=$parent
+    done
+  fi
+  case $home in '' | /usr/share/cassandra) package=yes ;; *) package= ;; esac
+  [ ! "$home" -ef /usr/share/cassandra ] || package=yes
+  if [ -n "$package" ] && is_packaged; then
+    : "${logs:=/var/log/cassandra}" "${storage:=/var/lib/cassandra}"
+  elif [ -n "$home" ]; then
+    : "${logs:=$home/logs}" "${storage:=$home/data}"
+  fi
   printf '%s %s\n' conf "$conf" yaml "$yaml" home "$home" log "${logs:+$logs/system.log}" storage "$storage"
 }
 
 case $1 in
-paths) paths "${2:-}" ;;
+paths) paths "${2:-}" "${3:-}" ;;
+working-directory)
+  conf=$2 cwd=
+  from_process
+  printf '%s\n' "$cwd"
+  ;;
+position)
+  wanted=$2 index=0
+  shift 2
+  for candidate; do
+    if [ "$candidate" -ef "$wanted" ]; then
+      echo "$index"
+      break
+    fi
+    index=$((index + 1))
+  done
+  ;;
 process)
   # With hidepid, an account sees neither the first process nor Cassandra's.
   cd "${QUORATE_TEST_PROC:-/proc}" || exit

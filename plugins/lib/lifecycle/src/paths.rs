@@ -1,12 +1,17 @@
 //! Where a node keeps its configuration, its log and its data.
-use quorate_confedit::{Refusal, Yaml};
+mod directories;
+
+pub use directories::{Directories, DirectorySettings};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, Failure, FileFacts, Files, Host, Node, OnLost, Script, argument,
+    Args, Argument, ArgumentKind, Exit, Failure, FileFacts, Files, Host, Node, NodeFactsExt,
+    OnLost, Script, argument,
 };
 
 const LOOK: &str = include_str!("look.sh");
 /// Nine times the cassandra.yaml that 5.0 ships.
 const LONGEST_YAML: u64 = 1 << 20;
+/// The exit status of `look.sh paths` if every running Cassandra uses another configuration.
+const UNUSED_CONF: Exit = Exit::Code(3);
 
 /// The absolute paths of a node's installation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,11 +55,11 @@ impl Paths {
     /// Finds the paths on a node, whose Cassandra may be stopped.
     ///
     /// # Errors
-    /// No cassandra.yaml is found, or several Cassandras run and nothing says which is meant.
+    /// No cassandra.yaml is found, several Cassandras run and nothing says which is meant, or the
+    /// node's Cassandra runs with another configuration (code `paths`).
     pub fn find<H: Host + Script>(node: &Node<H>, args: &Args) -> Result<Self, Failure> {
         Self::check(args)?;
-        let words = ["paths"].into_iter().chain(args.text("conf-dir")?);
-        let told = look(node, "finding Cassandra's files", words)?;
+        let told = look_for_paths(node, args.text("conf-dir")?)?;
         let path = |name: &str| {
             let path = told.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
             path.filter(|path| path.starts_with('/')).map(str::to_owned)
@@ -87,7 +92,38 @@ impl Paths {
         Ok((text, content.facts))
     }
 
-    /// The directories that the node's cassandra.yaml names now.
+    /// Reads the node's cassandra.yaml, for a command that needs only some of its directories.
+    ///
+    /// # Errors
+    /// Those of [`Paths::read_yaml`] and [`DirectorySettings::parse`].
+    pub fn directory_settings<H: Host + Files>(
+        &self,
+        node: &Node<H>,
+    ) -> Result<DirectorySettings, Failure> {
+        DirectorySettings::parse(&self.read_yaml(node)?.0, self)
+    }
+
+    /// Finds a directory among others as the node's kernel resolves them: through links, `..` and
+    /// bind mounts. Returns `None` if it is none of them.
+    ///
+    /// # Errors
+    /// The node can't be reached.
+    pub fn position<H: Host + Script>(
+        node: &Node<H>,
+        directory: &str,
+        candidates: &[String],
+    ) -> Result<Option<usize>, Failure> {
+        let is_equal = |it: &String| it.trim_end_matches('/') == directory.trim_end_matches('/');
+        if let Some(index) = candidates.iter().position(is_equal) {
+            return Ok(Some(index));
+        }
+        let words =
+            ["position", directory].into_iter().chain(candidates.iter().map(String::as_str));
+        let output = look(node, "comparing directories", words)?;
+        Ok(output.lines().last().and_then(|line| line.parse().ok()))
+    }
+
+    /// All directories that the node's cassandra.yaml names now.
     ///
     /// # Errors
     /// Those of [`Paths::read_yaml`] and [`Directories::of`].
@@ -96,57 +132,29 @@ impl Paths {
     }
 }
 
-/// Where a node stores data: absolute paths without a slash at the end.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Directories {
-    /// `data_file_directories`: at least one.
-    pub data: Vec<String>,
-    /// `local_system_data_file_directory`, where the node's own keyspaces lie apart.
-    pub local_system_data: Option<String>,
-    /// `commitlog_directory`.
-    pub commitlog: String,
-    /// `hints_directory`.
-    pub hints: String,
-    /// `saved_caches_directory`.
-    pub saved_caches: String,
-}
-
-impl Directories {
-    /// Reads the text of a cassandra.yaml, with the defaults of Cassandra's `DatabaseDescriptor`.
-    ///
-    /// # Errors
-    /// Code `yaml`: the text can't be read, a path is relative, or a default is unknown.
-    pub fn of(text: &str, paths: &Paths) -> Result<Self, Failure> {
-        let wrong = |why: String| Failure::new("yaml", why).because(&paths.yaml);
-        let refused = |refusal: Refusal| wrong(refusal.to_string());
-        let yaml = Yaml::parse(text).map_err(refused)?;
-        let absolute = |path: &str| match path.trim_end_matches('/') {
-            path if path.starts_with('/') && !path.contains('\n') => Ok(path.to_owned()),
-            _ => Err(wrong(format!("{path:?} isn't an absolute path below the root"))),
-        };
-        let default = |key: &str, name: &str| match &paths.storage_dir {
-            Some(storage) => Ok(format!("{storage}/{name}")),
-            None => Err(wrong(format!("{key} isn't set, and $CASSANDRA_HOME isn't either"))),
-        };
-        let one = |name: &str| {
-            let key = format!("{name}_directory");
-            yaml.scalar(&key).map_err(refused)?.map_or_else(|| default(&key, name), absolute)
-        };
-        let data = match yaml.list("data_file_directories").map_err(refused)? {
-            Some(list) if !list.is_empty() => {
-                list.into_iter().map(absolute).collect::<Result<_, _>>()?
-            }
-            _ => vec![default("data_file_directories", "data")?],
-        };
-        let system = yaml.scalar("local_system_data_file_directory").map_err(refused)?;
-        Ok(Self {
-            data,
-            local_system_data: system.map(absolute).transpose()?,
-            commitlog: one("commitlog")?,
-            hints: one("hints")?,
-            saved_caches: one("saved_caches")?,
-        })
+/// Runs `look.sh paths`. A Cassandra with another configuration is an error unless this node is
+/// stopped: then it belongs to another node on the same machine.
+fn look_for_paths<H: Host + Script>(
+    node: &Node<H>,
+    conf_dir: Option<&str>,
+) -> Result<String, Failure> {
+    const TITLE: &str = "finding Cassandra's files";
+    let call = node.script(LOOK, ["paths"].into_iter().chain(conf_dir)).titled(TITLE);
+    let finished = call.on_lost(OnLost::Again).internal().finish()?;
+    if finished.succeeded() {
+        return finished.stdout.text();
     }
+    if finished.exit != UNUSED_CONF {
+        return Err(Failure::new("exit", finished.describe()).because(TITLE));
+    }
+    let stderr = finished.stderr.text()?;
+    let mismatch = stderr.lines().last().unwrap_or_default();
+    // An earlier attempt may have stopped the node since its facts were read.
+    if node.facts().is_up() && node.context().attempt == 1 || node.refresh().is_ok() {
+        return Err(Failure::new("paths", format!("{mismatch}: name that with --conf-dir")));
+    }
+    node.warn(&format!("{mismatch}; this node is stopped, so that is taken for another node"));
+    look(node, TITLE, ["paths", conf_dir.unwrap_or_default(), "stopped"])
 }
 
 /// The bytes that an account other than root can still write to a directory's file system.
@@ -171,7 +179,7 @@ pub(crate) fn look<'a, H: Host + Script>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_sdk::testing::{Scripted, args, printed};
+    use quorate_sdk::testing::{Reply, Scripted, args, exit, facts, printed};
 
     fn paths(storage: &str) -> Paths {
         let told = format!("conf /c\nyaml /c/cassandra.yaml\nhome \nlog \nstorage {storage}\n");
@@ -186,6 +194,38 @@ mod tests {
         assert_eq!(found.data, ["/a b", "/b"]);
         assert_eq!([found.hints, found.commitlog], ["/h", "/s/commitlog"]);
         assert_eq!(Directories::of("a: 1\n", &paths("/s")).unwrap().data, ["/s/data"]);
+    }
+
+    #[test]
+    fn unused_directory_setting_blocks_nothing() {
+        for odd in
+            ["saved_caches_directory: a/b", "hints_directory: [a, b]", "commitlog_directory: /"]
+        {
+            let text = format!("data_file_directories: [/d]\n{odd}\n");
+            let settings = DirectorySettings::parse(&text, &paths("")).unwrap();
+            assert_eq!(settings.sstables().unwrap(), ["/d"]);
+            assert!(Directories::of(&text, &paths("/s")).is_err(), "{odd}");
+        }
+    }
+
+    #[test]
+    fn relative_directory_starts_at_the_working_directory() {
+        let settings = DirectorySettings::parse("data_file_directories: [d/]\n", &paths("/s"));
+        let settings = settings.unwrap();
+        assert!(settings.data().unwrap_err().message.contains("data_file_directories"));
+        let host = Scripted::new([("script [] working-directory /c", printed("/w\n"))]);
+        let settings = settings.with_working_directory(&host.node("UN")).unwrap();
+        assert_eq!(settings.data().unwrap(), ["/w/d"]);
+    }
+
+    #[test]
+    fn unused_configuration_is_refused_unless_node_is_stopped() {
+        let unused = || ("script [] paths", exit(3, "no running Cassandra uses /c\n"));
+        let host = Scripted::new([unused()]);
+        assert_eq!(Paths::find(&host.node("UN"), &args([])).unwrap_err().code, "paths");
+        // A drained node is down, and still answers.
+        let host = Scripted::new([unused(), ("refresh n1", Reply::Node(facts("DN")))]);
+        assert_eq!(Paths::find(&host.node("DN"), &args([])).unwrap_err().code, "paths");
     }
 
     #[test]

@@ -20,6 +20,10 @@ impl Machine {
         fs::write(path, self.rooted(text)).unwrap();
     }
 
+    fn link(&self, target: &str, name: &str) {
+        std::os::unix::fs::symlink(self.0.path().join(target), self.0.path().join(name)).unwrap();
+    }
+
     fn start(&self, pid: u32, home: &str) {
         self.write(&format!("{home}/conf/cassandra.yaml"), "");
         self.write(&format!("{home}/bin/cassandra"), "");
@@ -92,4 +96,67 @@ fn a_process_is_missed_only_by_an_account_that_sees_all() {
     assert_eq!(machine.look(&["process"]).unwrap(), "none\n");
     machine.start(7, "a");
     assert_eq!(machine.look(&["process"]).unwrap(), "maybe\n");
+}
+
+#[test]
+fn configuration_that_no_process_uses_is_refused() {
+    let machine = Machine::new();
+    machine.write("default.conf/cassandra.yaml", "");
+    assert!(machine.look(&["paths", "@/default.conf"]).is_ok(), "nothing runs");
+    machine.start(7, "a");
+    assert_eq!(
+        machine.look(&["paths", "@/default.conf"]).unwrap_err(),
+        "no running Cassandra uses the configuration in @/default.conf (from --conf-dir); the one \
+         that runs uses @/a/conf\n"
+    );
+    assert!(machine.look(&["paths", "@/default.conf", "stopped"]).is_ok());
+    // This process may be the node's own.
+    machine
+        .write("proc/8/cmdline", "java\0-jar\0x\0org.apache.cassandra.service.CassandraDaemon\0");
+    assert!(machine.look(&["paths", "@/default.conf"]).is_ok());
+}
+
+#[test]
+fn configuration_is_recognized_under_any_name() {
+    let machine = Machine::new();
+    machine.start(7, "a");
+    machine.link("a/conf", "etc");
+    machine.link("a/bin", "bin");
+    for name in ["@/etc", "@//a/./conf//", "@/bin/../conf"] {
+        let paths = machine.look(&["paths", name]).unwrap();
+        assert!(paths.contains("log /log7/system.log") && !paths.contains("home \n"), "{paths}");
+    }
+}
+
+#[test]
+fn two_names_of_one_configuration_are_one_cassandra() {
+    let machine = Machine::new();
+    machine.start(7, "a");
+    machine.link("a", "current");
+    machine.start(8, "current");
+    assert!(machine.look(&["paths"]).is_ok());
+}
+
+#[test]
+fn configuration_in_a_container_is_recognized() {
+    let machine = Machine::new();
+    machine.start(8, "other");
+    machine.write("volume/cassandra.yaml", "");
+    machine.write(
+        "proc/7/cmdline",
+        "java\0-Dcassandra.config=file:///inside/cassandra.yaml\0\
+         org.apache.cassandra.service.CassandraDaemon\0",
+    );
+    machine.write("proc/7/root/.dockerenv", "");
+    machine.link("volume", "proc/7/root/inside");
+    assert!(machine.look(&["paths", "@/volume"]).unwrap().contains("yaml @/volume/cassandra.yaml"));
+}
+
+#[test]
+fn working_directory_is_that_of_the_process() {
+    let machine = Machine::new();
+    machine.start(7, "a");
+    machine.link("a/bin", "proc/7/cwd");
+    assert_eq!(machine.look(&["working-directory", "@/a/conf"]).unwrap(), "@/a/bin\n");
+    assert_eq!(machine.look(&["working-directory", "@/b/conf"]).unwrap(), "\n");
 }

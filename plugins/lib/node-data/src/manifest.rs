@@ -17,6 +17,9 @@ pub struct BackupManifest {
     pub tag: String,
     /// The node when its snapshot was taken.
     pub origin: Origin,
+    /// The node's `storage_compatibility_mode`. Absent before Cassandra 5.0, and in older backups.
+    #[serde(default, rename = "storage-mode", skip_serializing_if = "Option::is_none")]
+    pub storage_mode: Option<String>,
     /// Absent until every file is uploaded.
     pub files: Option<FileList>,
 }
@@ -60,7 +63,7 @@ pub struct FileList {
 impl BackupManifest {
     /// The manifest of a backup that has only begun.
     pub fn new(tag: &str, origin: Origin) -> Self {
-        Self { format: FORMAT, tag: tag.into(), origin, files: None }
+        Self { format: FORMAT, tag: tag.into(), origin, storage_mode: None, files: None }
     }
 
     /// Reads `manifest.json`.
@@ -161,4 +164,21 @@ pub fn place(tag: &str, cluster: &str, identity: &Identity) -> String {
     let plain = |text: &str| text.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
     let token = identity.tokens.first().map_or("", String::as_str);
     format!("{tag}/{}/token_{}", plain(cluster), plain(token))
+}
+
+#[cfg(test)]
+mod released_tests {
+    use super::BackupManifest;
+
+    #[test]
+    fn released_manifest_loses_no_member() {
+        let old = include_str!(
+            "../../../../tests/golden/e8d04ec/backup/backup-nightly/shop/token_-401640761872953512/manifest/manifest.json"
+        );
+        let new = BackupManifest::parse(old).unwrap().to_json().unwrap();
+        let mut written = new.lines().map(|line| line.trim_end_matches(','));
+        for line in old.lines().map(|line| line.trim_end_matches(',')) {
+            assert!(written.any(|it| it == line), "{line} is gone from {new}");
+        }
+    }
 }

@@ -8,16 +8,26 @@ fail() {
     exit 1
 }
 
+# cassandra_owner DATA_DIRECTORY FORMAT: prints the account that Cassandra runs as, in a format of
+# stat. The data directory itself may belong to root, so a table that Cassandra has made decides.
+cassandra_owner() (
+    for made in "$1"/system/local-* "$1"/system*/*-* "$1"/*/*-* "$1"; do
+        case $made in "$1"/lost+found/*) continue ;; esac
+        [ ! -d "$made" ] || break
+    done
+    stat -Lc "$2" "$made"
+)
+
 # Another account could neither link Cassandra's files nor make files that Cassandra owns.
 need_owner() {
     [ -d "$1" ] || fail "the data directory $1 isn't there, or this account can't see it"
-    [ "$(id -u)" = 0 ] || [ "$(id -u)" = "$(stat -Lc %u "$1")" ] ||
-        fail "$1 belongs to $(stat -Lc %U "$1"): use --sudo"
+    [ "$(id -u)" = 0 ] || [ "$(id -u)" = "$(cassandra_owner "$1" %u)" ] ||
+        fail "the data in $1 belongs to $(cassandra_owner "$1" %U): use --sudo"
 }
 
-# give DATA_DIRECTORY CHOWN_ARGUMENT...: hands files to the directory's owner.
+# give DATA_DIRECTORY CHOWN_ARGUMENT...: hands files to Cassandra's account.
 give() (
-    owner=$(stat -Lc %u:%g "$1")
+    owner=$(cassandra_owner "$1" %u:%g)
     shift
     [ "$(id -u)" != 0 ] || chown -h "$owner" "$@"
 )

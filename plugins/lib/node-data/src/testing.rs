@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 use quorate_sdk::{
     CallError, Claim, Claimed, Condition, Content, Exit, FileFacts, Files, Finished, Host,
-    Keyspace, Level, Node, NodeFacts, Nodetool, Output, Range, Replicas, Request, Script, Shell,
-    Topology, WaitResult, WriteOptions,
+    Keyspace, Level, Node, NodeFacts, NodeFactsExt, Nodetool, Output, Range, Replicas, Request,
+    Script, Shell, Topology, WaitResult, WriteOptions,
     testing::{BEGIN_OF_2026, Scripted, facts},
 };
 use std::{
@@ -113,11 +113,15 @@ impl Host for &Machine {
         denied()
     }
     fn refresh(&self, _: &str) -> Result<NodeFacts, CallError> {
-        Ok(self.facts())
+        let facts = self.facts();
+        if facts.is_up() { Ok(facts) } else { Err(CallError::new("nodetool", "no answer")) }
     }
     fn wait(&self, condition: &Condition, _: Option<u64>) -> Result<WaitResult, CallError> {
         match self.cassandra(&[condition.to_string()]).succeeded() {
             true => Ok(WaitResult { waited_ms: 0, node: self.facts() }),
+            false if matches!(condition, Condition::ServiceControllable {}) => {
+                Err(CallError::new("service", "this login may not stop the service"))
+            }
             false => Err(CallError::timed_out(0)),
         }
     }

@@ -14,13 +14,20 @@ snapshot)
         mkdir -p "$table/snapshots/$2"
         find "$table" -mindepth 1 -maxdepth 1 ! -name snapshots \
             -exec cp -alt "$table/snapshots/$2" {} +
-        echo '{}' >"$table/snapshots/$2/manifest.json"
+    done
+    # One manifest for each table names its Data.db files in all directories.
+    for table in d?/*/*; do
+        [ -d "$table/snapshots/$2" ] || continue
+        set -- "$1" "$2" d?/"${table#d?/}/snapshots/$2"
+        find d?/"${table#d?/}/snapshots/$2" -name '*-Data.db' -printf '"%P",' |
+            sed 's|/|\\/|g; s/,$//' | { echo "{\"files\":[$(cat)]}"; } >"$3/manifest.json"
     done
     ;;
 import) mkdir -p "loaded/$3.$4" && mv "$5"/* "loaded/$3.$4" ;;
 refresh) mkdir -p "loaded/$2.$3" && mv d1/"$2/$3"-*/*-??????-big-* "loaded/$2.$3" ;;
 drain | disablebinary | healthy) [ -f up ] ;;
 stop) command -p rm -f up ;;
+service-controllable) ;;
 stopped) [ ! -f up ] ;;
 start) ! grep -q ^quorate cassandra.yaml && : >up ;;
 *) exit 64 ;;
