@@ -1,5 +1,6 @@
 //! Edits of Cassandra's configuration files that leave every other line as it is.
 //!
+//! [`Yaml`] reads values as Cassandra does, so an oddity in one setting never blocks another.
 //! An edit does exactly what was asked, or is refused with the line that is in the way. An edit
 //! that is in place already changes no byte. The crate does no input or output.
 //!
@@ -10,12 +11,15 @@
 //! # Ok::<(), quorate_confedit::Refusal>(())
 //! ```
 
+mod dialect;
 pub mod env;
 pub mod jvm;
 mod lines;
+mod lookup;
 mod placing;
 pub mod properties;
 mod refusal;
+pub mod spelling;
 mod tree;
 mod yaml;
 

@@ -1,9 +1,13 @@
 //! What a YAML text means, and in which lines its keys stand.
-use crate::{Refusal, lines::Lines};
+use crate::{Refusal, dialect::Normalized, lines::Lines, lookup::Lookup};
 use saphyr_parser::{Event, Parser, ScalarStyle, Span};
 
 /// Levels of nesting; the bound keeps the recursion within a component's stack.
 const DEEPEST: usize = 32;
+/// The key that merges other maps into its own.
+pub(crate) const MERGE: &str = "<<";
+/// Characters besides the line feed that end a line for Cassandra.
+const BREAKS: [char; 4] = ['\r', '\u{85}', '\u{2028}', '\u{2029}'];
 
 /// Cassandra converts a scalar to its setting's type, so `'32'` equals `32`.
 #[derive(Clone, PartialEq)]
@@ -13,9 +17,9 @@ pub(crate) enum Value {
     List(Vec<Value>),
     /// In the file's order, with duplicates.
     Map(Vec<Entry>),
-    /// A value with an anchor or a tag.
-    Marked(Box<Value>),
-    /// Aliases are never expanded.
+    /// A value with a tag or an anchor, and the anchor's number; 0 for none.
+    Marked(usize, Box<Value>),
+    /// The number of an anchor. Aliases are never expanded.
     Alias(usize),
 }
 
@@ -38,7 +42,19 @@ impl PartialEq for Entry {
 
 impl Value {
     pub(crate) fn parse(text: &str) -> Result<Self, Refusal> {
-        let lines = Lines::checked(text)?;
+        if let Err(refusal) = Lines::checked(text) {
+            let text = text.replace("\r\n", "\n").replace(BREAKS, "\n");
+            // The lines of the changed text aren't those that an editor shows.
+            return Lines::checked(&text).and_then(|_| Self::parse(&text)).or(Err(refusal));
+        }
+        Self::parse_strict(text).or_else(|refusal| match Normalized::new(text) {
+            normalized if normalized.is_closed => Self::parse_strict(&normalized.text),
+            _ => Err(refusal),
+        })
+    }
+
+    fn parse_strict(text: &str) -> Result<Self, Refusal> {
+        let lines = Lines::new(text);
         let events: Result<Vec<_>, _> = Parser::new_from_str(text).collect();
         let events = events.map_err(|error| {
             // The parser's own message may quote the text.
@@ -56,7 +72,7 @@ impl Value {
     }
 
     pub(crate) fn unmarked(&self) -> &Self {
-        if let Self::Marked(value) = self { value } else { self }
+        if let Self::Marked(_, value) = self { value } else { self }
     }
 
     /// Whether the value has no anchor, alias or tag at any depth.
@@ -65,7 +81,7 @@ impl Value {
             Self::Null | Self::Scalar(_) => true,
             Self::List(items) => items.iter().all(Self::is_plain),
             Self::Map(entries) => entries.iter().all(|entry| entry.value.is_plain()),
-            Self::Marked(_) | Self::Alias(_) => false,
+            Self::Marked(..) | Self::Alias(_) => false,
         }
     }
 
@@ -78,10 +94,21 @@ impl Value {
         }
     }
 
-    /// The entry at a path of keys; refused where the file leaves a doubt which one counts.
+    /// Finds the document's entry to edit at a path of keys. Refuses if the key has more than one
+    /// place in the file.
     pub(crate) fn find(&self, path: &[&str]) -> Result<Option<&Entry>, Refusal> {
+        self.find_in(Lookup(self), path)
+    }
+
+    fn find_in<'a>(
+        &'a self,
+        root: Lookup<'a>,
+        path: &[&str],
+    ) -> Result<Option<&'a Entry>, Refusal> {
         let Some((key, rest)) = path.split_first() else { return Ok(None) };
-        if let Some(merge) = self.entries().iter().find(|entry| entry.key == "<<") {
+        let mut merges = self.entries().iter().filter(|entry| entry.key == MERGE);
+        let has_key = |merge: &&'a Entry| root.merged(&merge.value).iter().any(|it| it.key == *key);
+        if let Some(merge) = merges.find(has_key) {
             return Err(Refusal::at(merge.line, format!("{key} may come from a merged map")));
         }
         let mut found = self.entries().iter().filter(|entry| entry.key == *key);
@@ -92,13 +119,14 @@ impl Value {
         if matches!(entry.value, Self::Alias(_)) {
             return Err(Refusal::at(entry.line, format!("{key} is an alias")));
         }
-        if rest.is_empty() { Ok(Some(entry)) } else { entry.value.find(rest) }
+        if rest.is_empty() { Ok(Some(entry)) } else { entry.value.find_in(root, rest) }
     }
 
     /// Takes away the entry at a path, and the maps that held nothing else.
     pub(crate) fn prune(&mut self, path: &[&str]) {
         match (&mut *self, path) {
             (_, []) => *self = Self::Null,
+            (Self::Marked(_, value), _) => value.prune(path),
             (Self::List(items), _) => items.iter_mut().take(1).for_each(|item| item.prune(path)),
             (Self::Map(entries), [key, rest @ ..]) => {
                 for entry in entries.iter_mut().filter(|entry| entry.key == *key) {
@@ -147,7 +175,11 @@ impl Reader<'_> {
             }
             _ => return Err(Refusal::at(line_of(span), "a value is missing")),
         };
-        Ok(if *anchor == 0 && tag.is_none() { value } else { Value::Marked(Box::new(value)) })
+        Ok(if *anchor == 0 && tag.is_none() {
+            value
+        } else {
+            Value::Marked(*anchor, Box::new(value))
+        })
     }
 
     fn members<T>(
@@ -163,7 +195,7 @@ impl Reader<'_> {
     }
 
     fn entry(&mut self, span: &Span, depth: usize) -> Result<Entry, Refusal> {
-        let Value::Scalar(key) = self.value(depth)? else {
+        let Value::Scalar(key) = self.value(depth)?.unmarked().clone() else {
             return Err(Refusal::at(line_of(span), "a key isn't a plain name"));
         };
         let value = self.value(depth)?;

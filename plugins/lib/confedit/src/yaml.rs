@@ -1,10 +1,13 @@
 //! `cassandra.yaml`: its values, and edits whose meaning is checked.
 use crate::{
     Refusal,
+    dialect::Normalized,
     lines::{Lines, is_control},
+    lookup::Lookup,
     placing::{self, Written},
     tree::{Entry, Value},
 };
+use std::collections::BTreeSet;
 
 const SEEDS: [&str; 3] = ["seed_provider", "parameters", "seeds"];
 const BYTE_ORDER_MARK: &str = "\u{feff}";
@@ -21,13 +24,15 @@ pub struct Yaml {
 }
 
 impl Yaml {
-    /// Reads a file. Duplicates and aliases are refused only when their keys are asked for.
+    /// Reads a file as Cassandra does: the last of two equal keys counts, and aliases and merged
+    /// maps are followed. Only an edit of such a key is refused.
     ///
     /// # Errors
     /// The text isn't one YAML document with a map at its top.
     pub fn parse(text: &str) -> Result<Self, Refusal> {
-        match Value::parse(split_mark(text).1)? {
-            root @ (Value::Map(_) | Value::Null) => Ok(Self { text: text.into(), root }),
+        let root = Value::parse(split_mark(text).1)?;
+        match root.unmarked() {
+            Value::Map(_) | Value::Null => Ok(Self { text: text.into(), root }),
             _ => Err(Refusal::at(0, "the file isn't a plain map of settings")),
         }
     }
@@ -37,34 +42,46 @@ impl Yaml {
         &self.text
     }
 
-    /// The top-level keys, in the file's order.
+    /// The top-level keys, merged ones too, each once and in the file's order.
     pub fn keys(&self) -> Vec<&str> {
-        self.root.entries().iter().map(|entry| entry.key.as_str()).collect()
+        let mut entries = self.lookup().entries(&self.root);
+        entries.sort_by_key(|entry| (entry.line, entry.column));
+        let mut seen = BTreeSet::new();
+        entries
+            .into_iter()
+            .map(|entry| entry.key.as_str())
+            .filter(|key| seen.insert(*key))
+            .collect()
     }
 
-    /// Whether the key stands in the file, even without a value, or an alias may bring it in.
+    /// Whether the file sets the key, even without a value.
     pub fn has(&self, key: &str) -> bool {
-        path(key).is_ok_and(|path| !matches!(self.root.find(&path), Ok(None)))
+        path(key).is_ok_and(|path| self.lookup().find(&path).is_some())
+    }
+
+    /// The line, counted from 1, in which a top-level key gets the value that counts.
+    pub fn line(&self, key: &str) -> Option<usize> {
+        self.lookup().find(&[key]).map(|entry| entry.line + 1)
     }
 
     /// A single value, without its quotes; `None` where the key is absent or has no value.
     ///
     /// # Errors
-    /// The key is set twice, or its value is an alias, a list or a map.
+    /// The value is a list or a map.
     pub fn scalar(&self, key: &str) -> Result<Option<&str>, Refusal> {
-        self.valued(&path(key)?)?.map(|entry| scalar(entry, &entry.value)).transpose()
+        self.valued(&path(key)?).map(|entry| self.single(entry, &entry.value)).transpose()
     }
 
     /// A list of single values; `None` where the key is absent or has no value.
     ///
     /// # Errors
-    /// The key is set twice, or its value is anything else.
+    /// The value is anything else.
     pub fn list(&self, key: &str) -> Result<Option<Vec<&str>>, Refusal> {
-        let Some(entry) = self.valued(&path(key)?)? else { return Ok(None) };
-        let Value::List(items) = entry.value.unmarked() else {
+        let Some(entry) = self.valued(&path(key)?) else { return Ok(None) };
+        let Value::List(items) = self.lookup().resolve(&entry.value) else {
             return Err(Refusal::at(entry.line, format!("{key} isn't a list")));
         };
-        items.iter().map(|item| scalar(entry, item).map(Some)).collect()
+        items.iter().map(|item| self.single(entry, item).map(Some)).collect()
     }
 
     /// The addresses in the parameter `seeds` of `seed_provider`.
@@ -73,7 +90,7 @@ impl Yaml {
     /// The file has no such parameter, or as [`Self::scalar`].
     pub fn seeds(&self) -> Result<Vec<&str>, Refusal> {
         let entry = self.seeds_entry()?;
-        let seeds = scalar(entry, &entry.value)?.split(',').map(str::trim);
+        let seeds = self.single(entry, &entry.value)?.split(',').map(str::trim);
         Ok(seeds.filter(|seed| !seed.is_empty()).collect())
     }
 
@@ -114,6 +131,7 @@ impl Yaml {
         if seeds.is_empty() || !seeds.iter().all(|seed| is_word(seed, "._-:[]%")) {
             return Err(Refusal::of_request("seeds are one or more addresses or host names"));
         }
+        self.lines()?;
         self.seeds_entry()?;
         if self.seeds().is_ok_and(|old| old == seeds) {
             return Ok(());
@@ -129,11 +147,12 @@ impl Yaml {
     /// or a tag; a line is indented with a tab; or the edit would change anything else.
     pub fn unset(&mut self, key: &str) -> Result<(), Refusal> {
         let path = path(key)?;
+        let lines = self.lines()?;
         self.refuse_flat(&path)?;
         let Some(entry) = self.root.find(&path)? else { return Ok(()) };
         let is_emptied = |top: &&Entry| matches!(&top.value, Value::Map(keys) if keys.len() == 1);
         let entry = self.editable(path[0])?.filter(is_emptied).unwrap_or(entry);
-        let draft = placing::remove(&self.lines(), entry)?;
+        let draft = placing::remove(&lines, entry)?;
         self.take(vec![draft], &path, None, entry.line)
     }
 
@@ -146,18 +165,30 @@ impl Yaml {
         }
     }
 
-    fn lines(&self) -> Lines {
-        Lines::new(split_mark(&self.text).1)
+    fn lines(&self) -> Result<Lines, Refusal> {
+        Lines::checked(split_mark(&self.text).1)
     }
 
-    fn valued(&self, path: &[&str]) -> Result<Option<&Entry>, Refusal> {
-        Ok(self.root.find(path)?.filter(|entry| *entry.value.unmarked() != Value::Null))
+    fn lookup(&self) -> Lookup<'_> {
+        Lookup(&self.root)
+    }
+
+    fn valued(&self, path: &[&str]) -> Option<&Entry> {
+        self.lookup().find(path).filter(|entry| *self.lookup().resolve(&entry.value) != Value::Null)
+    }
+
+    fn single<'a>(&'a self, entry: &Entry, value: &'a Value) -> Result<&'a str, Refusal> {
+        let Value::Scalar(text) = self.lookup().resolve(value) else {
+            let why = format!("a single value is expected in {}", entry.key);
+            return Err(Refusal::at(entry.line, why));
+        };
+        Ok(text)
     }
 
     fn seeds_entry(&self) -> Result<&Entry, Refusal> {
-        let line = self.root.find(&SEEDS[..1])?.map_or(0, |provider| provider.line);
+        let line = self.lookup().find(&SEEDS[..1]).map_or(0, |provider| provider.line);
         let missing = || Refusal::at(line, "the file has no seed_provider with a parameter seeds");
-        self.root.find(&SEEDS)?.ok_or_else(missing)
+        self.lookup().find(&SEEDS).ok_or_else(missing)
     }
 
     /// A top-level entry, refused where other settings may depend on it.
@@ -171,10 +202,10 @@ impl Yaml {
     }
 
     fn write(&mut self, path: &[&str], new: &Written) -> Result<(), Refusal> {
+        let lines = self.lines()?;
         self.refuse_flat(path)?;
         let key = path[path.len() - 1];
         let wanted = meaning(key, new)?;
-        let lines = self.lines();
         let (drafts, line) = match (self.root.find(path)?, self.editable(path[0])?) {
             (Some(entry), _) if entry.value == wanted => return Ok(()),
             (Some(entry), _) => (vec![placing::replace(&lines, entry, new)?], entry.line),
@@ -200,7 +231,8 @@ impl Yaml {
     ) -> Result<(), Refusal> {
         // Parsers differ on such a line, and what they say depends on the line before it.
         let is_tabbed = |line: &str| line.trim_start_matches(' ').starts_with('\t');
-        if let Some(at) = self.text.lines().position(is_tabbed) {
+        let mut lines = self.text.lines().zip(Normalized::new(split_mark(&self.text).1).is_text);
+        if let Some(at) = lines.position(|(line, is_text)| !is_text && is_tabbed(line)) {
             return Err(Refusal::at(at, "the line is indented with a tab"));
         }
         let rest = |yaml: &Self| {
@@ -238,13 +270,6 @@ fn path(key: &str) -> Result<Vec<&str>, Refusal> {
         ));
     }
     Ok(path)
-}
-
-fn scalar<'a>(entry: &Entry, value: &'a Value) -> Result<&'a str, Refusal> {
-    match value.unmarked() {
-        Value::Scalar(text) => Ok(text),
-        _ => Err(Refusal::at(entry.line, format!("a single value is expected in {}", entry.key))),
-    }
 }
 
 /// Simple paths stay bare, as the stock file has them.

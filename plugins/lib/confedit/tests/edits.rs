@@ -123,3 +123,48 @@ fn a_setting_that_is_written_as_one_dotted_key_is_refused() {
     assert_eq!(edit(text, |yaml| yaml.unset("b.c")).unwrap_err().line, Some(2));
     assert_eq!(edit(text, |yaml| yaml.set("b.c", "false")).unwrap_err().line, Some(2));
 }
+
+#[test]
+fn new_jvm_option_keeps_the_unlock_first() {
+    let (unlock, young) = ("-XX:+UnlockExperimentalVMOptions", "-XX:G1NewSizePercent=40");
+    let set = jvm::set(&format!("#{young}\n{unlock}\n"), young);
+    assert_eq!(set, Ok(format!("#{young}\n{unlock}\n{young}\n")));
+    assert_eq!(
+        jvm::set(&format!("-ea\n{young}\n"), unlock),
+        Ok(format!("-ea\n{unlock}\n{young}\n"))
+    );
+    assert_eq!(jvm::set("# page\u{c}\n", "-ea").unwrap(), "# page\u{c}\n-ea\n");
+}
+
+#[test]
+fn near_miss_options_are_reported_with_their_line() {
+    for line in [
+        " -Xmx1G",
+        "\u{feff}-Xmx1G",
+        "Xmx1G",
+        "\u{2013}Xmx1G",
+        "-xmx1G",
+        "-dkey=hunter2",
+        "-Xmx1G # heap",
+        "-Xmx1G\u{a0}",
+        "-Xmx1G\r",
+    ] {
+        let found = jvm::near_misses(&format!("-ea\n{line}\n"));
+        assert_eq!(Vec::from_iter(found.iter().map(|it| it.line)), [Some(2)], "{line}");
+        assert!(!found[0].why.contains("hunter2"));
+    }
+    assert_eq!(jvm::near_misses("\n  # -Xmx1G\n-da:a...\n--add-opens a=b \n-Da=#1\n"), []);
+}
+
+#[test]
+fn near_miss_properties_are_reported_with_their_line() {
+    let text = "\u{feff}dc=a\nRack=b\nprefer-local=true\n  rack : c\n#DC=d\nother=\\\nDC=e\n";
+    let found = properties::near_misses(text, &["dc", "rack", "prefer_local"]);
+    assert_eq!(Vec::from_iter(found.iter().filter_map(|it| it.line)), [1, 2, 3]);
+    assert!(found[1].why.ends_with("did you mean rack?"));
+}
+
+#[test]
+fn last_of_two_properties_counts() {
+    assert_eq!(properties::get("dc=a\r#\u{c}\rdc=b\r", "dc"), Ok(Some("b".into())));
+}

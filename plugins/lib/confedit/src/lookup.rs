@@ -1,0 +1,76 @@
+//! The values that Cassandra gets from a file: the last of two equal keys counts, aliases are
+//! followed, and `<<` merges maps.
+use crate::tree::{Entry, MERGE, Value};
+
+/// A view of a whole document.
+#[derive(Clone, Copy)]
+pub(crate) struct Lookup<'a>(pub(crate) &'a Value);
+
+impl<'a> Lookup<'a> {
+    /// Follows an alias, and drops anchors and tags.
+    pub(crate) fn resolve(self, value: &'a Value) -> &'a Value {
+        match value {
+            Value::Alias(anchor) => anchored(self.0, *anchor).unwrap_or(value),
+            _ => value.unmarked(),
+        }
+    }
+
+    /// Returns the entry that counts at a path of keys.
+    pub(crate) fn find(self, path: &[&str]) -> Option<&'a Entry> {
+        // Since 4.1, a top-level key `name.child` sets a nested value.
+        let flat = path.join(".");
+        let (top, rest) = path.split_first()?;
+        let mut entries = self.entries(self.0).into_iter();
+        let entry = entries.find(|entry| entry.key == *top || entry.key == flat)?;
+        if entry.key == flat {
+            return Some(entry);
+        }
+        rest.iter().try_fold(entry, |parent, key| {
+            self.entries(&parent.value).into_iter().find(|entry| entry.key == *key)
+        })
+    }
+
+    /// Returns a map's own and merged entries. Of two with the same key, the first one counts.
+    pub(crate) fn entries(self, map: &'a Value) -> Vec<&'a Entry> {
+        let map = match self.resolve(map) {
+            Value::List(items) => items.first(),
+            map => Some(map),
+        };
+        self.collect(map)
+    }
+
+    /// Returns the entries that the value of a `<<` brings in.
+    pub(crate) fn merged(self, source: &'a Value) -> Vec<&'a Entry> {
+        self.collect(Some(source))
+    }
+
+    fn collect(self, start: Option<&'a Value>) -> Vec<&'a Entry> {
+        let (mut found, mut pending) = (Vec::new(), Vec::from_iter(start));
+        // A map may merge itself.
+        let mut visited: Vec<&Value> = Vec::new();
+        while let Some(value) = pending.pop().map(|value| self.resolve(value)) {
+            if visited.iter().any(|other| core::ptr::eq(*other, value)) {
+                continue;
+            }
+            visited.push(value);
+            if let Value::List(sources) = value {
+                pending.extend(sources.iter().rev());
+                continue;
+            }
+            for entry in value.entries().iter().rev() {
+                if entry.key == MERGE { pending.push(&entry.value) } else { found.push(entry) }
+            }
+        }
+        found
+    }
+}
+
+fn anchored(value: &Value, anchor: usize) -> Option<&Value> {
+    match value {
+        Value::Marked(its, value) if *its == anchor => Some(value),
+        Value::Marked(_, value) => anchored(value, anchor),
+        Value::List(items) => items.iter().find_map(|item| anchored(item, anchor)),
+        Value::Map(entries) => entries.iter().find_map(|entry| anchored(&entry.value, anchor)),
+        Value::Null | Value::Scalar(_) | Value::Alias(_) => None,
+    }
+}
