@@ -27,7 +27,11 @@ async fn a_setting_reaches_the_canary_and_then_the_others_and_no_other_line_chan
 async fn a_key_that_the_release_does_not_know_is_rolled_back_and_stops_the_job() {
     let stage = Stage::installed(Version::V4_0_17).await;
     let before = stage.yamls();
-    let change = words("--set compaction_throughput=32MiB/s --roll-back-after 5s");
+    let change =
+        words("--set compaction_throughput=32MiB/s --roll-back-after 5s --allow-unknown-settings");
+    let refused = stage.job("configure", &change[..2]).await.code(1);
+    refused.says("4.0 calls it compaction_throughput_mb_per_sec");
+    assert_eq!(stage.launches(), [0; 3]);
     let said = stage.job("configure", &change).await.code(1).says("rolled back, healthy");
     said.says("Please remove properties [compaction_throughput]");
     assert_eq!((stage.yamls(), stage.launches()), (before, [0, 0, 2]));
@@ -52,6 +56,7 @@ async fn a_stopped_node_is_rolled_back_although_its_file_was_corrected_after_a_k
     let (before, local) = (stage.yamls(), stage.home.path().join("yaml"));
     fs::write(&local, format!("{}compaction_throughput: 32MiB/s\n", before[0])).unwrap();
     let change = format!("--file {}:cassandra.yaml --roll-back-after 5s", local.display());
+    let change = format!("{change} --allow-unknown-settings");
     stage.sim.hold("start");
     let mut first = Lines::of(stage.spawn_on_seed("configure", &words(&change)));
     first.until(" job ").await;

@@ -3,21 +3,16 @@
 //! Before a file is written it gets a marker beside it, which stays until the node is healthy or
 //! the file is restored. A marker's name has no job in it, so any later attempt or job knows that
 //! the file is untried, and what the node last ran with.
-use crate::{
-    drafts::{self, Draft},
-    request::Request,
-    settings,
-};
-use quorate_confedit::{Refusal, Yaml, properties};
-use quorate_lifecycle::{Paths, Process};
+use crate::{drafts::Draft, owner};
+use quorate_lifecycle::Process;
 use quorate_sdk::{
-    Failure, FileFacts, Files, Host, Node, NodeFactsExt, Nodetool, Shell, WriteOptions,
+    Failure, FileFacts, Files, Host, Node, NodeFactsExt, Nodetool, Script, Shell, WriteOptions,
 };
 
 /// Ends the name of a marker that is a copy of the old file.
 const WAS: &str = ".quorate-was";
 /// Ends the name of an empty marker, which says that there was no file.
-const WAS_ABSENT: &str = ".quorate-was-absent";
+pub(crate) const WAS_ABSENT: &str = ".quorate-was-absent";
 
 /// All files of one node that a request concerns.
 pub(crate) struct Change<'a, H> {
@@ -36,7 +31,7 @@ struct File {
     now: Option<FileFacts>,
 }
 
-impl<'a, H: Host + Files + Nodetool + Shell> Change<'a, H> {
+impl<'a, H: Host + Files + Nodetool + Script + Shell> Change<'a, H> {
     /// Looks at the node, and writes nothing.
     pub(crate) fn new(node: &'a Node<H>, drafts: Vec<Draft>) -> Result<Self, Failure> {
         let mut files = Vec::new();
@@ -91,33 +86,19 @@ impl<'a, H: Host + Files + Nodetool + Shell> Change<'a, H> {
                 marker.take().iter().try_for_each(|marker| remove(host, marker))?;
             }
             *now = Some(written?);
+            draft.owner.iter().try_for_each(|new| owner::set(self.node, path, new))?;
         }
         Ok(())
     }
 
-    /// Refuses sent files that change the node's identity. A command can read a sent file only
-    /// once it lies on the node.
-    pub(crate) fn check_uploads(&self, request: &Request, paths: &Paths) -> Result<(), Failure> {
-        if request.files.is_empty() {
-            return Ok(());
-        }
-        let host = self.node.host();
-        let rackdc = format!("{}/cassandra-rackdc.properties", paths.conf_dir);
-        let checks: [(&str, Identity); 2] = [(&paths.yaml, of_yaml), (&rackdc, of_properties)];
-        for (path, identity) in checks {
-            let Some(new) = host.stat(path)? else { continue };
-            let file = self.files.iter().find(|f| f.draft.is_upload() && f.draft.path == new.path);
-            let Some(old) = file.and_then(|file| file.marker.as_ref()) else { continue };
-            let read = |path: &str| {
-                identity(&drafts::read(host, path)?.0).map_err(|why| drafts::refused(path, &why))
-            };
-            let (old, new) = (read(&old.path)?, read(path)?);
-            if let Some((key, _)) = new.iter().find(|setting| !old.contains(setting)) {
-                let why = format!("{path}: a --file mustn't change {key}");
-                return Err(Failure::new("refused", why));
-            }
-        }
-        Ok(())
+    pub(crate) fn is_upload(&self, path: &str) -> bool {
+        self.files.iter().any(|file| file.draft.path == path && file.draft.is_upload())
+    }
+
+    /// Returns the path of the marker that holds the file's old content, if the file is untried.
+    pub(crate) fn marker(&self, path: &str) -> Option<&str> {
+        let file = self.files.iter().find(|file| file.draft.path == path)?;
+        file.marker.as_ref().map(|marker| marker.path.as_str())
     }
 
     /// Removes the markers: the files stay as they are.
@@ -145,6 +126,9 @@ impl<'a, H: Host + Files + Nodetool + Shell> Change<'a, H> {
                 ..WriteOptions::default()
             };
             host.copy(&marker.path, &draft.path, &options)?;
+            if draft.is_upload() {
+                owner::copy(self.node, &marker.path, &draft.path)?;
+            }
         } else if let Some(now) = now {
             remove(host, now)?;
         } else if host.stat(&draft.path)?.is_some() {
@@ -157,26 +141,4 @@ impl<'a, H: Host + Files + Nodetool + Shell> Change<'a, H> {
 
 fn remove(host: &impl Files, file: &FileFacts) -> Result<(), Failure> {
     Ok(host.remove(&file.path, file.sha256.as_deref().unwrap_or_default())?)
-}
-
-/// The settings that a sent file mustn't change, with their values.
-type Guarded = Vec<(&'static str, Option<String>)>;
-type Identity = fn(&str) -> Result<Guarded, Refusal>;
-
-fn of_yaml(text: &str) -> Result<Guarded, Refusal> {
-    let yaml = Yaml::parse(text)?;
-    let value = |key| match key {
-        "data_file_directories" => Ok(yaml.list(key)?.map(|list| list.join("\n"))),
-        "transparent_data_encryption_options" => {
-            let enabled = yaml.scalar(&format!("{key}.enabled"))?;
-            Ok(enabled.filter(|enabled| *enabled != "false").map(Into::into))
-        }
-        _ => Ok(yaml.scalar(key)?.filter(|value| *value != "false").map(Into::into)),
-    };
-    let keys = settings::IDENTITY.into_iter().chain(settings::ONE_WAY);
-    keys.map(|key| Ok((key, value(key)?))).collect()
-}
-
-fn of_properties(text: &str) -> Result<Guarded, Refusal> {
-    settings::IDENTITY.into_iter().map(|key| Ok((key, properties::get(text, key)?))).collect()
 }

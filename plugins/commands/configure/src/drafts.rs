@@ -1,16 +1,16 @@
 //! What a request makes of a node's files, worked out before anything is written.
 use crate::{
+    change::WAS_ABSENT,
+    jvm_faults,
+    jvm_files::JvmFiles,
+    keys, owner,
     request::{Request, Sent},
-    settings,
 };
 use quorate_confedit::{Refusal, Yaml, jvm};
 use quorate_lifecycle::{Paths, Release};
-use quorate_sdk::{Failure, FileFacts, Files, Host, Node, WriteOptions};
+use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
-/// Bytes of a text file that is read.
-const LONGEST: u64 = 1 << 20;
-/// Cassandra reads one of these after jvm-server.options, and the JVM heeds the later option.
-const BY_JAVA: [&str; 3] = ["jvm8-server.options", "jvm11-server.options", "jvm17-server.options"];
+pub(crate) const MAX_TEXT_BYTES: u64 = 1 << 20;
 
 /// One file as it is and as it shall be.
 pub(crate) struct Draft {
@@ -19,33 +19,57 @@ pub(crate) struct Draft {
     pub(crate) old: Option<FileFacts>,
     /// What changes, for people and without secrets; empty where the file is as asked.
     pub(crate) differences: Vec<String>,
+    /// `UID:GID` to give the file to after writing it.
+    pub(crate) owner: Option<String>,
     content: Content,
 }
 
 enum Content {
-    Text(String),
+    Text(Vec<u8>),
     Upload { sha256: String, mode: Option<String>, render: bool },
 }
 
 impl Draft {
     /// A draft of each file that the request concerns. Each of them can be written.
-    pub(crate) fn all<H: Host + Files>(
+    pub(crate) fn all<H: Host + Files + Script>(
         node: &Node<H>,
         request: &Request,
         paths: &Paths,
+        warnings: &mut Vec<String>,
     ) -> Result<Vec<Self>, Failure> {
         let host = node.host();
         let mut drafts = Vec::new();
         if !request.keys.is_empty() {
-            drafts.push(Self::edited(host, &paths.yaml, |text| edit_yaml(text, request))?);
+            let (old, facts) = read_yaml(host, &paths.yaml)?;
+            let mut new = old.clone();
+            let edited = keys::edit(&mut new, request);
+            let differences = edited.map_err(|refusal| refused(&paths.yaml, &refusal))?;
+            if let Ok(release) = Release::of(node.facts()) {
+                warnings.extend(keys::check(&paths.yaml, (&old, &new), &release, request)?);
+            }
+            drafts.push(Self::edited(host, facts, new.text().into(), differences)?);
         }
         if request.edits_jvm() {
-            for (at, path) in jvm_files(node, paths)?.iter().enumerate() {
-                drafts.push(Self::edited(host, path, |text| edit_jvm(text, request, at == 0))?);
+            let old = JvmFiles::read(node, paths)?;
+            let mut new = old.clone();
+            warnings.extend(new.edit(request)?);
+            // A sent file can be read only once it is on the node: `uploads` checks the sum.
+            if !request.sends_jvm_file() {
+                warnings.extend(jvm_faults::check(host, (&old, &new), paths, request)?);
+            }
+            // A file that has none of the options may be replaced by a sent one.
+            let concerned = new.all().filter(|file| {
+                !file.differences.is_empty()
+                    || request.jvm_set.iter().any(|option| jvm::has(&file.text, option))
+                    || request.files.iter().all(|sent| sent.path(paths) != file.facts.path)
+            });
+            for file in concerned {
+                let (facts, differences) = (file.facts.clone(), file.differences.clone());
+                drafts.push(Self::edited(host, facts, file.bytes(), differences)?);
             }
         }
         for sent in &request.files {
-            let draft = Self::sent(host, sent, request.render, paths)?;
+            let draft = Self::sent(node, sent, request.render, paths, warnings)?;
             if drafts.iter().any(|other| other.path == draft.path) {
                 return Err(Failure::usage(format!("two arguments concern {}", draft.path)));
             }
@@ -84,7 +108,7 @@ impl Draft {
     fn send(&self, host: &impl Files, mut options: WriteOptions) -> Result<FileFacts, Failure> {
         options.replaces = self.old.as_ref().and_then(|old| old.sha256.clone());
         Ok(match &self.content {
-            Content::Text(text) => host.write_atomic(&self.path, text.as_bytes(), &options)?,
+            Content::Text(bytes) => host.write_atomic(&self.path, bytes, &options)?,
             Content::Upload { sha256, mode, render } => {
                 (options.mode, options.render) = (mode.clone(), *render);
                 host.put(sha256, &self.path, &options)?
@@ -94,29 +118,31 @@ impl Draft {
 
     fn edited(
         host: &impl Files,
-        path: &str,
-        edit: impl Fn(String) -> Result<(String, Vec<String>), Refusal>,
+        old: FileFacts,
+        bytes: Vec<u8>,
+        differences: Vec<String>,
     ) -> Result<Self, Failure> {
-        let (text, old) = read(host, path)?;
-        let (text, differences) = edit(text).map_err(|refusal| refused(path, &refusal))?;
-        let content = Content::Text(text);
-        let draft = Self { path: old.path.clone(), old: Some(old), differences, content };
+        let (path, content) = (old.path.clone(), Content::Text(bytes));
+        let draft = Self { path, old: Some(old), differences, owner: None, content };
         if draft.differs() {
             draft.dry_run(host)?;
         }
         Ok(draft)
     }
 
-    fn sent(host: &impl Files, sent: &Sent, render: bool, paths: &Paths) -> Result<Self, Failure> {
-        let Sent { sha256, remote, mode } = sent;
-        let path = match remote.starts_with('/') {
-            true => remote.clone(),
-            false => format!("{}/{remote}", paths.conf_dir),
-        };
-        let content = Content::Upload { sha256: sha256.clone(), mode: mode.clone(), render };
-        let draft = Self { old: host.stat(&path)?, path, differences: Vec::new(), content };
+    fn sent<H: Host + Files + Script>(
+        node: &Node<H>,
+        sent: &Sent,
+        render: bool,
+        paths: &Paths,
+        warnings: &mut Vec<String>,
+    ) -> Result<Self, Failure> {
+        let (host, path, mode) = (node.host(), sent.path(paths), &sent.mode);
+        let content = Content::Upload { sha256: sent.sha256.clone(), mode: mode.clone(), render };
+        let old = host.stat(&path)?;
+        let draft = Self { old, path, differences: Vec::new(), owner: None, content };
         let new = draft.dry_run(host)?;
-        let differences = match &draft.old {
+        let mut differences = match &draft.old {
             None => vec![format!("new, mode {}", new.mode)],
             Some(old) => {
                 let content = (old.sha256 != new.sha256).then(|| "other content".into());
@@ -125,84 +151,26 @@ impl Draft {
                 content.into_iter().chain(mode).collect()
             }
         };
-        Ok(Self { path: new.path, differences, ..draft })
+        // An earlier attempt may have created the file, and ended before it set the owner.
+        let is_new =
+            draft.old.is_none() || host.stat(&format!("{}{WAS_ABSENT}", new.path))?.is_some();
+        let ownership = owner::choose(node, (sent, is_new), &new, paths, warnings)?;
+        let ownership = ownership.filter(|it| it.old.as_ref() != Some(&it.new));
+        differences.extend(ownership.as_ref().map(|it| match &it.old {
+            Some(old) => format!("owner {old} -> {}", it.new),
+            None => format!("owner {}", it.new),
+        }));
+        Ok(Self { path: new.path, differences, owner: ownership.map(|it| it.new), ..draft })
     }
 }
 
-pub(crate) fn read(host: &impl Files, path: &str) -> Result<(String, FileFacts), Failure> {
-    let content = host.read(path, LONGEST)?;
-    let text = String::from_utf8(content.bytes);
-    Ok((text.map_err(|_| Failure::new("refused", format!("{path} isn't UTF-8")))?, content.facts))
+pub(crate) fn read_yaml(host: &impl Files, path: &str) -> Result<(Yaml, FileFacts), Failure> {
+    let content = host.read(path, MAX_TEXT_BYTES)?;
+    let text = String::from_utf8(content.bytes)
+        .map_err(|_| Failure::new("refused", format!("{path} isn't UTF-8")))?;
+    Ok((Yaml::parse(&text).map_err(|refusal| refused(path, &refusal))?, content.facts))
 }
 
 pub(crate) fn refused(path: &str, refusal: &Refusal) -> Failure {
     Failure::new("refused", refusal.to_string()).because(path)
-}
-
-/// The node's files of JVM options, the main one first.
-fn jvm_files<H: Host + Files>(node: &Node<H>, paths: &Paths) -> Result<Vec<String>, Failure> {
-    let existing = |names: &[&str]| {
-        let stat = |name| node.host().stat(&format!("{}/{name}", paths.conf_dir)).transpose();
-        names
-            .iter()
-            .filter_map(stat)
-            .map(|file| Ok(file?.path))
-            .collect::<Result<Vec<_>, Failure>>()
-    };
-    let main = match Release::of(node.facts()) {
-        Ok(release) => vec![format!("{}/{}", paths.conf_dir, release.jvm_options_file())],
-        // A node that is down may have no known release.
-        Err(unknown) => match existing(&["jvm-server.options", "jvm.options"])? {
-            only if only.len() == 1 => only,
-            _ => return Err(unknown),
-        },
-    };
-    Ok([main, existing(&BY_JAVA)?].concat())
-}
-
-fn edit_yaml(text: String, request: &Request) -> Result<(String, Vec<String>), Refusal> {
-    let mut yaml = Yaml::parse(&text)?;
-    let mut differences = Vec::new();
-    let is_set = |name: &str| request.keys.iter().any(|(key, new)| key == name && new.is_some());
-    for (key, value) in &request.keys {
-        if let Some(value) = value {
-            let before = yaml.clone();
-            yaml.set(key, value)?;
-            if yaml.text() != before.text() {
-                let old = before.scalar(key).map_or("(other)", |old| old.unwrap_or("(unset)"));
-                let old = if settings::holds_secret(old) { "(other)" } else { old };
-                differences.push(format!("{key} {old} -> {value}"));
-            }
-        }
-        // Cassandra refuses a file that has two names of one setting.
-        for name in [key.as_str()].into_iter().chain(settings::other_names(key)) {
-            if yaml.has(name) && !is_set(name) {
-                yaml.unset(name)?;
-                differences.push(format!("{name} removed"));
-            }
-        }
-    }
-    Ok((yaml.text().into(), differences))
-}
-
-fn edit_jvm(
-    mut text: String,
-    request: &Request,
-    is_main: bool,
-) -> Result<(String, Vec<String>), Refusal> {
-    let mut differences = Vec::new();
-    for option in &request.jvm_set {
-        if is_main || jvm::has(&text, option) {
-            let new = jvm::set(&text, option)?;
-            differences.extend((new != text).then(|| option.clone()));
-            text = new;
-        }
-    }
-    for option in &request.jvm_unset {
-        if jvm::has(&text, option) {
-            text = jvm::unset(&text, option)?;
-            differences.push(format!("{} removed", jvm::name(option)));
-        }
-    }
-    Ok((text, differences))
 }

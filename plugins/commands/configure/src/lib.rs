@@ -4,10 +4,16 @@
 mod change;
 mod drafts;
 mod jmx;
+mod jvm_faults;
+mod jvm_files;
+mod keys;
+mod owner;
 mod request;
 mod roll;
+mod script;
 mod settings;
 mod stages;
+mod uploads;
 
 pub use stages::{manifest, plan, run};
 

@@ -1,11 +1,16 @@
 //! What the operator asks for, and what of it is refused before a job is made.
-use crate::{jmx::Setter, settings};
+use crate::{jmx::Setter, jvm_files::is_jvm_file, settings};
 use quorate_confedit::{Yaml, jvm};
-use quorate_lifecycle::Paths;
+use quorate_lifecycle::{
+    Paths,
+    settings::{other_names, top},
+};
 use quorate_sdk::{Args, Argument, ArgumentKind, Failure, Upload, argument};
 use quorate_service::Service;
 
 const ROLL_BACK_MINUTES: u64 = 10;
+pub(crate) const ALLOW_UNKNOWN: &str = "allow-unknown-settings";
+pub(crate) const SKIP_JVM_CHECK: &str = "skip-jvm-check";
 
 /// The checked arguments.
 pub(crate) struct Request {
@@ -15,6 +20,8 @@ pub(crate) struct Request {
     pub(crate) jvm_unset: Vec<String>,
     pub(crate) files: Vec<Sent>,
     pub(crate) render: bool,
+    pub(crate) allow_unknown: bool,
+    pub(crate) skip_jvm_check: bool,
     /// Present with `--apply jmx`.
     pub(crate) setters: Option<Vec<Setter>>,
     pub(crate) roll_back_after_ms: u64,
@@ -27,6 +34,8 @@ pub(crate) struct Sent {
     /// Absolute, or relative to the directory of the configuration.
     pub(crate) remote: String,
     pub(crate) mode: Option<String>,
+    pub(crate) owner: Option<String>,
+    pub(crate) group: Option<String>,
 }
 
 pub(crate) fn arguments() -> Vec<Argument> {
@@ -39,9 +48,11 @@ pub(crate) fn arguments() -> Vec<Argument> {
         repeated(
             "file",
             Upload,
-            "LOCAL:REMOTE[:MODE]: send a file; a relative REMOTE lies in --conf-dir",
+            "LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]: send a file; a relative REMOTE lies in --conf-dir",
         ),
         argument("render", Flag, "Fill each {{NAME}} of a --file from --hosts-variables"),
+        argument(ALLOW_UNKNOWN, Flag, "Write keys that the node's release is known to reject"),
+        argument(SKIP_JVM_CHECK, Flag, "Write JVM options that are known to prevent a start"),
         argument("canary", Flag, "Stop after the first node, until `quorate continue`"),
         Argument {
             default: Some(format!("{ROLL_BACK_MINUTES}m")),
@@ -83,6 +94,8 @@ impl Request {
             jvm_unset,
             files: args.uploads("file")?.into_iter().map(Sent::new).collect::<Result<_, _>>()?,
             render: args.flag("render")?,
+            allow_unknown: args.flag(ALLOW_UNKNOWN)?,
+            skip_jvm_check: args.flag(SKIP_JVM_CHECK)?,
             setters: None,
             roll_back_after_ms: limit_ms.unwrap_or(ROLL_BACK_MINUTES * 60_000),
             service: Service::read(args)?,
@@ -100,13 +113,17 @@ impl Request {
         !self.jvm_set.is_empty() || !self.jvm_unset.is_empty()
     }
 
+    pub(crate) fn sends_jvm_file(&self) -> bool {
+        self.files.iter().any(|sent| sent.remote.rsplit('/').next().is_some_and(is_jvm_file))
+    }
+
     /// A key whose change is never rolled back once the node was started with it.
     pub(crate) fn one_way_key(&self) -> Option<&str> {
         // A node that refuses to start without UUIDs has written nothing, and needs its old yaml.
         let keys = self.keys.iter().filter(|(key, value)| {
             key != settings::UUIDS || value.as_ref().is_some_and(|value| value != "false")
         });
-        let mut keys = keys.map(|(key, _)| settings::top(key));
+        let mut keys = keys.map(|(key, _)| top(key));
         keys.find(|key| settings::ONE_WAY.contains(key))
     }
 
@@ -131,17 +148,17 @@ impl Request {
                 None => yaml.unset(key),
             });
             tried.map_err(|refusal| Failure::usage(refusal.why))?;
-            if settings::IDENTITY.contains(&settings::top(key)) {
+            if settings::IDENTITY.contains(&top(key)) {
                 return Err(identity(key));
             }
-            if settings::top(key) == "seed_provider" && key.contains('.') {
+            if top(key) == "seed_provider" && key.contains('.') {
                 return Err(Failure::usage("seed_provider is a list: set it as a whole"));
             }
-            let names = settings::other_names(key);
+            let names = other_names(key);
             // To set one name and unset the other is no contradiction.
             let same = self.keys[..at].iter().map(|(other, _)| other.as_str()).find(|other| {
-                [key.as_str(), settings::top(key)].contains(other)
-                    || settings::top(other) == key
+                [key.as_str(), top(key)].contains(other)
+                    || top(other) == key
                     || (value.is_some() && names.contains(other))
             });
             if let Some(other) = same {
@@ -187,13 +204,38 @@ fn identity(name: &str) -> Failure {
 impl Sent {
     fn new(upload: Upload) -> Result<Self, Failure> {
         let rest = upload.rest.unwrap_or_default();
-        let (remote, mode) = rest.rsplit_once(':').map_or((&*rest, None), |(r, m)| (r, Some(m)));
-        let mode = mode.map(|mode| mode.strip_prefix('0').unwrap_or(mode));
-        let is_mode = |mode: &str| mode.len() == 3 && mode.chars().all(|c| c.is_digit(8));
-        if remote.is_empty() || remote.ends_with('/') || !mode.is_none_or(is_mode) {
-            let how = "write LOCAL:REMOTE[:MODE], with a file as REMOTE and a MODE like 640";
+        let parts: Vec<_> = rest.split(':').collect();
+        let mode = |text: &str| {
+            let mode = text.strip_prefix('0').unwrap_or(text);
+            (mode.len() == 3 && mode.chars().all(|c| c.is_digit(8))).then(|| mode.to_owned())
+        };
+        let is_name = |name: &&str| {
+            name.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.@$".contains(c))
+        };
+        // REMOTE may contain colons if a MODE follows.
+        let first = parts.len().saturating_sub(3).max(1);
+        let at = (first..parts.len()).find(|at| mode(parts[*at]).is_some());
+        let (remote, names) = match at {
+            Some(at) => (parts[..at].join(":"), &parts[at + 1..]),
+            None => (rest.clone(), &[][..]),
+        };
+        let lacks_mode = at.is_none() && parts.len() > 1;
+        if remote.is_empty() || remote.ends_with('/') || lacks_mode || !names.iter().all(is_name) {
+            let how = "write LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]], with a file as REMOTE and a MODE \
+                       like 640";
             return Err(Failure::usage(format!("--file {}: {how}", upload.name)));
         }
-        Ok(Self { sha256: upload.sha256, remote: remote.into(), mode: mode.map(Into::into) })
+        let [owner, group] = [0, 1].map(|at| names.get(at).map(|name| (*name).to_owned()));
+        let mode = at.and_then(|at| mode(parts[at]));
+        Ok(Self { sha256: upload.sha256, remote, mode, owner, group })
+    }
+
+    /// Returns the absolute path, with no link followed.
+    pub(crate) fn path(&self, paths: &Paths) -> String {
+        match self.remote.starts_with('/') {
+            true => self.remote.clone(),
+            false => format!("{}/{}", paths.conf_dir, self.remote),
+        }
     }
 }

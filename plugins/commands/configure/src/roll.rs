@@ -1,5 +1,5 @@
 //! One node's turn: write, restart, and go back where the node doesn't come up.
-use crate::{change::Change, request::Request};
+use crate::{change::Change, request::Request, uploads};
 use quorate_lifecycle::{Paths, Process, Started, try_start};
 use quorate_sdk::{Failure, Files, Host, Node, Nodetool, Outcome, Script, Shell};
 
@@ -17,6 +17,7 @@ pub(crate) struct Roll<'a, H> {
 
 impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
     pub(crate) fn run(mut self) -> Result<Outcome, Failure> {
+        self.request.service.check(self.node)?;
         if let Err(failure) = self.write_and_stop() {
             self.restore(&failure)?;
             return Err(failure.because("the files are as before"));
@@ -38,7 +39,7 @@ impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
     fn write_and_stop(&mut self) -> Result<(), Failure> {
         self.node.progress("writing");
         self.change.write()?;
-        self.change.check_uploads(self.request, self.paths)?;
+        uploads::check(self.node, &self.change, self.request, self.paths)?;
         self.request.service.take_down(self.node, true)
     }
 
@@ -67,8 +68,11 @@ impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
         self.restore(&cause)?;
         let context =
             |failure: Failure| failure.because(format!("{cause}; the old files are back"));
-        if serves && let Err(failure) = quorate_service::drain(self.node) {
-            self.node.warn(&format!("the node is stopped without a drain: {failure}"));
+        if serves {
+            self.request.service.check(self.node).map_err(context)?;
+            if let Err(failure) = quorate_service::drain(self.node) {
+                self.node.warn(&format!("the node is stopped without a drain: {failure}"));
+            }
         }
         self.request.service.halt(self.node).map_err(context)?;
         let Started::Not(again) = self.start().map_err(context)? else {

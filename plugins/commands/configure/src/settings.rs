@@ -1,7 +1,4 @@
-//! What is known of Cassandra's settings by their names.
-use quorate_lifecycle::Line;
-
-const TABLE: &str = include_str!("settings.txt");
+//! The settings that `configure` treats with special care.
 
 /// Keys that say who a node is and which data it has. With another value a node refuses to start,
 /// or joins as a new and empty node, which no roll-back undoes.
@@ -43,33 +40,6 @@ pub(crate) const ONE_WAY: [&str; 4] = [
     "transparent_data_encryption_options",
     UUIDS,
 ];
-
-/// Each key, the lines that know it, and its newest name.
-fn rows() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
-    TABLE.lines().filter(|row| !row.starts_with('#')).filter_map(|row| {
-        let (name, rest) = row.split_once(' ')?;
-        let (lines, newest) = rest.split_once(' ').unwrap_or((rest, name));
-        Some((name, lines, newest))
-    })
-}
-
-/// The top-level part of `name.child`.
-pub(crate) fn top(key: &str) -> &str {
-    key.split_once('.').map_or(key, |(top, _)| top)
-}
-
-/// The older and newer names of the key's setting.
-pub(crate) fn other_names(key: &str) -> Vec<&'static str> {
-    let newest = rows().find(|row| row.0 == key).map(|row| row.2);
-    rows().filter(|row| Some(row.2) == newest && row.0 != key).map(|row| row.0).collect()
-}
-
-/// Whether the table covers the line and lacks the key there. A later patch release may know more.
-pub(crate) fn is_unknown(key: &str, line: Line) -> bool {
-    let line = line.to_string();
-    let mut known = rows().filter(|row| row.1.split(',').any(|its| its == line)).peekable();
-    known.peek().is_some() && !known.any(|row| row.0 == top(key))
-}
 
 /// Whether the text gives a value to a name such as `keystore_password`, at any depth.
 pub(crate) fn holds_secret(text: &str) -> bool {

@@ -5,9 +5,8 @@ use crate::{
     jmx::{Setter, UNITS_SINCE},
     request::{self, Request},
     roll::Roll,
-    settings,
 };
-use quorate_lifecycle::{Paths, Release, start_limit_ms};
+use quorate_lifecycle::{Paths, Release, settings, start_limit_ms};
 use quorate_sdk::{
     Args, Failure, Files, Host, Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost, Outcome,
     PlanContext, PlanDocument, Script, Select, Shell, Stage,
@@ -65,20 +64,26 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 /// One node in one stage. Each stage works the edits out anew, from the files as they are then.
 ///
 /// # Errors
-/// Code `refused`: a file can't be edited as asked. `rolled-back`: the node serves with its old
-/// files again. `down`: it doesn't come up with those either. Else the step that failed.
+/// Code `refused`: a file can't be edited as asked, or the node wouldn't start with it.
+/// `rolled-back`: the node serves with its old files again. `down`: it doesn't come up with those
+/// either. Else the step that failed.
 pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let request = Request::read(args)?;
     let paths = Paths::find(node, args)?;
-    let drafts = Draft::all(node, &request, &paths)?;
+    check_units(node, request.setters.as_deref().unwrap_or_default())?;
+    let mut warnings = Vec::new();
+    let drafts = Draft::all(node, &request, &paths, &mut warnings);
     let is_check = node.context().stage == CHECK;
+    if is_check {
+        warnings.iter().for_each(|warning| node.warn(warning));
+    }
+    let drafts = drafts?;
     let differences = differences(&drafts);
     let checked = |or: &str| Outcome::done(if differences.is_empty() { or } else { &differences });
     if let Some(setters) = &request.setters {
-        check_units(node, setters)?;
         return match is_check {
             true => Ok(checked("the file is as asked; the running node is still to be told")),
             false => set_by_jmx(node, setters, &drafts),
@@ -90,18 +95,13 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
                    would lose the writes in its commit log";
         return Err(Failure::new("refused", why));
     }
-    if let (Some(key), Ok(release)) = (request.one_way_key(), Release::of(node.facts()))
-        && settings::is_unknown(key, release.line())
-    {
-        let why = format!("{release} doesn't start with {key}, and that key is never rolled back");
-        return Err(Failure::new("refused", why));
-    }
     let mut change = Change::new(node, drafts)?;
     // An earlier attempt may have stopped the node, and have left no marker.
     change.needs_restart |= !is_check && node.context().attempt > 1 && !node.facts().is_up();
     match (is_check, change.needs_restart) {
         (true, true) => {
-            warn(node, &request);
+            request.service.check(node)?;
+            warn_of_short_timeout(node, &request);
             Ok(checked("the files are as asked, but the node isn't known to run with them"))
         }
         (true, false) if change.has_markers() => Ok(checked("only old markers are to be removed")),
@@ -119,17 +119,11 @@ fn differences(drafts: &[Draft]) -> String {
     told.collect::<Vec<_>>().join("; ")
 }
 
-fn warn<H: Host>(node: &Node<H>, request: &Request) {
+fn warn_of_short_timeout<H: Host>(node: &Node<H>, request: &Request) {
     let limit_ms = start_limit_ms(node, request.roll_back_after_ms);
     if limit_ms < request.roll_back_after_ms {
         let seconds = limit_ms.div_ceil(1000);
         node.warn(&format!("a roll-back begins after {seconds} s already, to fit into --timeout"));
-    }
-    let Ok(line) = Release::of(node.facts()).map(|release| release.line()) else { return };
-    for (key, value) in &request.keys {
-        if value.is_some() && settings::is_unknown(key, line) {
-            node.warn(&format!("{key} is no known setting of {line}: the node may not start"));
-        }
     }
 }
 

@@ -3,7 +3,7 @@ use crate::{
     options::Options,
     table::{Table, start, start_after, stop},
 };
-use quorate_lifecycle::{check_repairable, repair};
+use quorate_lifecycle::{Release, check_repairable, full_repair_options, repair};
 use quorate_sdk::{
     Args, Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Outcome, Replicas, STAYS_OUT,
     Script, Shell,
@@ -111,7 +111,9 @@ fn steps<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     }
     started?;
     node.progress("repairing");
-    repair(node, &["-full".into(), options.keyspace_name.clone(), options.table.clone()], None)?;
+    let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
+    words.extend([options.keyspace_name.clone(), options.table.clone()]);
+    repair(node, &words, None)?;
     let kept = table.ask("repaired")?;
     *may_lack = false;
     node.progress("letting clients in again");

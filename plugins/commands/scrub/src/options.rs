@@ -26,6 +26,8 @@ pub(crate) struct Options {
     pub(crate) jobs: Option<u32>,
     /// offline: check each value against its type, which takes many times as long.
     pub(crate) validate: bool,
+    /// offline: the heap of sstablescrub, such as 4G; its own default is 256M.
+    pub(crate) heap: Option<String>,
     /// delete: a file of the damaged SSTable, as Cassandra's log names it.
     pub(crate) sstable: Vec<String>,
     /// delete: all SSTables of the table.
@@ -46,6 +48,7 @@ impl Options {
             ("skip-corrupted", options.skip_corrupted, mode != Mode::Delete),
             ("jobs", options.jobs.is_some(), mode == Mode::Online),
             ("validate", options.validate, mode == Mode::Offline),
+            ("heap", options.heap.is_some(), mode == Mode::Offline),
             ("sstable", is_named, mode == Mode::Delete),
             ("all-sstables", options.all_sstables, mode == Mode::Delete),
             ("wait-timeout", options.wait_timeout.is_some(), mode != Mode::Online),
@@ -53,6 +56,9 @@ impl Options {
             if is_given && !fits {
                 return Err(Failure::usage(format!("--mode {} has no --{flag}", options.mode)));
             }
+        }
+        if let Some(heap) = options.heap.as_ref().filter(|heap| !is_heap_size(heap)) {
+            return Err(Failure::usage(format!("--heap {heap} isn't a size such as 512M or 4G")));
         }
         if mode == Mode::Delete && is_named == options.all_sstables {
             return Err(Failure::usage("--mode delete needs either --sstable or --all-sstables"));
@@ -106,4 +112,10 @@ impl Options {
             && parts.next().is_none_or(|it| it == self.keyspace_name);
         fits.then(|| words.join("-"))
     }
+}
+
+fn is_heap_size(text: &str) -> bool {
+    text.strip_suffix(['M', 'm', 'G', 'g']).is_some_and(|number| {
+        number.chars().all(|c| c.is_ascii_digit()) && number.parse::<u32>().is_ok_and(|n| n > 0)
+    })
 }

@@ -53,6 +53,7 @@ pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files>(
     let flags = [(!options.validate).then_some("-n"), options.skip_corrupted.then_some("-s")];
     let flags = Vec::from_iter(flags.into_iter().flatten()).join(" ");
     let scrub = table.call("scrub").env("FLAGS", flags).titled("sstablescrub");
+    let scrub = options.heap.iter().fold(scrub, |call, heap| call.env("SCRUB_HEAP", heap));
     if let Err(failure) = scrub.check().and_then(nothing_given_up) {
         return Err(match table.ask("idle") {
             Ok(_) => start_after(node, &service, options, failure),

@@ -79,12 +79,14 @@ pub fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
         (Mode::Online, _) => rewrite::online(node, &options),
         (Mode::Offline, "check") => {
             Table::find(node, args, &options)?.ask("tool")?;
+            Service::read(args)?.check(node)?;
             Ok(Outcome::done("the table and sstablescrub are there"))
         }
         (Mode::Offline, _) => rewrite::offline(node, args, &options),
         (Mode::Delete, "check") => {
             delete::check_sources(node, &options)?;
             Table::find(node, args, &options)?.ask("names")?;
+            Service::read(args)?.check(node)?;
             Ok(Outcome::done("the files are there, and all other nodes are up"))
         }
         (Mode::Delete, _) => delete::run(node, args, &options),

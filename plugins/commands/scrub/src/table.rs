@@ -21,8 +21,7 @@ impl<'a, H: Host + Script + Files> Table<'a, H> {
     /// To be called before Cassandra is stopped, whose process may tell the paths.
     pub(crate) fn find(node: &'a Node<H>, args: &Args, options: &Options) -> Result<Self, Failure> {
         let paths = Paths::find(node, args)?;
-        let found = paths.directories(node)?;
-        let directories = found.data.into_iter().chain(found.local_system_data).collect();
+        let directories = paths.directory_settings(node)?.sstables()?;
         let chosen =
             if options.all_sstables { "all".into() } else { options.sstables()?.join(" ") };
         let variables = [

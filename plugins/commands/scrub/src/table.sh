@@ -1,6 +1,6 @@
 # Works on the files of one table: VERB DATA_DIRECTORY...
 # KEYSPACE and TABLE name the table, SSTABLES the chosen files (nb-12-big ..., or "all"), JOB and
-# ATTEMPT the run. CONF_DIR, HOME_DIR and FLAGS are for sstablescrub.
+# ATTEMPT the run. CONF_DIR, HOME_DIR, FLAGS and SCRUB_HEAP (optional) are for sstablescrub.
 #
 # The quarantine lies in the table's directory, so that each move is a rename. Its files get an
 # ending by which neither Cassandra nor a tool takes them for SSTables.
@@ -131,7 +131,9 @@ scrub)
     # The tool inherits the lock, and holds it even where quorate has lost sight of the tool.
     exec 9<"$1"
     flock -n 9 || fail "an earlier sstablescrub still runs"
-    set -- env CASSANDRA_CONF="$CONF_DIR" "$tool" $FLAGS "$KEYSPACE" "$TABLE"
+    set -- CASSANDRA_CONF="$CONF_DIR" "$tool" $FLAGS "$KEYSPACE" "$TABLE"
+    [ -z "${SCRUB_HEAP:-}" ] || set -- MAX_HEAP_SIZE="$SCRUB_HEAP" "$@"
+    set -- env "$@"
     if [ -n "$owner" ]; then
         # The login's directory may be closed to that account.
         cd /

@@ -40,7 +40,7 @@ impl Disk {
         let mut sh = Command::new("sh");
         sh.args(["-c", SCRIPT, "sh", verb]).args([self.at("a *"), self.at("b")]);
         sh.envs([("KEYSPACE", "shop"), ("TABLE", "orders"), ("SSTABLES", sstables), ("JOB", "j")]);
-        sh.envs([("ATTEMPT", "2"), ("CONF_DIR", "/c"), ("FLAGS", "-s")]);
+        sh.envs([("ATTEMPT", "2"), ("CONF_DIR", "/c"), ("FLAGS", "-s"), ("SCRUB_HEAP", "4G")]);
         let end = sh.env("HOME_DIR", self.0.path()).output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap().trim().to_owned();
         if end.status.success() { Ok(text(end.stdout)) } else { Err(text(end.stderr)) }
@@ -109,4 +109,16 @@ fn the_quarantine_belongs_to_the_owner_of_the_table() {
     disk.run("move", "all").unwrap();
     let quarantine = "b/shop/orders-1/quorate-quarantine.unrepaired/j-2";
     assert_eq!(owner(quarantine), owner("b/shop/orders-1"));
+}
+
+#[test]
+fn sstablescrub_gets_the_heap() {
+    let disk = Disk::new();
+    // A child writes the tool: a file that this process has open for writing can't be executed.
+    let write =
+        "mkdir bin && printf '#!/bin/sh\\necho $MAX_HEAP_SIZE' >bin/sstablescrub && chmod +x bin/*";
+    assert!(
+        Command::new("sh").args(["-c", write]).current_dir(&disk.0).status().unwrap().success()
+    );
+    assert_eq!(disk.run("scrub", "").unwrap(), "4G");
 }

@@ -44,9 +44,11 @@ fn found() -> Calls {
 
 fn stopped() -> Calls {
     vec![
+        ("wait service-controllable", up()),
         ("nodetool disablebinary --force", ok()),
         ("nodetool drain", ok()),
         ("shell service cassandra stop", ok()),
+        ("wait stopped", up()),
         ("wait stopped", up()),
     ]
 }
@@ -164,6 +166,9 @@ fn the_plan_refuses_files_that_may_not_be_the_meant_ones() {
         json!({}),
         json!({"mode": "online", "all-sstables": true}),
         json!({"mode": "replace"}),
+        json!({"mode": "online", "heap": "4G"}),
+        json!({"mode": "offline", "heap": "4GB"}),
+        json!({"mode": "offline", "heap": "4G -Dx=1M"}),
     ] {
         assert_eq!(planned(wrong, 1).unwrap_err().code, "usage");
     }
@@ -175,5 +180,36 @@ fn nothing_is_stopped_for_a_file_that_has_gone_since_the_check() {
     let host = Scripted::new([found(), state("whole"), shown(""), gone].concat());
     let args = Args::new(arguments(json!({"sstable": ["nb-1-big"]})));
     assert_eq!(run(&host.node_in("delete", "UN"), &args).unwrap_err().code, "exit");
+    host.assert_finished();
+}
+
+#[test]
+fn check_refuses_an_uncontrollable_service() {
+    let refusal = Reply::Error(CallError::new("service", "add --sudo"));
+    let checks = vec![("script [] tool /d", ok()), ("wait service-controllable", refusal)];
+    let host = Scripted::new([found(), checks].concat());
+    let args = Args::new(arguments(json!({"mode": "offline", "heap": "4G"})));
+    assert_eq!(run(&host.node_in("check", "UN"), &args).unwrap_err().code, "service");
+    host.assert_finished();
+}
+
+/// A plain `-full` would mark the table's data as repaired.
+#[test]
+fn repair_before_4_0_names_the_data_centers() {
+    let old = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
+    let peer = NodeFacts { data_center: "east".into(), ..old.clone() };
+    let mut stop = moved("whole", ok());
+    stop.retain(|(call, _)| *call != "nodetool disablebinary --force");
+    let rest = vec![
+        ("nodetool disablebinary", ok()),
+        ("topology", Reply::Node(peer)),
+        ("nodetool repair -full -dc east shop orders", printed("Repair completed successfully")),
+        ("script [] repaired /d", printed("/q\n")),
+        ("nodetool enablebinary", ok()),
+    ];
+    let host = Scripted::new([stop, started(), rest].concat());
+    let context = host.node_in("delete", "UN").context().clone();
+    let args = Args::new(arguments(json!({"all-sstables": true})));
+    run(&Node::new(host.clone(), old, context), &args).unwrap();
     host.assert_finished();
 }

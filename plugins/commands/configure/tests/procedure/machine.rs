@@ -34,6 +34,10 @@ pub(crate) struct State {
     pub(crate) version: &'static str,
     /// How many attempts came before.
     pub(crate) retries: u32,
+    /// `UID:GID` of files; root's if absent.
+    pub(crate) owners: Texts,
+    /// The login may not control the service.
+    pub(crate) is_unprivileged: bool,
     error: String,
     now: u64,
 }
@@ -51,6 +55,10 @@ impl State {
 
     pub(crate) fn text(&self, path: &str) -> Option<String> {
         self.files.get(path)?.sha256.clone()
+    }
+
+    pub(crate) fn owner(&self, path: &str) -> String {
+        self.owners.get(path).map_or("0:0", String::as_str).into()
     }
 
     /// The files without backups and markers.
@@ -133,6 +141,15 @@ impl Host for Machine {
 
     fn wait(&self, condition: &Condition, limit_ms: Option<u64>) -> Answer<WaitResult> {
         let state = self.call("wait")?;
+        if *condition == (Condition::ServiceControllable {}) {
+            return match state.is_unprivileged {
+                true => Err(CallError::new("service", "add --sudo")),
+                false => Ok(WaitResult { waited_ms: 0, node: facts("UN") }),
+            };
+        }
+        if *condition == (Condition::Stopped {}) && state.running.is_none() {
+            return Ok(WaitResult { waited_ms: 1000, node: facts("DN") });
+        }
         let stops = state.calls.iter().filter(|call| *call == "stop").count();
         let holds = state.running.is_some() != (*condition == Condition::Stopped {});
         let Some(gate) = state.gate.filter(|_| stops < 2).or((!holds).then_some("not-up")) else {
@@ -168,9 +185,28 @@ impl Shell for Machine {
 
 impl Script for Machine {
     fn run_script(&self, _: &[u8], args: &[String], _: &Request) -> Answer<Finished> {
-        let state = self.call(&args[0])?;
-        let paths = "conf /c\nyaml /c/cassandra.yaml\nlog /l/system.log\n";
-        ended(0, if args[0] == "paths" { paths } else { &state.error })
+        let mut state = self.call(&args[0])?;
+        let output = match Vec::from_iter(args.iter().map(String::as_str))[..] {
+            ["paths", ..] => "conf /c\nyaml /c/cassandra.yaml\nlog /l/system.log\n".into(),
+            ["list", _] => {
+                let names = state.files.keys().filter_map(|path| path.strip_prefix("/c/"));
+                let names =
+                    names.filter(|it| it.ends_with("-server.options") && !it.starts_with("jvm-"));
+                names.fold("files".to_owned(), |all, name| format!("{all} {name}"))
+            }
+            ["account", ..] => "7:8".into(),
+            ["owner", path, user, group] => {
+                let old = state.text(path).map_or("-".into(), |_| state.owner(path));
+                format!("{old} {}:{group}", if user.is_empty() { "0" } else { user })
+            }
+            [verb @ ("chown" | "chown-like"), path, to] => {
+                let owner = if verb == "chown" { to.into() } else { state.owner(to) };
+                state.owners.insert(path.into(), owner);
+                String::new()
+            }
+            _ => state.error.clone(),
+        };
+        ended(0, &output)
     }
 }
 
@@ -190,7 +226,11 @@ impl Files for Machine {
 
     fn put(&self, text: &str, path: &str, options: &WriteOptions) -> Answer<FileFacts> {
         if options.dry_run {
-            return Ok(self.call("dry run")?.file(path, text));
+            let file = self.call("dry run")?.file(path, text);
+            return Ok(FileFacts {
+                mode: options.mode.clone().unwrap_or(file.mode.clone()),
+                ..file
+            });
         }
         let mut state = self.call(&format!("write {path}"))?;
         let old = state.text(path);
@@ -204,6 +244,10 @@ impl Files for Machine {
 
     fn copy(&self, source: &str, path: &str, options: &WriteOptions) -> Answer<FileFacts> {
         let text = self.state().text(source).unwrap();
+        if self.state().text(path).is_none() {
+            let owner = self.state().owner(source);
+            self.state().owners.insert(path.into(), owner);
+        }
         self.put(&text, path, options)
     }
 

@@ -1,7 +1,10 @@
 //! `configure` on one node, judged by the files and by what the node runs with afterwards.
 #![allow(clippy::unwrap_used)]
 
+mod jvm;
+mod keys;
 mod machine;
+mod owners;
 
 use machine::{Machine, Texts};
 use quorate_sdk::{Failure, PlanContext, Stage};
@@ -25,9 +28,10 @@ fn file(text: &str, rest: &str) -> Value {
     json!([{"name": "local", "sha256": text, "size": 1, "rest": rest}])
 }
 
-/// A change of four files, one of them new.
+/// A change of four files, one of them new. The key may be unknown, to force a roll-back.
 fn several(set: &str) -> Value {
-    json!({"set": [set], "jvm": ["-Xmx8G"], "file": file("keys", "store")})
+    let file = file("keys", "store");
+    json!({"set": [set], "jvm": ["-Xmx8G"], "file": file, "allow-unknown-settings": true})
 }
 
 /// The files of a node that runs with them and has no marker left.
@@ -193,7 +197,8 @@ fn a_later_job_does_not_take_back_a_key_without_a_way_back() {
 #[test]
 fn to_turn_uuids_off_is_rolled_back() {
     let set = ["uuid_sstable_identifiers_enabled=false", "bad=1"];
-    says(&machine().run("roll", &json!({"set": set})), "rolled back, healthy");
+    let args = json!({"set": set, "allow-unknown-settings": true});
+    says(&machine().run("roll", &args), "rolled back, healthy");
 }
 
 #[test]
@@ -242,6 +247,8 @@ fn senseless_and_dangerous_arguments_are_refused_without_their_values() {
         (json!({"set": ["a.b=1"], "unset": ["a"]}), "same setting"),
         (json!({"jvm": ["-Xmx1G"], "unset": ["-Xmx"]}), "twice"),
         (json!({"file": file("", "/a:rw")}), "MODE"),
+        (json!({"file": file("", "/a:640:-R")}), "OWNER"),
+        (json!({"file": file("", "/a:640:")}), "OWNER"),
         (json!({"set": ["a=1"], "apply": "jmx"}), "can't set a"),
         (json!({"set": ["compaction_throughput=32"], "apply": "jmx"}), "64MiB/s"),
     ] {
@@ -260,4 +267,14 @@ fn the_commit_log_moves_only_after_a_drain() {
     says(&node.run("roll", &args), "would lose the writes");
     node.state().start();
     says(&node.run("roll", &args), "done");
+}
+
+#[test]
+fn uncontrollable_service_is_refused_before_any_write() {
+    for stage in ["check", "roll"] {
+        let node = machine();
+        node.state().is_unprivileged = true;
+        says(&node.run(stage, &several("concurrent_reads=64")), "service: add --sudo");
+        assert_eq!((count(&node, "write"), count(&node, "drain")), (0, 0));
+    }
 }

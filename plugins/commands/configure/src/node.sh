@@ -1,0 +1,76 @@
+# Steps of `configure` on a node. Each prints its answer in the last line, and may run twice.
+#   list DIRECTORY          the files jvmNN-server.options
+#   account PATH...         under root, UID:GID of the first path that exists; else nothing
+#   owner PATH USER GROUP   UID:GID that the file has (- if it is absent), and that it shall have
+#   chown PATH UID:GID
+#   chown-like PATH MODEL
+set -eu
+export LC_ALL=C
+
+fail() {
+    printf '%s\n' "$*" >&2
+    exit 1
+}
+
+# Sets uid and gid. Without a group the user's own one counts, and without a user the owner stays.
+resolve() {
+    case $1 in
+    '') ;;
+    *[!0-9]*) uid=$(id -u "$1" 2>/dev/null) || fail "the node has no user $1" ;;
+    *) uid=$1 ;;
+    esac
+    case $2 in
+    '') gid=$(id -g "$1" 2>/dev/null) || fail "user $1 has no group on the node: name one" ;;
+    *[!0-9]*)
+        gid=$({ getent group "$2" || cat /etc/group; } 2>/dev/null |
+            awk -F: -v name="$2" '$1 == name { print $3; exit }')
+        [ -n "$gid" ] || fail "the node has no group $2"
+        ;;
+    *) gid=$2 ;;
+    esac
+}
+
+# chown -h: the directory may belong to an account that could swap the file for a link.
+give() {
+    [ "$(stat -c %u:%g "$1")" = "$2" ] || chown -h "$2" "$1"
+}
+
+verb=$1
+shift
+case $verb in
+list)
+    [ -r "$1" ] || fail "this account can't list $1 (see --sudo)"
+    names=
+    for file in "$1"/jvm[0-9]*-server.options; do
+        version=${file##*/jvm}
+        case ${version%-server.options} in *[!0-9]*) continue ;; esac
+        [ ! -f "$file" ] || names="$names ${file##*/}"
+    done
+    printf 'files%s\n' "$names"
+    ;;
+account)
+    [ "$(id -u)" = 0 ] || exit 0
+    for path; do
+        [ ! -e "$path" ] || exec stat -Lc %u:%g "$path"
+    done
+    echo unknown
+    ;;
+owner)
+    me=$(id -u) old=-
+    uid=$me
+    if [ -e "$1" ]; then
+        old=$(stat -c %u:%g "$1")
+        uid=${old%:*}
+    fi
+    resolve "$2" "$3"
+    if [ "$me" != 0 ] && [ "$old" != "$uid:$gid" ]; then
+        if [ "$uid" != "$me" ] || ! id -G | tr ' ' '\n' | grep -qx "$gid"; then
+            fail "this account can't give $1 to $uid:$gid (see --sudo)"
+        fi
+    fi
+    printf '%s %s\n' "$old" "$uid:$gid"
+    ;;
+chown) give "$1" "$2" ;;
+chown-like) give "$1" "$(stat -c %u:%g "$2")" ;;
+*) fail "there is no verb $verb" ;;
+esac

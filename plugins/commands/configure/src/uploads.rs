@@ -1,0 +1,98 @@
+//! Checks of sent files. A command can read a sent file only once it is on the node, so these run
+//! in the node's turn, between the write and the drain.
+use crate::{
+    change::Change,
+    drafts::{read_yaml, refused},
+    jvm_faults,
+    jvm_files::{JvmFiles, TextFile},
+    keys,
+    request::Request,
+    settings,
+};
+use quorate_confedit::{Refusal, Yaml, properties};
+use quorate_lifecycle::{Paths, Release};
+use quorate_sdk::{Failure, Files, Host, Node, Nodetool, Script, Shell};
+
+const RACKDC: &str = "cassandra-rackdc.properties";
+const RACKDC_KEYS: [&str; 5] = ["dc", "rack", "dc_suffix", "prefer_local", "ec2_naming_scheme"];
+
+/// Refuses sent files that change the node's identity or keep it from starting, and warns about
+/// their doubtful lines.
+pub(crate) fn check<H: Host + Files + Nodetool + Script + Shell>(
+    node: &Node<H>,
+    change: &Change<'_, H>,
+    request: &Request,
+    paths: &Paths,
+) -> Result<(), Failure> {
+    if request.files.is_empty() {
+        return Ok(());
+    }
+    let host = node.host();
+    let warn = |warnings: Vec<String>| warnings.iter().for_each(|warning| node.warn(warning));
+    let marker_of_sent = |path: &str| -> Result<_, Failure> {
+        let file = host.stat(path)?.filter(|file| change.is_upload(&file.path));
+        Ok(file.and_then(|file| change.marker(&file.path)))
+    };
+    if let Some(marker) = marker_of_sent(&paths.yaml)? {
+        let (old, new) = (read_yaml(host, marker)?.0, read_yaml(host, &paths.yaml)?.0);
+        same_identity((marker, of_yaml(&old)), (&paths.yaml, of_yaml(&new)))?;
+        if let Ok(release) = Release::of(node.facts()) {
+            warn(keys::check(&paths.yaml, (&old, &new), &release, request)?);
+        }
+    }
+    let rackdc = format!("{}/{RACKDC}", paths.conf_dir);
+    if let Some(marker) = marker_of_sent(&rackdc)? {
+        let (old, new) = (TextFile::read(host, marker)?.text, TextFile::read(host, &rackdc)?.text);
+        let lines = properties::near_misses(&new, &RACKDC_KEYS).into_iter();
+        warn(lines.map(|line| format!("{rackdc}: {line}")).collect());
+        same_identity((marker, of_properties(&old)), (&rackdc, of_properties(&new)))?;
+    }
+    if request.sends_jvm_file()
+        && let Ok(release) = Release::of(node.facts())
+        && host.stat(&format!("{}/{}", paths.conf_dir, release.jvm_options_file()))?.is_some()
+    {
+        let new = JvmFiles::read(node, paths)?;
+        let mut old = new.clone();
+        for file in old.all_mut() {
+            if let Some(marker) = change.marker(&file.facts.path) {
+                file.text = TextFile::read(host, marker)?.text;
+            }
+        }
+        warn(jvm_faults::check(host, (&old, &new), paths, request)?);
+    }
+    Ok(())
+}
+
+/// The settings that a sent file mustn't change, with their values.
+type Guarded = Result<Vec<(&'static str, Option<String>)>, Refusal>;
+
+fn same_identity(
+    (marker, old): (&str, Guarded),
+    (path, new): (&str, Guarded),
+) -> Result<(), Failure> {
+    let old = old.map_err(|refusal| refused(marker, &refusal))?;
+    let new = new.map_err(|refusal| refused(path, &refusal))?;
+    match new.iter().find(|setting| !old.contains(setting)) {
+        Some((key, _)) => {
+            Err(Failure::new("refused", format!("{path}: a --file mustn't change {key}")))
+        }
+        None => Ok(()),
+    }
+}
+
+fn of_yaml(yaml: &Yaml) -> Guarded {
+    let value = |key| match key {
+        "data_file_directories" => Ok(yaml.list(key)?.map(|list| list.join("\n"))),
+        "transparent_data_encryption_options" => {
+            let enabled = yaml.scalar(&format!("{key}.enabled"))?;
+            Ok(enabled.filter(|enabled| *enabled != "false").map(Into::into))
+        }
+        _ => Ok(yaml.scalar(key)?.filter(|value| *value != "false").map(Into::into)),
+    };
+    let keys = settings::IDENTITY.into_iter().chain(settings::ONE_WAY);
+    keys.map(|key| Ok((key, value(key)?))).collect()
+}
+
+fn of_properties(text: &str) -> Guarded {
+    settings::IDENTITY.into_iter().map(|key| Ok((key, properties::get(text, key)?))).collect()
+}

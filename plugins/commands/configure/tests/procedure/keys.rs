@@ -1,0 +1,58 @@
+//! Keys that the node's release doesn't accept.
+use crate::{OLD, YAML, count, file, machine, says, settled};
+use serde_json::json;
+
+#[test]
+fn rejected_key_is_refused_with_a_hint() {
+    for (version, set, hint) in [
+        ("4.1.9", "concurent_reads=32", "did you mean concurrent_reads?"),
+        ("5.0.99", "concurent_reads=32", "did you mean concurrent_reads?"),
+        ("3.11.19", "read_request_timeout=6000ms", "3.11 calls it read_request_timeout_in_ms"),
+        ("3.0.31", "read_request_timeout=6000ms", "3.0 calls it read_request_timeout_in_ms"),
+        ("4.0.17", "start_rpc=false", "it was removed after 3.11"),
+    ] {
+        for stage in ["check", "roll"] {
+            let node = machine();
+            node.state().version = version;
+            let end = node.run(stage, &json!({"set": [set]}));
+            says(&end, &format!("refused: {version} doesn't start with"));
+            says(&end, &format!("{hint} (--allow-unknown-settings overrides)"));
+            assert_eq!(count(&node, "write"), 0);
+        }
+    }
+}
+
+#[test]
+fn key_that_may_work_only_warns() {
+    let node = machine();
+    node.state().version = "4.1.99";
+    says(&node.run("check", &json!({"set": ["a_later_key=1"]})), "done");
+    says(&node.state().warnings[0], "a_later_key is no known setting of 4.1");
+
+    let node = machine();
+    node.state().set(YAML, &format!("{OLD}patched_in: 1\n"));
+    says(&node.run("check", &json!({"set": ["patched_in=2"]})), "done");
+    says(&node.state().warnings[0], "cassandra.yaml: line 4: patched_in is no known setting");
+}
+
+#[test]
+fn misspelt_unset_is_reported() {
+    let node = machine();
+    says(&node.run("check", &json!({"unset": ["concurent_reads"]})), "equal already");
+    says(&node.state().warnings[0], "did you mean concurrent_reads?");
+}
+
+#[test]
+fn sent_yaml_with_rejected_key_is_taken_back() {
+    let (node, sent) = (machine(), file(&format!("{OLD}concurent_writes: 1\n"), YAML));
+    says(&node.run("roll", &json!({"file": sent})), "did you mean concurrent_writes?");
+    assert_eq!((settled(&node), count(&node, "drain")), (settled(&machine()), 0));
+}
+
+#[test]
+fn sent_properties_report_a_near_miss() {
+    let (node, sent) =
+        (machine(), file("dc=a\nPrefer_Local=true\n", "cassandra-rackdc.properties"));
+    says(&node.run("roll", &json!({"file": sent})), "done");
+    says(&node.state().warnings[0], "cassandra-rackdc.properties: line 2: Cassandra ignores");
+}
