@@ -10,6 +10,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::spec::Version;
 use settings::Settings;
@@ -107,7 +108,11 @@ impl Disk {
         let log = fs::File::options().append(true).create(true).open(self.log());
         // A real node runs without its log as well.
         let _ = log.and_then(|mut log| {
-            writeln!(log, "{level} [main] 2026-01-02 03:04:05,678 CassandraDaemon.java:1 - {text}")
+            writeln!(
+                log,
+                "{level} [main] {} CassandraDaemon.java:1 - {text}",
+                log_time(SystemTime::now())
+            )
         });
         opened.ok()
     }
@@ -149,6 +154,28 @@ impl Disk {
     fn folders(&self, table: &Table) -> Vec<PathBuf> {
         self.data_directories().iter().map(|data| data.join(&table.folder)).collect()
     }
+}
+
+/// Formats a time as `system.log` does, in UTC. quorate reads a node's downtime from these times.
+fn log_time(time: SystemTime) -> String {
+    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let (mut day, second) = (since.as_secs() / 86_400, since.as_secs() % 86_400);
+    let (mut year, mut month) = (1970_u64, 1);
+    loop {
+        let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+        let days = match month {
+            2 => 28 + u64::from(is_leap),
+            4 | 6 | 9 | 11 => 30,
+            _ => 31,
+        };
+        if day < days {
+            break;
+        }
+        day -= days;
+        (year, month) = (year + month / 12, month % 12 + 1);
+    }
+    let clock = format!("{:02}:{:02}:{:02}", second / 3600, second / 60 % 60, second % 60);
+    format!("{year}-{month:02}-{:02} {clock},{:03}", day + 1, since.subsec_millis())
 }
 
 /// What a folder holds, in order; nothing where the folder is missing.
