@@ -155,8 +155,9 @@ struct Gathered(Vec<Trouble>);
 impl Gathered {
     fn add(&mut self, node: NodeId, one: One) {
         let One { kind, breaks, text, cure } = one;
-        let same =
-            |known: &&mut Trouble| known.kind == kind && known.text == text && known.cure == cure;
+        let same = |known: &&mut Trouble| {
+            (known.kind, known.breaks) == (kind, breaks) && known.text == text && known.cure == cure
+        };
         match self.0.iter_mut().find(same) {
             Some(known) => known.nodes.push(node),
             None => self.0.push(Trouble { kind, breaks, nodes: [node].into(), text, cure }),
