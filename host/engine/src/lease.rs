@@ -27,7 +27,7 @@ pub(crate) struct LeaseTerms {
 
 /// Whether a job may take nodes down or claims replicas: it needs the lease.
 fn needs_one(created: &Created) -> bool {
-    created.policy.is_felt() && created.place == Place::Node
+    created.policy.needs_lease() && created.place == Place::Node
 }
 
 /// Where the jobs on a cluster see each other on nodes. `dir`: as `--lease-dir` names it.

@@ -9,7 +9,7 @@ use quorate_oracle::{HeldRange, Member, broken, place};
 use quorate_ring::{Liveness, Mode, NodeId};
 use quorate_schedule::{
     Consistency, End, FailureBudget, Gate, Group, Guarantee, MaxOut, Outcome, Phase, Policy,
-    StopCause, Strategy,
+    StopCause, Strategy, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use world::{Manner, World};
@@ -437,7 +437,12 @@ fn a_job_without_mishaps_ends_with_every_node_run_once() {
             panic!("{}\nit ends as {:?}: {:#?}", again(seed), world.end, world.job.holds());
         }
         assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", again(seed));
-        assert_eq!(world.gone_on, [], "{}", again(seed));
+        // A node that has just joined is a suspect until its CQL port opens, which may hold a run.
+        let is_new = |node: &NodeId| !world.job.nodes().contains_key(node);
+        let suspects_new_node = world.record.iter().any(|(_, transition)| {
+            matches!(transition, Transition::Suspected { nodes } if nodes.keys().any(is_new))
+        });
+        assert!(world.gone_on.is_empty() || suspects_new_node, "{}", again(seed));
         assert!(world.job.nodes().values().all(|r| r.phase == Phase::Done && !r.out));
     }
 }

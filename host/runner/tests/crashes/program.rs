@@ -163,6 +163,7 @@ pub fn command(program: Program) -> Arc<dyn CommandHost> {
         impact: Impact::Down,
         gates: Vec::new(),
         programs: Vec::new(),
+        variables: Vec::new(),
         minimum_host: None,
         lighter_stages: Vec::new(),
     };

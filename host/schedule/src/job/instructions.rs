@@ -197,7 +197,14 @@ impl Job {
     }
 
     pub(super) fn allowed_failures(&self) -> usize {
-        if self.goes_on_after_failure() && !self.policy.observes() {
+        let is_unbounded = match self.stage() {
+            // 0 is the default, and the other nodes' copies matter most when one node fails.
+            Some(stage) if stage.planned.read_only => {
+                self.policy.max_failures == crate::FailureBudget::Nodes(0)
+            }
+            Some(_) | None => self.goes_on_after_failure() && !self.policy.observes(),
+        };
+        if is_unbounded {
             return usize::MAX;
         }
         self.policy.max_failures.allowed(self.state.nodes.len())
