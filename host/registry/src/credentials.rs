@@ -126,6 +126,9 @@ impl Kept {
         }
         let text = String::from_utf8(BASE64.decode(self.auth.as_bytes()).ok()?).ok()?;
         let (user, password) = text.split_once(':')?;
+        if user.is_empty() && password.is_empty() {
+            return Some(None);
+        }
         Some(Some(Login::Password { user: user.to_owned(), password: password.to_owned() }))
     }
 }
@@ -171,10 +174,12 @@ fn ask(program: &str, key: &str, path: &Path) -> Result<Option<Login>, Error> {
     }
     let answer: Answer =
         serde_json::from_slice(&said).map_err(|_| failed("gave an answer that can't be read"))?;
-    Ok(Some(match answer.username.as_str() {
-        TOKEN => Login::Identity(answer.secret),
-        _ => Login::Password { user: answer.username, password: answer.secret },
-    }))
+    Ok(match (answer.username.as_str(), answer.secret.as_str()) {
+        // Some helpers, such as `pass` before 0.7, answer so for a host that they don't know.
+        ("" | TOKEN, "") => None,
+        (TOKEN, _) => Some(Login::Identity(answer.secret)),
+        _ => Some(Login::Password { user: answer.username, password: answer.secret }),
+    })
 }
 
 #[cfg(test)]
@@ -210,6 +215,12 @@ mod tests {
     }
 
     #[test]
+    fn empty_stored_login_is_no_login() {
+        let config = r#"{"auths": {"ghcr.io": {"auth": "Og=="}}}"#;
+        assert!(kept(config, "ghcr.io").is_ok_and(|login| login.is_none()));
+    }
+
+    #[test]
     fn what_cant_be_read_is_told_without_what_it_holds() {
         for config in [
             r#"{"auths": {"ghcr.io": {"auth": "secret!"}}}"#,
@@ -233,6 +244,7 @@ mod tests {
             one.io) echo '{\"ServerURL\":\"x\",\"Username\":\"ann\",\"Secret\":\"one\"}' ;;\n\
             token.io) echo '{\"Username\":\"<token>\",\"Secret\":\"i\"}' ;;\n\
             none.io) echo credentials not found in native keychain; exit 1 ;;\n\
+            empty.io) echo '{\"ServerURL\":\"x\",\"Username\":\"\",\"Secret\":\"\"}' ;;\n\
             odd.io) echo secret ;;\n\
             *) echo secret >&2; echo secret; exit 3 ;;\nesac\n";
         fs::write(&program, script).unwrap();
@@ -241,6 +253,7 @@ mod tests {
         assert!(asked("one.io").unwrap_or_default() == password("one"));
         assert!(asked("token.io").unwrap_or_default() == Some(Login::Identity("i".into())));
         assert!(asked("none.io").is_ok_and(|login| login.is_none()));
+        assert!(asked("empty.io").is_ok_and(|login| login.is_none()));
         for host in ["odd.io", "broken.io"] {
             let Err(error) = asked(host) else { panic!("{host} has a login") };
             assert!(!error.to_string().contains("secret"), "{error}");

@@ -12,6 +12,7 @@ mod digest;
 mod error;
 mod http;
 mod layout;
+mod location;
 mod manifest;
 mod pull;
 mod push;

@@ -5,6 +5,7 @@ use crate::{
     challenge::Challenge,
     credentials::{self, Login, log_in_hint},
     http::Http,
+    location::resolve,
     token,
 };
 use std::time::Duration;
@@ -165,11 +166,7 @@ impl<'a> Wire<'a> {
         let location = answer.headers().get(LOCATION).and_then(|value| value.to_str().ok());
         let location =
             location.ok_or_else(|| self.http.error("it leads elsewhere, and not where"))?;
-        let url = match (location.starts_with('/'), from.scheme_str(), from.authority()) {
-            (true, Some(scheme), Some(host)) => format!("{scheme}://{host}{location}"),
-            _ => location.to_owned(),
-        };
-        self.http.allowed(&url, "leads to")
+        self.http.allowed(&resolve(from, location), "leads to")
     }
 
     /// An answer whose body is what was asked for, byte by byte.

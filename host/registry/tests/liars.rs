@@ -243,6 +243,24 @@ fn a_token_of_identity_is_exchanged_for_one_of_the_registry() {
 }
 
 #[test]
+fn relative_redirects_are_followed() {
+    let blobs = Server::new(|_| Some(Answer::new(200, COMPONENT)));
+    for location in ["../stored".to_owned(), format!("//{}/stored", blobs.host)] {
+        let server = Server::new(move |request| {
+            Some(match request.path.as_str() {
+                "/v2/org/name/stored" => Answer::new(200, COMPONENT),
+                path if path.contains("/blobs/") => {
+                    Answer::new(307, "").header("Location", &location)
+                }
+                _ => honest(request),
+            })
+        });
+        assert_eq!(fetched(&server).unwrap().bytes, COMPONENT);
+    }
+    assert_eq!(blobs.seen().len(), 1);
+}
+
+#[test]
 fn nothing_goes_where_it_could_be_read_on_the_way() {
     let to = |url: &str| {
         let location = url.to_owned();
