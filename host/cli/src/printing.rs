@@ -5,6 +5,10 @@
 //! reader: what is said goes into a queue, and a thread for each stream writes it. A reader that is
 //! merely slow gets every line. One that is [`ROOM`] behind misses lines, and is told how many. A
 //! reader that has gone away is no reason to stop a job.
+mod filter;
+
+pub(crate) use filter::TerminalFilter;
+
 use crate::clock::now;
 use quorate_ring::parse::is_unprintable;
 use quorate_views::{counted, left_out_json};
@@ -208,7 +212,7 @@ pub(crate) fn say(line: &str) {
 
 /// A line on standard output that a node printed.
 pub(crate) fn say_output(line: &str) {
-    print(&OUT, stdout(), format!("{line}\n").into_bytes(), ROOM_OF_OUTPUT);
+    print(&OUT, stdout(), format!("{}\n", printable(line)).into_bytes(), ROOM_OF_OUTPUT);
 }
 
 /// A line on standard error, or several.
@@ -218,7 +222,7 @@ pub(crate) fn complain(line: &str) {
 
 /// Text that holds what others wrote, such as names of files: whatever could drive the terminal is
 /// spelled out, in a way that means the same in JSON.
-fn printable(text: &str) -> Cow<'_, str> {
+pub(crate) fn printable(text: &str) -> Cow<'_, str> {
     let is_hostile = |c: char| is_unprintable(c) && c != '\n' && c != '\t';
     if !text.contains(is_hostile) {
         return text.into();

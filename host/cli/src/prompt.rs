@@ -1,4 +1,5 @@
 //! Questions on the terminal.
+use crate::printing::printable;
 use crossterm::{
     event::{Event, KeyCode, KeyEventKind, KeyModifiers, poll, read},
     terminal::{disable_raw_mode, enable_raw_mode},
@@ -45,7 +46,7 @@ pub(crate) fn hidden(question: &str) -> Option<Secret> {
     let answer = {
         // Before the question: whoever answers at once isn't shown either.
         let _quiet = Quiet::new()?;
-        terminal.write_all(question.as_bytes()).and_then(|()| terminal.flush()).ok()?;
+        terminal.write_all(printable(question).as_bytes()).and_then(|()| terminal.flush()).ok()?;
         typed()
     };
     // The line end that wasn't echoed.
@@ -63,7 +64,7 @@ pub(crate) fn agrees(question: &str) -> bool {
             return false;
         }
     }
-    let asked = terminal.write_all(question.as_bytes()).and_then(|()| terminal.flush());
+    let asked = terminal.write_all(printable(question).as_bytes()).and_then(|()| terminal.flush());
     let agreed = asked.is_ok()
         && line(&mut terminal).is_ok_and(|line| ["y", "yes"].contains(&line.as_str()));
     // Raw mode goes to the next line only.

@@ -2,7 +2,7 @@
 use crate::{
     args::{ExportArgs, ImportArgs, JobsArgs, JobsVerb, Output, ShowArgs},
     error,
-    printing::{complain, say},
+    printing::{TerminalFilter, complain, say},
     terminal::{Passwords, session},
 };
 use quorate_engine::{Error, Export, Session, Transferred};
@@ -11,8 +11,11 @@ use quorate_store::JobLock;
 use quorate_views::{JobRow, jobs_json, jobs_table};
 use std::{
     fs::{self, File},
-    io::{self, Read},
-    os::{fd::AsFd, unix::fs::OpenOptionsExt},
+    io::{self, IsTerminal, Read},
+    os::{
+        fd::{AsFd, OwnedFd},
+        unix::fs::OpenOptionsExt,
+    },
     path::{Path, PathBuf},
 };
 
@@ -31,7 +34,15 @@ async fn export(session: &Session, args: ExportArgs) -> Result<u8, Error> {
     let path = args.file.unwrap_or_else(|| PathBuf::from(format!("quorate-{job}.jsonl")));
     let fault = |error| Error::unreadable(format!("{}: {error}", path.display()));
     let is_pipe = path == Path::new("-");
+    let mut to_terminal = None;
     let mut file = match is_pipe {
+        // JSON escapes only some control characters. The filter's escapes are valid JSON too.
+        true if io::stdout().is_terminal() => {
+            let (mut reader, writer) = io::pipe().map_err(fault)?;
+            let copy = move || io::copy(&mut reader, &mut TerminalFilter::new(io::stdout()));
+            to_terminal = Some(std::thread::Builder::new().spawn(copy).map_err(fault)?);
+            File::from(OwnedFd::from(writer))
+        }
         true => File::from(io::stdout().as_fd().try_clone_to_owned().map_err(fault)?),
         false => {
             let mut options = File::options();
@@ -40,6 +51,10 @@ async fn export(session: &Session, args: ExportArgs) -> Result<u8, Error> {
     };
     let how = Export { job: job.0.clone(), copy: args.copy, outputs: !args.without_outputs };
     let exported = session.export(&how, &mut file, &path).await;
+    drop(file);
+    if let Some(Ok(Err(error))) = to_terminal.map(|copy| copy.join()) {
+        return Err(fault(error));
+    }
     if exported.is_err() && !is_pipe {
         // The first error says more.
         let _ = fs::remove_file(&path);

@@ -1,7 +1,7 @@
 //! `logs`: what nodes printed.
 use crate::{
     args::{LogsArgs, ShowArgs},
-    printing::{complain, has_reader, say},
+    printing::{TerminalFilter, complain, has_reader, say},
     shown_job::Shown,
     terminal::{Passwords, session},
 };
@@ -38,7 +38,7 @@ pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, Error> {
             let path = output_path(&session.home, &job, key, stream);
             if path.metadata().is_ok_and(|m| m.len() > 0) {
                 say(&format!("==> {key} {name} <=="));
-                copy(&path, 0, &mut io::stdout())?;
+                copy(&path, 0, &mut TerminalFilter::new(io::stdout()))?;
                 silent = false;
             }
         }
@@ -84,11 +84,13 @@ fn one(session: &Session, job: &JobId, key: &NodeKey, follow: bool) -> Result<u8
     let out = output_path(&session.home, job, key, Stream::Stdout);
     let err = output_path(&session.home, job, key, Stream::Stderr);
     let (mut out_at, mut err_at) = (0, 0);
+    let mut stdout = TerminalFilter::new(io::stdout());
+    let mut stderr = TerminalFilter::new(io::stderr());
     loop {
         // Looked at before the copy: what is written before the job's end is copied after it.
         let running = JobLock::is_held(&session.home, job)?;
-        out_at += copy(&out, out_at, &mut io::stdout())?;
-        err_at += copy(&err, err_at, &mut io::stderr())?;
+        out_at += copy(&out, out_at, &mut stdout)?;
+        err_at += copy(&err, err_at, &mut stderr)?;
         if !follow || !running || !has_reader() {
             return Ok(0);
         }
