@@ -40,6 +40,10 @@ pub struct Manifest {
     /// the person who installs it: others are denied to it. Empty: any program.
     #[serde(default)]
     pub programs: Vec<String>,
+    /// Environment variables that it sets for those programs, shown beside them. A variable can
+    /// make a program run another one, so others are denied. Ignored if `programs` is empty.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub variables: Vec<String>,
     /// The oldest host version that it runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
@@ -85,6 +89,10 @@ pub struct Argument {
     /// `quorate set JOB NAME=VALUE` may change the value; `plan` is asked whether it makes sense.
     #[serde(default, skip_serializing_if = "is_default")]
     pub tunable: bool,
+    /// The value is a command line, whose first word `shell` may run besides the manifest's
+    /// `programs`. A default has to begin with one of those.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub program: bool,
     /// Names of arguments that can't be given beside this one.
     #[serde(default)]
     pub conflicts: Vec<String>,

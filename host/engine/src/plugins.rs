@@ -151,6 +151,8 @@ impl Plugins {
             own_name: &offer.source,
             capabilities: &capabilities,
             programs: &BTreeSet::new(),
+            variables: &BTreeSet::new(),
+            program_arguments: &BTreeSet::new(),
             signature: offer.signature.as_ref(),
             at: offer.at,
         };
@@ -213,6 +215,8 @@ impl Plugins {
             sha256: offer.sha256.clone(),
             capabilities: offer.capabilities(),
             programs: described.programs().iter().cloned().collect(),
+            variables: described.variables(),
+            program_arguments: described.program_arguments(),
             signer: offer.signer.as_ref().ok().cloned(),
             by: operator(),
             at: offer.at,
@@ -222,6 +226,8 @@ impl Plugins {
             own_name: described.name(),
             capabilities: &entry.capabilities,
             programs: &entry.programs,
+            variables: &entry.variables,
+            program_arguments: &entry.program_arguments,
             signature: offer.signature.as_ref(),
             at: entry.at,
         };

@@ -18,6 +18,10 @@ pub struct Asked<'a> {
     pub capabilities: &'a BTreeSet<String>,
     /// The programs that it has `shell` run; any where there is none.
     pub programs: &'a BTreeSet<String>,
+    /// The variables that it sets for those programs.
+    pub variables: &'a BTreeSet<String>,
+    /// The arguments in which the operator may name a further program.
+    pub program_arguments: &'a BTreeSet<String>,
     /// A signature that fits it.
     pub signature: Option<&'a Signature>,
     /// When it was installed: a signer has to have been allowed then.
@@ -31,6 +35,10 @@ pub struct Grant<'a> {
     pub capabilities: &'a BTreeSet<String>,
     /// Programs; any where there is none.
     pub programs: &'a BTreeSet<String>,
+    /// Variables for those programs.
+    pub variables: &'a BTreeSet<String>,
+    /// Arguments that name a further program.
+    pub program_arguments: &'a BTreeSet<String>,
 }
 
 /// Why something isn't allowed, and what says so.
@@ -78,8 +86,21 @@ impl Grant<'_> {
                 format!("{} wants {lacks}, which it wasn't granted", asked.name),
             );
         }
-        let any = self.programs.is_empty() || !asked.capabilities.contains("shell");
-        programs(asked, (!any).then_some(self.programs), &place)
+        if self.programs.is_empty() || !asked.capabilities.contains("shell") {
+            return Ok(());
+        }
+        programs(asked, Some(self.programs), &place)?;
+        variables(asked, self.variables, &place)?;
+        match asked.program_arguments.difference(self.program_arguments).next() {
+            None => Ok(()),
+            Some(lacks) => place.denies(
+                "program-arguments",
+                format!(
+                    "{} runs the program in its argument {lacks}, which it wasn't granted",
+                    asked.name
+                ),
+            ),
+        }
     }
 }
 
@@ -152,9 +173,19 @@ impl Rule {
             place.denies("plugins", what)?;
         }
         self.decide_outside(asked, place)?;
-        match asked.capabilities.contains("shell") {
-            true => programs(asked, self.programs.as_ref(), place),
-            false => Ok(()),
+        if !asked.capabilities.contains("shell") {
+            return Ok(());
+        }
+        programs(asked, self.programs.as_ref(), place)?;
+        match (&self.variables, &self.programs) {
+            (None, None) => Ok(()),
+            (Some(_), None) if asked.programs.is_empty() => {
+                let what = format!("{name} may set any variable, since it declares no programs");
+                place.denies("variables", what)
+            }
+            (Some(allowed), _) => variables(asked, allowed, place),
+            // A variable can make an allowed program run another.
+            (None, Some(_)) => variables(asked, &BTreeSet::new(), place),
         }
     }
 
@@ -217,5 +248,20 @@ fn programs(
     match asked.programs.difference(allowed).next() {
         None => Ok(()),
         Some(cut) => place.denies("programs", format!("{name} runs {cut}, which isn't allowed")),
+    }
+}
+
+/// Checks that all variables are among the allowed ones.
+fn variables(
+    asked: &Asked<'_>,
+    allowed: &BTreeSet<String>,
+    place: &Place<'_>,
+) -> Result<(), Denied> {
+    match asked.variables.difference(allowed).next() {
+        None => Ok(()),
+        Some(cut) => {
+            let what = format!("{} sets the variable {cut}, which isn't allowed", asked.name);
+            place.denies("variables", what)
+        }
     }
 }

@@ -3,6 +3,8 @@ use crate::{Asked, Grant, PluginError, Policies};
 use std::{collections::BTreeSet, fs, path::Path};
 use tempfile::TempDir;
 
+static NONE: BTreeSet<String> = BTreeSet::new();
+
 fn words(text: &str) -> BTreeSet<String> {
     text.split_whitespace().map(str::to_owned).collect()
 }
@@ -76,6 +78,8 @@ fn each_policy_cuts_what_the_others_leave() {
             own_name: "clear",
             capabilities: &capabilities,
             programs: &programs,
+            variables: &NONE,
+            program_arguments: &NONE,
             signature: None,
             at: 0,
         };
@@ -103,7 +107,16 @@ fn another_name_here_escapes_no_policy() {
     ] {
         let none = BTreeSet::new();
         let (capabilities, programs) = (&none, &none);
-        let asked = Asked { name, own_name, capabilities, programs, signature: None, at: 0 };
+        let asked = Asked {
+            name,
+            own_name,
+            capabilities,
+            programs,
+            variables: &NONE,
+            program_arguments: &NONE,
+            signature: None,
+            at: 0,
+        };
         let told = policies(&[text]).unwrap().decide(&asked, Some("prod"));
         let key = told.err().map(|why| why.key).unwrap_or_default();
         assert_eq!(key, denied, "{asked:?} {text}");
@@ -128,10 +141,17 @@ fn what_was_granted_covers_all_or_nothing() {
             own_name: "clear",
             capabilities,
             programs,
+            variables: &NONE,
+            program_arguments: &NONE,
             signature: None,
             at: 0,
         };
-        let grant = Grant { capabilities: granted, programs: granted_programs };
+        let grant = Grant {
+            capabilities: granted,
+            programs: granted_programs,
+            variables: &NONE,
+            program_arguments: &NONE,
+        };
         let told = grant.covers(&asked).err().map(|why| why.to_string()).unwrap_or_default();
         assert!(told.contains(lacks) && told.is_empty() == lacks.is_empty(), "{told} {lacks}");
     }
@@ -167,6 +187,8 @@ fn where_signatures_are_wanted_there_has_to_be_one() {
         own_name: "clear",
         capabilities: &none,
         programs: &none,
+        variables: &NONE,
+        program_arguments: &NONE,
         signature: None,
         at: 0,
     };
@@ -182,4 +204,40 @@ fn where_signatures_are_wanted_there_has_to_be_one() {
     assert_eq!(decide(text, Some("test")), Ok(()));
     let why = decide(text, Some("prod")).unwrap_err();
     assert_eq!(why.key, "cluster.\"prod\".require-signature");
+}
+
+#[test]
+fn variables_and_program_arguments_need_permission() {
+    let [capabilities, programs, variables, program_arguments] =
+        &["shell", "rm", "PATH", "tool"].map(words);
+    let (name, signature) = ("clear", None);
+    let asked = Asked {
+        name,
+        own_name: name,
+        capabilities,
+        programs,
+        variables,
+        program_arguments,
+        signature,
+        at: 0,
+    };
+    let key =
+        |decided: Result<(), crate::Denied>| decided.err().map(|why| why.key).unwrap_or_default();
+    for (text, denied) in [
+        ("", ""),
+        ("programs = [\"rm\"]", "variables"),
+        ("programs = [\"rm\"]\nvariables = [\"PATH\"]", ""),
+        ("variables = [\"DAYS\"]", "variables"),
+        ("[cluster.prod]\nvariables = []", "cluster.\"prod\".variables"),
+    ] {
+        assert_eq!(key(policies(&[text]).unwrap().decide(&asked, Some("prod"))), denied, "{text}");
+    }
+    let any = Asked { programs: &NONE, variables: &NONE, ..asked };
+    assert_eq!(key(policies(&["variables = []"]).unwrap().decide(&any, None)), "variables");
+
+    let all = Grant { capabilities, programs, variables, program_arguments };
+    assert_eq!(key(all.covers(&asked)), "");
+    assert_eq!(key(Grant { variables: &NONE, ..all }.covers(&asked)), "plugin.clear.variables");
+    let lacking = Grant { program_arguments: &NONE, ..all };
+    assert_eq!(key(lacking.covers(&asked)), "plugin.clear.program-arguments");
 }

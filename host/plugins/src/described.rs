@@ -3,6 +3,7 @@ use quorate_contract::{Manifest, StrategyManifest};
 use quorate_ports::ComponentKind;
 use serde::Deserialize;
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 /// The manifest of a command or a strategy.
 #[derive(Clone, Debug, PartialEq)]
@@ -65,6 +66,25 @@ impl Described {
         match self {
             Self::Command(manifest) => &manifest.programs,
             Self::Strategy(_) => &[],
+        }
+    }
+
+    /// Returns the variables that it sets for its programs.
+    pub fn variables(&self) -> BTreeSet<String> {
+        self.with_programs().iter().flat_map(|manifest| &manifest.variables).cloned().collect()
+    }
+
+    /// Returns the names of the arguments in which the operator may name a further program.
+    pub fn program_arguments(&self) -> BTreeSet<String> {
+        let arguments = self.with_programs().into_iter().flat_map(|manifest| &manifest.arguments);
+        arguments.filter(|argument| argument.program).map(|it| it.name.clone()).collect()
+    }
+
+    /// Returns the manifest of a command that is held to a list of programs; otherwise `None`.
+    fn with_programs(&self) -> Option<&Manifest> {
+        match self {
+            Self::Command(manifest) => (!manifest.programs.is_empty()).then_some(manifest),
+            Self::Strategy(_) => None,
         }
     }
 }

@@ -10,7 +10,7 @@ const SHELL: &str = "shell";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Growth {
     /// The capabilities that have to be granted, by name: those that it wasn't, and `shell` where
-    /// it runs further programs.
+    /// it runs further programs, sets further variables, or takes a program in a further argument.
     pub capabilities: BTreeSet<String>,
     /// Why, a phrase for people each.
     pub wants: Vec<String>,
@@ -49,6 +49,12 @@ pub fn growth(old: Side<'_>, new: Side<'_>) -> Growth {
                     .map(|program| format!("it runs {program}, which it didn't")),
             ),
         }
+        let variables = new_entry.variables.difference(&old_entry.variables);
+        wants.extend(variables.map(|name| format!("it sets the variable {name}, which it didn't")));
+        let arguments = new_entry.program_arguments.difference(&old_entry.program_arguments);
+        wants.extend(arguments.map(|name| {
+            format!("it runs the program that you name in its argument {name}, which it didn't")
+        }));
         if wants.len() > before {
             capabilities.insert(SHELL.to_owned());
         }
@@ -128,6 +134,8 @@ mod tests {
             sha256: Digest::of(b""),
             capabilities: words(capabilities),
             programs: words(programs),
+            variables: BTreeSet::new(),
+            program_arguments: BTreeSet::new(),
             signer: Some(signer.to_owned()).filter(|signer| !signer.is_empty()),
             by: String::new(),
             at: 0,
@@ -166,6 +174,21 @@ mod tests {
             assert!(told.contains(grown) && told.is_empty() == grown.is_empty(), "{new:?}: {told}");
         }
     }
+
+    #[test]
+    fn new_variables_and_program_arguments_need_shell_again() {
+        let old = plugin(["shell", "rm", "none", "", "clear"]);
+        let (mut sets, mut takes) = (old.clone(), old.clone());
+        sets.0.variables.insert("PATH".into());
+        takes.0.program_arguments.insert("tool".into());
+        for (new, told) in [(sets, "the variable PATH"), (takes, "its argument tool")] {
+            let grown = growth(side(&old), side(&new));
+            assert!(grown.capabilities.contains(SHELL) && grown.wants[0].contains(told));
+            assert_eq!(growth(side(&new), side(&new)), Growth::default());
+            assert_eq!(growth(side(&new), side(&old)), Growth::default());
+        }
+    }
+
     #[test]
     fn what_isnt_known_of_the_old_one_is_asked_about_and_so_is_its_key() {
         let both = plugin(["shell", "rm", "none", "", "clear"]);

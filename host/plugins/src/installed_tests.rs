@@ -25,6 +25,8 @@ fn entry(bytes: &[u8]) -> Entry {
         sha256: Digest::of(bytes),
         capabilities: BTreeSet::from(["shell".to_owned()]),
         programs: BTreeSet::new(),
+        variables: BTreeSet::new(),
+        program_arguments: BTreeSet::new(),
         signer: None,
         by: "anna@bastion".into(),
         at: 1_000,

@@ -36,6 +36,12 @@ pub struct Entry {
     /// The programs that `shell` may run for it; any where there is none.
     #[serde(default)]
     pub programs: BTreeSet<String>,
+    /// The variables that it may set for those programs.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub variables: BTreeSet<String>,
+    /// The arguments in which the operator may name a further program.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub program_arguments: BTreeSet<String>,
     /// Who signed it, as a file of signers calls them; only shown. What a policy wants signed has
     /// its signature checked whenever it is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -33,6 +33,8 @@ pub(crate) struct Policy {
 pub(crate) struct Rule {
     pub(crate) capabilities: Option<BTreeSet<String>>,
     pub(crate) programs: Option<BTreeSet<String>>,
+    /// `None` allows no variable if `programs` is set, and any otherwise.
+    pub(crate) variables: Option<BTreeSet<String>>,
     pub(crate) plugins: Option<BTreeSet<String>>,
     /// Whether one of the signers has to have signed it.
     pub(crate) require_signature: bool,
@@ -45,6 +47,7 @@ pub(crate) struct Rule {
 struct PolicyText {
     capabilities: Option<BTreeSet<String>>,
     programs: Option<BTreeSet<String>>,
+    variables: Option<BTreeSet<String>>,
     plugins: Option<BTreeSet<String>>,
     #[serde(default)]
     require_signature: bool,
@@ -61,6 +64,7 @@ struct PolicyText {
 struct RuleText {
     capabilities: Option<BTreeSet<String>>,
     programs: Option<BTreeSet<String>>,
+    variables: Option<BTreeSet<String>>,
     plugins: Option<BTreeSet<String>>,
     #[serde(default)]
     require_signature: bool,
@@ -126,6 +130,7 @@ impl Policy {
         let all = RuleText {
             capabilities: file.capabilities,
             programs: file.programs,
+            variables: file.variables,
             plugins: file.plugins,
             require_signature: file.require_signature,
             allowed_signers: signers.clone(),
@@ -153,10 +158,11 @@ impl RuleText {
         // A relative path begins beside the policy.
         let directory = path.parent().unwrap_or(Path::new("/"));
         let signers = signers.map(|signers| AllowedSigners::read(&directory.join(signers)));
-        let Self { capabilities, programs, plugins, require_signature, .. } = self;
+        let Self { capabilities, programs, variables, plugins, require_signature, .. } = self;
         Ok(Rule {
             capabilities,
             programs,
+            variables,
             plugins,
             require_signature,
             signers: signers.transpose()?,

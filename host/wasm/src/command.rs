@@ -5,14 +5,14 @@ use crate::{
     ended::{self, printable},
     limits::Limits,
     manifest::{self, Described as _},
+    permissions::Permissions,
     state::{self, Purpose, State},
     ticker::Ticking,
     v0_1::{self, CommandPlugin, Refused},
 };
 use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
 use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
-use serde_json::Value;
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 use wasmtime::{Engine, Store};
 
 /// More characters of what a guest says about its end aren't kept.
@@ -26,6 +26,7 @@ pub struct Command {
     limits: Limits,
     instance_bytes: u64,
     capabilities: Vec<Capability>,
+    permissions: Permissions,
     pub(crate) manifest: Manifest,
     pub(crate) digest: String,
     pub(crate) cache: CacheUse,
@@ -37,6 +38,7 @@ impl Command {
         engine: &Engine,
         compiled: &Compiled<Manifest>,
         limits: Limits,
+        permissions: Permissions,
         name: &str,
     ) -> Result<Self, CommandError> {
         let kind = Manifest::KIND;
@@ -62,6 +64,7 @@ impl Command {
             limits,
             instance_bytes,
             capabilities: imports.capabilities(),
+            permissions,
             manifest,
             digest: compiled.digest.clone(),
             cache: CacheUse::None,
@@ -103,7 +106,7 @@ impl Command {
 
     async fn ran(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> Outcome {
         let RunInput { seed, now_ms, node, context } = input;
-        let programs = programs(&self.manifest, &context.arguments).into();
+        let rules = self.permissions.rules(&self.manifest, &context.arguments);
         let documents = serde_json::to_string(&node)
             .and_then(|node| Ok((node, serde_json::to_string(&context)?)));
         let (node, context) = match documents {
@@ -113,7 +116,7 @@ impl Command {
                 return Outcome::Failed { code: "plugin".into(), message };
             }
         };
-        let purpose = Purpose::Run { seed, now_ms, programs, calls };
+        let purpose = Purpose::Run { seed, now_ms, rules, calls };
         let mut store = self.store(purpose);
         let end = self.plugin.run(&mut store, &node, &context).await;
         store.data().log.finish();
@@ -171,56 +174,5 @@ fn outcome(text: &str) -> Outcome {
             let message = format!("its run ended with what is no outcome: {error}");
             Outcome::Failed { code: "plugin".into(), message: printable(&message, MESSAGE_CHARS) }
         }
-    }
-}
-
-/// The programs that a component may run through `shell`: those that its manifest names, and those
-/// that the operator does, at the beginning of an argument. None: all.
-fn programs(manifest: &Manifest, arguments: &BTreeMap<String, Value>) -> Vec<String> {
-    if manifest.programs.is_empty() {
-        return Vec::new();
-    }
-    // A default is the component's word, and not the operator's.
-    let is_default = |name: &str, value: &Value| {
-        let argument = manifest.arguments.iter().find(|argument| argument.name == name);
-        argument.and_then(|argument| argument.default.as_deref()).is_some_and(|it| value == it)
-    };
-    let given = arguments.iter().filter(|(name, value)| !is_default(name, value));
-    let given = given.filter_map(|(_, value)| match value {
-        Value::String(line) => Some(first_word(line).to_owned()),
-        Value::Array(words) => Some(words.first()?.as_str()?.to_owned()),
-        _ => None,
-    });
-    manifest.programs.iter().cloned().chain(given).collect()
-}
-
-fn first_word(line: &str) -> &str {
-    let line = line.trim_start();
-    let quoted =
-        ['\'', '"'].into_iter().find_map(|quote| line.strip_prefix(quote)?.split(quote).next());
-    quoted.unwrap_or_else(|| line.split_whitespace().next().unwrap_or_default())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn a_component_runs_what_its_manifest_or_the_operator_names() {
-        let arguments: BTreeMap<String, Value> = serde_json::from_value(json!({
-            "service": "systemctl {} cassandra", "tool": " '/opt/my tool' x", "n": 3,
-            "argv": ["echo", "rm"], "hidden": "bash",
-        }))
-        .unwrap();
-        let mut manifest: Manifest = serde_json::from_value(json!({
-            "name": "a", "version": "1.0.0", "summary": "s", "impact": "none",
-            "arguments": [{"name": "hidden", "kind": "text", "help": "h", "default": "bash"}],
-        }))
-        .unwrap();
-        assert_eq!(programs(&manifest, &arguments), [""; 0]);
-        manifest.programs = vec!["sync".into()];
-        let all = programs(&manifest, &arguments);
-        assert_eq!(all, ["sync", "echo", "systemctl", "/opt/my tool"]);
     }
 }

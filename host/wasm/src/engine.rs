@@ -8,6 +8,7 @@ use crate::{
     instance_size::instance_bytes,
     limits::Limits,
     manifest::Described,
+    permissions::Permissions,
     settings::config,
     strategy::Strategy,
     ticker,
@@ -81,9 +82,22 @@ impl Engine {
         name: &str,
         bytes: impl Into<Vec<u8>>,
     ) -> Result<Arc<Command>, CommandError> {
+        self.load_with(name, bytes, Permissions::default()).await
+    }
+
+    /// Loads a command that may do more than its manifest says.
+    ///
+    /// # Errors
+    /// As [`Engine::load`].
+    pub async fn load_with(
+        &self,
+        name: &str,
+        bytes: impl Into<Vec<u8>>,
+        permissions: Permissions,
+    ) -> Result<Arc<Command>, CommandError> {
         let compiled = self.open(name, bytes.into()).await?;
         let (engine, limits) = (&self.shared.engine, self.shared.limits);
-        let mut command = Command::new(engine, &compiled, limits, name).await?;
+        let mut command = Command::new(engine, &compiled, limits, permissions, name).await?;
         command.cache = self.keep(compiled, &command.manifest).await;
         Ok(Arc::new(command))
     }

@@ -10,6 +10,7 @@
 //! - [`Command`] is a loaded one. Every run has an instance of its own, which is gone at the run's
 //!   end or when its future is dropped.
 //! - [`Strategy`] is the same for a strategy: it is linked to `log` and nothing else.
+//! - [`Permissions`] say which programs, variables and nodetool words a command may use.
 //! - [`Limits`] end a guest that takes too much. They trap: the guest can't see one coming.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -26,6 +27,7 @@ mod instance_size;
 mod limits;
 mod log;
 mod manifest;
+mod permissions;
 mod random;
 mod settings;
 mod state;
@@ -42,4 +44,5 @@ pub use compile::{Compiler, compile};
 pub use engine::{Engine, EngineError, EngineOptions};
 pub use inspect::{Inspected, inspect};
 pub use limits::Limits;
+pub use permissions::{Permissions, program_of};
 pub use strategy::Strategy;

@@ -2,7 +2,9 @@
 use crate::{
     ended,
     limits::{Breach, Limits},
+    permissions::first_word,
     ticker::Ticking,
+    v0_1::convert::is_variable_name,
 };
 use quorate_contract::{Argument, ArgumentKind, Manifest, StrategyManifest, wishes};
 use quorate_ports::ComponentKind;
@@ -82,9 +84,30 @@ impl Described for Manifest {
         for text in self.programs.iter().chain(&self.strategy).chain(&self.lighter_stages) {
             printable(text)?;
         }
+        if let Some(name) = self.variables.iter().find(|name| !is_variable_name(name)) {
+            return Err(format!("'{}' can't be the name of a variable", shown(name)));
+        }
         check_host(self.minimum_host.as_deref())?;
-        check_arguments(&self.arguments)
+        check_arguments(&self.arguments)?;
+        self.arguments.iter().try_for_each(|argument| check_default(argument, &self.programs))
     }
+}
+
+/// Refuses a default that would add a program: a default is the component's word, not the
+/// operator's.
+fn check_default(argument: &Argument, programs: &[String]) -> Result<(), String> {
+    let Some(default) = argument.default.as_deref().filter(|_| argument.program) else {
+        return Ok(());
+    };
+    let program = if argument.repeated { default } else { first_word(default) };
+    if program.is_empty() || programs.is_empty() || programs.iter().any(|known| known == program) {
+        return Ok(());
+    }
+    Err(format!(
+        "the default of the argument '{}' runs '{}', which `programs` has to name",
+        argument.name,
+        shown(program)
+    ))
 }
 
 impl Described for StrategyManifest {
@@ -175,6 +198,10 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     if argument.tunable && (!is_plain || argument.repeated || argument.trailing) {
         return Err("is tunable, which only a single text, number or duration can be".into());
     }
+    // Policies see a job's programs before it runs, and `quorate set` would change them later.
+    if argument.program && (argument.kind != ArgumentKind::Text || argument.tunable) {
+        return Err("is a program, which only a text that isn't tunable can be".into());
+    }
     if argument.secret {
         // A job's journal holds what it was given.
         return Err("is secret, and this version can't keep a secret".into());
@@ -248,6 +275,7 @@ mod tests {
     #[test]
     fn a_manifest_is_read() {
         assert_eq!(with(json!({})).unwrap().arguments.len(), 2);
+        assert!(with(json!({"programs": ["ls"], "a.program": true, "a.default": "ls -l"})).is_ok());
         assert!(with(json!({"minimum-host": env!("CARGO_PKG_VERSION")})).is_ok());
         assert!(
             with(json!({"a.trailing": true, "a.repeated": true, "a.conflicts": ["b"]})).is_ok()
@@ -279,6 +307,15 @@ mod tests {
             (json!({"a.required": true, "a.default": "x"}), "required and has a default"),
             (json!({"a.default": "\u{1b}[2J"}), "can't be printed"),
             (json!({"a.secret": true}), "is secret"),
+            (json!({"variables": ["A, B"]}), "name of a variable"),
+            (json!({"a.program": true, "a.tunable": true}), "is a program"),
+            (json!({"a.program": true, "a.kind": "file"}), "is a program"),
+            (json!({"programs": ["ls"], "a.program": true, "a.default": "sh -c"}), "runs 'sh'"),
+            (
+                json!({"programs": ["ls"], "a.program": true, "a.default": "ls x/sh",
+                    "a.repeated": true}),
+                "runs 'ls x/sh'",
+            ),
             (json!({"a.kind": "file", "a.default": "/etc/passwd"}), "is a file"),
             (json!({"a.conflicts": ["c"]}), "no other argument"),
         ] {

@@ -3,6 +3,7 @@ use crate::{
     ended::{self, Ended},
     limits::{Breach, Limits},
     log::GuestLog,
+    permissions::Rules,
     random::SplitMix64,
     ticker::TICK_MS,
     wasi,
@@ -37,9 +38,8 @@ const REPEATED: u64 = 10;
 pub(crate) enum Purpose {
     /// An export that may ask for nothing: `describe`, `plan` or `propose`.
     Sandbox(&'static str),
-    /// A run on a node.
-    /// `programs`: those that it may run through `shell`; none: all.
-    Run { seed: u64, now_ms: u64, programs: Arc<[String]>, calls: Arc<dyn HostCalls> },
+    /// A run on a node. A bundled command has no `rules`.
+    Run { seed: u64, now_ms: u64, rules: Option<Rules>, calls: Arc<dyn HostCalls> },
 }
 
 /// The data of a guest's store.
@@ -175,11 +175,13 @@ impl State {
         self.log.with_last_words(ended::describe(error, "it", &self.limits).1)
     }
 
-    /// The programs that the guest may run through `shell`; none: all.
-    pub(crate) fn programs(&self) -> &[String] {
+    /// Returns the rules that the guest's next action has to pass; `None` if there are none.
+    pub(crate) fn rules(&self) -> Option<&Rules> {
         match &self.purpose {
-            Purpose::Run { programs, .. } => programs,
-            Purpose::Sandbox(_) => &[],
+            // A replay may only repeat the journalled actions. They passed the rules of their
+            // time, and denying one now would leave its node in the middle of the command.
+            Purpose::Run { rules, calls, .. } => rules.as_ref().filter(|_| !calls.is_repeating()),
+            Purpose::Sandbox(_) => None,
         }
     }
 

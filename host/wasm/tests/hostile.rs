@@ -5,7 +5,7 @@ mod support;
 
 use quorate_contract::PlanContext;
 use quorate_ports::{CommandHost, Outcome};
-use quorate_wasm::{Engine, Limits, inspect};
+use quorate_wasm::{Engine, Limits, Permissions, inspect};
 use serde_json::json;
 use std::sync::atomic::Ordering;
 use support::{Fake, engine, hostile, input, load, made, plain, run};
@@ -162,6 +162,55 @@ async fn requests_that_make_no_sense_are_answered() {
         assert!(line.contains("invalid") && line.contains(what), "{line}");
     }
     assert_eq!(lines.len(), 5, "{lines:?}");
+}
+
+/// The arguments of `widens`: its own default, a word of the operator's, and a tuned value.
+fn widening() -> quorate_ports::RunInput {
+    input("UN", json!({"list": ["sh"], "mode": "bash", "speed": "dash"}))
+}
+
+#[tokio::test]
+async fn arguments_variables_and_nodetool_words_widen_no_grant() {
+    let engine = engine(Limits::default());
+    let (command, calls) = (load(&engine, "widens").await, Fake::new());
+    assert_eq!(run(&command, widening(), &calls).await, Outcome::Done("tried".into()));
+    let granted = [r#"shell ["ldd", "--version"] lost=Fail"#, r#"nodetool ["status"] lost=Fail"#];
+    assert_eq!(calls.calls(), granted);
+    let denials = Vec::from_iter(calls.lines().into_iter().filter(|line| line.contains("denied")));
+    let shell = ["sh", "bash", "dash", "BASH_ENV", "PATH", "LD_PRELOAD", "LANG"];
+    let grants = shell.map(|name| format!("`shell` for {name},"));
+    let grants = Vec::from_iter(grants.iter().map(String::as_str).chain(["`script`"; 10]));
+    assert_eq!(denials.len(), grants.len(), "{denials:?}");
+    for (denial, grant) in denials.iter().zip(grants) {
+        assert!(denial.contains(&format!("needs the grant {grant}")), "{denial}");
+    }
+
+    // A replay repeats what an earlier release allowed; the journal decides whether it fits.
+    let replay = Fake::new();
+    replay.repeats.store(true, Ordering::SeqCst);
+    run(&command, widening(), &replay).await;
+    assert_eq!(replay.calls().len(), denials.len() + granted.len());
+}
+
+#[tokio::test]
+async fn operator_may_grant_more_than_the_manifest() {
+    let (programs, variables) = (["bash".into()].into(), ["PATH".into()].into());
+    let (engine, calls) = (engine(Limits::default()), Fake::new());
+    let permissions = Permissions::Plugin { programs, variables };
+    let command = engine.load_with("widens", hostile("widens"), permissions).await.unwrap();
+    run(&command, widening(), &calls).await;
+    let calls = calls.calls();
+    assert!(
+        calls[0].contains("bash") && calls[1].contains("PATH") && calls.len() == 4,
+        "{calls:?}"
+    );
+}
+
+#[tokio::test]
+async fn default_of_a_program_argument_must_be_declared() {
+    let loaded = engine(limits()).load("widens", hostile("widens_by_default")).await;
+    let why = loaded.err().unwrap().message;
+    assert!(why.contains("runs 'sh', which `programs` has to name"), "{why}");
 }
 
 #[tokio::test]

@@ -19,6 +19,7 @@ type Argument struct {
 	Trailing  bool     `json:"trailing,omitempty"`  // taken without `--NAME`, with all that follows `--`
 	Secret    bool     `json:"secret,omitempty"`    // never in a log, a journal, an event or an error
 	Conflicts []string `json:"conflicts,omitempty"` // arguments that can't be given beside it
+	Program   bool     `json:"program,omitempty"`   // a command line, whose first word Shell may run
 }
 
 // Manifest is what a command says of itself.
@@ -37,6 +38,8 @@ type Manifest struct {
 	MinimumHost     string   `json:"minimum-host,omitempty"`
 	// Names of the stages that may have less than the impact.
 	LighterStages []string `json:"lighter-stages,omitempty"`
+	// Environment variables that it sets for its Programs.
+	Variables []string `json:"variables,omitempty"`
 	// Plan gives the stages; nil is one stage over all targets.
 	Plan func(Args, PlanContext) ([]Stage, error) `json:"-"`
 }

@@ -238,6 +238,13 @@ func TestTheLastLineComesFromTheTailWhereThereIsOne(t *testing.T) {
 	}
 }
 
+func TestManifestNamesVariablesAndProgramArguments(t *testing.T) {
+	described, _ := json.Marshal(Manifest{Variables: []string{"V"}, Arguments: []Argument{{Program: true}}})
+	if !strings.Contains(string(described), `"variables":["V"]`) || !strings.Contains(string(described), `"program":true`) {
+		t.Error(string(described))
+	}
+}
+
 func TestAPlanGivesStages(t *testing.T) {
 	defer func() { exported.manifest, exported.plan, exported.run = nil, nil, nil }()
 	plan := func(_ Args, given PlanContext) ([]Stage, error) { return []Stage{{"name": given.Cluster}}, nil }

@@ -35,6 +35,8 @@ export interface Argument {
   secret?: boolean;
   /** Names of arguments that can't be given beside this one. */
   conflicts?: string[];
+  /** The value is a command line, whose first word `shell` may run. */
+  program?: boolean;
 }
 
 /** What a strategy says of itself. */
@@ -65,6 +67,8 @@ export interface Manifest extends Omit<StrategyManifest, 'dynamic'> {
   gates?: string[];
   /** Programs that `shell` may run; none: any. */
   programs?: string[];
+  /** Environment variables that it sets for those programs. */
+  variables?: string[];
 }
 
 /** One pass over nodes, with the members of the contract's `Stage` in camel case: `noWayBack`. */

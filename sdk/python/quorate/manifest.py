@@ -88,8 +88,10 @@ def argument(
     trailing: bool = False,
     secret: bool = False,
     conflicts: Sequence[str] = (),
+    program: bool = False,
 ) -> dict[str, Any]:
-    """One argument, given as `--NAME`. The default is text, as it would be typed."""
+    """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
+    `program` is a command line, whose first word `shell` may run."""
     _check_name("argument", name)
     _check_word(f"the kind of the argument {name}", kind, ArgumentKind)
     return as_document(
@@ -102,6 +104,7 @@ def argument(
         trailing=trailing,
         secret=secret,
         conflicts=_list(conflicts),
+        program=program or None,
     )
 
 
@@ -138,6 +141,7 @@ def command(
     check: Callable[[Args], None] | None = None,
     plan: Plan | None = None,
     lighter_stages: Sequence[str] = (),
+    variables: Sequence[str] = (),
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -148,6 +152,7 @@ def command(
     Programs are what `shell` may run; none: any. `check` refuses arguments, with a `Failure`, while
     nothing is touched yet. `plan` gets the arguments and the contract's `PlanContext`, and gives
     stages as the contract writes them; `lighter_stages` names those with less than the impact.
+    `variables` names the environment variables that it sets for its programs.
     """
     _check_name("command", name)
     _check_word("impact", impact, Impact)
@@ -163,6 +168,7 @@ def command(
         lighter_stages=_list(lighter_stages) or None,
         gates=_list(gates),
         programs=_list(programs),
+        variables=_list(variables) or None,
         minimum_host=minimum_host,
     )
     return lambda run: _export(Exported(manifest, run, check, plan))

@@ -287,6 +287,17 @@ class Answers(unittest.TestCase):
             self.run_of(function)
         return raised.exception.value
 
+    def test_manifest_names_variables_and_program_arguments(self) -> None:
+        tool = manifest.argument("tool", "text", "h", program=True)
+        with mock.patch.object(manifest, "exported", None):
+            command(
+                name="a", version="1", summary="s", impact="none", arguments=[tool], variables=["V"]
+            )(lambda node, args: Done(""))
+            described = json.loads(self.component.CommandPlugin().describe())
+        self.assertEqual(described["variables"], ["V"])
+        self.assertIs(described["arguments"][0]["program"], True)
+        self.assertNotIn("program", manifest.argument("mode", "text", "h"))
+
     def test_a_plan_gives_stages(self) -> None:
         plan = lambda _, context: [{"name": context["cluster"], "once": not context["nodes"]}]
         with mock.patch.object(manifest, "exported", None):

@@ -34,6 +34,7 @@ use std::time::Duration;
 /// `#[argument(file)]` has the host read a file, whose text is the value; `#[argument(trailing)]`
 /// takes all that follows `--`. `quorate set` may change an `#[argument(tunable)]`, whose newest
 /// value [`Node::tuned`](crate::Node::tuned) gives. An [`Upload`] is a file to put on nodes.
+/// `#[argument(program)]` is a command line, whose first word `shell` may run.
 pub trait Arguments: Sized {
     /// For the manifest.
     fn describe() -> Vec<Argument>;
@@ -165,7 +166,7 @@ mod tests {
         #[argument(file)]
         list: Option<String>,
         /// Words.
-        #[argument(trailing)]
+        #[argument(trailing, program)]
         words: Vec<String>,
         /// A jar.
         jar: Option<Upload>,
@@ -193,6 +194,7 @@ mod tests {
             Argument {
                 repeated: true,
                 trailing: true,
+                program: true,
                 ..plain("words", ArgumentKind::Text, "Words")
             },
             plain("jar", ArgumentKind::Upload, "A jar"),

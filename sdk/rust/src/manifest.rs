@@ -15,6 +15,7 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         lighter_stages: Vec::new(),
         gates: Vec::new(),
         programs: Vec::new(),
+        variables: Vec::new(),
         minimum_host: None,
     }
 }
@@ -44,6 +45,7 @@ pub fn argument(name: &str, kind: ArgumentKind, help: &str) -> Argument {
         trailing: false,
         secret: false,
         tunable: false,
+        program: false,
         conflicts: Vec::new(),
     }
 }

@@ -1,11 +1,14 @@
 //! Whether the plugins that a job began with may still be used.
-use super::usable::{Usable, decide, script_is_allowed};
+use super::usable::{Usable, decide, script_is_allowed, with_additions};
 use crate::{Components, Error, Session, bundled};
 use quorate_journal::{Granted, JobView};
 use quorate_plugins::{Asked, Entry, Installed, Signature};
-use quorate_ports::ComponentKind;
+use quorate_ports::{CommandHost, ComponentKind};
 use quorate_runner::TakeUp;
 use quorate_scripts::is_script;
+use quorate_wasm::Permissions;
+use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// A plugin that may not be used any more begins on no node. One in the middle of its command,
 /// which may be stopped, goes on all the same.
@@ -43,13 +46,56 @@ impl Components {
         for (name, digest, kind) in [command].into_iter().chain(strategy) {
             // What comes with quorate was granted nothing, and no script was.
             match view.granted.iter().find(|granted| granted.digest == *digest) {
-                Some(granted) => self.is_still_allowed((name, kind), granted, cluster)?,
+                Some(granted) => {
+                    let arguments = &created.command.arguments;
+                    self.is_still_allowed((name, kind), granted, cluster, arguments)?;
+                }
                 None if self.came_with_quorate(name, kind, digest) => {}
                 // Also where it isn't kept any more, and will be made of the script again.
                 None => script_is_allowed(&self.home, name, Some(cluster))?,
             }
         }
         Ok(())
+    }
+
+    /// Checks the programs that a new job's arguments name, if its command is a plugin.
+    ///
+    /// # Errors
+    /// A policy or the plugin's grant doesn't allow one of them.
+    pub(crate) fn check_named_programs(
+        &self,
+        command: &dyn CommandHost,
+        arguments: &BTreeMap<String, Value>,
+        cluster: &str,
+    ) -> Result<(), Error> {
+        let (name, kind) = (&command.manifest().name, ComponentKind::Command);
+        if bundled::is_reserved(name, kind) {
+            return Ok(());
+        }
+        let plugin = Usable::find(&self.home, name, kind)?;
+        plugin.map_or(Ok(()), |plugin| plugin.is_allowed_with(Some(cluster), arguments))
+    }
+
+    /// Returns what the actions of a job's command may do when the job continues.
+    ///
+    /// # Errors
+    /// `plugins.lock` can't be read.
+    pub(crate) fn permissions_of(&self, view: &JobView) -> Result<Permissions, Error> {
+        let (name, digest) = (&view.created.command.name, &view.created.command.digest);
+        let Some(granted) = view.granted.iter().find(|granted| granted.digest == *digest) else {
+            return Ok(match self.came_with_quorate(name, ComponentKind::Command, digest) {
+                true => Permissions::Bundled,
+                false => Permissions::default(),
+            });
+        };
+        // Interrupted runs go on even if the plugin is forbidden now, but gain nothing new.
+        let entry = match self.may_go_on(view) {
+            Ok(()) => self.entry_of(name, granted)?,
+            Err(_) => None,
+        };
+        let (programs, variables) =
+            with_additions(&granted.programs, &granted.variables, entry.as_ref());
+        Ok(Permissions::Plugin { programs, variables })
     }
 
     /// Whether a job's component that was granted nothing came with quorate, and isn't a user's
@@ -71,11 +117,13 @@ impl Components {
         (name, kind): (&str, ComponentKind),
         granted: &Granted,
         cluster: &str,
+        arguments: &BTreeMap<String, Value>,
     ) -> Result<(), Error> {
         let Ok(Some(bytes)) = self.pinned.read(&granted.digest) else {
             // The installed one takes its place, where it is the same.
             let plugin = Usable::find(&self.home, name, kind)?;
-            return plugin.map_or(Ok(()), |plugin| plugin.is_allowed(Some(cluster)));
+            return plugin
+                .map_or(Ok(()), |plugin| plugin.is_allowed_with(Some(cluster), arguments));
         };
         let signature = granted.signature.as_ref().map(|text| Signature::read(text, &bytes));
         let signature = signature.transpose().map_err(|why| {
@@ -86,12 +134,19 @@ impl Components {
             own_name: &granted.own_name,
             capabilities: &granted.capabilities,
             programs: &granted.programs,
+            variables: &granted.variables,
+            program_arguments: &granted.program_arguments,
             signature: signature.as_ref(),
             at: granted.at,
         };
+        let entry = self.entry_of(name, granted)?;
+        decide(&self.home, &asked, entry.as_ref(), Some(cluster), arguments)
+    }
+
+    /// Returns the entry in `plugins.lock` if the job's very component is installed.
+    fn entry_of(&self, name: &str, granted: &Granted) -> Result<Option<Entry>, Error> {
         let is_it = |entry: &Entry| entry.sha256.to_string() == granted.digest;
         let installed = Installed::new(&self.home).entries()?.into_iter();
-        let mut named = installed.filter(|(known, _)| **known == *name).map(|(_, entry)| entry);
-        decide(&self.home, &asked, named.find(is_it).as_ref(), Some(cluster))
+        Ok(installed.filter(|(known, _)| **known == *name).map(|(_, entry)| entry).find(is_it))
     }
 }

@@ -622,6 +622,7 @@ pub fn command(
         impact: Impact::Down,
         gates: Vec::new(),
         programs: Vec::new(),
+        variables: Vec::new(),
         minimum_host: None,
         lighter_stages: Vec::new(),
     };

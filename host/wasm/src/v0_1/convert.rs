@@ -19,28 +19,15 @@ pub(super) fn claim(text: &str) -> Result<Claim, CallError> {
     wishes::read(text).map_err(|what| invalid(format!("claim: {what}")))
 }
 
-/// An action of `shell`; `programs` are those that the component may run, none: all.
+/// An action of `shell`.
 ///
 /// # Errors
 /// What the request asks for and can't have; so of the others here.
-pub(super) fn shell(
-    argv: Vec<String>,
-    stdin: Vec<u8>,
-    options: &str,
-    programs: &[String],
-) -> Result<Work, CallError> {
+pub(super) fn shell(argv: Vec<String>, stdin: Vec<u8>, options: &str) -> Result<Work, CallError> {
     texts_without_nul("argv", &argv)?;
     match argv.first() {
         None => return Err(invalid("argv is empty")),
         Some(program) if program.is_empty() => return Err(invalid("the program's name is empty")),
-        Some(program) if !programs.is_empty() && !programs.contains(program) => {
-            let known = programs.join(", ");
-            let line = if program.contains(' ') { "; each word is given by itself" } else { "" };
-            return Err(CallError::Denied(format!(
-                "{program} isn't among the programs that it may run, which are {known}: its manifest \
-                 has to name it in `programs`{line}"
-            )));
-        }
         Some(_) => {}
     }
     let (options, _) = read_options(options, false)?;
@@ -74,7 +61,7 @@ pub(super) fn nodetool(args: Vec<String>, options: &str) -> Result<Work, CallErr
 
 /// nodetool's own options stand before its command: they would lead it, and the password that it
 /// is given, to another host. Its start script takes `-D…` anywhere, for its JVM, and splits at
-/// blanks.
+/// blanks. This holds for bundled commands too; `permissions` has the stricter rules for plugins.
 fn check_nodetool(args: &[String]) -> Result<(), CallError> {
     texts_without_nul("args", args)?;
     match args.first() {
@@ -221,7 +208,7 @@ fn texts_without_nul(what: &str, texts: &[String]) -> Result<(), CallError> {
     }
 }
 
-fn is_variable_name(name: &str) -> bool {
+pub(crate) fn is_variable_name(name: &str) -> bool {
     let mut chars = name.chars();
     chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_')
         && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -240,7 +227,7 @@ mod tests {
     fn a_request_keeps_everything_it_says() {
         let options = r#"{"env": {"LANG": "C"}, "timeout-ms": 5, "on-lost": "expected",
             "internal": true}"#;
-        let asked = shell(words(&["a", "b c"]), b"in".to_vec(), options, &[]).unwrap();
+        let asked = shell(words(&["a", "b c"]), b"in".to_vec(), options).unwrap();
         assert_eq!(asked.kind, WorkKind::Shell(words(&["a", "b c"])));
         assert_eq!(asked.stdin, b"in");
         assert_eq!(asked.env, [("LANG".to_owned(), "C".to_owned())]);
@@ -256,7 +243,7 @@ mod tests {
 
     #[test]
     fn what_makes_no_sense_is_invalid() {
-        let of_shell = |argv: &[&str], options| shell(words(argv), Vec::new(), options, &[]);
+        let of_shell = |argv: &[&str], options| shell(words(argv), Vec::new(), options);
         for (asked, what) in [
             (of_shell(&["a"], r#"{"nice": 5}"#), "nice"),
             (of_shell(&["a"], "x"), "options"),
@@ -277,17 +264,6 @@ mod tests {
         ] {
             let CallError::Invalid(why) = asked.unwrap_err() else { panic!("{what}") };
             assert!(why.contains(what), "{why}");
-        }
-    }
-
-    #[test]
-    fn a_program_that_the_manifest_does_not_name_is_denied() {
-        let programs = words(&["systemctl", "sync"]);
-        assert!(shell(words(&["sync"]), Vec::new(), "", &programs).is_ok());
-        for other in ["rm", "/bin/sync", "syncs"] {
-            let error = shell(words(&[other]), Vec::new(), "", &programs).unwrap_err();
-            let CallError::Denied(why) = error else { panic!("{error}") };
-            assert!(why.contains(other) && why.contains("systemctl, sync"));
         }
     }
 

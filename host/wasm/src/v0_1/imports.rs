@@ -110,7 +110,7 @@ async fn ask_job(calls: &dyn HostCalls, call: JobCall) -> Result<String, types::
 impl nodetool::Host for State {
     async fn run(&mut self, args: Vec<String>, options: String) -> Answer<types::Finished> {
         let size = convert::size(&args) + options.len();
-        self.act("nodetool.run", size, |_| convert::nodetool(args, &options)).await
+        self.act("nodetool.run", size, || convert::nodetool(args, &options)).await
     }
 }
 
@@ -122,8 +122,7 @@ impl shell::Host for State {
         options: String,
     ) -> Answer<types::Finished> {
         let size = convert::size(&argv) + stdin.len() + options.len();
-        let work = |programs: &[String]| convert::shell(argv, stdin, &options, programs);
-        self.act("shell.run", size, work).await
+        self.act("shell.run", size, || convert::shell(argv, stdin, &options)).await
     }
 }
 
@@ -136,22 +135,26 @@ impl script::Host for State {
         options: String,
     ) -> Answer<types::Finished> {
         let size = text.len() + convert::size(&args) + stdin.len() + options.len();
-        self.act("script.run", size, |_| convert::script(text, args, stdin, &options)).await
+        self.act("script.run", size, || convert::script(text, args, stdin, &options)).await
     }
 }
 
 impl State {
-    /// Runs an action. `work` is told which programs the component may run.
+    /// Runs an action, if the request is valid and the grant covers it.
     async fn act(
         &mut self,
         call: &'static str,
         size: usize,
-        work: impl FnOnce(&[String]) -> Result<Work, CallError> + Send,
+        work: impl FnOnce() -> Result<Work, CallError> + Send,
     ) -> Answer<types::Finished> {
         let calls = self.journalled(call)?;
         self.request(size)?;
-        let programs = self.programs();
-        let work = match understood(&*calls, call, || work(programs)).await {
+        let rules = self.rules();
+        let permitted = || {
+            let work = work()?;
+            rules.map_or(Ok(()), |rules| rules.check(&work)).map(|()| work)
+        };
+        let work = match understood(&*calls, call, permitted).await {
             Ok(work) => work,
             Err(refused) => return Ok(Err(refused)),
         };

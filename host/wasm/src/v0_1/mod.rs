@@ -1,6 +1,6 @@
 //! Version 0.1 of the contract, `wit/0.1`, as the host serves it. A later version that breaks with
 //! it gets a module of its own beside this one, and components of 0.1 go on as they are.
-mod convert;
+pub(crate) mod convert;
 mod exports;
 mod files;
 mod imports;

@@ -25,6 +25,7 @@ pub fn manifest() -> Manifest {
             Argument {
                 repeated: true,
                 trailing: true,
+                program: true,
                 ..argument(
                     "argv",
                     ArgumentKind::Text,

@@ -67,8 +67,11 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
                 changes.push(quote! { argument.trailing = true; });
             } else if is("tunable") {
                 changes.push(quote! { argument.tunable = true; });
+            } else if is("program") {
+                changes.push(quote! { argument.program = true; });
             } else {
-                return Err(meta.error("there are default, conflicts, file, trailing and tunable"));
+                let known = "there are default, conflicts, file, program, trailing and tunable";
+                return Err(meta.error(known));
             }
             Ok(())
         })?;

@@ -31,8 +31,8 @@ pub(crate) async fn add(plugins: &Plugins, args: &AddArgs) -> Result<u8, Error> 
         say(&format!("  hides quorate's own `{name}`; --as NAME keeps both"));
     }
     let wanted = offer.capabilities.iter().map(|capability| capability.name()).collect();
-    let (programs, question) = (&entry.programs, format!("install {name}"));
-    Consent { wanted, programs, beside: Beside::Installed, question }.get(&args.consent)?;
+    let (runs, question) = (&shown::runs(&entry), format!("install {name}"));
+    Consent { wanted, runs, beside: Beside::Installed, question }.get(&args.consent)?;
     plugins.add((&name, &entry), &offer, &described)?;
     say(&match entry.kind {
         ComponentKind::Command => format!("{name} is installed: quorate {name} --help"),

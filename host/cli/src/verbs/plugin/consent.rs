@@ -2,14 +2,13 @@
 use super::shown;
 use crate::{args::ConsentArgs, prompt};
 use quorate_engine::{Capability, Error};
-use std::collections::BTreeSet;
 
 /// What there is to agree to.
 pub(super) struct Consent<'a> {
     /// Capabilities that it wants and wasn't granted, by name.
     pub(super) wanted: Vec<&'a str>,
-    /// The programs that it has `shell` run; any where there is none.
-    pub(super) programs: &'a BTreeSet<String>,
+    /// What `shell` may do for it, from [`shown::runs`].
+    pub(super) runs: &'a str,
     /// What else there is.
     pub(super) beside: Beside<'a>,
     /// What is about to be done, for the question: `install NAME`.
@@ -59,7 +58,7 @@ impl Consent<'_> {
             asked = format!("{asked}, although {}", changes.join(", and "));
         }
         if !self.wanted.is_empty() {
-            asked = format!("{asked}, and grant {}", shown::granting(&self.wanted, self.programs));
+            asked = format!("{asked}, and grant {}", shown::granting(&self.wanted, self.runs));
         }
         format!("{asked}? [y/N] ")
     }
@@ -112,8 +111,7 @@ mod tests {
     ) -> Result<Told, String> {
         let grant = grant.map(|text| text.split(',').map(str::to_owned).collect());
         let args = ConsentArgs { grant, yes, signature: None };
-        let (wanted, programs) = (wanted.to_vec(), &BTreeSet::new());
-        let consent = Consent { wanted, programs, beside, question: "x".into() };
+        let consent = Consent { wanted: wanted.to_vec(), runs: "", beside, question: "x".into() };
         consent.told(&args).map_err(|error| error.to_string())
     }
 
@@ -157,17 +155,15 @@ mod tests {
 
     #[test]
     fn the_question_repeats_what_is_agreed_to() {
-        let (changes, programs) = (["bob signed it".to_owned()], BTreeSet::from(["rm".to_owned()]));
+        let changes = ["bob signed it".to_owned()];
         let beside = Beside::Changed(&changes);
         let wanted = vec!["nodetool", "shell"];
-        let mut consent =
-            Consent { wanted, programs: &programs, beside, question: "update x".into() };
+        let mut consent = Consent { wanted, runs: "rm", beside, question: "update x".into() };
         assert_eq!(
             consent.asked(),
             "update x, although bob signed it, and grant nodetool, shell (rm)? [y/N] "
         );
-        let none = BTreeSet::new();
-        (consent.programs, consent.beside) = (&none, Beside::Installed);
+        (consent.runs, consent.beside) = ("any program", Beside::Installed);
         assert_eq!(consent.asked(), "update x, and grant nodetool, shell (any program)? [y/N] ");
     }
 }

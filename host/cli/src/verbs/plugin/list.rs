@@ -59,6 +59,8 @@ pub(super) fn plugin_json(plugin: &Plugin) -> Value {
         "sha256": entry.sha256.to_string(),
         "capabilities": entry.capabilities,
         "programs": entry.programs,
+        "variables": entry.variables,
+        "program_arguments": entry.program_arguments,
         "signer": entry.signer,
         "by": entry.by,
         "at": timestamp(entry.at),

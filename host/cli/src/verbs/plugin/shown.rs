@@ -52,7 +52,7 @@ pub(super) fn inside(name: &str, entry: &Entry, described: &Described) -> String
         }
     }
     if entry.capabilities.contains(Capability::Shell.name()) {
-        let _ = write!(text, "\n  runs {}", programs(&entry.programs));
+        let _ = write!(text, "\n  runs {}", runs(entry));
     }
     text
 }
@@ -66,22 +66,54 @@ pub(super) fn granted(by: &str, capabilities: &BTreeSet<String>, at: u64) -> Str
     format!("{by} granted it {what} at {} UTC", date_time(at))
 }
 
-/// What is to be granted, in a question.
-pub(super) fn granting(capabilities: &[&str], runs: &BTreeSet<String>) -> String {
+/// What is to be granted, in a question. `runs` is the text of [`runs`].
+pub(super) fn granting(capabilities: &[&str], runs: &str) -> String {
     let one = |name: &&str| match *name == Capability::Shell.name() {
-        true => format!("{name} ({})", programs(runs)),
+        true => format!("{name} ({runs})"),
         false => (*name).to_owned(),
     };
     capabilities.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
+/// Returns everything that `shell` may do for a plugin.
+pub(super) fn runs(entry: &Entry) -> String {
+    let mut text = programs(&entry.programs);
+    if entry.programs.is_empty() {
+        return text;
+    }
+    if !entry.program_arguments.is_empty() {
+        let names = listed(&entry.program_arguments, "argument");
+        let _ = write!(text, "; also any program that you name as {names}");
+    }
+    if !entry.variables.is_empty() {
+        let names = listed(&entry.variables, "variable");
+        let _ = write!(text, "; sets {names}, and a variable can make a program run any other");
+    }
+    text
+}
+
 /// The programs that `shell` may run.
 fn programs(names: &BTreeSet<String>) -> String {
+    match names.is_empty() {
+        true => "any program".to_owned(),
+        false => listed(names, "program"),
+    }
+}
+
+/// Returns the names, or their number if there are too many to read.
+fn listed(names: &BTreeSet<String>, noun: &str) -> String {
     match names.len() {
-        0 => "any program".to_owned(),
-        1..=NAMED => names.iter().map(|name| cut(name, NAME)).collect::<Vec<_>>().join(", "),
+        0..=NAMED => names.iter().map(|name| abridged(name)).collect::<Vec<_>>().join(", "),
         // Those that matter may be the ones that would be left out.
-        many => format!("{}, as good as any", counted(many, "program")),
+        many => format!("{}, as good as any", counted(many, noun)),
+    }
+}
+
+/// Shortens a long name in the middle: the end of a path says which program it is.
+fn abridged(name: &str) -> String {
+    match name.chars().count() {
+        0..=NAME => name.to_owned(),
+        count => cut(name, NAME / 2) + &String::from_iter(name.chars().skip(count - NAME / 2)),
     }
 }
 
@@ -104,10 +136,11 @@ mod tests {
     #[test]
     fn a_component_has_little_room_above_the_question() {
         let names = |count: usize| (0..count).map(|n| format!("p{n}")).collect::<BTreeSet<_>>();
-        assert_eq!(granting(&["script", "shell"], &names(2)), "script, shell (p0, p1)");
-        assert_eq!(granting(&["shell"], &names(0)), "shell (any program)");
+        assert_eq!(granting(&["script", "shell"], &programs(&names(2))), "script, shell (p0, p1)");
+        assert_eq!(granting(&["shell"], &programs(&names(0))), "shell (any program)");
         assert_eq!(programs(&names(1_000)), "1000 programs, as good as any");
         assert_eq!(programs(&["é".repeat(5_000)].into()).chars().count(), NAME + 1);
         assert_eq!(cut("é", 1), "é");
+        assert!(abridged(&format!("/opt/sync{}../../bin/sh", "/.".repeat(99))).ends_with("/sh"));
     }
 }

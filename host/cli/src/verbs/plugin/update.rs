@@ -50,8 +50,9 @@ async fn update_one(plugins: &Plugins, plugin: &Plugin, args: &UpdateArgs) -> Re
         // signature, and the component isn't signed less for it.
         let same = match &new.signer {
             Some(signer) if old.signer.as_ref() != Some(signer) => {
-                let Entry { capabilities, programs, .. } = old.clone();
-                Entry { capabilities, programs, ..new }
+                let Entry { capabilities, programs, variables, program_arguments, .. } =
+                    old.clone();
+                Entry { capabilities, programs, variables, program_arguments, ..new }
             }
             _ => Entry { source: new.source, ..old.clone() },
         };
@@ -89,9 +90,9 @@ async fn update_one(plugins: &Plugins, plugin: &Plugin, args: &UpdateArgs) -> Re
         wants.iter().chain(&changes).for_each(|what| say(&format!("  new: {what}")));
     }
     let wanted = capabilities.iter().map(String::as_str).collect();
-    let (programs, question) = (&new.programs, format!("update {name}"));
+    let (runs, question) = (&shown::runs(&new), format!("update {name}"));
     let beside = Beside::Changed(&changes);
-    Consent { wanted, programs, beside, question }.get(&args.consent)?;
+    Consent { wanted, runs, beside, question }.get(&args.consent)?;
     plugins.replace(old, (name, &new), &offer, &described)?;
     say(&format!("{name} {} is installed", new.version));
     Ok(())

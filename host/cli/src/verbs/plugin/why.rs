@@ -64,6 +64,8 @@ fn granted_json(command: &Command, granted: &Granted) -> Value {
         "sha256": granted.digest,
         "capabilities": granted.capabilities,
         "programs": granted.programs,
+        "variables": granted.variables,
+        "program_arguments": granted.program_arguments,
         "signer": granted.signer,
         "by": granted.by,
         "at": timestamp(granted.at),
