@@ -1,5 +1,6 @@
 //! How CQL ports are reached and logged in to, as a specification says.
 mod cqlshrc;
+mod ini;
 mod tunnel;
 
 use crate::{Caller, Error, Wanted, passwords};
@@ -34,8 +35,9 @@ pub(crate) fn options(
         }
         Place::Here { .. } | Place::Node => Arc::new(tunnel::Tunnel(ssh.clone())),
     };
-    let file = spec.cqlshrc.as_deref().map(Cqlshrc::read).transpose()?.unwrap_or_default();
-    let in_file = file.password.filter(|_| spec.user.is_none() || spec.user == file.settings.user);
+    let file = spec.cqlshrc.as_deref().map(|path| Cqlshrc::read(path, spec));
+    let file = file.transpose()?.unwrap_or_default();
+    file.warnings.iter().for_each(|warning| caller.tell(&format!("warning: {warning}")));
     let mut spec = Cql { cqlshrc: None, ..spec.clone().or(file.settings) };
     for path in spec.paths() {
         *path = std::path::absolute(&path).map_err(Error::usage)?;
@@ -50,7 +52,7 @@ pub(crate) fn options(
         dial,
         port: spec.port,
         tls: tls(&spec)?,
-        credentials: credentials(caller, &spec, in_file)?,
+        credentials: credentials(caller, &spec, file.password)?,
         timeout: Duration::from_millis(timeout_ms),
         required: spec.via == Some(Via::Cql),
         tell: Arc::new(move |line| tells.tell(line)),
