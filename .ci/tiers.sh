@@ -18,11 +18,11 @@ trap 'rm -rf "$log" "$faults" "$QUORATE_HOME"' EXIT
 # A real sshd and sudo for their tier, a registry for its own, and a BusyBox: one of the shells that
 # the scripts for nodes are tried under.
 missing=
-for program in /usr/sbin/sshd busybox sudo docker-registry; do
+for program in /usr/sbin/sshd busybox sudo docker-registry shellcheck; do
     command -v "$program" >/dev/null || missing+=" $program"
 done
 if [[ -n $missing ]]; then
-    apt-get update -qq && apt-get install -y -qq openssh-server busybox-static sudo docker-registry ||
+    apt-get update -qq && apt-get install -y -qq openssh-server busybox-static sudo docker-registry shellcheck ||
         echo "not there, and can't be installed:$missing"
 fi
 
