@@ -17,6 +17,7 @@ import gates
 import logins
 import lookout
 import procedures
+import safety
 import scenarios
 import scripts
 import two_centers
@@ -29,6 +30,7 @@ from quorate import Quorate
 from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
+NIGHTLY += safety.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

@@ -20,7 +20,7 @@ ROLL_BACK_SECONDS = 120
 def unknown_key_is_rolled_back(cluster: Cluster, quorate: Quorate) -> None:
     before = [node.yaml.read_text() for node in cluster.nodes]
     with harmless("configure-unknown-key", Oracle(cluster), stops=1):
-        args = ("--set", "no_such_key=1", "--roll-back-after", f"{ROLL_BACK_SECONDS}s")
+        args = ("--set", "no_such_key=1", "--allow-unknown-settings", "--roll-back-after", f"{ROLL_BACK_SECONDS}s")
         with quorate.start("configure", "--seed-host", cluster.nodes[0].address, *args) as run:
             run.until(r"\S+ starting$", RUN_TIMEOUT)
             run.until("rolling back", ROLL_BACK_SECONDS)
