@@ -84,6 +84,9 @@ pub(crate) fn all(words: &[OsString]) -> Result<Commands, Error> {
         // A file that can't be run, which anybody may have put there, is in the way of no plugin
         // and of no reserved name.
         let is_meant = is_called(&script.name) && !(is_taken && script.manifest.is_err());
+        if is_meant && !is_taken {
+            script.warnings().iter().for_each(|warning| complain(&format!("warning: {warning}")));
+        }
         let manifest = match (is_taken, &script.manifest) {
             (true, Ok(_)) => Err(name_is_taken(&script)),
             _ => script.manifest.map_err(Error::from),

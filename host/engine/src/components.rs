@@ -14,7 +14,7 @@ use quorate_ports::{CommandHost, ComponentKind, StoreError, StrategyHost};
 use quorate_schedule::Strategy;
 use quorate_scripts::{Script, Scripts};
 use quorate_store::{Home, PinnedComponents};
-use quorate_wasm::{Compiler, Engine, EngineOptions};
+use quorate_wasm::{Compiler, Engine, EngineOptions, Permissions};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
@@ -72,7 +72,10 @@ impl Components {
             return Err(name_is_taken(script));
         }
         match (plugin, script.filter(|_| !is_reserved)) {
-            (Some(plugin), _) => Ok(Called::command(name, engine.load(name, plugin.bytes).await?)),
+            (Some(plugin), _) => {
+                let permissions = plugin.permissions();
+                Ok(Called::command(name, engine.load_with(name, plugin.bytes, permissions).await?))
+            }
             (None, Some(script)) => {
                 let bytes = script.component()?;
                 script_is_allowed(&self.home, name, None)?;
@@ -86,7 +89,7 @@ impl Components {
                     Error::not_started(format!("there is no command {name}"))
                         .hint("`quorate --help` lists the commands")
                 })?;
-                Ok(engine.load(name, bytes).await?)
+                Ok(engine.load_with(name, bytes, Permissions::Bundled).await?)
             }
         }
     }
@@ -220,10 +223,22 @@ impl Components {
         &self,
         created: &Created,
     ) -> Result<Arc<dyn CommandHost>, Error> {
+        self.command_with(created, Permissions::default()).await
+    }
+
+    /// Loads the command that a job began with, to run it with these permissions.
+    ///
+    /// # Errors
+    /// As [`Components::command_of`].
+    pub(crate) async fn command_with(
+        &self,
+        created: &Created,
+        permissions: Permissions,
+    ) -> Result<Arc<dyn CommandHost>, Error> {
         let Command { name, version, digest, limits, .. } = &created.command;
         let kept = self.pinned.read(digest);
         if let Ok(Some(bytes)) = kept {
-            let loaded = self.engine(limits, false)?.load(name, bytes).await;
+            let loaded = self.engine(limits, false)?.load_with(name, bytes, permissions).await;
             // One of before the contract was frozen fits no longer.
             return loaded.map(|command| command as Arc<dyn CommandHost>).map_err(|error| {
                 Error::from(error).hint("continue the job with the quorate that began it")
@@ -231,7 +246,7 @@ impl Components {
         }
         // This quorate may have the same one, whatever the name means by now.
         if let Some(bytes) = bundled::by_digest(name, ComponentKind::Command, digest) {
-            return Ok(self.engine(limits, true)?.load(name, bytes).await?);
+            return Ok(self.engine(limits, true)?.load_with(name, bytes, permissions).await?);
         }
         match self.load(name, limits).await {
             Ok(command) if command.digest() == digest => Ok(command),

@@ -143,6 +143,7 @@ impl HostMap {
             let place = path.display().to_string();
             let hosts = inventory::read(caller, path, None, given)?;
             inventory::tell_overridden(caller, &hosts, &place);
+            inventory::warn_of_misspellings(caller, path)?;
             map.entries.extend(hosts.into_iter().map(|host| of_inventory(host, &place)));
         }
         Ok(map)

@@ -1,14 +1,15 @@
 //! Ansible inventories: the hosts of a group, and how each is reached. INI files are read, and what
 //! `ansible-inventory --list` makes of all others.
 mod ini;
+mod misspelled;
 pub(crate) mod variables;
 
 use crate::{
     Caller, Error,
     inventory::ini::ini,
     inventory::variables::{
-        HOST, LoginFlags, PORT, PRIORITY, Refusal, USER, Variables, is_template, priority, text,
-        unused,
+        HOST, LoginFlags, NODE, PORT, PRIORITY, Refusal, USER, Variables, is_template, priority,
+        text, unused,
     },
     json_members::Json,
 };
@@ -92,6 +93,21 @@ pub(crate) fn read(
         nothing_beside(path)?;
     }
     inventory.hosts(group, given, &place)
+}
+
+/// Warns of variables whose names are almost those of variables that are read.
+///
+/// # Errors
+/// The file can't be read, or is no inventory.
+pub(crate) fn warn_of_misspellings(caller: &Caller, path: &Path) -> Result<(), Error> {
+    let (text, place) = (caller.text_of("--inventory", path)?, path.display().to_string());
+    let inventory = Inventory::parse(&text, &place)?;
+    let of_groups = inventory.groups.values().map(|group| &group.vars);
+    let names = of_groups.chain(inventory.vars.values()).flat_map(Variables::keys);
+    for warning in misspelled::warnings(&text, names.map(String::as_str).collect()) {
+        caller.tell(&format!("warning: {place}{warning}"));
+    }
+    Ok(())
 }
 
 /// Ansible reads variables in directories beside an inventory with it: refuses them.
@@ -297,7 +313,7 @@ impl Inventory {
             _ => Err(format!(": {name}: ansible_port is {port:?}")),
         });
         Ok(InventoryHost {
-            node: take(&["quorate_node"])?,
+            node: take(&[NODE])?,
             host: take(&HOST)?,
             user: take(&USER)?,
             port: port.transpose()?,

@@ -18,14 +18,16 @@ impl Components {
 }
 
 /// Makes a component of a script, wherever it lies: one that any host of the contract can run, and
-/// that needs the file no more. Gives the name of its command as well.
+/// that needs the file no more. Returns the name of its command, the component, and warnings about
+/// ignored lines.
 ///
 /// # Errors
 /// The file can't be read, or is no script.
-pub fn wrap(file: &Path) -> Result<(String, Vec<u8>), Error> {
+pub fn wrap(file: &Path) -> Result<(String, Vec<u8>, Vec<ScriptError>), Error> {
     let script = Script::read(file);
     let component = script.component()?;
-    Ok((script.name, component))
+    let warnings = script.warnings();
+    Ok((script.name, component, warnings))
 }
 
 /// A script that can't be run, or a directory that can't be looked into.

@@ -373,6 +373,12 @@ pub struct Granted {
     pub capabilities: BTreeSet<String>,
     /// The programs that it has `shell` run; any where there is none.
     pub programs: BTreeSet<String>,
+    /// The variables that it may set for those programs.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub variables: BTreeSet<String>,
+    /// The arguments in which the operator may name a further program.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub program_arguments: BTreeSet<String>,
     /// The text of its signature, which fits it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,

@@ -29,6 +29,8 @@ fn granted() -> Granted {
         source: "/srv/clear.wasm".into(),
         capabilities: ["shell".to_owned()].into(),
         programs: ["rm".to_owned()].into(),
+        variables: ["DAYS".to_owned()].into(),
+        program_arguments: ["tool".to_owned()].into(),
         signature: Some("-----BEGIN SSH SIGNATURE-----\n".into()),
         signer: None,
         by: "anna@bastion".into(),

@@ -1,5 +1,5 @@
 //! A file that is a command.
-use crate::ScriptError;
+use crate::{ScriptError, near_misses::near_misses};
 use quorate_bundled::Bundled;
 use quorate_contract::Manifest;
 use quorate_script_header::{Head, TEXT_BYTES, script_of, wrap};
@@ -63,6 +63,12 @@ impl Script {
         self.manifest.as_ref().map_err(Clone::clone)?;
         wrap(quorate_bundled::script(), &self.name, &self.text)
             .map_err(|problem| ScriptError::of_head(&self.path, problem))
+    }
+
+    /// Lists the lines that look like directives and have no effect.
+    pub fn warnings(&self) -> Vec<ScriptError> {
+        let problems = near_misses(&self.text).into_iter();
+        problems.map(|problem| ScriptError::of_head(&self.path, problem)).collect()
     }
 
     /// Whether both are the same script under the same name.

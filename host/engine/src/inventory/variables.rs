@@ -95,6 +95,9 @@ pub(crate) const PORT: [&str; 2] = ["ansible_port", "ansible_ssh_port"];
 /// The same of users.
 pub(crate) const USER: [&str; 2] = ["ansible_user", "ansible_ssh_user"];
 
+/// The name under which the ring knows the host.
+pub(crate) const NODE: &str = "quorate_node";
+
 /// Which of two groups as deep as each other wins.
 pub(crate) const PRIORITY: &str = "ansible_group_priority";
 
@@ -120,6 +123,12 @@ const APART: &[&str] = &[
     "ansible_ssh_verbosity",
     "ansible_ssh_agent",
 ];
+
+/// Returns whether a variable is used, or is reported if it can't be.
+pub(super) fn is_recognized(name: &str) -> bool {
+    let used = [&HOST[..], &PORT, &USER, &[NODE]];
+    about(name).is_some() || used.iter().any(|names| names.contains(&name))
+}
 
 fn about(name: &str) -> Option<About> {
     if HOST.contains(&name) || PORT.contains(&name) || USER.contains(&name) || APART.contains(&name)

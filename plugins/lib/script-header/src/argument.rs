@@ -110,6 +110,7 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         trailing: false,
         secret: false,
         tunable: false,
+        program: false,
         conflicts: Vec::new(),
     };
     Ok(Given { line, variable: variable.into(), shown })

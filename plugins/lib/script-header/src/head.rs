@@ -12,8 +12,16 @@ use alloc::{
 };
 use quorate_contract::{Impact, Manifest, NODETOOL_CALL};
 
-const KEYS: &str =
-    "cluster-parallel, dc-parallel, strategy, impact, nodetool, description and argument";
+/// The keys of a header.
+pub const KEYS: &[&str] = &[
+    "cluster-parallel",
+    "dc-parallel",
+    "strategy",
+    "impact",
+    "nodetool",
+    "description",
+    "argument",
+];
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// The shells that take the end of a line of Windows for a part of its last word.
 const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "ksh", "zsh"];
@@ -50,6 +58,7 @@ impl Head {
             impact: Impact::Down,
             gates: Vec::new(),
             programs: Vec::new(),
+            variables: Vec::new(),
             minimum_host: None,
             lighter_stages: Vec::new(),
         };
@@ -68,7 +77,7 @@ impl Head {
                 "description" => manifest.summary = one_line(&property.value),
                 "argument" => arguments.push(argument::parse(property.line, &property.value)?),
                 other => {
-                    let what = format!("there is no key `{other}`: {KEYS} are known");
+                    let what = format!("there is no key `{other}`: {} are known", KEYS.join(", "));
                     return Err(Problem::at(property.line, what));
                 }
             }

@@ -51,6 +51,11 @@ pub(crate) fn properties(text: &[u8]) -> impl Iterator<Item = Property> {
     head.enumerate().filter_map(|(at, line)| property(at + 1, line))
 }
 
+/// Returns the numbers of the lines that are read as directives, counted from 1.
+pub fn directive_lines(text: &[u8]) -> impl Iterator<Item = usize> {
+    properties(text).map(|property| property.line)
+}
+
 /// None where the line is a remark.
 fn property(line: usize, bytes: &[u8]) -> Option<Property> {
     let said = bytes.strip_prefix(MARK)?;

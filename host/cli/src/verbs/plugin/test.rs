@@ -5,7 +5,12 @@ use super::{
     compiled,
     transcript::{self, Alike},
 };
-use crate::{args::TestArgs, plugin_args, printing::say, spec};
+use crate::{
+    args::TestArgs,
+    plugin_args,
+    printing::{complain, say},
+    spec,
+};
 use quorate_contract::Manifest;
 use quorate_engine::{Actor, Error, Plugins, Rehearsal, Rehearsed, wrap};
 use quorate_ports::Outcome;
@@ -117,7 +122,8 @@ fn component(dir: &Path, file: &str) -> Result<String, Error> {
             .at(path.display())
             .hint("`quorate plugin build` makes the component, plugin.wasm"));
     }
-    let (_, bytes) = wrap(path)?;
+    let (_, bytes, warnings) = wrap(path)?;
+    warnings.iter().for_each(|warning| complain(&format!("warning: {warning}")));
     let made = dir.join("script.wasm");
     fs::write(&made, bytes).map_err(Error::not_started)?;
     Ok(made.display().to_string())

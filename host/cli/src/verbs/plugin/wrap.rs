@@ -1,5 +1,8 @@
 //! `plugin wrap`: makes a component of a script, without any toolchain.
-use crate::{args::WrapArgs, printing::say};
+use crate::{
+    args::WrapArgs,
+    printing::{complain, say},
+};
 use quorate_engine::{Error, wrap as wrapped};
 use std::{
     fs,
@@ -9,7 +12,8 @@ use std::{
 
 /// Writes the component. Gives the exit code.
 pub(crate) fn wrap(args: &WrapArgs) -> Result<u8, Error> {
-    let (name, component) = wrapped(&args.script)?;
+    let (name, component, warnings) = wrapped(&args.script)?;
+    warnings.iter().for_each(|warning| complain(&format!("warning: {warning}")));
     let to = args.output.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.wasm")));
     let place = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
     if place(&to).is_some_and(|to| place(&args.script) == Some(to)) {
