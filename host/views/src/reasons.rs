@@ -143,7 +143,8 @@ fn of_node(
             format!(": {text}")
         }
         (_, Some(Outcome::Failed { message, .. })) => {
-            format!(": {message}{}", if run.out { "; it is still out" } else { "" })
+            let is_out = crate::rollback::is_still_out(view, run);
+            format!(": {message}{}", if is_out { "; it is still out" } else { "" })
         }
         (Phase::Failed, None) => {
             let out = if run.out { "; it is still out" } else { "" };
