@@ -64,6 +64,8 @@ LONG = ["a_target_killed_mid_job_holds_its_neighbours_alone", "a_restart_that_wa
 LONG += ["a_busy_machine_costs_no_request"]
 # Measurements, and what needs a cluster of its own.
 LONG += ["restart_by_nodetool_costs_no_request", *(scenario.name for scenario in NIGHTLY)]
+# Six nodes are the most costly cluster to bring up.
+LONG += [scenario.name for scenario in two_centers.SCENARIOS + discovery.SHORT]
 
 
 def chosen(names: list[str], short: bool) -> list[Scenario]:

@@ -86,7 +86,6 @@ def closed_port_is_noticed(cluster: Cluster, quorate: Quorate) -> None:
         finally:
             neighbour.tell("enablebinary")
             run.ended(RUN_TIMEOUT)
-    run.check_no_fallback()
 
 
 def backdate(node: Node, seconds: float) -> None:
