@@ -183,8 +183,12 @@ async fn check_plan(
     // The job's policy guards each stage by the impact that the old command declared.
     let mut pairs = created.policy.stages.iter().map(|stage| &stage.planned).zip(&planned);
     let impact = |stage: &Stage| stage.impact.unwrap_or(command.manifest().impact);
-    let needs_more =
-        |(old, new): &(&Stage, &Stage)| impact(new) > impact(old) || new.claims && !old.claims;
+    let needs_more = |(old, new): &(&Stage, &Stage)| {
+        impact(new) > impact(old)
+            || new.claims && !old.claims
+            || old.keeps_serving && !new.keeps_serving
+            || old.read_only && !new.read_only
+    };
     match pairs.find(needs_more) {
         Some((old, _)) => Err(format!("its stage {} needs another guard", old.name)),
         None => Ok(()),
