@@ -58,6 +58,13 @@ impl LeaseTerms {
         if !needs_one(created) {
             return match &self.wish.steal {
                 None => Ok(Vec::new()),
+                // Such a job needed the lease in earlier releases, so command lines have the flag.
+                Some(_) if created.policy.is_felt() && created.place == Place::Node => {
+                    session
+                        .caller
+                        .tell("warning: --steal-lease is ignored: the job needs no lease");
+                    Ok(Vec::new())
+                }
                 Some(_) => Err(Error::usage(
                     "--steal-lease: a job that leaves its nodes serving, or runs here, needs no lease",
                 )),

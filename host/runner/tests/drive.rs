@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 mod fake;
 
-use fake::{Play, command, fault, once, shell};
+use fake::{Boot, Play, command, fault, once, shell};
 use quorate_contract::Condition;
 use quorate_journal::{JobView, Place};
 use quorate_nodetool::{JmxPassword, JmxUser, NodetoolCall};
@@ -11,7 +11,7 @@ use quorate_ports::{
 };
 use quorate_ring::NodeId;
 use quorate_runner::{RunnerError, Stop};
-use quorate_schedule::{End, FailureBudget, Phase, Policy};
+use quorate_schedule::{End, FailureBudget, Job, Phase, Policy};
 use std::{sync::Arc, time::Duration};
 
 #[tokio::test(start_paused = true)]
@@ -362,4 +362,37 @@ async fn what_runs_here_is_told_of_its_node_and_runs_no_nodetool_there() {
         }
         assert_eq!(acted.len(), 2);
     }
+}
+
+/// As `scrub --mode delete` does: the node lacks data from its start until its repair has ended.
+#[tokio::test(start_paused = true)]
+async fn restarted_node_shuts_clients_out_beside_a_dead_neighbour() {
+    let scrub = command(|_, effects| {
+        Box::pin(async move {
+            effects.act(shell(&["stop"])).await.unwrap();
+            effects.wait(Condition::Stopped {}, None).await.unwrap();
+            effects.act(shell(&["start"])).await.unwrap();
+            effects.wait(Condition::Healthy {}, None).await.unwrap();
+            for word in ["disablebinary", "repair"] {
+                let kind = WorkKind::Nodetool(vec![word.into()]);
+                effects.act(Work { kind, ..shell(&[]) }).await.unwrap();
+            }
+            Outcome::Done(String::new())
+        })
+    });
+    let second = Duration::from_secs(1);
+    let boot = Some(Boot { answers: second, serves: second, up: second });
+    let mut play = Play::with(5, Policy::default(), scrub, |it| it.boot = boot, usize::MAX);
+    play.takes(Job::new(fake::topology(5), &[NodeId(0)].into(), Policy::default()).unwrap());
+    let meanwhile = async {
+        while play.tale.beginning("act ").is_empty() {
+            tokio::time::sleep(second / 10).await;
+        }
+        play.cluster.down.lock().unwrap().insert(2);
+        tokio::time::sleep(120 * second).await;
+        let last = play.tale.beginning("act ").pop().unwrap();
+        assert!(last.contains("disablebinary"), "only the repair is held: {last}");
+        play.cluster.down.lock().unwrap().clear();
+    };
+    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
 }

@@ -86,3 +86,16 @@ fn run_whose_node_is_down_asks_no_more() {
     world.tell(Event::GoesOnUnasked(NodeId(0)));
     assert!(world.job.holds().is_empty());
 }
+
+#[test]
+fn lookout_watches_neighbours_of_a_run_in_large_clusters() {
+    let racks = format!("{RACKS}, dc2 r1 70, dc2 r2 70, dc2 r3 70");
+    let targets: Vec<u32> = [0].into_iter().chain(6..216).collect();
+    let mut world = preparing(&racks, &targets, Strategy::One);
+    let held = &world.lookout.as_ref().unwrap().held;
+    assert!((2..6).all(|node| held.contains(&NodeId(node))), "{held:?}");
+    world.down.insert(NodeId(4));
+    world.go_on(1_000);
+    world.go_on(MINUTE);
+    assert_eq!(world.held, [NodeId(0)].into());
+}

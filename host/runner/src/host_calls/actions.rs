@@ -234,7 +234,7 @@ impl NodeCalls {
                 Tried::Ended { action, close, end: Err(CallError::Lost(why)), ran: None }
             }
         };
-        let allowed = open.is_none() && !self.only_restores(work) && self.may_go_on().await?;
+        let allowed = open.is_none() && !self.is_never_held(work) && self.may_go_on().await?;
         // A run whose node's time is over starts nothing more.
         let asked = self.journal.clock.now();
         if self.is_over() {

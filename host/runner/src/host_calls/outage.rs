@@ -47,6 +47,8 @@ struct ServiceState {
     /// The run is past its first stop. A port that it closes now must stay closed: the node may
     /// lack data.
     is_past_stop: bool,
+    /// The run has seen its Cassandra stopped.
+    was_stopped: bool,
     /// The node was found down just before the present action.
     is_down: bool,
 }
@@ -96,6 +98,7 @@ impl Outage {
             let mut service = self.service();
             (service.closed_by, service.is_past_stop) = (None, true);
             service.is_drained &= !(is_healthy && succeeded);
+            service.was_stopped |= !is_healthy && succeeded;
         }
     }
 
@@ -110,17 +113,19 @@ impl NodeCalls {
         self.outage.must_ask.borrow().contains(&self.node)
     }
 
-    /// Returns `true` for an action that only puts the node back into service.
-    pub(super) fn only_restores(&self, work: &Work) -> bool {
+    /// Returns `true` for an action that only puts the node back into service, or keeps clients
+    /// from a restarted node that may lack data. `disablebinary --force` begins a drain instead.
+    pub(super) fn is_never_held(&self, work: &Work) -> bool {
         let WorkKind::Nodetool(args) = &work.kind else { return false };
         let command = args.first().map(String::as_str);
-        matches!(command, Some("enablebinary" | "enablegossip"))
-            && self.touched.load(Ordering::Relaxed)
+        let restores = matches!(command, Some("enablebinary" | "enablegossip"));
+        let protects = *args == ["disablebinary"] && self.outage.service().was_stopped;
+        (restores || protects) && self.touched.load(Ordering::Relaxed)
     }
 
     /// Returns why an action that was allowed a while ago must not be sent now.
     pub(super) fn withheld(&self, work: &Work) -> Option<&'static str> {
-        let is_exempt = self.outage.service().is_down || self.only_restores(work);
+        let is_exempt = self.is_never_held(work) || self.outage.service().is_down;
         let is_held = self.must_ask() && !is_exempt;
         self.overtaken().or(is_held.then_some("another node has gone out meanwhile"))
     }

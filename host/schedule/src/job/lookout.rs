@@ -74,13 +74,14 @@ impl Job {
         }
     }
 
-    /// The nodes that wait and their neighbours, those first that start first.
+    /// The nodes that run or wait, and their neighbours. Those that run come first: no round may be
+    /// made before their drains. Then those first that start first.
     fn near_coming_starts(&self) -> BTreeSet<NodeId> {
         let mut near = BTreeSet::new();
         let Some(ready) = &self.ready else { return near };
         let waiting = self.preferred(&ready.order).into_iter().filter(|id| self.is_waiting(*id));
         let most = HELD.min(self.topology.nodes.len());
-        for node in waiting.chain(self.in_phase(Phase::Running)) {
+        for node in self.in_phase(Phase::Running).chain(waiting) {
             for neighbour in ready.guard.neighbourhood(node) {
                 near.insert(neighbour);
                 if near.len() == most {
