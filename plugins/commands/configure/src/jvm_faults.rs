@@ -69,7 +69,8 @@ pub(crate) fn check(
     }
     match refusal.filter(|_| fails_always && !request.skip_jvm_check) {
         Some(text) => {
-            let why = format!("the node wouldn't start: {text} (--{SKIP_JVM_CHECK} overrides)");
+            let cure = "start a new job with the corrected options, or with";
+            let why = format!("the node wouldn't start: {text} ({cure} --{SKIP_JVM_CHECK})");
             Err(Failure::new("refused", why))
         }
         None => Ok(warnings),

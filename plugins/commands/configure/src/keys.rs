@@ -65,7 +65,8 @@ pub(crate) fn check(
         }
     }
     if !refusals.is_empty() {
-        let why = format!("{} (--{ALLOW_UNKNOWN} overrides)", refusals.join("; "));
+        let cure = format!("start a new job with the corrected setting, or with --{ALLOW_UNKNOWN}");
+        let why = format!("{} ({cure})", refusals.join("; "));
         return Err(Failure::new("refused", why));
     }
     for (key, _) in request.keys.iter().filter(|(_, value)| value.is_none()) {

@@ -39,5 +39,6 @@ pub(crate) fn obstacle(
         }
     }
     let what = certain.join("; ");
-    (!certain.is_empty()).then(|| format!("{what} (--{OVERRIDE} goes on anyway)"))
+    (!certain.is_empty())
+        .then(|| format!("{what} (correct that, or start a new job with --{OVERRIDE})"))
 }

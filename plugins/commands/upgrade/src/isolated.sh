@@ -24,12 +24,18 @@ for place in "$installed" "$unpacked"; do
   [ -z "$place" ] || mount -n --bind "$home" "$place"
 done
 
+# With these capabilities, root could make a mount writable again, or change the kernel's state.
+drop=-sys_admin,-sys_module,-sys_rawio,-sys_time
+set -- setpriv --bounding-set "$drop" --inh-caps "$drop"
+"$@" true
+
 cd "$work/tmp"
 umask 022
 interpreter=$(sed -n '1s/^#! *//p' "$work/script")
 status=0
 # shellcheck disable=SC2086 # The first line may give its interpreter an option.
-TMPDIR=$work/tmp ${interpreter:-sh} "$work/script" </dev/null >/dev/null 2>"$work/said" || status=$?
+TMPDIR=$work/tmp "$@" ${interpreter:-sh} "$work/script" </dev/null >/dev/null 2>"$work/said" ||
+  status=$?
 # A script without `set -e` goes on after a write that was refused.
 if [ "$status" != 0 ] || [ -s "$work/said" ]; then
   echo "doubt on the copy it ended with $status ($(tail -n 1 "$work/said" | cut -c 1-200))"

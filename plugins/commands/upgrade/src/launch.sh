@@ -41,6 +41,9 @@ for option in $options; do
     "$trial_installed"/*) file=$trial_home/${jar#"$trial_installed"/} ;;
     *) file=$jar ;;
     esac
+    # A `..` or a relative link may lead out of the copy, which lacks the installation's neighbours.
+    case $jar in "$trial_installed"/../* | "$trial_installed"/*/../*) continue ;; esac
+    [ "$file" = "$jar" ] || [ ! -L "$file" ] || continue
     [ -e "$file" ] || printf 'missing %s\n' "$jar"
     ;;
   # The old Cassandra runs beside this JVM, which must not take its memory, ports or log files.

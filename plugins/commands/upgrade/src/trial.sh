@@ -33,7 +33,8 @@ unpack() {
   for file in "$root/var/cache/quorate/$1"/*; do
     case $way:$file in
     apt:*.deb) dpkg-deb -x "$file" "$2" ;;
-    dnf:*.rpm) rpm2cpio "$file" | (cd "$2" && cpio -idm --quiet) ;;
+    # Some tools that build packages store absolute names, which cpio would write to the live files.
+    dnf:*.rpm) rpm2cpio "$file" | (cd "$2" && cpio -idm --quiet --no-absolute-filenames) ;;
     esac
   done
   [ -d "$2/usr/share/cassandra" ] || fail "the packages of $1 can't be unpacked"

@@ -16,7 +16,8 @@ fn rejected_key_is_refused_with_a_hint() {
             node.state().version = version;
             let end = node.run(stage, &json!({"set": [set]}));
             says(&end, &format!("refused: {version} doesn't start with"));
-            says(&end, &format!("{hint} (--allow-unknown-settings overrides)"));
+            let cure = "start a new job with the corrected setting, or with";
+            says(&end, &format!("{hint} ({cure} --allow-unknown-settings)"));
             assert_eq!(count(&node, "write"), 0);
         }
     }

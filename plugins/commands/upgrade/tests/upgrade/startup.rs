@@ -27,7 +27,7 @@ fn warnings(machine: &Machine, stage: &str, args: &Value) -> String {
 
 /// Without namespaces a config script isn't tried, and what remains is a warning.
 fn can_isolate(machine: &Machine) -> bool {
-    let unshare = "unshare $([ $(id -u) = 0 ] || echo -r) -mnpf --mount-proc true";
+    let unshare = "unshare $([ $(id -u) = 0 ] || echo -r) -mnpf --mount-proc setpriv -d >&2";
     machine.sh(&format!("if {unshare}; then echo yes; fi")) == "yes"
 }
 
@@ -80,6 +80,46 @@ fn config_script_is_tried_and_changes_nothing_live() {
     let said = warnings(&machine, "check", &careless);
     assert!(said.contains("not permitted") && said.contains(REMOVED), "{said}");
     assert_eq!(machine.sh(&format!("[ ! -e touched ]; cat {YAML}")), yaml.replace('\n', ", "));
+}
+
+#[test]
+fn config_script_cannot_make_live_files_writable() {
+    let machine = Machine::ready("4.1.9", "11");
+    let remounts = "mount -o remount,bind,rw $(findmnt -nT ~ -o TARGET | tail -n 1); touch ~/new";
+    let args = with(to("5.0.4", ""), "config-script", remounts);
+    assert!(warnings(&machine, "check", &args).contains("couldn't be tried"));
+    machine.sh("[ ! -e new ]");
+}
+
+#[test]
+fn rpm_with_absolute_names_leaves_live_files_alone() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    for release in ["4.1.9", "5.0.4"] {
+        machine.write(&format!("var/cache/quorate/{release}/c.rpm"), release);
+    }
+    machine.write("usr/share/cassandra/cassandra.in.sh", "4.1.9");
+    machine.program("dnf", "");
+    machine.program("rpm2cpio", "cat $1");
+    // As GNU cpio with a member whose name starts at the root.
+    machine.program(
+        "cpio",
+        "case $* in *--no-absolute-filenames*) ;; *) cd ;; esac
+         mkdir -p usr/share/cassandra; cat >usr/share/cassandra/cassandra.in.sh",
+    );
+    assert_eq!(warnings(&machine, "fetch", &json!({"to": "5.0.4", "install": "dnf"})), "");
+    assert_eq!(machine.sh("cat usr/share/cassandra/cassandra.in.sh"), "4.1.9");
+}
+
+#[test]
+fn jar_beside_the_installation_is_not_missing() {
+    let machine = Machine::ready("4.1.9", "17.0.2");
+    machine.write("agents/own.jar", "");
+    machine.write("conf/cassandra-env.sh", &AGENT.replace("lib/jamm-0.3.2", "../agents/own"));
+    let args = tarball(&machine);
+    assert_eq!(warnings(&machine, "fetch", &args), "");
+    machine.sh("ln -s ../../agents/own.jar c-5.0.4/lib");
+    machine.write("conf/cassandra-env.sh", &AGENT.replace("jamm-0.3.2", "own"));
+    assert_eq!(warnings(&machine, "fetch", &args), "");
 }
 
 #[test]
