@@ -87,7 +87,8 @@ async fn backup_runs_beside_a_repair_and_outlives_a_failed_upload() {
     stage.until(|sim| sim.held() > 0).await;
     let first = stage.home.path().join("first");
     let fails_once = format!("! mkdir '{}' || exit 9; {}", first.display(), upload(&stage));
-    let said = stage.job("backup", &["--upload", &fails_once]).await;
+    // Earlier releases needed --steal-lease here. It is accepted, and takes nothing.
+    let said = stage.job("backup", &["--upload", &fails_once, "--steal-lease", "2t9635ld"]).await;
     let job = said.code(1).says("2 done, 1 failed").job();
     let snapshots = || each(|node| stage.sim.disk(node).snapshots().len()).iter().sum::<usize>();
     assert_eq!((complete_backups(&stage), snapshots()), (2, 1));

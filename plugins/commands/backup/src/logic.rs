@@ -50,7 +50,9 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
     }
 
     fn snapshot(&self, what: &Transfer, settings: &DirectorySettings) -> Result<Outcome, Failure> {
-        let mut manifest = BackupManifest::new(&self.tag, Origin::ask(self.node)?);
+        let advice = "back it up later with --host, or leave it out with --ignore-down-nodes";
+        let mut manifest =
+            BackupManifest::new(&self.tag, Origin::ask_or_advise(self.node, advice)?);
         if Release::parse(&manifest.origin.release).is_ok_and(|it| it.has_storage_mode()) {
             manifest.storage_mode = Some(settings.storage_mode()?.into());
         }

@@ -100,7 +100,8 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
     }
 
     fn check(&self) -> Result<Outcome, Failure> {
-        let now = Origin::ask(self.node)?;
+        let advice = "start it, or leave it out with --ignore-down-nodes";
+        let now = Origin::ask_or_advise(self.node, advice)?;
         if Release::parse(&now.release)?.has_import() {
             fit::check_importable(&self.directories[0])?;
         }

@@ -27,7 +27,8 @@ sum_up() {
 }
 
 # Older backups list no empty table of system_auth, since Cassandra writes no schema.cql for it. A
-# backup of all keyspaces, which holds `system`, shows that the node had no rows there.
+# backup of all keyspaces, which holds `system`, shows that the node had no rows there. Newer
+# backups list empty tables, of which `system` always has some: what they lack was left out.
 is_empty_auth() {
     case $1 in
     system_auth | system_auth/roles | system_auth/role_members | system_auth/role_permissions) ;;
@@ -35,7 +36,7 @@ is_empty_auth() {
     system_auth/cidr_groups | system_auth/cidr_permissions | system_auth/identity_to_role) ;;
     *) return 1 ;;
     esac
-    grep -qF ' system/' "$list"
+    grep -qF ' system/' "$list" && ! grep -q ' system/.*/manifest\.json$' "$list"
 }
 
 # WANTED holds words KEYSPACE or KEYSPACE/TABLE.

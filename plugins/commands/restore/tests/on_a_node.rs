@@ -243,3 +243,20 @@ fn older_full_backup_without_roles_restores_system_auth() {
     restore(&backed_up_after("5.0.4", local), auth()).unwrap();
     assert!(restore(&backed_up("5.0.4"), auth()).unwrap_err().contains("holds nothing of"));
 }
+
+#[test]
+fn backup_that_left_system_auth_out_is_refused() {
+    let machine = backed_up_after("5.0.4", "mkdir -p d1/system/batches-02");
+    let failure = restore(&machine, json!({"keyspace-name": ["system_auth"]})).unwrap_err();
+    assert!(failure.starts_with("check") && failure.contains("holds nothing of"), "{failure}");
+}
+
+#[test]
+fn backup_and_restore_say_that_a_node_is_down() {
+    let machine = backed_up("5.0.4");
+    machine.sh("rm up");
+    assert_refused(&machine, "check", "the node is down (start it");
+    let backup = command_backup::run(&machine.node("snapshot"), &args([("upload", json!(":"))]));
+    let message = backup.unwrap_err().message;
+    assert!(message.starts_with("the node is down") && message.contains("--host"), "{message}");
+}

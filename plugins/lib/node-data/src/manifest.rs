@@ -3,7 +3,7 @@ use crate::{
     identity::{Identity, values},
     steps::answer,
 };
-use quorate_sdk::{Failure, Host, Node, Nodetool, OnLost, Replicas};
+use quorate_sdk::{Failure, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -135,6 +135,20 @@ impl Origin {
             release: release.into(),
             schema_versions: schema_versions(&String::from_utf8_lossy(&cluster.stdout.head)),
             time_ms: node.host().now_ms(),
+        })
+    }
+
+    /// The same as [`Origin::ask`], for a job's first stage.
+    ///
+    /// # Errors
+    /// If the ring shows the node as down, the failure says so and gives the `advice`.
+    pub fn ask_or_advise<H: Host + Nodetool + Replicas>(
+        node: &Node<H>,
+        advice: &str,
+    ) -> Result<Self, Failure> {
+        Self::ask(node).map_err(|failure| match node.facts().is_up() {
+            true => failure,
+            false => failure.because(format!("the node is down ({advice})")),
         })
     }
 }
