@@ -28,7 +28,8 @@ async fn node_dead_for_weeks_starts_only_with_the_flag() {
     kill_days_ago(&stage, 2, 40).await;
     let reason = format!("{dead}: has been down for 40 days, longer than gc_grace_seconds");
     let start = ["--command", "service cassandra start"];
-    for (command, flags) in [("restart", &[][..]), ("run", &start)] {
+    let lowered = ["--impact", "load"];
+    for (command, flags) in [("restart", &[][..]), ("restart", &lowered), ("run", &start)] {
         let said = stage.job(command, flags).await.code(3).complains(&reason);
         said.complains("(10 days, shop.items)").complains("--allow-long-down");
     }

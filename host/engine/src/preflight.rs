@@ -29,12 +29,22 @@ fn own_boot() -> Option<String> {
 }
 
 /// The checks that depend on what is left of a job.
-#[derive(Clone, Copy)]
 pub(crate) struct Checks {
     /// A stage is left that takes nodes down, and so may stop and start them.
     pub(crate) restarts: bool,
     /// `--allow-long-down`.
     pub(crate) allow_long_down: bool,
+    /// Nodes that run even if they are down and the job has `--ignore-down-nodes`.
+    pub(crate) never_skipped: BTreeSet<NodeId>,
+}
+
+/// Returns `true` if the job has a service command and `--impact` is below `down`. That flag
+/// changes the scheduling, but the command still starts nodes.
+pub(crate) fn hides_restarts(created: &Created) -> Result<bool, Error> {
+    let impact = spec_of(created)?.and_then(|spec| spec.impact);
+    let service = created.command.arguments.get("service").and_then(|value| value.as_str());
+    Ok(impact.is_some_and(|impact| impact != Impact::Down)
+        && service.is_some_and(|service| service.contains("{verb}")))
 }
 
 /// Returns `true` if the job was started with `--allow-long-down`.
@@ -108,8 +118,9 @@ impl Ground<'_> {
         nodes: BTreeSet<NodeId>,
     ) -> Result<Vec<String>, Error> {
         let restarts = policy.impact == Impact::Down;
-        self.check(created, nodes, Checks { restarts, allow_long_down: allows_long_down(created)? })
-            .await
+        let allow_long_down = allows_long_down(created)?;
+        let checks = Checks { restarts, allow_long_down, never_skipped: BTreeSet::new() };
+        self.check(created, nodes, checks).await
     }
 
     /// Checks the nodes that a job will still touch. Returns warnings.
@@ -120,7 +131,7 @@ impl Ground<'_> {
         &self,
         created: &Created,
         mut nodes: BTreeSet<NodeId>,
-        Checks { restarts, allow_long_down }: Checks,
+        Checks { restarts, allow_long_down, never_skipped }: Checks,
     ) -> Result<Vec<String>, Error> {
         if created.policy.ignore_down_nodes {
             let down = self.down();
@@ -135,7 +146,8 @@ impl Ground<'_> {
             warnings.push(format!("--service is not checked, since --hosts-variables sets {name}"));
         }
         warnings.extend(self.probe(created, &nodes, service).await?);
-        if restarts {
+        if restarts || hides_restarts(created)? {
+            nodes.extend(never_skipped);
             warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);
         }
         Ok(warnings)
@@ -200,4 +212,29 @@ fn refusal(breaking: &[Trouble], keys: &[NodeKey], all: usize) -> Error {
     }
     cures.push("quorate doctor looks at everything; a new job with --host leaves nodes out");
     Error::not_started(what).hint(cures.join("\n       "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_fixtures::{Cluster, created};
+    use quorate_journal::Asked;
+    use quorate_spec::{Spec, Targets};
+
+    #[test]
+    fn lowered_impact_keeps_the_downtime_check() {
+        let service = Some("service cassandra {verb}");
+        for (impact, service, expected) in [
+            (Some(Impact::Load), service, true),
+            (Some(Impact::None), service, true),
+            (Some(Impact::Load), None, false),
+            (None, service, false),
+        ] {
+            let mut job = created(Cluster::new("dc1 r1 3").topology(), Policy::default());
+            let spec = Spec { impact, ..Spec::new("restart", Targets::default()) };
+            job.spec = Some(Asked::Known(Box::new(spec)));
+            job.command.arguments.extend(service.map(|line| ("service".into(), line.into())));
+            assert_eq!(hides_restarts(&job).unwrap(), expected, "{impact:?} {service:?}");
+        }
+    }
 }

@@ -4,14 +4,14 @@ use crate::{
     Error, Session,
     edges::Way,
     news::News,
-    preflight::{Checks, Ground, allows_long_down},
+    preflight::{Checks, Ground, allows_long_down, hides_restarts},
     remembered::login_of,
 };
 use quorate_journal::{History, JobView, Place, Record};
 use quorate_ring::NodeId;
 use quorate_runner::TakeUp;
-use quorate_schedule::{Impact, Phase};
-use std::collections::BTreeSet;
+use quorate_schedule::{Impact, NodeRun, Phase};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An interrupted run that began no longer ago always goes on: its node was checked then.
 const RECENT_MS: u64 = 3_600_000;
@@ -35,6 +35,13 @@ fn has_restarts_left(view: &JobView, take_up: &TakeUp) -> bool {
     let mut later = job.policy().stages.iter().skip(job.stages().len());
     has_runs && job.policy().impact == Impact::Down
         || later.any(|stage| stage.impact == Impact::Down)
+}
+
+/// Returns those of `nodes` that `--ignore-down-nodes` doesn't skip: an earlier attempt left them
+/// without a part of their data, so the scheduler runs them although they are down.
+fn never_skipped(runs: &BTreeMap<NodeId, NodeRun>, nodes: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+    let lacks_data = |id: &NodeId| runs.get(id).is_some_and(|run| run.lacks_data);
+    nodes.iter().copied().filter(lacks_data).collect()
 }
 
 /// The nodes that are looked at before a job goes on, and those that would run as well and aren't
@@ -81,9 +88,13 @@ pub(super) async fn check(
         ));
     }
     let allow_long_down = how.allow_long_down || allows_long_down(&view.created)?;
-    let checks = Checks { restarts: has_restarts_left(view, take_up), allow_long_down };
+    let checks = Checks {
+        restarts: has_restarts_left(view, take_up),
+        allow_long_down,
+        never_skipped: never_skipped(view.job.nodes(), &nodes),
+    };
     let mut told = Vec::new();
-    if checks.restarts {
+    if checks.restarts || hides_restarts(&view.created)? {
         // These go on whatever else is refused, so a long downtime of theirs refuses the whole job.
         let now = session.clock.now();
         let is_old = |run: &History| now.saturating_sub(run.start.now_ms) > RECENT_MS;
@@ -107,6 +118,14 @@ mod tests {
     use super::*;
     use quorate_fixtures::{Cluster, created, view_of};
     use quorate_schedule::Policy;
+
+    #[test]
+    fn retried_node_that_lacks_data_keeps_the_downtime_check() {
+        let run = |lacks_data| NodeRun { lacks_data, ..NodeRun::default() };
+        let runs = [(NodeId(0), run(false)), (NodeId(1), run(true)), (NodeId(2), run(true))];
+        let retried = [NodeId(0), NodeId(1)].into();
+        assert_eq!(never_skipped(&runs.into(), &retried), [NodeId(1)].into());
+    }
 
     #[test]
     fn a_node_that_has_not_told_its_host_id_is_not_looked_at() {

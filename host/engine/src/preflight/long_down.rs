@@ -44,7 +44,8 @@ impl Ground<'_> {
         }
         let what = "the job could start a node that would bring deleted rows back";
         Err(Error::not_started(format!("{what}\n       {}", refused.join("\n       ")))
-            .hint("replace the node, or leave it out: --ignore-down-nodes, or `quorate skip`")
+            .hint("replace the node, or leave it out of the job")
+            .hint("for a new job: --ignore-down-nodes; before `continue`: quorate skip JOB NODE")
             .hint("--allow-long-down starts it all the same"))
     }
 
@@ -53,9 +54,9 @@ impl Ground<'_> {
         let note = |(key, verdict)| match verdict {
             Verdict::Harmless => None,
             Verdict::Warn(text) => Some(format!("{key}: {text}")),
-            Verdict::TooLong(text) => {
-                Some(format!("{key}: {text}. No job starts it without --allow-long-down"))
-            }
+            Verdict::TooLong(text) => Some(format!(
+                "{key}: {text}. Replace the node. No job starts it without --allow-long-down"
+            )),
         };
         self.verdicts(nodes, "", true).await.into_iter().filter_map(note).collect()
     }

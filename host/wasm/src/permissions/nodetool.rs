@@ -63,11 +63,17 @@ fn danger(command: &str, word: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether a word has brackets other than those around an IPv6 address.
+/// Whether a word has brackets other than those around an IPv6 address. The shell reads these as a
+/// pattern too, so they may not stand inside a name: `--[a]rchive-command` can expand to an option.
 fn has_pattern_brackets(word: &str) -> bool {
     let is_address = |text: &str| text.chars().all(|c| c.is_ascii_hexdigit() || ":.".contains(c));
-    let mut opened = word.split('[').skip(1);
-    opened.any(|rest| !rest.split_once(']').is_some_and(|(inside, _)| is_address(inside)))
+    let is_endpoint = |item: &str| {
+        let parts = item.strip_prefix('[').and_then(|rest| rest.split_once(']'));
+        parts.is_some_and(|(address, port)| {
+            is_address(address) && (port.is_empty() || port.starts_with(':') && is_address(port))
+        })
+    };
+    word.split([',', '=']).any(|item| item.contains('[') && !is_endpoint(item))
 }
 
 #[cfg(test)]
@@ -84,6 +90,7 @@ mod tests {
             "status|-r|-pp|--print-port",
             "repair|-pr|-pl|-prv|-hosts|10.0.0.1,[2001:db8::1]:7000|-st|-92233|-et|7|shop",
             "repair|--partitioner-range|-paxos-only|-hosts=10.0.0.1",
+            "repair|-hosts=[::1],[2001:db8::1]:7000",
             "getsstables|-hf|shop|users|ab01",
             "getendpoints|shop|users|anna@example.com",
             "compact|--user-defined|/var/lib/cassandra/data/shop/users-1/nb-1-big-Data.db",
@@ -103,6 +110,10 @@ mod tests {
             (
                 "split or expand",
                 &["x|a -hB", "x|a\t-hB", "sjk ", r"x|\0055hB", "x|*", "x|?hB", "x|[-]hB", "x|["][..],
+            ),
+            (
+                "split or expand",
+                &["x|--[a]rchive-command", "x|--us[::e]rname", "profile|[::f]etch"],
             ),
             ("further options", &["status|@/tmp/options"]),
             (
