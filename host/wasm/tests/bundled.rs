@@ -7,7 +7,7 @@ use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument};
 use quorate_ports::{CallError, CommandHost, ComponentKind, Outcome};
 use quorate_wasm::{Capability, Command, Limits, inspect};
 use serde_json::json;
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering};
 use support::{Fake, bundled, engine, exited, input, run};
 
 async fn command(name: &str) -> Arc<Command> {
@@ -82,12 +82,14 @@ async fn restart_drains_stops_starts_and_waits() {
     assert_eq!(
         calls.lines(),
         [
+            "wait ServiceControllable None",
             "> closing clients' connections",
             r#"nodetool ["disablebinary", "--force"] lost=Fail"#,
             "> draining",
             r#"nodetool ["drain"] lost=Fail"#,
             "> stopping",
             r#"shell ["service", "cassandra", "stop"] lost=Again"#,
+            "wait Stopped Some(5000)",
             "> starting",
             r#"shell ["service", "cassandra", "start"] lost=Again"#,
             "> waiting until healthy",
@@ -101,11 +103,12 @@ async fn restart_stops_at_the_step_that_fails() {
     let restart = command("restart").await;
     let done = || exited(0, "", "");
     let calls = Fake::answering([done(), done(), exited(1, "", "one\nstill running\n")]);
+    calls.never_stops.store(true, Ordering::Relaxed);
     let end = run(&restart, input("UN", json!({})), &calls).await;
     let message = "Cassandra is drained on this node and serves nobody until it is restarted: \
                    service cassandra stop: exit status 1: still running";
     assert_eq!(end, failed("exit", message));
-    assert_eq!(calls.calls().len(), 3);
+    assert_eq!(calls.calls().last().unwrap(), "wait Stopped Some(0)");
 
     let calls = Fake::answering([done(), Err(CallError::TimedOut(30_000)), done()]);
     let end = run(&restart, input("UN", json!({})), &calls).await;
@@ -121,7 +124,9 @@ async fn restart_starts_a_node_that_is_down() {
     assert_eq!(
         calls.calls(),
         [
+            "wait ServiceControllable None",
             r#"shell ["service", "cassandra", "stop"] lost=Again"#,
+            "refresh n1",
             r#"shell ["service", "cassandra", "start"] lost=Again"#,
             "wait Healthy None",
         ]

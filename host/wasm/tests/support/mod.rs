@@ -133,6 +133,8 @@ pub struct Fake {
     pub wake: Semaphore,
     /// Whether the run repeats what it did before its process was gone.
     pub repeats: AtomicBool,
+    /// A wait for Cassandra to stop times out.
+    pub never_stops: AtomicBool,
     lines: Mutex<Vec<String>>,
     began: Instant,
 }
@@ -163,6 +165,7 @@ impl Fake {
             fell_asleep: Notify::new(),
             wake: Semaphore::new(0),
             repeats: AtomicBool::new(false),
+            never_stops: AtomicBool::new(false),
             lines: Mutex::default(),
             began: Instant::now(),
         })
@@ -245,6 +248,9 @@ impl HostCalls for Fake {
         timeout_ms: Option<u64>,
     ) -> BoxFuture<'_, Result<WaitResult, CallError>> {
         self.note(format!("wait {condition:?} {timeout_ms:?}"));
+        if matches!(condition, Condition::Stopped {}) && self.never_stops.load(Ordering::Relaxed) {
+            return Box::pin(std::future::ready(Err(CallError::TimedOut(timeout_ms.unwrap_or(0)))));
+        }
         Box::pin(std::future::ready(Ok(WaitResult { waited_ms: 61_500, node: facts("UN") })))
     }
 
