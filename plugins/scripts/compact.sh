@@ -13,8 +13,8 @@
 . ./shared/common.sh
 . ./shared/data.sh
 
-# Prints the kernel's number of the device that holds a directory. The names that df shows don't tell
-# devices apart: one disk may have several, and different file systems may have the same.
+# Prints the kernel's number of the device that holds a directory. The names that df shows don't
+# tell devices apart: one disk may have several, and different file systems may have the same.
 device_of() {
   source=$(df -P "$1" | awk 'NR == 2 { print $1 }')
   # Subvolumes of one disk have numbers of their own, but share the disk's free space.

@@ -104,7 +104,7 @@ impl LeaseTerms {
         Ok(victims)
     }
 
-    /// Returns `true` if another job's lease does not refuse this job, because its window is closed.
+    /// Returns `true` if another job's lease does not refuse this job: its window is closed.
     /// The job asks for the lease when the window opens, and waits for it then.
     pub(crate) fn can_wait(&self, session: &Session, policy: &Policy) -> bool {
         self.wish.steal.is_none() && !policy.windows.is_open(session.clock.wall())

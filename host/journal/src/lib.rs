@@ -5,6 +5,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod action;
+mod amendments;
 mod blob;
 mod call;
 mod correction;

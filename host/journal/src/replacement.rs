@@ -1,5 +1,4 @@
 //! The replacement of a job's bundled component by that of a later release.
-use crate::Created;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -26,25 +25,4 @@ pub enum Role {
     Command,
     /// The strategy that proposes the order.
     Strategy,
-}
-
-impl Replacement {
-    /// Makes `created` name the new component.
-    pub fn apply_to(&self, created: &mut Created) {
-        let (version, digest, arguments) = match (self.role, &mut created.strategy) {
-            (Role::Command, _) => {
-                let command = &mut created.command;
-                (&mut command.version, &mut command.digest, &mut command.arguments)
-            }
-            (Role::Strategy, Some(strategy)) => {
-                (&mut strategy.version, &mut strategy.digest, &mut strategy.arguments)
-            }
-            (Role::Strategy, None) => return,
-        };
-        version.clone_from(&self.version);
-        digest.clone_from(&self.digest);
-        for (name, value) in &self.defaults {
-            arguments.entry(name.clone()).or_insert_with(|| value.clone());
-        }
-    }
 }

@@ -28,8 +28,8 @@ check_readable() {
   [ -d "$1" ] && [ -r "$1" ] && [ -x "$1" ] || fail "$(id -un) can't read the directory $1; see --sudo"
 }
 
-# Prints the paths on standard input as the kernel resolves them, and each directory once. A relative
-# path starts at the working directory of the Cassandra that uses $conf.
+# Prints the paths on standard input as the kernel resolves them, and each directory once. A
+# relative path starts at the working directory of the Cassandra that uses $conf.
 distinct_directories() (
   while IFS= read -r directory; do
     case $directory in

@@ -68,7 +68,7 @@ impl Cqlshrc {
         Ok(())
     }
 
-    /// Reads the login in cqlsh's order: `[authentication]`, the credentials file, `[auth_provider]`.
+    /// Reads the login in cqlsh's order: `[authentication]`, `credentials`, `[auth_provider]`.
     fn read_login(&mut self, ini: &Ini, path: &Path, flags: &Cql) -> Result<(), Error> {
         let beside = Some(path.with_file_name("credentials")).filter(|it| it.exists());
         let credentials = path_in(ini, AUTHENTICATION, "credentials")?.or(beside);

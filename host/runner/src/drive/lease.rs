@@ -1,8 +1,8 @@
 //! The lease on the job's cluster, asked for beside the loop, and the fences of its nodes.
-use super::{Driver, other_jobs::fence_id};
+use super::Driver;
 use crate::{clock_wait::until, host_calls::Note, whereabouts::Whereabouts};
 use quorate_ports::{Clock, Fence, Lease, LeaseAnswer, Leases, NodeHost};
-use quorate_ring::NodeId;
+use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{Event, NoLease, Phase, Standing, StopCause, Votes, lease_nodes};
 use std::{
     collections::BTreeSet,
@@ -31,6 +31,12 @@ const GIVEN_BACK: Duration = Duration::from_secs(3);
 /// Added to the number of a run that was robbed, all of which are even without it: whoever took the
 /// lease passes over what the run had before, and nothing that it asks for since.
 const ROBBED: u32 = 1;
+
+/// Returns the name of a node in its fences: its host id, or else its address.
+pub(super) fn fence_id(topology: &Topology, node: NodeId) -> String {
+    let known = topology.node(node);
+    known.host_id.as_ref().map_or_else(|| known.address.to_string(), ToString::to_string)
+}
 
 /// How a job is seen by others that may take nodes of its cluster down, and sees them.
 #[derive(Clone)]

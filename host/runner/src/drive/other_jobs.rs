@@ -3,11 +3,11 @@
 //! Such an action outlives its quorate and its lease, and may take its node down at any time. No
 //! other job starts a node while this one has the lease, so the nodes are checked once each time
 //! the lease is acquired. Only those with an action are then polled, until it has ended.
-use super::{Driver, Leased};
+use super::{Driver, Leased, lease::fence_id};
 use crate::{host_calls::Note, journal::Journal, whereabouts::Whereabouts};
 use quorate_journal::Record;
 use quorate_ports::{Leases, Nonce, RunningAction, SharedPlace};
-use quorate_ring::{Liveness, NodeId, Topology};
+use quorate_ring::{Liveness, NodeId};
 use quorate_schedule::{Event, Standing};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::{
@@ -75,12 +75,6 @@ struct Check {
     slots: Arc<Semaphore>,
     /// The nodes whose connections stay open. The job has file descriptors for its targets only.
     connected: BTreeSet<NodeId>,
-}
-
-/// Returns the name of a node in its fences: its host id, or else its address.
-pub(super) fn fence_id(topology: &Topology, node: NodeId) -> String {
-    let known = topology.node(node);
-    known.host_id.as_ref().map_or_else(|| known.address.to_string(), ToString::to_string)
 }
 
 impl Check {

@@ -71,7 +71,8 @@ check_unit() {
     return
   fi
   ! pkcheck --action-id org.freedesktop.systemd1.manage-units --process $$ >/dev/null 2>&1 || return 0
-  # A polkit rule for one unit can only be tested by a request. Starting an active unit does nothing.
+  # A polkit rule for one unit can only be tested by a request.
+  # Starting an active unit leaves it as it is.
   case $shown in
   *ActiveState=active*) ;;
   *) unchecked "the unit $2 is not active, and polkit does not allow all units" && return ;;

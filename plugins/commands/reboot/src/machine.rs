@@ -160,7 +160,7 @@ mod tests {
         std::fs::write(proc.join("mounts"), mounts).unwrap();
         let fstab = "# a comment\n\nUUID=1 / ext4 defaults 0 1\n/dev/vdc /spare xfs noauto 0 0\n\
                      UUID=2 none swap sw 0 0\n/a /bound none bind 0 0\n\
-                     UUID=3 /data//1/ xfs rw\nUUID=4 /proc/self/root/dev/../data2 xfs rw\n\
+                     UUID=3 /data//1/ xfs rw\nUUID=4 /dev/fd/../../../data2 xfs rw\n\
                      UUID=5 /a\\0111/ xfs rw\n\
                      LABEL=x /lazy ext4 noauto,x-systemd.automount 0 0\n/dev/vdb /a\\040b xfs";
         std::fs::write(proc.join("fstab"), fstab).unwrap();

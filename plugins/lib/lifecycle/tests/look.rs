@@ -147,8 +147,9 @@ fn configuration_in_a_container_is_recognized() {
         "java\0-Dcassandra.config=file:///inside/cassandra.yaml\0\
          org.apache.cassandra.service.CassandraDaemon\0",
     );
-    machine.write("proc/7/root/.dockerenv", "");
-    machine.link("volume", "proc/7/root/inside");
+    let root = "proc/7/root";
+    machine.write(&format!("{root}/.dockerenv"), "");
+    machine.link("volume", &format!("{root}/inside"));
     assert!(machine.look(&["paths", "@/volume"]).unwrap().contains("yaml @/volume/cassandra.yaml"));
 }
 
