@@ -32,6 +32,9 @@ const RECORDS: &str = r#"echo "$0 $*" >>"$QUORATE_TEST_PROC/ran""#;
 
 struct Machine(TempDir);
 
+/// A `--service` template, the environment, and the finding that they must give.
+type Case<'a> = (&'a str, &'a str, Option<(ServiceIssueKind, &'a str)>);
+
 impl Machine {
     fn with_systemd() -> Self {
         let machine = Self::with_init_scripts();
@@ -89,7 +92,7 @@ impl Machine {
         issues(&Answer { exit: Exit::Code(0), stdout: output.stdout, stderr: Vec::new() })
     }
 
-    fn expect(&self, cases: &[(&str, &str, Option<(ServiceIssueKind, &str)>)]) {
+    fn expect(&self, cases: &[Case<'_>]) {
         for (template, env, expected) in cases {
             let found = self.check(template, env);
             let case = format!("{template} with {env}: {found:?}");
