@@ -1,0 +1,5 @@
+//! Integration tests of `quorate-engine`, in one binary so that they link once.
+#![allow(clippy::unwrap_used)]
+
+mod notices;
+mod sessions;

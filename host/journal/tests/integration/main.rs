@@ -1,0 +1,8 @@
+//! Integration tests of `quorate-journal`, in one binary so that they link once.
+#![allow(clippy::unwrap_used)]
+
+mod formats;
+mod golden;
+mod maps;
+mod notices;
+mod records;

@@ -1,0 +1,137 @@
+//! How often nodetool is called for a restart of three nodes, and how long that takes, in virtual
+//! time, where both are exact. The table is part of the docs; `UPDATE_EXPECTED=1` writes it anew.
+
+use crate::fake;
+use crate::fake::{Boot, Play, command, shell};
+use quorate_contract::Condition;
+use quorate_journal::JobView;
+use quorate_ports::{CommandHost, Outcome, Work, WorkKind};
+use quorate_ring::NodeId;
+use quorate_schedule::{End, Gate, Policy, Strategy};
+use std::{collections::BTreeMap, fmt::Write, path::PathBuf, sync::Arc, time::Duration};
+
+const NODES: u8 = 3;
+
+/// How long each action takes: `drain`, `stop` and `start`, one after the other.
+const ACTION: Duration = Duration::from_secs(3);
+
+/// From the start of a node on.
+const BOOT: Boot = Boot {
+    answers: Duration::from_secs(8),
+    up: Duration::from_secs(12),
+    serves: Duration::from_secs(14),
+};
+
+/// Drains, stops, starts and waits, as the bundled `restart` does.
+fn restart() -> Arc<dyn CommandHost> {
+    command(|_, effects| {
+        Box::pin(async move {
+            let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+            for kind in [
+                WorkKind::Nodetool(words(&["drain"])),
+                WorkKind::Shell(words(&["service", "cassandra", "stop"])),
+                WorkKind::Shell(words(&["service", "cassandra", "start"])),
+            ] {
+                effects.act(Work { kind, ..shell(&[]) }).await.unwrap();
+            }
+            effects.wait(Condition::Healthy {}, None).await.unwrap();
+            Outcome::Done(String::new())
+        })
+    })
+}
+
+/// What the restart costs. Times are milliseconds.
+struct Cost {
+    /// Calls that only ask, by command.
+    calls: BTreeMap<String, usize>,
+    /// Of each node: from the moment when it is healthy to its confirmation.
+    confirming: Vec<u64>,
+    /// Of each node but the first: from the confirmation before it to its start.
+    idle: Vec<u64>,
+    /// From the first start to the last confirmation.
+    all: u64,
+}
+
+/// Each call takes so long, and tells how it was half-way.
+async fn cost(strategy: Strategy, call_ms: u64) -> Cost {
+    let gates = [Gate::NewProcess].into();
+    let policy = Policy { gates, strategy, ..Policy::default() };
+    let change = |cluster: &mut fake::Cluster| {
+        cluster.boot = Some(BOOT);
+        cluster.takes = ACTION;
+        let half = Duration::from_millis(call_ms / 2);
+        *cluster.pace.lock().unwrap() = Some(Box::new(move |_, _| [half, half]));
+    };
+    let play = Play::with(NODES, policy, restart(), change, usize::MAX);
+    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
+    let mut calls = BTreeMap::new();
+    for line in play.tale.beginning("query ") {
+        let command = line.splitn(3, ' ').nth(2).unwrap();
+        *calls.entry(command.to_owned()).or_default() += 1;
+    }
+    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
+    let nodes = view.job.nodes();
+    let spans: Vec<(u64, u64)> = (0..u32::from(NODES))
+        .map(|n| &nodes[&NodeId(n)])
+        .map(|run| (run.started_at.unwrap(), run.confirmed_at.unwrap()))
+        .collect();
+    assert!(spans.is_sorted(), "one after the other: {spans:?}");
+    let boots = (3 * ACTION + BOOT.serves).as_millis() as u64;
+    Cost {
+        calls,
+        confirming: spans.iter().map(|(start, end)| end - start - boots).collect(),
+        idle: spans.windows(2).map(|pair| pair[1].0 - pair[0].1).collect(),
+        all: spans.last().unwrap().1 - spans[0].0,
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_asks_for_nothing_twice() {
+    let mut table = String::from(
+        "| a call takes | `status` | `info` | `describecluster` | `netstats` | all calls | healthy to confirmed \
+         | confirmed to next start | first start to last confirmation |\n\
+         | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |\n",
+    );
+    for seconds in [1, 3, 6] {
+        let cost = cost(Strategy::Topology, seconds * 1000).await;
+        let all: usize = cost.calls.values().sum();
+        let of = |command: &str| cost.calls[command];
+        // The round before the first start, and of each node the round that finds it healthy and
+        // the one that confirms it: two neighbours and its own, its streams, the schema's versions.
+        assert_eq!((of("status"), of("netstats"), of("describecluster")), (3 + 6 * 3, 6, 1 + 6));
+        assert_eq!(cost.calls.len(), 4, "{:?}", cost.calls);
+        assert_eq!(cost.idle, [0, 0], "the round that confirms a node starts its successor");
+        let span = |ms: u64| format!("{}.{:02} s", ms / 1000, ms % 1000 / 10);
+        let longest = *cost.confirming.iter().max().unwrap();
+        writeln!(
+            table,
+            "| {seconds} s | {} | {} | {} | {} | {all} | {} | {} | {} |",
+            of("status"),
+            of("info"),
+            of("describecluster"),
+            of("netstats"),
+            span(longest),
+            span(cost.idle[0]),
+            span(cost.all),
+        )
+        .unwrap();
+    }
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs/measurements.md");
+    let doc = std::fs::read_to_string(&path).unwrap();
+    let (before, rest) = doc.split_once("<!-- calls -->\n").unwrap();
+    let (_, after) = rest.split_once("<!-- end -->").unwrap();
+    let now = format!("{before}<!-- calls -->\n{table}<!-- end -->{after}");
+    if std::env::var_os("UPDATE_EXPECTED").is_some() {
+        std::fs::write(&path, &now).unwrap();
+    }
+    let written = std::fs::read_to_string(&path).unwrap();
+    assert!(written == now, "docs/measurements.md isn't as measured (UPDATE_EXPECTED=1):\n{table}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_the_jobs_own_nodes_hold_asks_for_no_round() {
+    // With this strategy nothing but the guard holds the others while one runs.
+    let (quorum, topology) =
+        (cost(Strategy::Quorum, 1000).await, cost(Strategy::Topology, 1000).await);
+    assert_eq!(quorum.calls, topology.calls);
+}

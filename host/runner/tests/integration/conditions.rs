@@ -1,0 +1,73 @@
+//! What a run waits for beside its node's health, and what it is told of its node and its ranges.
+
+use crate::fake::{Play, command};
+use quorate_fixtures::{Cluster, created};
+use quorate_ports::{CallError, Outcome};
+use quorate_runner::Ranges;
+use quorate_schedule::{End, Impact, Policy};
+use serde_json::{from_value, json};
+use std::collections::BTreeSet;
+
+#[tokio::test(start_paused = true)]
+async fn a_condition_holds_or_its_wait_says_why_it_does_not() {
+    let waits = command(|input, calls| {
+        Box::pin(async move {
+            for (condition, fails) in [
+                (json!({"condition": "state", "is": "UN"}), ""),
+                (json!({"condition": "state", "is": "DN"}), "its state is UN"),
+                (json!({"condition": "left"}), "its state is UN"),
+                (json!({"condition": "mode", "is": "NORMAL"}), ""),
+                (json!({"condition": "mode", "is": "DRAINED"}), "its mode is NORMAL"),
+                (json!({"condition": "version", "is": "5.0.4"}), ""),
+                (json!({"condition": "version", "is": "5.0"}), "its release is 5.0.4"),
+                (json!({"condition": "schema-agreed"}), ""),
+                (json!({"condition": "no-streams"}), ""),
+                (json!({"condition": "pending-compactions", "below": 3}), ""),
+                (
+                    json!({"condition": "pending-compactions", "below": 2}),
+                    "it has 2 pending compactions (pending-compactions<2)",
+                ),
+                (json!({"condition": "stopped"}), "its Cassandra answers"),
+                (json!({"condition": "reachable"}), ""),
+                (json!({"condition": "boot-changed", "from": "b0"}), ""),
+                (json!({"condition": "boot-changed", "from": "b1"}), "it wasn't started anew"),
+            ] {
+                let began = calls.now().await;
+                let why =
+                    match calls.wait(from_value(condition.clone()).unwrap(), Some(9_000)).await {
+                        Err(CallError::NotHealthy { why, .. }) => why,
+                        other => other.map(|_| String::new()).unwrap(),
+                    };
+                assert_eq!(why, fails, "{condition}");
+                assert_eq!(calls.now().await - began >= 9_000, !fails.is_empty(), "{condition}");
+            }
+            let live = calls.refresh(input.node.key).await.unwrap().live.unwrap();
+            assert_eq!((live.mode.as_deref(), live.boot.as_deref()), (Some("NORMAL"), Some("b1")));
+            Outcome::Done(String::new())
+        })
+    });
+    let play = Play::new(3, Policy { impact: Impact::None, ..Policy::default() }, waits);
+    assert_eq!(play.drive().await, Ok(Some(End::Completed)));
+}
+
+#[test]
+fn each_range_is_the_primary_one_of_exactly_one_of_its_replicas() {
+    let cluster = Cluster::new("dc1 r1 4, dc2 r1 2").vnodes(8).system_keyspaces();
+    let topology = cluster.keyspace("both", "dc1=3 dc2=3").keyspace("one", "dc1=2").topology();
+    let hosts = created(topology.clone(), Policy::default()).hosts;
+    let ranges = Ranges::new(topology.clone().into());
+    assert_eq!(ranges.keyspaces().len(), 5);
+    for keyspace in ranges.keyspaces() {
+        let mut ends = BTreeSet::new();
+        for node in topology.ids() {
+            for range in ranges.primary(node, &keyspace.name, &hosts).unwrap() {
+                assert!(
+                    range.replicas.contains(&hosts[node.index()].key.0) && ends.insert(range.end)
+                );
+                assert_eq!(range.replicas.len(), keyspace.replicas as usize);
+            }
+            assert!(ranges.primary(node, "system", &hosts).is_err());
+        }
+        assert_eq!(ends.len(), 48, "{}", keyspace.name);
+    }
+}

@@ -1,0 +1,20 @@
+//! Integration tests of `quorate-runner`, in one binary so that they link once.
+#![allow(clippy::unwrap_used)]
+
+mod baseline;
+mod calls;
+mod conditions;
+mod crashes;
+mod drive;
+mod fake;
+mod files;
+mod instructions;
+mod journal;
+mod leases;
+mod notices;
+mod old_answers;
+mod outputs;
+mod reboots;
+mod replay;
+mod rounds;
+mod windows;

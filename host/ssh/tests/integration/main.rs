@@ -1,0 +1,8 @@
+//! Integration tests of `quorate-ssh`, in one binary so that they link once.
+#![allow(clippy::unwrap_used)]
+
+mod abandoned;
+mod channels;
+mod endless_logins;
+mod server;
+mod silence;

@@ -1,0 +1,12 @@
+//! Integration tests of `quorate-views`, in one binary so that they link once.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
+
+mod board;
+mod doctor;
+mod events;
+mod reasons;
+mod rollback;
+mod snapshot;
+mod stages;
+mod topology;
+mod windows;
