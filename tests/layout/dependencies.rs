@@ -3,7 +3,7 @@ use crate::workspace::Graph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 30] = [
+const RULES: [(&str, &[&str]); 28] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["contract", "ring"]),
@@ -19,27 +19,25 @@ const RULES: [(&str, &[&str]); 30] = [
     ("ssh", &["ports"]),
     ("actions", &["ports", "ssh"]),
     ("store", EDGE),
-    ("notices", &["ports", "spec", "tls"]),
-    ("plugins", &["contract", "ports", "trust"]),
+    ("notify", &["ports", "spec", "tls"]),
+    ("catalog", &["bundled", "contract", "ports"]),
     // Bytes by their digests: it knows neither plugins nor clusters.
     ("registry", &["tls"]),
     ("tls", &[]),
-    ("trust", &[]),
     // Shares no code with ring or schedule, or one mistake would hide in both.
     ("sim", &["oracle", "ports", "signals"]),
     ("signals", &[]),
     ("bundled", &[]),
     ("templates", &[]),
-    ("scripts", &["bundled", "contract", "trust"]),
     ("xtask", &[]),
     // From a specification to jobs. It opens the edges itself: whoever starts it would else write
     // the same.
     (
         "engine",
         &[
-            "actions", "bundled", "contract", "cql", "journal", "nodetool", "notices", "plugins",
-            "ports", "registry", "ring", "runner", "schedule", "scripts", "spec", "ssh", "store",
-            "views", "wasm",
+            "actions", "bundled", "catalog", "contract", "cql", "journal", "nodetool", "notify",
+            "ports", "registry", "ring", "runner", "schedule", "spec", "ssh", "store", "views",
+            "wasm",
         ],
     ),
     // A client of the engine: no runner, and no component.

@@ -104,8 +104,8 @@ fn named_paths(text: &str) -> Vec<&str> {
 
 #[test]
 fn paths_are_found_in_prose() {
-    let text = "see `host/ring`, `a b`, `tests/x.rs` and `host/*/src`";
-    assert_eq!(named_paths(text), ["host/ring", "tests/x.rs"]);
+    let text = "see `host/core/ring`, `a b`, `tests/x.rs` and `host/*/src`";
+    assert_eq!(named_paths(text), ["host/core/ring", "tests/x.rs"]);
 }
 
 #[test]

@@ -48,7 +48,7 @@ fn pure_crates_link_nothing_that_does_input_or_output() {
 #[test]
 fn pure_crates_are_without_std_or_ban_what_it_offers() {
     let graph = Graph::load();
-    let ban = fs::read_to_string(root().join("host/journal/clippy.toml")).unwrap();
+    let ban = fs::read_to_string(root().join("host/core/journal/clippy.toml")).unwrap();
     for needed in ["std::fs::File", "std::env::var", "std::net::TcpStream", "std::process::Command"]
     {
         assert!(ban.contains(&format!("\"{needed}\"")), "the ban lacks {needed}");
@@ -62,7 +62,7 @@ fn pure_crates_are_without_std_or_ban_what_it_offers() {
         let own = fs::read_to_string(folder.join("clippy.toml")).unwrap_or_default();
         assert!(
             own == ban,
-            "{name} is neither #![no_std] nor has the clippy.toml of host/journal, which bans files, \
+            "{name} is neither #![no_std] nor has the clippy.toml of host/core/journal, which bans files, \
              environment, sockets, processes and clocks"
         );
     }

@@ -1,8 +1,8 @@
 """The mistakes in the protocol of actions: what each would do on somebody's node, and where it is made."""
 from mutations import Mutation
 
-REMOTE = "host/actions/src/remote/"
-ACT = "host/actions/src/act.rs"
+REMOTE = "host/adapters/actions/src/remote/"
+ACT = "host/adapters/actions/src/act.rs"
 EFFECTS = "host/runner/src/host_calls/actions.rs"
 
 ACTIONS = [
@@ -97,7 +97,7 @@ ACTIONS = [
     Mutation(
         "noise-among-output",
         "what a login prints gets into an action's output in the place of some of it",
-        "host/actions/src/frames.rs",
+        "host/adapters/actions/src/frames.rs",
         "!is_whole || !self.buffer[length..].starts_with(&self.tail)",
         "!is_whole || self.buffer[length] != b'\\n'",
         by="actions/lib/what_else_a_node_prints",
@@ -155,7 +155,7 @@ ACTIONS = [
     Mutation(
         "only-the-newest-action-counts",
         "`continue` runs a node again of which an earlier action may still run",
-        "host/journal/src/job_view.rs",
+        "host/core/journal/src/job_view.rs",
         "                self.unsettled.entry(*node).or_default().push(view.clone());",
         "                self.unsettled.insert(*node, vec![view.clone()]);",
         by="journal/records/every_action_without_a_known_end",

@@ -6,7 +6,7 @@ CALLS = "host/runner/src/host_calls.rs"
 WAY = "host/runner/src/host_calls/way.rs"
 REPLAY = "host/runner/src/replay.rs"
 RUNS = "host/runner/src/drive/runs.rs"
-HISTORY = "host/journal/src/history.rs"
+HISTORY = "host/core/journal/src/history.rs"
 
 DURABLE = [
     Mutation(
@@ -52,7 +52,7 @@ DURABLE = [
     Mutation(
         "goes-on-whoever-is-down",
         "a node that was cut off is taken down beside a neighbour that died meanwhile",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "                Verdict::Hold(reason) => Some(reason),\n            };\n            match held {\n                Some(reason) => drop",
         "                Verdict::Hold(_) => stale.clone(),\n            };\n            match held {\n                Some(reason) => drop",
         by="schedule/cut_off/it_waits_while_a_neighbour_is_down",
@@ -76,7 +76,7 @@ DURABLE = [
     Mutation(
         "nobody-left-to-look-at",
         "where quorate died while every node was stopped, none is ever started again",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "        let stale = if matters { self.stale(now) } else { None };",
         "        let stale = if matters || !matters { self.stale(now) } else { None };",
         by="schedule/cut_off/where_nobody_is_left",
@@ -92,7 +92,7 @@ DURABLE = [
     Mutation(
         "sleeper-writes-outputs",
         "a process that slept writes into the outputs of the one that took its job over",
-        "host/store/src/outputs.rs",
+        "host/adapters/store/src/outputs.rs",
         "            fs::rename(&new, &path).map_err(trouble(&path))\n        };\n        cut(",
         "            fs::copy(&new, &path).map(drop).map_err(trouble(&path))\n        };\n        cut(",
         by="store/lib/what_is_cut_is_out_of_reach",
@@ -156,7 +156,7 @@ DURABLE = [
     Mutation(
         "claim-forgotten",
         "a command runs again on a node whose files were tidied away while quorate was gone",
-        "host/actions/src/act.rs",
+        "host/adapters/actions/src/act.rs",
         "    let claimed = past.claimed;\n",
         "    let claimed = false;\n",
         by="actions/lib/what_was_there_and_is_gone",
@@ -164,7 +164,7 @@ DURABLE = [
     Mutation(
         "boot-not-compared",
         "a node that lost its claims with its boot runs the command again",
-        "host/actions/src/remote/claim.sh",
+        "host/adapters/actions/src/remote/claim.sh",
         '  [ "$boot" = "$booted" ] || {',
         '  [ -n "$boot" ] || {',
         by="actions/lib/nothing_is_known_of_an_action_whose_machine",
@@ -172,7 +172,7 @@ DURABLE = [
     Mutation(
         "container-restart-not-seen",
         "a container that lost its claims as it was restarted runs the command again",
-        "host/actions/src/remote/prelude.sh",
+        "host/adapters/actions/src/remote/prelude.sh",
         "  booted=$booted:${began#-}\n",
         "",
         by="actions/lib/an_action_whose_machine_starts_anew",
@@ -180,7 +180,7 @@ DURABLE = [
     Mutation(
         "ended-and-started",
         "a command that was ended to run anew starts a moment later, beside the new one",
-        "host/actions/src/remote/supervise.sh",
+        "host/adapters/actions/src/remote/supervise.sh",
         '  [ ! -e "$dir/run/ended" ] || unstarted',
         '  [ ! -e "$dir/run/ended" ] || true',
         by="actions/lib/what_is_ended_between",
@@ -196,7 +196,7 @@ DURABLE = [
     Mutation(
         "two-wait-for-each-other",
         "two nodes that were cut off and serve hold each other for ever",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "        self.asking_and_up().for_each(|node| outs.take_back(guard, node));\n",
         "",
         by="schedule/cut_off/two_that_serve",
@@ -204,7 +204,7 @@ DURABLE = [
     Mutation(
         "lost-and-cut-off-wait",
         "a node that was cut off and one whose command was lost hold each other for ever",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "self.state.nodes[&node].stays_out && !self.asking.is_empty();",
         "false;",
         by="schedule/cut_off/it_waits_for_a_lost",
@@ -212,7 +212,7 @@ DURABLE = [
     Mutation(
         "pause-is-forgotten",
         "somebody takes a paused job up, and it starts nodes",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "        cause.map(Reason::Stopping).or_else(|| self.suspended())",
         "        cause.map(Reason::Stopping).or_else(|| self.suspended().filter(|_| self.state.started > 0))",
         by="schedule/instructions/a_pause_outlives",
@@ -220,7 +220,7 @@ DURABLE = [
     Mutation(
         "leaving-forgets-the-pause",
         "a canary's pause is gone once somebody closes the terminal",
-        "host/schedule/src/state.rs",
+        "host/core/schedule/src/state.rs",
         "                if *same_run {\n",
         "                self.pauses_first = false;\n                self.proposed = None;\n                if *same_run {\n",
         by="schedule/instructions/a_run_that_goes_on_elsewhere",
@@ -268,7 +268,7 @@ DURABLE = [
     Mutation(
         "an-empty-node-has-left",
         "a node that came back without its data is waited for no more, and its neighbours go down",
-        "host/schedule/src/job/map.rs",
+        "host/core/schedule/src/job/map.rs",
         "true => run.phase != Phase::Running && self.topology.in_place_of(*id).is_none(),",
         "true => run.phase != Phase::Running,",
         by="schedule/maps/a_node_that_comes_back_as_another",

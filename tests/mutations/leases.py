@@ -1,8 +1,8 @@
 """The mistakes in who may start nodes, of several jobs: what each would do to somebody's cluster, and where it is made."""
 from mutations import Mutation
 
-LEASE = "host/schedule/src/lease.rs"
-FENCE = "host/actions/src/remote/fence.sh"
+LEASE = "host/core/schedule/src/lease.rs"
+FENCE = "host/adapters/actions/src/remote/fence.sh"
 
 LEASES = [
     Mutation(
@@ -48,7 +48,7 @@ LEASES = [
     Mutation(
         "who-comes-back-is-passed-over",
         "two jobs have the lease for good, once one of them took it back",
-        "host/actions/src/remote/lease.sh",
+        "host/adapters/actions/src/remote/lease.sh",
         '|| ! [ "$made" -le "${victim#*.}" ] 2>/dev/null || return 0',
         "|| return 0",
         by="actions/lib/a_lease_is_stolen_back",

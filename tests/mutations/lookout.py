@@ -5,7 +5,7 @@ LOOKOUT = [
     Mutation(
         "a-suspect-is-not-out",
         "a node goes beside one that was killed a moment ago",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "out.entry(*node).or_insert(OutCause::Suspected(*suspicion));",
         "let _ = (node, suspicion);",
         by="schedule/lookout",
@@ -13,7 +13,7 @@ LOOKOUT = [
     Mutation(
         "gossip-never-lags",
         "a round that still shows a dead node as up ends its suspicion",
-        "host/schedule/src/signs.rs",
+        "host/core/schedule/src/signs.rs",
         "const GOSSIP_LAG_MS: u64 = 60_000;",
         "const GOSSIP_LAG_MS: u64 = 1;",
         by="schedule/lookout",
@@ -21,7 +21,7 @@ LOOKOUT = [
     Mutation(
         "events-are-ignored",
         "a node goes beside one that was reported down",
-        "host/schedule/src/signs.rs",
+        "host/core/schedule/src/signs.rs",
         "signs.reported_down.filter(|at| asked <= *at)",
         "signs.reported_down.filter(|_| false)",
         by="schedule/lookout",
@@ -29,7 +29,7 @@ LOOKOUT = [
     Mutation(
         "lost-events-are-no-loss",
         "a round counts although events were missed since",
-        "host/schedule/src/signs.rs",
+        "host/core/schedule/src/signs.rs",
         "self.alarm = Some((now, what));",
         "let _ = (now, what);",
         by="schedule/lookout",
@@ -37,7 +37,7 @@ LOOKOUT = [
     Mutation(
         "heartbeats-never-stand-still",
         "a node goes beside one whose gossip has died",
-        "host/schedule/src/signs.rs",
+        "host/core/schedule/src/signs.rs",
         "const STILL_MS: u64 = 10_000;",
         "const STILL_MS: u64 = u64::MAX;",
         by="schedule/lookout",
@@ -45,7 +45,7 @@ LOOKOUT = [
     Mutation(
         "nobody-has-to-listen",
         "a node is confirmed while nobody would have told of its death",
-        "host/schedule/src/job/lookout.rs",
+        "host/core/schedule/src/job/lookout.rs",
         "listened.count() * 2 > self.reporters.len()",
         "listened.count() <= self.reporters.len()",
         by="schedule/lookout",
@@ -53,7 +53,7 @@ LOOKOUT = [
     Mutation(
         "gauges-last-between-rounds",
         "a node is confirmed whose compactions piled up in its stable time",
-        "host/schedule/src/gates.rs",
+        "host/core/schedule/src/gates.rs",
         "self.limit().is_none()",
         "true",
         by="schedule/lookout",
@@ -61,7 +61,7 @@ LOOKOUT = [
     Mutation(
         "neighbours-are-never-busy",
         "a node goes while its neighbour delivers hints",
-        "host/schedule/src/job/admission.rs",
+        "host/core/schedule/src/job/admission.rs",
         "For::Starting => self.busy(guard, node),",
         "For::Starting => None,",
         by="schedule/lookout",

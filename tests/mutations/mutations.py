@@ -14,20 +14,20 @@ class Mutation:
     by: str
 
 
-GUARD = "host/schedule/src/guard.rs"
-SETS = "host/schedule/src/sets.rs"
-PLACEMENT = "host/ring/src/placement.rs"
-ADMISSION = "host/schedule/src/job/admission.rs"
-CONFIRMATION = "host/schedule/src/job/confirmation.rs"
-MAP = "host/schedule/src/job/map.rs"
-STATE = "host/schedule/src/state.rs"
-GATES = "host/schedule/src/gates.rs"
-REPLICATION = "host/ring/src/replication.rs"
-ASSEMBLY = "host/ring/src/assembly.rs"
-INFERENCE = "host/ring/src/inference.rs"
-AGE = "host/schedule/src/job/age.rs"
-JOB = "host/schedule/src/job.rs"
-OWNERS = "host/store/src/owners.rs"
+GUARD = "host/core/schedule/src/guard.rs"
+SETS = "host/core/schedule/src/sets.rs"
+PLACEMENT = "host/core/ring/src/placement.rs"
+ADMISSION = "host/core/schedule/src/job/admission.rs"
+CONFIRMATION = "host/core/schedule/src/job/confirmation.rs"
+MAP = "host/core/schedule/src/job/map.rs"
+STATE = "host/core/schedule/src/state.rs"
+GATES = "host/core/schedule/src/gates.rs"
+REPLICATION = "host/core/ring/src/replication.rs"
+ASSEMBLY = "host/core/ring/src/assembly.rs"
+INFERENCE = "host/core/ring/src/inference.rs"
+AGE = "host/core/schedule/src/job/age.rs"
+JOB = "host/core/schedule/src/job.rs"
+OWNERS = "host/adapters/store/src/owners.rs"
 
 GUARDS = [
     Mutation(
@@ -89,7 +89,7 @@ GUARDS = [
     Mutation(
         "believe-gossip",
         "a node that was just stopped is still UN for its peers, for up to twenty seconds",
-        "host/schedule/src/job.rs",
+        "host/core/schedule/src/job.rs",
         "        let out = self.state.nodes.iter().filter(|(_, run)| run.out);",
         "        let out = self.state.nodes.iter().filter(|(id, run)| run.out && self.state.not_up.contains_key(id));",
         by="schedule/guard",
@@ -97,7 +97,7 @@ GUARDS = [
     Mutation(
         "quorum-off-by-one",
         "half of the replicas are taken for a quorum",
-        "host/schedule/src/consistency.rs",
+        "host/core/schedule/src/consistency.rs",
         "factor / 2 + 1",
         "factor.div_ceil(2)",
         by="schedule/textbook",
@@ -210,7 +210,7 @@ GUARDS = [
     Mutation(
         "replaced-is-gone",
         "a dead node that is being replaced is forgotten in its replica sets",
-        "host/ring/src/token_ring.rs",
+        "host/core/ring/src/token_ring.rs",
         "find(|r| r.by == shown)",
         "find(|r| r.by == shown && false)",
         by="schedule/textbook",
@@ -258,7 +258,7 @@ GUARDS = [
     Mutation(
         "one-observer-is-enough",
         "a node that one observer calls down is started beside a neighbour that is out",
-        "host/schedule/src/observe.rs",
+        "host/core/schedule/src/observe.rs",
         "others.peek().is_some() && others.all(down)",
         "others.peek().is_some() && others.any(down)",
         by="schedule/order",
@@ -292,7 +292,7 @@ GUARDS = [
     Mutation(
         "half-of-the-replicas",
         "RF 3 with one live replica passes for a quorum",
-        "host/schedule/src/consistency.rs",
+        "host/core/schedule/src/consistency.rs",
         "factor / 2 + 1",
         "(factor / 2).max(1)",
         by="schedule/guard",
@@ -354,7 +354,7 @@ GUARDS = [
     Mutation(
         "doubts-are-not-noticed",
         "describering is read and not compared",
-        "host/ring/src/comparison.rs",
+        "host/core/ring/src/comparison.rs",
         "            if next != computed {",
         "            if next != computed && false {",
         by="ring/lib",
@@ -379,7 +379,7 @@ GUARDS = [
     Mutation(
         "load-is-unguarded",
         "nodes under repair or compaction aren't counted",
-        "host/schedule/src/policy.rs",
+        "host/core/schedule/src/policy.rs",
         "        self.impact != Impact::None\n",
         "        self.impact == Impact::Down\n",
         by="schedule/guard",
@@ -395,7 +395,7 @@ GUARDS = [
     Mutation(
         "no-tokens-no-doubt",
         "a node that joins without tokens that are shown is taken for settled",
-        "host/ring/src/topology.rs",
+        "host/core/ring/src/topology.rs",
         "                    _ if !replaced && !owners.contains(&id) => Some(Unclear::Tokenless(id)),\n",
         "                    _ if !replaced && !owners.contains(&id) && false => Some(Unclear::Tokenless(id)),\n",
         by="ring/placement",
@@ -484,7 +484,7 @@ GUARDS = [
     Mutation(
         "who-is-slow-counts-as-released",
         "a node that may start is never asked for its generation, as long as another one is too slow to be released",
-        "host/schedule/src/job/rounds.rs",
+        "host/core/schedule/src/job/rounds.rs",
         "        let mut admitted = self.select(now, For::Asking).admitted;",
         "        let mut admitted = if due.is_empty() { self.select(now, For::Asking).admitted } else { Vec::new() };",
         by="schedule/random",
@@ -500,7 +500,7 @@ GUARDS = [
     Mutation(
         "one-view-is-enough",
         "a node is confirmed because the first observer shows it as UN",
-        "host/schedule/src/observe.rs",
+        "host/core/schedule/src/observe.rs",
         "        self.views.iter().filter_map(told).min_by_key(",
         "        self.views.iter().take(1).filter_map(told).min_by_key(",
         by="schedule/gates",
@@ -673,7 +673,7 @@ GUARDS = [
     Mutation(
         "busy-is-broken",
         "a backup of the database ends jobs in the middle of their nodes",
-        "host/store/src/database.rs",
+        "host/adapters/store/src/database.rs",
         "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
         "            ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
         by="store/lib",
@@ -681,7 +681,7 @@ GUARDS = [
     Mutation(
         "full-is-broken",
         "a full disk here ends jobs in the middle of their nodes",
-        "host/store/src/database.rs",
+        "host/adapters/store/src/database.rs",
         "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
         "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked => true,",
         by="store/lib",
@@ -689,7 +689,7 @@ GUARDS = [
     Mutation(
         "whoever-held-it-holds-it",
         "a person is told to look at a process that is gone",
-        "host/store/src/lock.rs",
+        "host/adapters/store/src/lock.rs",
         "    Ok(lives.then(|| pid.to_owned()))",
         "    Ok(Some(lives).map(|_| pid.to_owned()))",
         by="store/lib",
@@ -697,7 +697,7 @@ GUARDS = [
     Mutation(
         "looking-is-holding",
         "`quorate jobs` makes a `continue` be refused",
-        "host/store/src/lock.rs",
+        "host/adapters/store/src/lock.rs",
         "                    // Nobody has it: others only looked.\n                    Ok(()) => {}\n",
         "                    Ok(()) => {\n"
         "                        let pid = \"?\".into();\n"

@@ -1,9 +1,9 @@
 """The mistakes about outages that a job did not cause, and about copies of a job."""
 from mutations import ADMISSION, Mutation
 
-OUTAGES_RS = "host/schedule/src/job/outages.rs"
+OUTAGES_RS = "host/core/schedule/src/job/outages.rs"
 OTHER_JOBS = "host/runner/src/drive/other_jobs.rs"
-REMOTE = "host/actions/src/remote"
+REMOTE = "host/adapters/actions/src/remote"
 
 OUTAGES = [
     Mutation(
@@ -33,7 +33,7 @@ OUTAGES = [
     Mutation(
         "withheld-and-delivered",
         "a drain is delivered after a long break, on a permit from before it",
-        "host/actions/src/act.rs",
+        "host/adapters/actions/src/act.rs",
         "if starts && progress.sent && !watch.may_deliver() {",
         "if starts && !progress.sent && !watch.may_deliver() && progress.claimed {",
         by="actions/lib/withheld_action",
@@ -41,7 +41,7 @@ OUTAGES = [
     Mutation(
         "other-actions-are-not-out",
         "a node goes down beside one that a killed job's action is about to stop",
-        "host/schedule/src/job/lookout.rs",
+        "host/core/schedule/src/job/lookout.rs",
         ".chain(occupied);",
         ".chain(occupied.take(0));",
         by="schedule/random/whatever_happens",

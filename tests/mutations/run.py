@@ -29,8 +29,8 @@ from mutations import GUARDS, Mutation
 ROOT = Path(__file__).resolve().parents[2]
 # What is built on another stands behind it.
 CRATES = [
-    "wit", "host/ring", "host/schedule", "host/spec", "host/journal", "host/views", "host/ports", "host/runner",
-    "host/nodetool", "host/store", "host/signals", "host/ssh", "host/actions", "tests/oracle", "tests/fixtures",
+    "wit", "host/core/ring", "host/core/schedule", "host/core/spec", "host/core/journal", "host/core/views", "host/core/ports", "host/runner",
+    "host/adapters/nodetool", "host/adapters/store", "host/support/signals", "host/adapters/ssh", "host/adapters/actions", "tests/oracle", "tests/fixtures",
 ]
 # Beside what the workspace has built, and always the same: nothing is built twice, and nothing
 # piles up.
@@ -113,7 +113,7 @@ def tests_of(mutation: Mutation) -> list[list[str]]:
     """Those that can catch it, likeliest first: what it names; where that is of TESTS, the others of the same crate and
     of those built on it."""
     others = TESTS if mutation.by in TESTS else []
-    if not mutation.file.startswith("host/ring/"):
+    if not mutation.file.startswith("host/core/ring/"):
         others = [by for by in others if not by.startswith("ring/")]
     return [words_of(by) for by in [mutation.by, *(by for by in others if by != mutation.by)]]
 

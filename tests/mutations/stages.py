@@ -5,7 +5,7 @@ STAGES = [
     Mutation(
         "a-failed-canary-holds-nothing",
         "a change rolls over the cluster after its canary has failed",
-        "host/schedule/src/job/stages.rs",
+        "host/core/schedule/src/job/stages.rs",
         "self.in_phase(Phase::Failed).any(holds)",
         "self.in_phase(Phase::Running).any(holds)",
         by="schedule/stages",
@@ -13,7 +13,7 @@ STAGES = [
     Mutation(
         "a-stage-forgets-who-is-out",
         "a node goes beside one that an earlier stage left out",
-        "host/schedule/src/state.rs",
+        "host/core/schedule/src/state.rs",
         "self.nodes.retain(|_, run| run.out || run.phase == Phase::Failed);",
         "self.nodes.clear();",
         by="schedule/stages",
@@ -21,7 +21,7 @@ STAGES = [
     Mutation(
         "one-yes-passes-everything",
         "--yes-through of an early stage passes a later point of no return",
-        "host/schedule/src/stage.rs",
+        "host/core/schedule/src/stage.rs",
         ">= Some(place)",
         ">= Some(place.min(0))",
         by="schedule/stages",
@@ -29,7 +29,7 @@ STAGES = [
     Mutation(
         "a-timeout-keeps-its-data",
         "a second replica's SSTables are moved beside a node whose scrub has timed out",
-        "host/schedule/src/state.rs",
+        "host/core/schedule/src/state.rs",
         "run.lacks_data |= self.risks_data && observes && run.phase == Phase::Running;",
         "",
         by="schedule/stages",
@@ -37,7 +37,7 @@ STAGES = [
     Mutation(
         "a-claim-needs-no-lease",
         "two jobs repair one replica",
-        "host/schedule/src/job/claims.rs",
+        "host/core/schedule/src/job/claims.rs",
         ".or_else(|| self.no_lease(now))",
         "",
         by="schedule/claims",

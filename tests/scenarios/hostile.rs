@@ -1,5 +1,5 @@
 //! Plugins whose compiling would take the whole machine: a process of its own does it, with limits.
-#[path = "../../host/wasm/tests/support/made.rs"]
+#[path = "../../host/adapters/wasm/tests/support/made.rs"]
 mod made;
 
 use crate::stage::{Said, Stage};

@@ -2,11 +2,11 @@
 //! may have the name of a bundled command.
 use crate::Error;
 use quorate_bundled::{Bundled, commands, scripts, strategies};
+use quorate_catalog::plugins::Digest;
+use quorate_catalog::scripts::Script;
 use quorate_contract::Manifest;
-use quorate_plugins::Digest;
 use quorate_ports::ComponentKind;
 use quorate_schedule::Strategy;
-use quorate_scripts::Script;
 
 /// The bundled commands whose names no script or plugin could ever have. This list must not grow:
 /// somebody has a script by every other name, and that name has to go on meaning that script.

@@ -8,11 +8,11 @@ use crate::{
     plugins::{Called, Plugin, Usable, script_is_allowed},
 };
 use quorate_bundled::strategies;
+use quorate_catalog::plugins::Installed;
+use quorate_catalog::scripts::{Script, Scripts};
 use quorate_journal::{Command, Component, Created, Granted};
-use quorate_plugins::Installed;
 use quorate_ports::{CommandHost, ComponentKind, StoreError, StrategyHost};
 use quorate_schedule::Strategy;
-use quorate_scripts::{Script, Scripts};
 use quorate_store::{Home, PinnedComponents};
 use quorate_wasm::{Compiler, Engine, EngineOptions, Permissions};
 use std::{

@@ -82,8 +82,10 @@ pub use survey::{Examined, HealthReport, Survey};
 pub use wanted::Wanted;
 
 pub use quorate_actions::{check_lease_dir, check_remote_dir};
+pub use quorate_catalog::plugins::{
+    Described, Entry, Growth, NAMESPACE, Name, Side, Version, growth,
+};
 pub use quorate_contract::Impact;
-pub use quorate_plugins::{Described, Entry, Growth, NAMESPACE, Name, Side, Version, growth};
 pub use quorate_runner::{Discovered, Live, Stop};
 pub use quorate_ssh::check_jump;
 pub use quorate_wasm::Capability;

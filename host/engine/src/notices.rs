@@ -2,7 +2,7 @@
 //! left.
 use crate::{Ended, Error, Session, tellers::Telling};
 use quorate_journal::{JobView, Notify, Stamped};
-use quorate_notices::{CommandLine, Web};
+use quorate_notify::{CommandLine, Web};
 use quorate_ports::{JobId, Receiver};
 use quorate_runner::{Heard, Teller, Untold};
 use std::{path::Path, sync::Arc, time::Duration};

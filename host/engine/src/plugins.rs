@@ -14,13 +14,13 @@ pub use usable::Usable;
 pub(crate) use usable::script_is_allowed;
 
 use crate::{Error, bundled::is_reserved, operator, plugin_limits::plugin_limits};
-use quorate_plugins::{
+use quorate_catalog::plugins::{
     Asked, Described, Entry, Installed, Listed, Name, New, PluginError, Policies, Signature,
     Version,
 };
+use quorate_catalog::scripts::Scripts;
 use quorate_ports::{Clock, ComponentKind};
 use quorate_registry::{Access, Reference, push};
-use quorate_scripts::Scripts;
 use quorate_store::Home;
 use quorate_views::timestamp;
 use quorate_wasm::{Compiler, Engine, EngineOptions, Limits};

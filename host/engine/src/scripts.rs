@@ -1,6 +1,6 @@
 //! Scripts among the commands.
 use crate::{Components, Error};
-use quorate_scripts::{Listed, Script, ScriptError};
+use quorate_catalog::scripts::{Listed, Script, ScriptError};
 use std::path::Path;
 
 impl Components {

@@ -88,7 +88,7 @@ fn released_process_events_and_notices_keep_their_members() {
     }
 }
 
-/// A test of `host/views` holds the headings of the page against the code.
+/// A test of `host/core/views` holds the headings of the page against the code.
 #[test]
 fn every_documented_event_has_a_sample() {
     let mut files: Vec<_> = of_all_releases("events").iter().flat_map(|it| entries(it)).collect();

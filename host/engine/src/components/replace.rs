@@ -5,9 +5,9 @@
 //! included, uses one component.
 use super::{Components, missing};
 use crate::{Error, Session, arguments, bundled, news::News, stages};
+use quorate_catalog::plugins::Digest;
 use quorate_contract::{Argument, ArgumentKind, PlanContext, Stage};
 use quorate_journal::{Command, Component, JobView, Record, Replacement, Role};
-use quorate_plugins::Digest;
 use quorate_ports::{CommandHost, ComponentKind, StrategyHost as _};
 use quorate_runner::{TakeUp, node_facts};
 use serde_json::Value;
@@ -207,7 +207,7 @@ fn records(old: &str, replacement: Replacement) -> [Record; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_scripts::Script;
+    use quorate_catalog::scripts::Script;
     use serde_json::{from_value, json};
 
     #[test]

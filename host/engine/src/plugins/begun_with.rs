@@ -1,11 +1,11 @@
 //! Whether the plugins that a job began with may still be used.
 use super::usable::{Usable, decide, script_is_allowed, with_additions};
 use crate::{Components, Error, Session, bundled};
+use quorate_catalog::plugins::{Asked, Entry, Installed, Signature};
+use quorate_catalog::scripts::is_script;
 use quorate_journal::{Granted, JobView};
-use quorate_plugins::{Asked, Entry, Installed, Signature};
 use quorate_ports::{CommandHost, ComponentKind};
 use quorate_runner::TakeUp;
-use quorate_scripts::is_script;
 use quorate_wasm::Permissions;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! A component that somebody may want to install.
 use super::source::{Taken, take};
 use crate::Error;
-use quorate_plugins::{Digest, Entry, Policies, Signature};
+use quorate_catalog::plugins::{Digest, Entry, Policies, Signature};
 use quorate_ports::{ComponentKind, UnixMs};
 use quorate_wasm::{Capability, inspect};
 use std::{collections::BTreeSet, path::Path};

@@ -1,9 +1,9 @@
 //! A plugin that is about to be used: allowed, or not loaded at all.
 use crate::Error;
-use quorate_journal::Granted;
-use quorate_plugins::{
+use quorate_catalog::plugins::{
     Asked, Denied, Described, Entry, Found, Grant, Installed, NAMESPACE, Policies, Signature,
 };
+use quorate_journal::Granted;
 use quorate_ports::ComponentKind;
 use quorate_wasm::{Permissions, inspect, program_of};
 use serde_json::Value;
@@ -233,7 +233,7 @@ mod tests {
             version: "1.0.0".parse().unwrap(),
             own_name: None,
             source: String::new(),
-            sha256: quorate_plugins::Digest::of(b""),
+            sha256: quorate_catalog::plugins::Digest::of(b""),
             capabilities: BTreeSet::clone(capabilities),
             programs: granted.iter().map(|&program| program.to_owned()).collect(),
             variables: BTreeSet::new(),

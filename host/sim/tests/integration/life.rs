@@ -1,14 +1,13 @@
 //! What becomes of nodes over time, driven over SSH as the product does it.
 
-
 use std::time::Duration;
 
+use crate::ssh::{LIMIT, connect, fast, run};
 use quorate_sim::Happening::{
     DrainStarted, Drained, Killed, MachineDown, SeenDown, SeenUp, Serving, StartFailed,
     StartStarted, StopStarted, Stopped, Up, ViewComplete,
 };
 use quorate_sim::{Data, Happening, NodetoolFault, Phase, Reboot, Sim, SimSpec, Timings};
-use crate::ssh::{LIMIT, connect, fast, run};
 
 async fn three() -> Sim {
     Sim::start(fast(SimSpec::uniform(1, 3, 1))).await.unwrap()

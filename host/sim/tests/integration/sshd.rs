@@ -1,13 +1,12 @@
 //! The SSH side of a simulated node, seen by a client.
 
-
 use crate::ssh;
 use std::path::Path;
 use std::time::Duration;
 
+use crate::ssh::{LIMIT, collect, connect, fast, first_output, run};
 use quorate_sim::{NodetoolFault, Sim, SimError, SimSpec};
 use russh::Sig;
-use crate::ssh::{LIMIT, collect, connect, fast, first_output, run};
 
 async fn three() -> Sim {
     Sim::start(fast(SimSpec::uniform(1, 3, 1))).await.unwrap()

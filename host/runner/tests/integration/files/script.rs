@@ -1,5 +1,5 @@
 //! The script by itself: what it keeps, what it refuses, and what it leaves when it is killed.
-use crate::{node::staged, sha256};
+use super::{node::staged, sha256};
 use std::{
     fs::{self, Permissions},
     os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink},

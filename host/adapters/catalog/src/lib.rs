@@ -1,0 +1,7 @@
+//! The commands and strategies that operators add to this machine: installed plugins, and scripts
+//! in the commands directories. A file counts only if no other user could have written it.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+pub mod plugins;
+pub mod scripts;
+mod trust;

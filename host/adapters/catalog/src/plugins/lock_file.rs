@@ -1,0 +1,173 @@
+//! `plugins.lock`: what is installed, for people to read, to edit and to keep under version
+//! control.
+use crate::plugins::{Digest, Name, PluginError, time};
+use quorate_ports::{ComponentKind, UnixMs};
+use semver::Version;
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
+
+/// What the file begins with.
+const HEAD: &str = "\
+# What is installed for quorate on this machine, and what it may do.
+# `quorate plugin` writes this file anew, without other comments. Edits by hand count.
+";
+
+/// An installed command or strategy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Entry {
+    /// Whether it is a command or a strategy.
+    #[serde(with = "kind")]
+    pub kind: ComponentKind,
+    /// The component's own version.
+    pub version: Version,
+    /// The name that the component gives itself, where it is called otherwise here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_name: Option<Name>,
+    /// Where it was taken from: a file, or `oci:` and a reference.
+    pub source: String,
+    /// The digest of its bytes.
+    pub sha256: Digest,
+    /// The capabilities that it was granted, by the names of their interfaces.
+    pub capabilities: BTreeSet<String>,
+    /// The programs that `shell` may run for it; any where there is none.
+    #[serde(default)]
+    pub programs: BTreeSet<String>,
+    /// The variables that it may set for those programs.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub variables: BTreeSet<String>,
+    /// The arguments in which the operator may name a further program.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub program_arguments: BTreeSet<String>,
+    /// Who signed it, as a file of signers calls them; only shown. What a policy wants signed has
+    /// its signature checked whenever it is used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signer: Option<String>,
+    /// Who installed it.
+    pub by: String,
+    /// When they did.
+    #[serde(with = "time::in_toml")]
+    pub at: UnixMs,
+}
+
+/// The whole file.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct LockFile {
+    #[serde(default)]
+    plugin: BTreeMap<Name, Entry>,
+}
+
+/// Reads the file's text.
+///
+/// # Errors
+/// What it doesn't say, or says wrongly, and in which line.
+pub(crate) fn read(path: &Path, text: &str) -> Result<BTreeMap<Name, Entry>, PluginError> {
+    let file: LockFile = toml::from_str(text).map_err(|error| {
+        PluginError::toml(path, text, &error)
+            .hint("mend that line, or remove the whole entry and install the plugin again")
+    })?;
+    Ok(file.plugin)
+}
+
+/// The file's text.
+pub(crate) fn text(plugin: BTreeMap<Name, Entry>) -> Result<String, toml::ser::Error> {
+    Ok(format!("{HEAD}\n{}", toml::to_string(&LockFile { plugin })?))
+}
+
+mod kind {
+    use quorate_ports::ComponentKind;
+    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+
+    pub(super) fn serialize<S: Serializer>(kind: &ComponentKind, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(kind)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<ComponentKind, D::Error> {
+        let text = String::deserialize(from)?;
+        let kinds = [ComponentKind::Command, ComponentKind::Strategy];
+        let kind = kinds.into_iter().find(|kind| kind.to_string() == text);
+        kind.ok_or_else(|| D::Error::custom("the kind is either \"command\" or \"strategy\""))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = r#"# What is installed for quorate on this machine, and what it may do.
+# `quorate plugin` writes this file anew, without other comments. Edits by hand count.
+
+[plugin.clear]
+kind = "command"
+version = "1.2.0"
+own-name = "clear-snapshots"
+source = "/srv/clear.wasm"
+sha256 = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+capabilities = ["nodetool", "shell"]
+programs = ["rm"]
+signer = "anna@example.com"
+by = "anna@bastion"
+at = 2026-12-20T20:14:36Z
+
+[plugin.halves]
+kind = "strategy"
+version = "0.1.0-rc.1"
+source = "oci:registry.example.com/halves:0.1"
+sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+capabilities = []
+programs = []
+by = "anna@bastion"
+at = 2026-12-20T20:15:00Z
+"#;
+
+    fn read(text: &str) -> Result<BTreeMap<Name, Entry>, PluginError> {
+        super::read(Path::new("plugins.lock"), text)
+    }
+
+    #[test]
+    fn what_is_written_reads_the_same() {
+        assert_eq!(text(read(TEXT).unwrap()).unwrap(), TEXT);
+        assert!(read("").unwrap().is_empty());
+        assert!(read(&text(BTreeMap::new()).unwrap()).unwrap().is_empty());
+    }
+
+    #[test]
+    fn an_edit_that_makes_sense_counts() {
+        let edited = TEXT
+            .replace("[\"nodetool\", \"shell\"]", "[\n  \"nodetool\", # no shell\n]")
+            .replace("2026-12-20T20:14:36Z", "2026-12-20 21:14:36+01:00")
+            .replace("programs = []\n", "");
+        let (old, new) = (read(TEXT).unwrap(), read(&edited).unwrap());
+        let clear = Name::try_from("clear".to_owned()).unwrap();
+        assert_eq!(new[&clear].capabilities, BTreeSet::from(["nodetool".to_owned()]));
+        assert_eq!(new[&clear].at, old[&clear].at);
+    }
+
+    #[test]
+    fn an_edit_that_makes_none_is_an_error_with_its_line() {
+        for (from, to, line, what) in [
+            ("kind = \"command\"", "kind = \"comand\"", 5, "either \"command\" or"),
+            ("version = \"1.2.0\"", "version = \"1.2\"", 6, "version"),
+            ("source = \"/srv/clear.wasm\"", "from = \"x\"", 8, "from"),
+            ("source = \"/srv/clear.wasm\"\n", "", 4, "source"),
+            ("sha256 = \"ba", "sha256 = \"../", 9, "64 digits"),
+            ("[plugin.halves]", "[plugin.clear]", 16, "duplicate"),
+            ("[plugin.halves]", "[plugin.\"../halves\"]", 16, "can't be a name"),
+            ("[plugin.halves]", "[plugins.halves]", 16, "plugins"),
+            ("at = 2026-12-20T20:15:00Z", "at = 2026-12-20", 24, "with its zone"),
+            ("capabilities = []", "capabilities = [", 22, ""),
+        ] {
+            let edited = TEXT.replace(from, to);
+            assert_ne!(edited, TEXT);
+            let error = read(&edited).unwrap_err();
+            assert!(error.what.contains(what), "{to}: {error}");
+            assert_eq!(error.at, format!("plugins.lock:{line}"), "{to}: {error}");
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! The bundled commands, as components, against calls that only write down.
+
+use crate::support;
+use crate::support::{Fake, bundled, engine, exited, input, run};
+use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument};
+use quorate_ports::{CallError, CommandHost, ComponentKind, Outcome};
+use quorate_wasm::{Capability, Command, Limits, inspect};
+use serde_json::json;
+use std::sync::{Arc, atomic::Ordering};
+
+async fn command(name: &str) -> Arc<Command> {
+    engine(Limits::default()).load(name, bundled(name)).await.unwrap()
+}
+
+fn failed(code: &str, message: &str) -> Outcome {
+    Outcome::Failed { code: code.into(), message: message.into() }
+}
+
+#[tokio::test]
+async fn commands_may_do_what_their_code_calls_and_no_more() {
+    assert_eq!(command("run").await.capabilities(), [Capability::Shell, Capability::Script]);
+    assert_eq!(command("restart").await.capabilities(), [Capability::Nodetool, Capability::Shell]);
+    assert_eq!(
+        command("reboot").await.capabilities(),
+        [Capability::Nodetool, Capability::Shell, Capability::Script]
+    );
+    let behaves = engine(Limits::default()).load("waits", support::hostile("waits")).await.unwrap();
+    assert_eq!(behaves.capabilities(), []);
+}
+
+#[tokio::test]
+async fn what_a_component_is_and_may_do_shows_before_its_code_is_compiled() {
+    let manifests: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
+    assert_eq!(manifests.len(), quorate_bundled::commands().len());
+    for (component, manifest) in quorate_bundled::commands().iter().zip(&manifests) {
+        let compiled = command(component.name).await;
+        assert_eq!((component.name, compiled.manifest()), (manifest.name.as_str(), manifest));
+        let inspected = inspect(component.bytes).unwrap();
+        assert_eq!(inspected.kind, ComponentKind::Command);
+        assert_eq!(inspected.capabilities, compiled.capabilities());
+        // Half a file is none.
+        assert!(inspect(&component.bytes[..component.bytes.len() / 2]).is_err());
+    }
+    for component in quorate_bundled::strategies() {
+        let inspected = inspect(component.bytes).unwrap();
+        assert_eq!((inspected.kind, inspected.capabilities), (ComponentKind::Strategy, vec![]));
+    }
+    let why = inspect(b"\0asm\x01\0\0\0").unwrap_err();
+    assert!(why.contains("a core module"), "{why}");
+    let why = inspect(b"hello, I am text").unwrap_err();
+    assert!(why.contains("no WebAssembly component"), "{why}");
+    assert!(inspect(b"").is_err());
+    let why = inspect(&support::hostile("unknown_import")).unwrap_err();
+    assert!(why.contains("doesn't offer"), "{why}");
+}
+
+#[tokio::test]
+async fn manifests_say_how_commands_are_guarded() {
+    let restart = command("restart").await;
+    assert_eq!(restart.manifest().impact, Impact::Down);
+    assert_eq!(restart.manifest().gates, ["new-process"]);
+    assert!(!restart.manifest().dc_parallel);
+    let run = command("run").await;
+    assert_eq!(run.manifest().impact, Impact::Down);
+    assert!(run.manifest().gates.is_empty());
+    assert!(run.manifest().arguments.iter().any(|argument| argument.trailing));
+    for command in [restart, run] {
+        let all = quorate_bundled::commands();
+        assert!(all.iter().any(|one| one.name == command.manifest().name));
+        assert_eq!(command.digest().len(), 64);
+    }
+}
+
+#[tokio::test]
+async fn restart_drains_stops_starts_and_waits() {
+    let calls = Fake::new();
+    let arguments = json!({"service": "service cassandra {verb}", "wait-timeout": 90_000});
+    let end = run(&command("restart").await, input("UN", arguments), &calls).await;
+    assert_eq!(end, Outcome::Done("restarted, healthy after 62 s, 5.0.4".into()));
+    assert_eq!(
+        calls.lines(),
+        [
+            "wait ServiceControllable None",
+            "> closing clients' connections",
+            r#"nodetool ["disablebinary", "--force"] lost=Fail"#,
+            "> draining",
+            r#"nodetool ["drain"] lost=Fail"#,
+            "> stopping",
+            r#"shell ["service", "cassandra", "stop"] lost=Again"#,
+            "wait Stopped Some(5000)",
+            "> starting",
+            r#"shell ["service", "cassandra", "start"] lost=Again"#,
+            "> waiting until healthy",
+            "wait Healthy Some(90000)",
+        ]
+    );
+}
+
+#[tokio::test]
+async fn restart_stops_at_the_step_that_fails() {
+    let restart = command("restart").await;
+    let done = || exited(0, "", "");
+    let calls = Fake::answering([done(), done(), exited(1, "", "one\nstill running\n")]);
+    calls.never_stops.store(true, Ordering::Relaxed);
+    let end = run(&restart, input("UN", json!({})), &calls).await;
+    let message = "Cassandra is drained on this node and serves nobody until it is restarted: \
+                   service cassandra stop: exit status 1: still running";
+    assert_eq!(end, failed("exit", message));
+    assert_eq!(calls.calls().last().unwrap(), "wait Stopped Some(0)");
+
+    let calls = Fake::answering([done(), Err(CallError::TimedOut(30_000)), done()]);
+    let end = run(&restart, input("UN", json!({})), &calls).await;
+    assert_eq!(end, failed("timed-out", "nodetool drain: timed out after 30 s"));
+    assert_eq!(calls.calls().last().unwrap(), r#"nodetool ["enablebinary"] lost=Fail"#);
+}
+
+#[tokio::test]
+async fn restart_starts_a_node_that_is_down() {
+    let calls = Fake::answering([exited(3, "", "not running")]);
+    let end = run(&command("restart").await, input("DN", json!({})), &calls).await;
+    assert!(matches!(end, Outcome::Done(_)), "{end:?}");
+    assert_eq!(
+        calls.calls(),
+        [
+            "wait ServiceControllable None",
+            r#"shell ["service", "cassandra", "stop"] lost=Again"#,
+            "refresh n1",
+            r#"shell ["service", "cassandra", "start"] lost=Again"#,
+            "wait Healthy None",
+        ]
+    );
+}
+
+#[tokio::test]
+async fn run_runs_a_command_line_a_program_or_a_script() {
+    let run_command = command("run").await;
+    for (arguments, effect) in [
+        (json!({"command": "uptime; id"}), r#"shell ["sh", "-c", "uptime; id"] lost=Fail"#),
+        (json!({"argv": ["echo", "a b"]}), r#"shell ["echo", "a b"] lost=Fail"#),
+        (
+            json!({"script": "print(1)", "interpreter": "python3", "argv": ["x"]}),
+            r#"script "print(1)" "python3" ["x"] lost=Fail"#,
+        ),
+    ] {
+        let calls = Fake::new();
+        let end = run(&run_command, input("UN", arguments), &calls).await;
+        assert_eq!(end, Outcome::Done("exit status 0".into()));
+        assert_eq!(calls.calls(), [effect]);
+    }
+}
+
+#[tokio::test]
+async fn run_fails_as_what_it_runs_does() {
+    let run_command = command("run").await;
+    for (answer, end) in [
+        (exited(3, "out", "one\nno such host\n"), failed("exit", "exit status 3: no such host")),
+        (exited(1, "out", ""), failed("exit", "exit status 1")),
+        (
+            Err(CallError::Other { code: "unreachable".into(), message: "no route".into() }),
+            failed("unreachable", "run: no route"),
+        ),
+    ] {
+        let calls = Fake::answering([answer]);
+        assert_eq!(run(&run_command, input("UN", json!({"command": "x"})), &calls).await, end);
+    }
+}
+
+#[tokio::test]
+async fn wrong_arguments_are_refused_when_planning() {
+    let plan = |arguments| PlanContext {
+        cluster: "test".into(),
+        arguments: serde_json::from_value(arguments).unwrap(),
+        ..Default::default()
+    };
+    let run_command = command("run").await;
+    let error = run_command.plan(plan(json!({}))).await.unwrap_err();
+    assert!(error.to_string().starts_with("command run: nothing to run"), "{error}");
+    let document = run_command.plan(plan(json!({"command": "x"}))).await.unwrap();
+    assert_eq!(document, PlanDocument::default());
+    let restart = command("restart").await;
+    let error = restart.plan(plan(json!({"service": "reboot"}))).await.unwrap_err();
+    assert!(error.message.contains("{verb}"), "{error}");
+}

@@ -1,0 +1,385 @@
+//! Guests that misbehave end with the right code, and harm nobody else.
+
+use crate::support::{Fake, engine, hostile, input, load, made, plain, run};
+use quorate_contract::PlanContext;
+use quorate_ports::{CommandHost, Outcome};
+use quorate_wasm::{Engine, Limits, Permissions, inspect};
+use serde_json::json;
+use std::sync::atomic::Ordering;
+
+fn limits() -> Limits {
+    Limits { cpu_ms: 300, actions: 50, log_lines: 100, log_bytes: 10_000, ..Limits::default() }
+}
+
+/// Runs a hostile component beside one that behaves, on one thread, and gives the hostile one's
+/// end.
+async fn beside_a_good_one(name: &str) -> (String, String) {
+    let engine = engine(limits());
+    let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
+    let (for_bad, for_good) = (Fake::new(), Fake::new());
+    let (bad_end, good_end) =
+        tokio::join!(run(&bad, plain(), &for_bad), run(&good, plain(), &for_good));
+    let Outcome::Done(done) = good_end else { panic!("the good one: {good_end:?}") };
+    assert!(done.starts_with("asked at "), "{done}");
+    let Outcome::Failed { code, message } = bad_end else { panic!("{name}: {bad_end:?}") };
+    assert!(message.contains(&format!("command {}", name.replace('_', "-"))), "{message}");
+    assert!(!message.contains('\n'), "{message}");
+    (code, message)
+}
+
+async fn assert_limit(name: &str, code: &str, limit: &str) {
+    let (got, message) = beside_a_good_one(name).await;
+    assert_eq!(got, code, "{message}");
+    assert!(message.contains(limit), "{message}");
+    let field = limit.split(' ').next().unwrap();
+    assert!(message.contains(&format!("--plugin-limit {field}=VALUE")), "{message}");
+}
+
+#[tokio::test]
+async fn a_guest_that_loops_is_ended_by_the_cpu_limit() {
+    assert_limit("loops", "cpu-limit", "cpu-ms is 300 ms").await;
+}
+
+#[tokio::test]
+async fn calls_that_are_not_journalled_do_not_prolong_a_loop() {
+    assert_limit("random", "cpu-limit", "cpu-ms is 300 ms").await;
+}
+
+#[tokio::test]
+async fn a_guest_that_allocates_is_ended_by_the_memory_limit() {
+    assert_limit("allocates", "memory-limit", "memory-bytes is 67108864 bytes").await;
+}
+
+#[tokio::test]
+async fn a_guest_that_logs_is_ended_by_the_log_limit() {
+    assert_limit("logs", "log-limit", "log-lines is 100 lines").await;
+    assert_limit("progresses", "log-limit", "log-lines is 100 lines").await;
+}
+
+#[tokio::test]
+async fn a_guest_that_prints_is_ended_by_the_log_limit() {
+    assert_limit("prints", "log-limit", "log-bytes is 10000 bytes").await;
+}
+
+#[tokio::test]
+async fn a_guest_that_acts_without_end_is_ended_by_the_action_limit() {
+    let engine = engine(limits());
+    let (command, calls) = (load(&engine, "acts").await, Fake::new());
+    let end = run(&command, plain(), &calls).await;
+    assert!(matches!(&end, Outcome::Failed { code, .. } if code == "action-limit"), "{end:?}");
+    assert_eq!(calls.calls().len(), 50, "no more actions than the limit came about");
+    assert_limit("acts", "action-limit", "actions is 50 actions").await;
+}
+
+#[tokio::test]
+async fn the_requests_of_a_run_are_bounded_together() {
+    let engine = engine(Limits { journal_bytes: 60, ..limits() });
+    let (command, calls) = (load(&engine, "acts").await, Fake::new());
+    let end = run(&command, plain(), &calls).await;
+    let Outcome::Failed { code, message } = &end else { panic!("{end:?}") };
+    assert!(code == "action-limit" && message.contains("journal-bytes is 60 bytes"), "{message}");
+    assert!((1..50).contains(&calls.calls().len()), "{:?}", calls.calls());
+}
+
+#[tokio::test]
+async fn a_request_that_is_too_large_never_comes_about() {
+    assert_limit("requests", "action-limit", "request-bytes is 8388608 bytes").await;
+    let engine = engine(limits());
+    let (command, calls) = (load(&engine, "requests").await, Fake::new());
+    run(&command, plain(), &calls).await;
+    assert_eq!(calls.calls(), [""; 0]);
+}
+
+#[tokio::test]
+async fn a_trap_names_its_reason_and_its_function() {
+    let (code, message) = beside_a_good_one("traps").await;
+    assert_eq!(code, "trap");
+    assert!(message.contains("divide_the_ring"), "{message}");
+    assert!(message.contains("unreachable"), "{message}");
+    let (code, message) = beside_a_good_one("overflows").await;
+    assert_eq!(code, "trap");
+    assert!(message.contains("trapped in overflows::deeper: "), "{message}");
+}
+
+#[tokio::test]
+async fn the_words_of_a_panic_are_logged() {
+    let engine = engine(limits());
+    let (command, calls) = (load(&engine, "traps").await, Fake::new());
+    run(&command, plain(), &calls).await;
+    let lines = calls.lines().join("\n");
+    assert!(lines.contains("log Warn there is nothing to divide by"), "{lines}");
+}
+
+#[tokio::test]
+async fn a_guest_can_not_leave_by_exit_nor_sleep_unseen() {
+    let (code, message) = beside_a_good_one("exits").await;
+    assert_eq!(code, "plugin", "{message}");
+    let (code, message) = beside_a_good_one("sleeps_by_wasi").await;
+    assert_eq!(code, "plugin");
+    assert!(message.contains("the `sleep` of quorate's library waits"), "{message}");
+}
+
+#[tokio::test]
+async fn time_between_calls_counts_and_time_over_all_does_not() {
+    let engine = engine(Limits { cpu_ms: 400, actions: u64::MAX, ..Limits::default() });
+    let (command, calls) = (load(&engine, "computes").await, Fake::new());
+    assert_eq!(run(&command, plain(), &calls).await, Outcome::Done("computed".into()));
+}
+
+#[tokio::test]
+async fn time_in_which_a_guest_waits_does_not_count() {
+    let engine = engine(Limits { cpu_ms: 200, ..Limits::default() });
+    let (waits, loops) = (load(&engine, "waits").await, load(&engine, "loops").await);
+    let calls = Fake::sleeping();
+    let looping = async {
+        calls.until_asleep(1).await;
+        // Ticks for longer than the limit of the one that waits, and wakes it then.
+        for _ in 0..2 {
+            run(&loops, plain(), &Fake::new()).await;
+        }
+        calls.wake.add_permits(1);
+    };
+    let (end, ()) = tokio::join!(run(&waits, plain(), &calls), looping);
+    assert_eq!(end, Outcome::Done("woken".into()));
+}
+
+#[tokio::test]
+async fn requests_that_make_no_sense_are_answered() {
+    let engine = engine(limits());
+    let (command, calls) = (load(&engine, "asks_wrongly").await, Fake::new());
+    assert_eq!(run(&command, plain(), &calls).await, Outcome::Skipped("asked".into()));
+    let lines = calls.lines();
+    for (line, what) in lines.iter().zip([
+        "condition",
+        "argv is empty",
+        "NUL byte",
+        "`nice`",
+        "nodetool needs a command",
+    ]) {
+        assert!(line.contains("invalid") && line.contains(what), "{line}");
+    }
+    assert_eq!(lines.len(), 5, "{lines:?}");
+}
+
+/// The arguments of `widens`: its own default, a word of the operator's, and a tuned value.
+fn widening() -> quorate_ports::RunInput {
+    input("UN", json!({"list": ["sh"], "mode": "bash", "speed": "dash"}))
+}
+
+#[tokio::test]
+async fn arguments_variables_and_nodetool_words_widen_no_grant() {
+    let engine = engine(Limits::default());
+    let (command, calls) = (load(&engine, "widens").await, Fake::new());
+    assert_eq!(run(&command, widening(), &calls).await, Outcome::Done("tried".into()));
+    let granted = [r#"shell ["ldd", "--version"] lost=Fail"#, r#"nodetool ["status"] lost=Fail"#];
+    assert_eq!(calls.calls(), granted);
+    let denials = Vec::from_iter(calls.lines().into_iter().filter(|line| line.contains("denied")));
+    let shell = ["sh", "bash", "dash", "BASH_ENV", "PATH", "LD_PRELOAD", "LANG"];
+    let grants = shell.map(|name| format!("`shell` for {name},"));
+    let grants = Vec::from_iter(grants.iter().map(String::as_str).chain(["`script`"; 10]));
+    assert_eq!(denials.len(), grants.len(), "{denials:?}");
+    for (denial, grant) in denials.iter().zip(grants) {
+        assert!(denial.contains(&format!("needs the grant {grant}")), "{denial}");
+    }
+
+    // A replay repeats what an earlier release allowed; the journal decides whether it fits.
+    let replay = Fake::new();
+    replay.repeats.store(true, Ordering::SeqCst);
+    run(&command, widening(), &replay).await;
+    assert_eq!(replay.calls().len(), denials.len() + granted.len());
+}
+
+#[tokio::test]
+async fn operator_may_grant_more_than_the_manifest() {
+    let (programs, variables) = (["bash".into()].into(), ["PATH".into()].into());
+    let (engine, calls) = (engine(Limits::default()), Fake::new());
+    let permissions = Permissions::Plugin { programs, variables };
+    let command = engine.load_with("widens", hostile("widens"), permissions).await.unwrap();
+    run(&command, widening(), &calls).await;
+    let calls = calls.calls();
+    assert!(
+        calls[0].contains("bash") && calls[1].contains("PATH") && calls.len() == 4,
+        "{calls:?}"
+    );
+}
+
+#[tokio::test]
+async fn default_of_a_program_argument_must_be_declared() {
+    let loaded = engine(limits()).load("widens", hostile("widens_by_default")).await;
+    let why = loaded.err().unwrap().message;
+    assert!(why.contains("runs 'sh', which `programs` has to name"), "{why}");
+}
+
+#[tokio::test]
+async fn a_component_that_describes_itself_wrongly_is_refused() {
+    let engine = engine(limits());
+    for (name, what) in [
+        ("describes_garbage", "answers no manifest"),
+        ("describes_slowly", "cpu-ms is 300 ms"),
+        ("describes_the_cluster", "called cluster.topology in its describe"),
+    ] {
+        let error = engine.load(name, hostile(name)).await.err().unwrap();
+        assert_eq!(error.command, name);
+        assert!(error.message.contains(what), "{error}");
+        assert!(!error.message.contains('\u{1b}'), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn what_this_host_does_not_offer_is_refused_by_its_name() {
+    let engine = engine(limits());
+    for (name, what) in [
+        ("unknown_import", "quorate:plugin/oracle@0.1.0"),
+        ("newer", "quorate:plugin/command-plugin@0.2.0"),
+        ("another_shape", "doesn't fit the contract"),
+    ] {
+        let error = engine.load(name, hostile(name)).await.err().unwrap();
+        assert!(error.message.contains(what), "{error}");
+    }
+    for bytes in [b"".as_slice(), b"(component)", b"\0asm\x01\0\0\0", b"\0asm\x0d\0\x01\0"] {
+        let error = engine.load("file.wasm", bytes).await.err().unwrap();
+        assert!(error.to_string().starts_with("command file.wasm: it is no "), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn a_hundred_thousand_arguments_are_one_request() {
+    let engine = engine(Limits { actions: 1, ..Limits::default() });
+    let (command, calls) = (load(&engine, "many_arguments").await, Fake::new());
+    assert_eq!(run(&command, plain(), &calls).await, Outcome::Done("asked".into()));
+    let [asked] = &calls.calls()[..] else { panic!("one request") };
+    assert!(asked.contains("\"00000000000000099999\"]"));
+}
+
+/// Loads what can't be loaded while one that behaves runs on the same thread. Gives the message.
+async fn refused(engine: &Engine, name: &str, bytes: Vec<u8>) -> String {
+    let (good, calls) = (load(engine, "behaves").await, Fake::new());
+    let (bad, end) = tokio::join!(engine.load(name, bytes), run(&good, plain(), &calls));
+    assert!(matches!(end, Outcome::Done(_)), "the good one: {end:?}");
+    let text = bad.err().unwrap_or_else(|| panic!("{name} is loaded")).to_string();
+    assert!(text.starts_with(&format!("command {name}: ")), "{text}");
+    assert!(!text.contains(['\n', '\u{1b}']), "{text}");
+    text
+}
+
+#[tokio::test]
+async fn what_a_small_file_makes_the_host_keep_is_bounded() {
+    let engine = engine(limits());
+    let behaves = hostile("behaves");
+    let memory = "it wanted too much memory: its limit memory-bytes is 67108864 bytes \
+                  (--plugin-limit memory-bytes=VALUE raises it)";
+    for (name, module, instances, limit) in [
+        ("globals", made::globals(100_000), 500, memory),
+        ("memories", made::memories(100), 100, memory),
+        ("tables", made::tables(100, 0), 100, memory),
+        ("places", made::tables(1, 10_000_000), 1, memory),
+        ("grows", made::grows_its_table(), 1, memory),
+        ("starts", made::loops_at_its_start(), 1, "its limit cpu-ms is 300 ms"),
+    ] {
+        let bytes = made::with_module(&behaves, &module, instances);
+        let text = refused(&engine, name, bytes).await;
+        assert!(text.contains(limit), "{text}");
+    }
+    // As many as real components have do no harm.
+    let usual = made::with_module(&behaves, &made::globals(500), 50);
+    engine.load("usual", usual).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_component_that_traps_or_lies_when_it_describes_itself_is_refused() {
+    let engine = engine(Limits::default());
+    for (name, what) in [
+        ("describes_and_traps", "; it said last: no manifest today"),
+        ("describes_in_latin1", "utf-8"),
+        ("describes_a_book", "bytes, and 262144 are the most"),
+    ] {
+        let text = refused(&engine, name, hostile(name)).await;
+        assert!(text.contains(what), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_component_can_not_describe_itself_otherwise_the_next_time() {
+    let mut told = Vec::new();
+    for _ in 0..2 {
+        let command = load(&engine(Limits::default()), "describes_by_chance").await;
+        told.push(command.manifest().clone());
+    }
+    assert_eq!(told[0], told[1]);
+}
+
+#[tokio::test]
+async fn a_plan_or_an_end_that_makes_no_sense_is_an_error_of_its_component() {
+    let engine = engine(limits());
+    let command = load(&engine, "answers_badly").await;
+    for (how, of_plan, of_run) in [
+        ("trap", "it trapped", "answers-badly trapped"),
+        ("loop", "cpu-ms is 300 ms", "cpu-ms is 300 ms"),
+        ("allocate", "memory-bytes is", "memory-bytes is"),
+        ("latin1", "utf-8", "utf-8"),
+        ("latin1-refusal", "utf-8", "utf-8"),
+        ("large", "request-bytes is", "no outcome"),
+        ("escape", "can't be read", "no outcome"),
+        ("[", "can't be read", "no outcome"),
+    ] {
+        let arguments = json!({"plan": how, "run": how});
+        let input = input("UN", arguments);
+        let context = PlanContext {
+            cluster: String::new(),
+            arguments: input.context.arguments.clone(),
+            ..Default::default()
+        };
+        let planned = command.plan(context).await.unwrap_err().to_string();
+        let Outcome::Failed { message: ran, .. } = run(&command, input, &Fake::new()).await else {
+            panic!("{how}: it ended well");
+        };
+        for (text, what) in [(planned, of_plan), (ran, of_run)] {
+            assert!(text.contains(what), "{how}: {text}");
+            assert!(!text.contains(['\n', '\u{1b}']), "{how}: {text}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn limits_hold_while_a_run_repeats_what_it_did() {
+    let engine = engine(Limits { cpu_ms: 100, ..limits() });
+    for (name, expected) in [
+        ("loops", "cpu-limit"),
+        ("allocates", "memory-limit"),
+        ("logs", "log-limit"),
+        ("prints", "log-limit"),
+        ("acts", "action-limit"),
+        ("requests", "action-limit"),
+        ("traps", "trap"),
+        ("overflows", "trap"),
+        ("exits", "plugin"),
+        ("sleeps_by_wasi", "plugin"),
+    ] {
+        let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
+        let (for_bad, for_good) = (Fake::new(), Fake::new());
+        for_bad.repeats.store(true, Ordering::SeqCst);
+        let (end, good_end) =
+            tokio::join!(run(&bad, plain(), &for_bad), run(&good, plain(), &for_good));
+        assert!(matches!(&end, Outcome::Failed { code, .. } if code == expected), "{end:?}");
+        assert!(matches!(good_end, Outcome::Done(_)), "beside {name}: {good_end:?}");
+    }
+}
+
+#[test]
+fn what_a_component_is_and_wants_is_read_without_harm() {
+    let behaves = hostile("behaves");
+    let both = made::exporting(&behaves, "quorate:plugin/strategy-plugin@0.1.0");
+    let drives = made::importing(&behaves, "quorate:\u{1b}[2J\n/x@0.1.0", 1);
+    let wants = made::importing(&behaves, "evil:net/x@0.1.0", 50_000);
+    for (bytes, what) in [
+        (both, "it is a command and a strategy at once"),
+        (drives, "it imports quorate:\u{fffd}[2J\u{fffd}/x@0.1.0"),
+        (wants, "it imports evil:net/x@0.1.0, which this quorate doesn't offer"),
+        (behaves[..100_000].to_vec(), "it is no WebAssembly component"),
+        (Vec::new(), "it is no WebAssembly component"),
+        (made::memories(1), "it is a core module"),
+    ] {
+        let why = inspect(&bytes).unwrap_err();
+        assert!(why.contains(what) && !why.contains(['\n', '\u{1b}']), "{why}");
+    }
+}

@@ -1,0 +1,391 @@
+//! The templates of every language, made, tested and built as a stranger does it, outside of this
+//! repository: one table of cases holds for all. Installs what each language needs.
+
+use crate::support::{as_if_alone, engine, exited, facts, input, resident_bytes};
+use quorate_contract::{
+    Condition, Group, Manifest, NodeFacts, NodeState, StrategyManifest, StrategyNode, StrategyView,
+    Topology, WaitResult,
+};
+use quorate_ports::{
+    ActionOutcome, BoxFuture, CallError, Captured, CommandHost, HostCalls, LogLevel, Outcome, Part,
+    StrategyHost, Work, WorkKind,
+};
+use quorate_wasm::{Command, Engine, EngineOptions, Limits, Strategy};
+use serde_json::{Value, json};
+use std::{
+    collections::VecDeque,
+    fs,
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+    process,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicUsize, Ordering},
+    },
+    task::Poll,
+    time::{Duration, Instant},
+};
+
+fn templates() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../sdk/templates")
+}
+
+fn table() -> Value {
+    serde_json::from_slice(&fs::read(templates().join("cases.json")).unwrap()).unwrap()
+}
+
+/// Runs a program to its end, which must be a good one.
+fn succeed(directory: &Path, argv: &[&str]) {
+    let mut program = process::Command::new(argv[0]);
+    program.args(&argv[1..]).current_dir(directory);
+    as_if_alone(&mut program);
+    program.env_remove("CARGO_TARGET_DIR");
+    let output = program.output().unwrap_or_else(|error| panic!("{}: {error}", argv[0]));
+    let [out, err] = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
+    assert!(output.status.success(), "{argv:?} in {}:\n{out}\n{err}", directory.display());
+}
+
+/// A command of each language that does what is easily got wrong.
+fn odd_plugins() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/odd-plugins")
+}
+
+/// Puts the files of a directory over those of a project.
+fn put_over(project: &Path, directory: &Path) {
+    for entry in fs::read_dir(directory).unwrap() {
+        let from = entry.unwrap().path();
+        let to = project.join(from.file_name().unwrap());
+        if from.is_dir() {
+            put_over(&to, &from);
+        } else {
+            fs::copy(&from, &to).unwrap();
+        }
+    }
+}
+
+/// A project's component, after its own tests. `tools` is the directory in which its build keeps
+/// what it installs; the second project takes that of the first.
+fn built(home: &Path, language: &str, kind: &str, tools: &str, tests: &[&str]) -> Vec<u8> {
+    let project = home.join(kind);
+    let (template, name) = match kind {
+        "strategy" => (kind, "biggest-rack-first"),
+        _ => ("command", "hello-restart"),
+    };
+    for file in quorate_templates::project(language, template, name) {
+        let path = project.join(&file.path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, &file.bytes).unwrap();
+        let mode = if file.is_program { 0o755 } else { 0o644 };
+        fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+    }
+    if kind != "command" {
+        std::os::unix::fs::symlink(home.join("command").join(tools), project.join(tools)).unwrap();
+    }
+    match kind {
+        "odd" => put_over(&project, &odd_plugins().join(language)),
+        _ => succeed(&project, tests),
+    }
+    let begun = Instant::now();
+    succeed(&project, &["./build.sh"]);
+    let bytes = fs::read(project.join("plugin.wasm")).unwrap();
+    println!("{language}-{kind}: {} kB, built in {:.1?}", bytes.len() / 1000, begun.elapsed());
+    bytes
+}
+
+/// Answers each call as the case says, and writes down what was asked.
+struct Case {
+    answers: Mutex<VecDeque<Value>>,
+    calls: Mutex<Vec<String>>,
+    shown: Mutex<Vec<String>>,
+    /// Waits never end.
+    forever: bool,
+    waiting: AtomicUsize,
+}
+
+impl Case {
+    fn new(case: &Value) -> Self {
+        let answers = case["calls"].as_array().unwrap().clone().into();
+        Self {
+            answers: Mutex::new(answers),
+            calls: Mutex::default(),
+            shown: Mutex::default(),
+            forever: false,
+            waiting: AtomicUsize::new(0),
+        }
+    }
+
+    fn answer(&self, call: String) -> Value {
+        self.calls.lock().unwrap().push(call);
+        self.answers.lock().unwrap().pop_front().unwrap_or_default()
+    }
+}
+
+/// This test's components ask for nothing else.
+fn unexpected<T>(call: &str) -> BoxFuture<'_, T> {
+    panic!("{call} isn't in any case")
+}
+
+impl HostCalls for Case {
+    fn act(&self, work: Work) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        let limit = work.timeout_ms.map(|limit| format!(" within {limit}")).unwrap_or_default();
+        let call = match work.kind {
+            WorkKind::Nodetool(args) => format!("nodetool {}", args.join(" ")),
+            WorkKind::Shell(argv) => format!("shell {}", argv.join(" ")),
+            WorkKind::Files(words) => format!("files {}", words.join(" ")),
+            WorkKind::Script { args, .. } => format!("script {}", args.join(" ")),
+        };
+        let answer = self.answer(call + &limit);
+        let bytes = |name: &str| answer[name].as_str().unwrap_or_default().as_bytes();
+        let number = |name: &str| answer[name].as_u64();
+        let captured = |name: &str| {
+            let all = bytes(name);
+            let (head, tail) = match number("head") {
+                Some(head) => all.split_at(all.len().min(usize::try_from(head).unwrap())),
+                None => (all, [].as_slice()),
+            };
+            let total_bytes = number("total").unwrap_or(all.len() as u64);
+            Captured { head: head.into(), tail: tail.into(), total_bytes }
+        };
+        let [stdout, stderr] = ["stdout", "stderr"].map(captured);
+        let code = answer["exit"].as_i64().unwrap_or(0);
+        let outcome = match (answer["lost"].as_str(), number("timed-out")) {
+            (Some(why), _) => Err(CallError::Lost(why.into()).after(stdout, stderr)),
+            (None, Some(ms)) => Err(CallError::TimedOut(ms).after(stdout, stderr)),
+            (None, None) => exited(code.try_into().unwrap(), "", "").map(|end| ActionOutcome {
+                stdout,
+                stderr,
+                ..end
+            }),
+        };
+        Box::pin(std::future::ready(outcome))
+    }
+
+    fn wait(
+        &self,
+        condition: Condition,
+        timeout_ms: Option<u64>,
+    ) -> BoxFuture<'_, Result<WaitResult, CallError>> {
+        assert_eq!(condition, Condition::Healthy {}, "the cases wait for nothing else");
+        let limit = timeout_ms.map(|limit| format!(" {limit}")).unwrap_or_default();
+        let answer = self.answer(format!("wait healthy{limit}"));
+        if self.forever {
+            self.waiting.fetch_add(1, Ordering::SeqCst);
+            return Box::pin(std::future::pending());
+        }
+        let node = of_version(&answer);
+        Box::pin(std::future::ready(Ok(WaitResult { waited_ms: 42_000, node })))
+    }
+
+    fn refresh(&self, _: String) -> BoxFuture<'_, Result<NodeFacts, CallError>> {
+        unexpected("refresh")
+    }
+
+    fn topology(&self) -> BoxFuture<'_, Result<Topology, CallError>> {
+        unexpected("topology")
+    }
+
+    fn ask_job(
+        &self,
+        call: quorate_ports::JobCall,
+    ) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
+        panic!("no component of these tests asks for {call:?}")
+    }
+
+    fn sleep(&self, ms: u64) -> BoxFuture<'_, ()> {
+        self.answer(format!("sleep {ms}"));
+        Box::pin(std::future::ready(()))
+    }
+
+    fn now(&self) -> BoxFuture<'_, u64> {
+        unexpected("now")
+    }
+
+    fn refused(&self, _: &str) -> Option<CallError> {
+        None
+    }
+
+    fn refuse(&self, _: &str, _: CallError) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn log(&self, level: LogLevel, text: String) {
+        self.shown.lock().unwrap().push(format!("{level:?}: {text}"));
+    }
+
+    fn progress(&self, text: String, part: Option<Part>) {
+        let part = part.map(|Part { done, total }| format!(" {done}/{total}")).unwrap_or_default();
+        self.shown.lock().unwrap().push(format!("> {text}{part}"));
+    }
+
+    fn is_repeating(&self) -> bool {
+        false
+    }
+}
+
+fn of_version(told: &Value) -> NodeFacts {
+    NodeFacts { version: told["version"].as_str().map(str::to_owned), ..facts("UN") }
+}
+
+async fn check_command(language: &str, command: &Arc<Command>, table: &Value) {
+    let manifest: Manifest = serde_json::from_value(table["manifests"]["command"].clone()).unwrap();
+    assert_eq!(*command.manifest(), manifest);
+    let granted: Vec<String> =
+        command.capabilities().iter().map(|one| format!("{one:?}")).collect();
+    assert_eq!(granted, ["Nodetool", "Shell"]);
+    check_runs(language, command, &table["command"]).await;
+}
+
+async fn check_runs(language: &str, command: &Arc<Command>, cases: &Value) {
+    for case in cases.as_array().unwrap() {
+        let host = Arc::new(Case::new(case));
+        let mut input = input("UN", case["arguments"].clone());
+        input.node = of_version(case);
+        let end = match command.run(input, Arc::<Case>::clone(&host)).await {
+            Outcome::Done(what) => json!({"status": "done", "summary": what}),
+            Outcome::Skipped(why) => json!({"status": "skipped", "summary": why}),
+            Outcome::Failed { code, message } => json!({"code": code, "message": message}),
+        };
+        let expected: Vec<&str> = case["calls"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| one["call"].as_str().unwrap())
+            .collect();
+        assert_eq!(*host.calls.lock().unwrap(), expected, "{}", case["case"]);
+        // What to type has another name in some.
+        let answer = case.get(format!("answer in {language}")).unwrap_or(&case["answer"]);
+        assert_eq!(end, *answer, "{}", case["case"]);
+        assert_eq!(json!(*host.shown.lock().unwrap()), case["shown"], "{}", case["case"]);
+    }
+}
+
+fn target(told: &Value) -> StrategyNode {
+    let text = |at: usize| told[at].as_str().unwrap().to_owned();
+    StrategyNode {
+        id: told[0].as_u64().unwrap().try_into().unwrap(),
+        key: format!("n{}", told[0]),
+        data_center: text(1),
+        rack: text(2),
+        state: NodeState("UN".into()),
+        phase: text(3),
+        past_duration_ms: None,
+        slack: Some(1),
+    }
+}
+
+async fn check_strategy(strategy: &Strategy, table: &Value) {
+    let manifest = table["manifests"]["strategy"].clone();
+    assert_eq!(*strategy.manifest(), serde_json::from_value::<StrategyManifest>(manifest).unwrap());
+    for case in table["strategy"].as_array().unwrap() {
+        let view = StrategyView {
+            cluster: "test".into(),
+            arguments: serde_json::from_value(case["arguments"].clone()).unwrap(),
+            nodes: case["nodes"].as_array().unwrap().iter().map(target).collect(),
+        };
+        match (strategy.propose(view).await.proposal, case["answer"]["message"].as_str()) {
+            (Ok(proposal), None) => {
+                let groups: Vec<Group> = serde_json::from_value(case["answer"].clone()).unwrap();
+                assert_eq!(proposal.groups, groups, "{}", case["case"]);
+            }
+            (Err(error), Some(message)) => assert_eq!(error.message, message, "{}", case["case"]),
+            (other, _) => panic!("{}: {other:?}", case["case"]),
+        }
+    }
+}
+
+/// What is needed to build a language's projects: where its build keeps what it installs, and how
+/// their own tests are run.
+const LANGUAGES: [(&str, &str, &[&str]); 4] = [
+    ("rust", "target", &["cargo", "test", "--quiet"]),
+    ("python", ".build", &["python3", "-m", "unittest", "--quiet"]),
+    ("javascript", "node_modules", &["node", "--test"]),
+    ("go", ".build", &["go", "test", "./..."]),
+];
+
+async fn check(language: &str) {
+    let (_, tools, tests) = LANGUAGES.into_iter().find(|one| one.0 == language).unwrap();
+    let home = tempfile::tempdir().unwrap();
+    let [command, strategy, odd] =
+        ["command", "strategy", "odd"].map(|kind| built(home.path(), language, kind, tools, tests));
+    let (engine, table): (Engine, Value) = (engine(Limits::default()), table());
+    check_command(language, &engine.load(language, command).await.unwrap(), &table).await;
+    check_strategy(&engine.load_strategy(language, strategy).await.unwrap(), &table).await;
+    check_runs(language, &engine.load(language, odd).await.unwrap(), &table["odd"]).await;
+}
+
+#[tokio::test]
+async fn rust() {
+    check("rust").await;
+}
+
+#[tokio::test]
+async fn python() {
+    check("python").await;
+}
+
+#[tokio::test]
+async fn javascript() {
+    check("javascript").await;
+}
+
+#[tokio::test]
+async fn go() {
+    check("go").await;
+}
+
+/// Runs of which the median is told, and instances that wait at the same time.
+const COUNT: usize = 101;
+
+/// Whether a run goes on after it was polled once.
+async fn polled_once(run: &mut BoxFuture<'_, Outcome>) -> bool {
+    std::future::poll_fn(|context| Poll::Ready(run.as_mut().poll(context).is_pending())).await
+}
+
+/// The figures of `docs/languages.md`.
+#[tokio::test]
+#[ignore = "tells times and memory, which nothing can be expected of"]
+async fn what_each_language_costs() {
+    let case = &table()["command"][0];
+    for (language, tools, tests) in LANGUAGES {
+        let home = tempfile::tempdir().unwrap();
+        let bytes = built(home.path(), language, "command", tools, tests);
+        let options = EngineOptions {
+            cache_dir: Some(home.path().join("cache")),
+            ..EngineOptions::default()
+        };
+        let load = async || {
+            let (engine, begun) = (Engine::new(options.clone()).unwrap(), Instant::now());
+            (engine.load(language, bytes.clone()).await.unwrap(), begun.elapsed())
+        };
+        let (_, compiled) = load().await;
+        let (command, loaded) = load().await;
+        let run = |host: &Arc<Case>| {
+            command.run(input("UN", case["arguments"].clone()), Arc::<Case>::clone(host))
+        };
+        let mut times: Vec<Duration> = Vec::new();
+        for _ in 0..COUNT {
+            let begun = Instant::now();
+            run(&Arc::new(Case::new(case))).await;
+            times.push(begun.elapsed());
+        }
+        times.sort();
+
+        let mut waiting = Vec::new();
+        let mut before = 0;
+        for _ in 0..=COUNT {
+            let host = Arc::new(Case { forever: true, ..Case::new(case) });
+            let mut guest = run(&host);
+            while host.waiting.load(Ordering::SeqCst) == 0 {
+                assert!(polled_once(&mut guest).await, "{language} ended");
+            }
+            waiting.push(guest);
+            before = if before == 0 { resident_bytes() } else { before };
+        }
+        let each = (resident_bytes() - before) / COUNT / 1024;
+        println!(
+            "{language}: compiled in {compiled:.1?}, loaded in {loaded:.1?}, a run {:.1?}, \
+             {each} KiB for one that waits",
+            times[COUNT / 2]
+        );
+    }
+}

@@ -1,0 +1,234 @@
+//! Builds `plugins/` for wasm32-wasip2 and writes the tables that `src/lib.rs` includes.
+//!
+//! The components are a workspace of their own: with their own lock file, and here with a target
+//! directory of their own, so that this cargo never waits for the lock of the one that runs it.
+use std::{
+    env,
+    ffi::OsString,
+    fmt::Display,
+    fs,
+    path::{Path, PathBuf},
+    process::{Command, ExitCode},
+};
+
+const TARGET: &str = "wasm32-wasip2";
+
+/// The components' target directory, from `OUT_DIR`. Lints, docs and tests each have an `OUT_DIR`
+/// of their own; beside these, the components are built once for all.
+const COMPONENTS: &str = "../../quorate-components";
+
+/// The package that prints manifests, up to the commands that it depends on.
+const DESCRIBE: &str = r#"
+package = { name = "describe", edition = "2024" }
+workspace = {}
+profile.dev = { debug = false, incremental = false }
+[dependencies]
+serde_json = { version = "1", default-features = false, features = ["alloc"] }
+"#;
+
+fn main() -> ExitCode {
+    match build() {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(message) => {
+            for line in message.lines() {
+                println!("cargo::error={line}");
+            }
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn build() -> Result<(), String> {
+    let root = PathBuf::from(variable("CARGO_MANIFEST_DIR")?).join("../../..");
+    let root = root.canonicalize().map_err(at(&root))?;
+    let out = PathBuf::from(variable("OUT_DIR")?);
+    // Not the directories themselves: native builds put target directories into them.
+    for input in [
+        "Cargo.toml",
+        "plugins/Cargo.toml",
+        "plugins/Cargo.lock",
+        "plugins/commands",
+        "plugins/lib",
+        "plugins/script",
+        "plugins/scripts",
+        "plugins/strategies",
+        "sdk/rust/Cargo.toml",
+        "sdk/rust/derive",
+        "sdk/rust/src",
+        "wit",
+    ] {
+        println!("cargo::rerun-if-changed={}", root.join(input).display());
+    }
+    check_target(&PathBuf::from(variable("RUSTC")?))?;
+
+    let words = ["build", "--release", "--locked", "--target", TARGET];
+    cargo(&words, &root.join("plugins/Cargo.toml"), &root, &out)?;
+    write(&out.join("manifests.json"), &manifests(&root, &out)?)?;
+    let script = component(&out, "command", "script")?;
+    let tables = [
+        table(&root, &out, "commands", "command")?,
+        table(&root, &out, "strategies", "strategy")?,
+        scripts(&root.join("plugins/scripts"))?,
+        format!("static SCRIPT: &[u8] = include_bytes!({script:?});\n"),
+    ];
+    write(&out.join("components.rs"), &tables.concat())
+}
+
+/// Runs cargo on a project, and gives its standard output.
+fn cargo(words: &[&str], manifest: &Path, root: &Path, out: &Path) -> Result<String, String> {
+    let target_dir = out.join(COMPONENTS);
+    fs::create_dir_all(&target_dir).map_err(at(&target_dir))?;
+    let target_dir = target_dir.canonicalize().map_err(at(&target_dir))?;
+    let mut cargo = Command::new(variable("CARGO")?);
+    cargo.args(words).arg("--manifest-path").arg(manifest);
+    cargo.arg("--target-dir").arg(target_dir).current_dir(root);
+    for (name, _) in env::vars_os() {
+        if name.to_str().is_some_and(belongs_to_the_outer_build) {
+            cargo.env_remove(name);
+        }
+    }
+    let output = cargo.output().map_err(|error| format!("cargo can't be run: {error}"))?;
+    if !output.status.success() {
+        let text = String::from_utf8_lossy(&output.stderr);
+        return Err(format!("{} can't be built ({}):\n{text}", manifest.display(), output.status));
+    }
+    String::from_utf8(output.stdout).map_err(at(manifest))
+}
+
+/// The manifests of the commands as JSON, so that quorate lists commands without compiling any. A
+/// native program prints them, which is far less to build than a runtime for components.
+fn manifests(root: &Path, out: &Path) -> Result<String, String> {
+    let (folder, project) = (root.join("plugins/commands"), out.join("describe"));
+    let (mut package, mut calls) = (DESCRIBE.to_owned(), String::new());
+    for name in packages(&folder)? {
+        package.push_str(&format!("command-{name}.path = {:?}\n", folder.join(&name)));
+        calls.push_str(&format!("command_{}::manifest(),", name.replace('-', "_")));
+    }
+    let main = format!(r#"fn main() {{ print!("{{}}", serde_json::json!([{calls}])); }}"#);
+    fs::create_dir_all(project.join("src")).map_err(at(&project))?;
+    write(&project.join("src/main.rs"), &main)?;
+    write(&project.join("Cargo.toml"), &package)?;
+    // Cargo keeps the versions that the components have, and adds this package.
+    write(&project.join("Cargo.lock"), &read(&root.join("plugins/Cargo.lock"))?)?;
+    cargo(&["run"], &project.join("Cargo.toml"), root, out)
+}
+
+/// The table of the scripts.
+fn scripts(folder: &Path) -> Result<String, String> {
+    let mut table = "static SCRIPTS: &[Bundled] = &[\n".to_owned();
+    for file in names(folder)? {
+        let Some(name) = file.strip_suffix(".sh") else { continue };
+        let text = joined(folder, &file)?;
+        table.push_str(&format!("    Bundled {{ name: {name:?}, bytes: {text:?}.as_bytes() }},\n"));
+    }
+    Ok(table + "];\n")
+}
+
+/// A script as the one file that a node gets: a line `. ./FILE` is replaced by that file.
+fn joined(folder: &Path, file: &str) -> Result<String, String> {
+    let expanded = |line: &str| match line.strip_prefix(". ./") {
+        Some(shared) => joined(folder, shared),
+        None => Ok(format!("{line}\n")),
+    };
+    read(&folder.join(file))?.lines().map(expanded).collect()
+}
+
+/// Flags, wrappers (clippy's among them), profiles and targets of the build that runs this script
+/// mean the host, not the components. What says where to find crates is kept.
+fn belongs_to_the_outer_build(name: &str) -> bool {
+    const KEPT: [&str; 6] = [
+        "CARGO_HOME",
+        "CARGO_HTTP_",
+        "CARGO_NET_",
+        "CARGO_REGISTRIES_",
+        "CARGO_REGISTRY_",
+        "CARGO_SOURCE_",
+    ];
+    const OTHERS: [&str; 12] = [
+        "RUSTC",
+        "RUSTC_WRAPPER",
+        "RUSTC_WORKSPACE_WRAPPER",
+        "RUSTC_LINKER",
+        "RUSTDOC",
+        "RUSTFLAGS",
+        "RUSTDOCFLAGS",
+        "CLIPPY_ARGS",
+        "MAKEFLAGS",
+        "TARGET",
+        "HOST",
+        "LLVM_PROFILE_FILE",
+    ];
+    (name.starts_with("CARGO") && !KEPT.iter().any(|kept| name.starts_with(kept)))
+        || name.starts_with("__CARGO")
+        || OTHERS.contains(&name)
+}
+
+fn check_target(rustc: &Path) -> Result<(), String> {
+    let output = Command::new(rustc)
+        .args(["--print", "target-libdir", "--target", TARGET])
+        .output()
+        .map_err(at(rustc))?;
+    let directory = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+    if output.status.success() && Path::new(&directory).is_dir() {
+        return Ok(());
+    }
+    Err(format!(
+        "the bundled components need Rust's target {TARGET}; type: rustup target add {TARGET}"
+    ))
+}
+
+/// The table of one kind: every directory of `plugins/FOLDER` is a package `KIND-NAME`.
+fn table(root: &Path, out: &Path, folder: &str, kind: &str) -> Result<String, String> {
+    let mut table = format!("static {}: &[Bundled] = &[\n", folder.to_uppercase());
+    for name in packages(&root.join("plugins").join(folder))? {
+        let component = component(out, kind, &name)?;
+        table.push_str(&format!(
+            "    Bundled {{ name: {name:?}, bytes: include_bytes!({component:?}) }},\n"
+        ));
+    }
+    table.push_str("];\n");
+    Ok(table)
+}
+
+/// Where the component `KIND-NAME` was built: relative to the tables, which lie in `out`, since a
+/// target directory may be moved.
+fn component(out: &Path, kind: &str, name: &str) -> Result<PathBuf, String> {
+    let file = format!("{kind}_{}.wasm", name.replace('-', "_"));
+    let component = Path::new(COMPONENTS).join(TARGET).join("release").join(file);
+    match out.join(&component).is_file() {
+        true => Ok(component),
+        false => Err(format!("{} wasn't built", component.display())),
+    }
+}
+
+/// The names of the packages' directories in a folder, sorted.
+fn packages(folder: &Path) -> Result<Vec<String>, String> {
+    let is_package = |name: &String| folder.join(name).join("Cargo.toml").is_file();
+    Ok(names(folder)?.into_iter().filter(is_package).collect())
+}
+
+/// The names of everything in a folder, sorted.
+fn names(folder: &Path) -> Result<Vec<String>, String> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(folder).map_err(at(folder))? {
+        names.push(entry.map_err(at(folder))?.file_name().to_string_lossy().into_owned());
+    }
+    names.sort();
+    Ok(names)
+}
+
+fn variable(name: &str) -> Result<OsString, String> {
+    env::var_os(name).ok_or(format!("{name} isn't set; run by cargo?"))
+}
+
+fn read(path: &Path) -> Result<String, String> {
+    fs::read_to_string(path).map_err(at(path))
+}
+
+fn write(path: &Path, text: &str) -> Result<(), String> {
+    fs::write(path, text).map_err(at(path))
+}
+
+fn at<E: Display>(path: &Path) -> impl Fn(E) -> String {
+    move |error| format!("{}: {error}", path.display())
+}
