@@ -17,15 +17,6 @@ const TARGET: &str = "wasm32-wasip2";
 /// of their own; beside these, the components are built once for all.
 const COMPONENTS: &str = "../../quorate-components";
 
-/// The package that prints manifests, up to the commands that it depends on.
-const DESCRIBE: &str = r#"
-package = { name = "describe", edition = "2024" }
-workspace = {}
-profile.dev = { debug = false, incremental = false }
-[dependencies]
-serde_json = { version = "1", default-features = false, features = ["alloc"] }
-"#;
-
 fn main() -> ExitCode {
     match build() {
         Ok(()) => ExitCode::SUCCESS,
@@ -61,9 +52,7 @@ fn build() -> Result<(), String> {
     }
     check_target(&PathBuf::from(variable("RUSTC")?))?;
 
-    let words = ["build", "--release", "--locked", "--target", TARGET];
-    cargo(&words, &root.join("plugins/Cargo.toml"), &root, &out)?;
-    write(&out.join("manifests.json"), &manifests(&root, &out)?)?;
+    build_components(&root, &out)?;
     let script = component(&out, "command", "script")?;
     let tables = [
         table(&root, &out, "commands", "command")?,
@@ -74,13 +63,20 @@ fn build() -> Result<(), String> {
     write(&out.join("components.rs"), &tables.concat())
 }
 
-/// Runs cargo on a project, and gives its standard output.
-fn cargo(words: &[&str], manifest: &Path, root: &Path, out: &Path) -> Result<String, String> {
+/// Returns the profile of `plugins/Cargo.toml` to build with. Only a release build of quorate pays
+/// for link-time optimisation.
+fn profile() -> Result<&'static str, String> {
+    Ok(if variable("PROFILE")? == "release" { "release" } else { "quick" })
+}
+
+fn build_components(root: &Path, out: &Path) -> Result<(), String> {
+    let manifest = root.join("plugins/Cargo.toml");
     let target_dir = out.join(COMPONENTS);
     fs::create_dir_all(&target_dir).map_err(at(&target_dir))?;
     let target_dir = target_dir.canonicalize().map_err(at(&target_dir))?;
     let mut cargo = Command::new(variable("CARGO")?);
-    cargo.args(words).arg("--manifest-path").arg(manifest);
+    cargo.args(["build", "--locked", "--target", TARGET, "--profile", profile()?]);
+    cargo.arg("--manifest-path").arg(&manifest);
     cargo.arg("--target-dir").arg(target_dir).current_dir(root);
     for (name, _) in env::vars_os() {
         if name.to_str().is_some_and(belongs_to_the_outer_build) {
@@ -92,25 +88,7 @@ fn cargo(words: &[&str], manifest: &Path, root: &Path, out: &Path) -> Result<Str
         let text = String::from_utf8_lossy(&output.stderr);
         return Err(format!("{} can't be built ({}):\n{text}", manifest.display(), output.status));
     }
-    String::from_utf8(output.stdout).map_err(at(manifest))
-}
-
-/// The manifests of the commands as JSON, so that quorate lists commands without compiling any. A
-/// native program prints them, which is far less to build than a runtime for components.
-fn manifests(root: &Path, out: &Path) -> Result<String, String> {
-    let (folder, project) = (root.join("plugins/commands"), out.join("describe"));
-    let (mut package, mut calls) = (DESCRIBE.to_owned(), String::new());
-    for name in packages(&folder)? {
-        package.push_str(&format!("command-{name}.path = {:?}\n", folder.join(&name)));
-        calls.push_str(&format!("command_{}::manifest(),", name.replace('-', "_")));
-    }
-    let main = format!(r#"fn main() {{ print!("{{}}", serde_json::json!([{calls}])); }}"#);
-    fs::create_dir_all(project.join("src")).map_err(at(&project))?;
-    write(&project.join("src/main.rs"), &main)?;
-    write(&project.join("Cargo.toml"), &package)?;
-    // Cargo keeps the versions that the components have, and adds this package.
-    write(&project.join("Cargo.lock"), &read(&root.join("plugins/Cargo.lock"))?)?;
-    cargo(&["run"], &project.join("Cargo.toml"), root, out)
+    Ok(())
 }
 
 /// The table of the scripts.
@@ -194,7 +172,7 @@ fn table(root: &Path, out: &Path, folder: &str, kind: &str) -> Result<String, St
 /// target directory may be moved.
 fn component(out: &Path, kind: &str, name: &str) -> Result<PathBuf, String> {
     let file = format!("{kind}_{}.wasm", name.replace('-', "_"));
-    let component = Path::new(COMPONENTS).join(TARGET).join("release").join(file);
+    let component = Path::new(COMPONENTS).join(TARGET).join(profile()?).join(file);
     match out.join(&component).is_file() {
         true => Ok(component),
         false => Err(format!("{} wasn't built", component.display())),

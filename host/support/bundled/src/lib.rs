@@ -14,9 +14,11 @@ pub fn commands() -> &'static [Bundled] {
     COMMANDS
 }
 
-/// What each of [`commands`] says of itself, as a JSON list in the same order.
+/// Returns the manifests of [`commands`] as a JSON list in the same order, so that commands are
+/// listed without compiling any. A test of `quorate-wasm` compares the file with the components,
+/// and rewrites it with `UPDATE_EXPECTED=1`.
 pub fn manifests() -> &'static str {
-    include_str!(concat!(env!("OUT_DIR"), "/manifests.json"))
+    include_str!("../manifests.json")
 }
 
 /// Every bundled command that is a script, sorted by name.

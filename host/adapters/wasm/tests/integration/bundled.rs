@@ -29,6 +29,23 @@ async fn commands_may_do_what_their_code_calls_and_no_more() {
 }
 
 #[tokio::test]
+async fn stored_manifests_match_the_components() {
+    let mut manifests = Vec::new();
+    for component in quorate_bundled::commands() {
+        manifests.push(command(component.name).await.manifest().clone());
+    }
+    let text = serde_json::to_string_pretty(&manifests).unwrap() + "\n";
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../support/bundled/manifests.json");
+    if std::env::var_os("UPDATE_EXPECTED").is_some() {
+        std::fs::write(path, &text).unwrap();
+    }
+    assert!(
+        std::fs::read_to_string(path).unwrap() == text,
+        "a manifest changed: run `UPDATE_EXPECTED=1 cargo test --workspace stored_manifests`"
+    );
+}
+
+#[tokio::test]
 async fn what_a_component_is_and_may_do_shows_before_its_code_is_compiled() {
     let manifests: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
     assert_eq!(manifests.len(), quorate_bundled::commands().len());
