@@ -1,6 +1,6 @@
 //! Errors as a person sees them: what, where, and what to type; and as the code that this process
 //! ends with.
-use quorate_engine::{Error, Kind};
+use quorate_engine::{Detail, Error, Kind};
 use quorate_views::{ErrorView, error_json};
 use std::fmt::Write;
 
@@ -32,9 +32,36 @@ pub(crate) fn code(error: &Error) -> Code {
 /// Lines of a hint begin below each other.
 const INDENT: &str = "\n       ";
 
+/// Starts an entry of a list.
+const ITEM_INDENT: &str = "\n  ";
+
+/// Returns what happened, with each detail on an indented line.
+fn message(error: &Error) -> String {
+    let mut message = error.what.clone();
+    for detail in &error.details {
+        message.extend(match detail {
+            Detail::Cause(text) => [INDENT, text],
+            Detail::Item(text) => [ITEM_INDENT, text],
+        });
+    }
+    message
+}
+
+/// Formats an error that does not end the request.
+pub(crate) fn warning(error: &Error) -> String {
+    let mut text = message(error);
+    if !error.at.is_empty() {
+        let _ = write!(text, "\nat {}", error.at);
+    }
+    if !error.hints.is_empty() {
+        let _ = write!(text, "\n{}", error.hints.join(INDENT));
+    }
+    text
+}
+
 /// The error for a person.
 pub(crate) fn text(error: &Error) -> String {
-    let mut text = format!("error: {}", error.what);
+    let mut text = format!("error: {}", message(error));
     if !error.at.is_empty() {
         // A string takes everything.
         let _ = write!(text, "\n   at: {}", error.at.replace('\n', "\\n"));
@@ -53,11 +80,27 @@ pub(crate) fn text(error: &Error) -> String {
 pub(crate) fn json(error: &Error, now: u64) -> String {
     let code = code(error);
     let view = ErrorView {
-        text: &error.what,
+        text: &message(error),
         at: &error.at,
         hint: &error.hints.join(INDENT),
         exit_code: code as u8,
         nothing_touched: matches!(code, Code::Usage | Code::NotStarted),
     };
     error_json(now, &view).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn indents_causes_items_and_hints() {
+        let error = Error::unreadable("w").causes(["a".into(), "b".into()]).hints(["h", "", "i"]);
+        assert_eq!(text(&error), "error: w\n       a\n       b\n hint: h\n       i");
+        assert_eq!(warning(&error), "w\n       a\n       b\nh\n       i");
+        let event: serde_json::Value = serde_json::from_str(&json(&error, 0)).unwrap();
+        assert_eq!(event["text"], "w\n       a\n       b");
+        assert_eq!(event["hint"], "h\n       i");
+        assert_eq!(text(&Error::unreadable("w:").items(["a".into()])), "error: w:\n  a");
+    }
 }

@@ -3,6 +3,7 @@ use crate::{
     args::{Output, ShowArgs},
     clock::{clock, now},
     display::{self, face},
+    error,
     leaving::{Fate, GivenAway, Leaving, Predecessor, ends_with_login},
     notices::Notices,
     printing::{queue, say},
@@ -115,6 +116,10 @@ impl Client for Looker {
         self.notices.tell(line);
     }
 
+    fn warn(&self, error: &Error) {
+        self.tell(&error::warning(error));
+    }
+
     fn secret(&self, wanted: Wanted<'_>) -> Option<Secret> {
         match wanted {
             Wanted::SshPassword => match &self.passwords.ssh {
@@ -157,6 +162,10 @@ impl Client for Terminal {
 
     fn tell(&self, line: &str) {
         self.looker.tell(line);
+    }
+
+    fn warn(&self, error: &Error) {
+        self.looker.warn(error);
     }
 
     fn secret(&self, wanted: Wanted<'_>) -> Option<Secret> {

@@ -46,6 +46,11 @@ pub trait Client: Send + Sync {
     /// A line for a person: what the engine does, or what they should know.
     fn tell(&self, _line: &str) {}
 
+    /// Reports an error that does not end the request.
+    fn warn(&self, error: &Error) {
+        self.tell(&error.to_string());
+    }
+
     /// A secret; none: nobody can be asked, or whoever was doesn't want to answer.
     fn secret(&self, _wanted: Wanted<'_>) -> Option<Secret> {
         None

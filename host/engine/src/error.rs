@@ -20,6 +20,22 @@ pub enum Kind {
     Lost,
 }
 
+/// A line that belongs to [`Error::what`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Detail {
+    /// One of several causes, as a sentence.
+    Cause(String),
+    /// An entry of the list that `what` announces.
+    Item(String),
+}
+
+impl fmt::Display for Detail {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::Cause(text) | Self::Item(text)) = self;
+        f.write_str(text)
+    }
+}
+
 /// An error with everything that helps.
 #[derive(Clone, Debug)]
 pub struct Error {
@@ -27,6 +43,8 @@ pub struct Error {
     pub kind: Kind,
     /// What happened.
     pub what: String,
+    /// The lines that follow `what`.
+    pub details: Vec<Detail>,
     /// Where: a host, a job, a file; empty where that tells nothing.
     pub at: String,
     /// What to do about it, line by line.
@@ -36,7 +54,8 @@ pub struct Error {
 
 impl Error {
     fn new(kind: Kind, what: impl fmt::Display) -> Self {
-        Self { kind, what: what.to_string(), at: String::new(), hints: Vec::new(), source: None }
+        let (what, at) = (what.to_string(), String::new());
+        Self { kind, what, details: Vec::new(), at, hints: Vec::new(), source: None }
     }
 
     /// What was asked for makes no sense.
@@ -71,11 +90,32 @@ impl Error {
     }
 
     /// What to do about it. Says nothing where it is empty.
-    pub fn hint(mut self, hint: impl fmt::Display) -> Self {
-        let hint = hint.to_string();
-        self.hints
-            .extend(hint.split("\n       ").filter(|line| !line.is_empty()).map(str::to_owned));
+    pub fn hint(self, hint: impl fmt::Display) -> Self {
+        self.hints([hint])
+    }
+
+    /// Appends several hints, except empty ones.
+    pub fn hints(mut self, hints: impl IntoIterator<Item = impl fmt::Display>) -> Self {
+        let hints = hints.into_iter().map(|hint| hint.to_string());
+        self.hints.extend(hints.filter(|hint| !hint.is_empty()));
         self
+    }
+
+    /// Appends causes to the details.
+    pub fn causes(mut self, causes: impl IntoIterator<Item = String>) -> Self {
+        self.details.extend(causes.into_iter().map(Detail::Cause));
+        self
+    }
+
+    /// Appends list entries to the details.
+    pub fn items(mut self, items: impl IntoIterator<Item = String>) -> Self {
+        self.details.extend(items.into_iter().map(Detail::Item));
+        self
+    }
+
+    /// Returns `what` and the details on one line.
+    pub(crate) fn summary(&self) -> String {
+        self.details.iter().fold(self.what.clone(), |line, detail| format!("{line}; {detail}"))
     }
 
     /// What it comes from.
@@ -89,6 +129,7 @@ impl Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.what)?;
+        self.details.iter().try_for_each(|detail| write!(f, "\n{detail}"))?;
         if !self.at.is_empty() {
             write!(f, "\nat {}", self.at)?;
         }

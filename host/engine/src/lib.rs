@@ -65,7 +65,7 @@ pub use client::{Caller, Client, Events, Keeper, NotBegun, Showing};
 pub use clock::SystemClock;
 pub use components::{Components, name_is_taken};
 pub use continue_::Continue;
-pub use error::{Error, Kind};
+pub use error::{Detail, Error, Kind};
 pub use export::{Export, Transferred};
 pub use heritage::Heritage;
 pub use instruct::Heard;

@@ -119,7 +119,7 @@ impl Again<'_> {
                 let lines = before.nodes.iter().filter_map(|node| node.host_id.as_ref());
                 let lines: Vec<String> = lines.map(|id| format!("{id} HOST")).collect();
                 Err(Error::not_started(format!("{other}, and no node of the job's cluster does"))
-                    .hint(lines_of_map("say where its nodes are reached", &lines)))
+                    .hints(host_map_hints("say where its nodes are reached", lines)))
             }
         }
     }
@@ -164,7 +164,7 @@ impl Again<'_> {
         let left = |id: &NodeId| shown.is_some_and(|shown| !shown.addresses.contains_key(id));
         let up = |id: &NodeId| shown.is_some_and(|shown| shown.up.contains(id));
         let needed = |id: &NodeId| runs.contains(id) && (up(id) || !observes && !left(id));
-        let (mut what, mut lines) = (String::new(), Vec::new());
+        let (mut missing, mut lines) = (Vec::new(), Vec::new());
         for (id, why) in &lost {
             let (node, key) = (now.node(*id), view.key(*id));
             let place = match shown {
@@ -177,17 +177,19 @@ impl Again<'_> {
                 self.session.caller.tell(&text);
                 continue;
             }
-            what.push_str(&format!("{}{text}", if what.is_empty() { "" } else { "\n       " }));
+            missing.push(text);
             lines.extend(node.host_id.as_ref().map(|host_id| format!("{host_id} HOST")));
         }
-        let waits = !what.is_empty();
+        let waits = !missing.is_empty();
         if waits {
-            let hint = lines_of_map("say where it is reached", &lines);
+            let hints = host_map_hints("say where it is reached", lines);
+            let mut error = Error::not_started(missing.remove(0)).causes(missing).hints(hints);
             // One that is in the middle of its command, and was found, waits for no other.
             if self.cut_off.keys().all(|id| lost.contains_key(id)) {
-                return Err(Error::not_started(what).hint(hint));
+                return Err(error);
             }
-            self.session.caller.tell(&format!("no other node is started: {what}\n{hint}"));
+            error.what.insert_str(0, "no other node is started: ");
+            self.session.caller.warn(&error);
         }
         for id in lost.into_keys() {
             // Where gossip shows it by now, it is looked for later.
@@ -223,8 +225,8 @@ pub(crate) fn found_before(
 }
 
 /// What to do, and the lines that the host map needs.
-fn lines_of_map(what: &str, lines: &[String]) -> String {
-    format!("{what}: --host-map FILE with the line\n       {}", lines.join("\n       "))
+fn host_map_hints(what: &str, lines: Vec<String>) -> impl Iterator<Item = String> {
+    [format!("{what}: --host-map FILE with the line")].into_iter().chain(lines)
 }
 
 /// Whether a person said of this very node how it is reached.

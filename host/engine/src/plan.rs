@@ -69,21 +69,16 @@ async fn compare(cluster: &dyn Cluster, prepared: &mut Prepared) -> Result<(), E
 }
 
 fn refused(disputes: &[Dispute]) -> Error {
-    let mut what =
-        "no plan can be drawn while nodes show different rings, and no job starts a node"
-            .to_owned();
-    for dispute in disputes.iter().take(SHOWN) {
-        what.push_str(&format!("\n       {}", dispute.text()));
-    }
+    let what = "no plan can be drawn while nodes show different rings, and no job starts a node";
+    let mut causes: Vec<String> = disputes.iter().take(SHOWN).map(Dispute::text).collect();
     if disputes.len() > SHOWN {
-        what.push_str(&format!("\n       and so it is with {} more", disputes.len() - SHOWN));
+        causes.push(format!("and so it is with {} more", disputes.len() - SHOWN));
     }
     let cures: BTreeSet<String> = disputes.iter().map(Dispute::cure).take(SHOWN).collect();
-    let cures: Vec<String> = cures.into_iter().collect();
-    Error::not_started(what).hint(format!(
-        "{}\n       --seed-host with another node reads the ring from there",
-        cures.join("\n       ")
-    ))
+    Error::not_started(what)
+        .causes(causes)
+        .hints(cures)
+        .hint("--seed-host with another node reads the ring from there")
 }
 
 /// The plan of one cluster.

@@ -309,7 +309,6 @@ impl Plugins {
 /// What is kept of plugins, or decides on them, can't be used.
 impl From<PluginError> for Error {
     fn from(error: PluginError) -> Self {
-        let hint = error.hint.replace('\n', "\n       ");
-        Self::not_started(&error.what).at(&error.at).hint(hint).because(error)
+        Self::not_started(&error.what).at(&error.at).hints(&error.hints).because(error)
     }
 }

@@ -197,13 +197,11 @@ impl Ground<'_> {
 fn refusal(breaking: &[Trouble], keys: &[NodeKey], all: usize) -> Error {
     let nodes: BTreeSet<NodeId> =
         breaking.iter().flat_map(|trouble| &trouble.nodes).copied().collect();
-    let mut what = match all {
+    let what = match all {
         1 => "the node can't take the job".to_owned(),
         _ => format!("{} of {all} nodes can't take the job", nodes.len()),
     };
-    for trouble in breaking {
-        what.push_str(&format!("\n       {}", trouble_line(trouble, keys)));
-    }
+    let causes = breaking.iter().map(|trouble| trouble_line(trouble, keys));
     let mut cures: Vec<&str> = Vec::new();
     for trouble in breaking {
         if !trouble.cure.is_empty() && !cures.contains(&trouble.cure.as_str()) {
@@ -211,7 +209,7 @@ fn refusal(breaking: &[Trouble], keys: &[NodeKey], all: usize) -> Error {
         }
     }
     cures.push("quorate doctor looks at everything; a new job with --host leaves nodes out");
-    Error::not_started(what).hint(cures.join("\n       "))
+    Error::not_started(what).causes(causes).hints(cures)
 }
 
 #[cfg(test)]

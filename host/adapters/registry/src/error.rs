@@ -6,13 +6,19 @@ use std::fmt;
 pub struct Error {
     /// What happened, and where.
     pub what: String,
+    /// The entries of the list that `what` announces, if any.
+    pub items: Vec<String>,
     /// What to do about it; empty where nothing is known to help.
     pub hint: String,
 }
 
 impl Error {
     pub(crate) fn new(what: impl Into<String>) -> Self {
-        Self { what: what.into(), hint: String::new() }
+        Self { what: what.into(), items: Vec::new(), hint: String::new() }
+    }
+
+    pub(crate) fn items(self, items: impl Iterator<Item = String>) -> Self {
+        Self { items: items.collect(), ..self }
     }
 
     pub(crate) fn hint(self, hint: impl Into<String>) -> Self {
@@ -23,6 +29,7 @@ impl Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.what)?;
+        self.items.iter().try_for_each(|item| write!(f, "\n{item}"))?;
         if self.hint.is_empty() { Ok(()) } else { write!(f, "\n{}", self.hint) }
     }
 }

@@ -148,8 +148,8 @@ pub(crate) fn choose(
     at: &str,
     again: impl Fn(&Digest) -> String,
 ) -> Result<Entry, Error> {
-    let lines = |entries: &[Entry]| -> String {
-        entries.iter().take(20).map(|entry| format!("\n  {}", entry.in_words())).collect()
+    let listing = |what: String, entries: &[Entry]| {
+        Error::new(what).items(entries.iter().take(20).map(Entry::in_words))
     };
     let said: Vec<Entry> = entries.iter().filter(|entry| entry.is_component()).cloned().collect();
     let is_silent = |entry: &Entry| entry.platform.is_none() && entry.artifact_type.is_none();
@@ -160,18 +160,12 @@ pub(crate) fn choose(
     };
     match <[Entry; 1]>::try_from(fitting) {
         Ok([one]) => Ok(one),
-        Err(none) if none.is_empty() => Err(Error::new(format!(
-            "{at} names {} manifests, and none of a WebAssembly component:{}",
-            entries.len(),
-            lines(&entries)
-        ))),
-        Err(several) => {
-            Err(Error::new(format!("{at} names {} components:{}", several.len(), lines(&several)))
-                .hint(format!(
-                    "name one of them, such as {}",
-                    again(&several[0].descriptor.digest)
-                )))
-        }
+        Err(none) if none.is_empty() => Err(listing(
+            format!("{at} names {} manifests, and none of a WebAssembly component:", entries.len()),
+            &entries,
+        )),
+        Err(several) => Err(listing(format!("{at} names {} components:", several.len()), &several)
+            .hint(format!("name one of them, such as {}", again(&several[0].descriptor.digest)))),
     }
 }
 

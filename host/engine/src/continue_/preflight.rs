@@ -23,7 +23,7 @@ pub(super) fn start_none(take_up: &mut TakeUp, obstacle: Error) -> Result<String
         return Err(obstacle);
     }
     take_up.only_go_on();
-    Ok(format!("no other node is started: {}", obstacle.what))
+    Ok(format!("no other node is started: {}", obstacle.summary()))
 }
 
 /// Returns `true` if a node is still to run a stage that takes it down.
@@ -103,7 +103,7 @@ pub(super) async fn check(
         told = ground.check_downtime(&view.created, &old, allow_long_down).await?;
     }
     match ground.check(&view.created, nodes, checks).await {
-        Err(error) => told.push(start_none(take_up, error)?.replace("\n       ", "; ")),
+        Err(error) => told.push(start_none(take_up, error)?),
         Ok(warnings) => {
             let new: Vec<String> = warnings.into_iter().filter(|it| !told.contains(it)).collect();
             told.extend(new);

@@ -73,7 +73,7 @@ fn read_signature(path: &Path) -> Result<String, Error> {
 /// A component that a registry or a layout directory doesn't give.
 impl From<quorate_registry::Error> for Error {
     fn from(error: quorate_registry::Error) -> Self {
-        Self::unreadable(&error.what).hint(&error.hint)
+        Self::unreadable(error.what).items(error.items).hint(error.hint)
     }
 }
 

@@ -43,7 +43,8 @@ impl Ground<'_> {
             return Ok(warnings);
         }
         let what = "the job could start a node that would bring deleted rows back";
-        Err(Error::not_started(format!("{what}\n       {}", refused.join("\n       ")))
+        Err(Error::not_started(what)
+            .causes(refused)
             .hint("replace the node, or leave it out of the job")
             .hint("for a new job: --ignore-down-nodes; before `continue`: quorate skip JOB NODE")
             .hint("--allow-long-down starts it all the same"))

@@ -172,7 +172,7 @@ fn a_policy_that_is_not_understood_allows_nothing() {
         assert!(error.what.contains(what), "{text}: {error}");
         let file = if what == "isn't there" { "missing" } else { "1.toml" };
         assert!(error.at.ends_with(&format!("{file}{line}")), "{text}: {}", error.at);
-        assert!(error.hint.contains("is used until this is mended"), "{error:?}");
+        assert!(error.hints.last().unwrap().contains("is used until this is mended"), "{error:?}");
     }
 }
 

@@ -9,13 +9,13 @@ pub struct PluginError {
     pub what: String,
     /// Where: a file, with its line where one is known. Empty where that tells nothing.
     pub at: String,
-    /// What to do about it; may be empty.
-    pub hint: String,
+    /// What to do about it, line by line.
+    pub hints: Vec<String>,
 }
 
 impl PluginError {
     pub(crate) fn new(what: impl Display) -> Self {
-        Self { what: what.to_string(), at: String::new(), hint: String::new() }
+        Self { what: what.to_string(), at: String::new(), hints: Vec::new() }
     }
 
     pub(crate) fn file(path: &Path, what: impl Display) -> Self {
@@ -38,7 +38,9 @@ impl PluginError {
         }
     }
 
-    pub(crate) fn hint(self, hint: impl Display) -> Self {
-        Self { hint: hint.to_string(), ..self }
+    /// Appends a hint.
+    pub(crate) fn hint(mut self, hint: impl Display) -> Self {
+        self.hints.push(hint.to_string());
+        self
     }
 }

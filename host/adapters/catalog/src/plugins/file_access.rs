@@ -108,7 +108,10 @@ mod tests {
             fs::set_permissions(what, Permissions::from_mode(0o775)).unwrap();
             let error = read_trusted(&path).unwrap_err();
             assert!(error.what.contains("others may write"), "{error}");
-            assert!(error.hint.ends_with(&format!("chmod go-w {}", what.display())), "{error:?}");
+            assert!(
+                error.hints[0].ends_with(&format!("chmod go-w {}", what.display())),
+                "{error:?}"
+            );
             fs::set_permissions(what, Permissions::from_mode(usual)).unwrap();
         }
         let link = dir.path().join("link");

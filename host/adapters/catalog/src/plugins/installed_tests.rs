@@ -97,7 +97,7 @@ fn a_component_that_was_changed_or_is_gone_is_refused_and_in_nobody_elses_way() 
     fs::remove_file(&path).unwrap();
     let error = installed.find("clear", COMMAND).unwrap_err();
     assert!(error.what.contains("isn't on this machine"), "{error}");
-    assert!(error.hint.contains("quorate plugin update clear"), "{error:?}");
+    assert!(error.hints[0].contains("quorate plugin update clear"), "{error:?}");
     assert!(installed.find("other", COMMAND).unwrap().is_some());
 
     // `plugins.lock` of another machine.
@@ -105,7 +105,7 @@ fn a_component_that_was_changed_or_is_gone_is_refused_and_in_nobody_elses_way() 
     fs::copy(home.path().join("plugins.lock"), elsewhere.path().join("plugins.lock")).unwrap();
     let listed = Installed::new(elsewhere.path()).list().unwrap();
     assert_eq!(listed.len(), 2);
-    assert!(listed.iter().all(|it| it.described.as_ref().unwrap_err().hint.contains("update")));
+    assert!(listed.iter().all(|it| it.described.as_ref().unwrap_err().hints[0].contains("update")));
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_lock_file_that_others_may_write_is_refused() {
     add(&installed, "clear", b"abc").unwrap();
     let path = home.path().join("plugins.lock");
     fs::set_permissions(&path, fs::Permissions::from_mode(0o664)).unwrap();
-    assert!(installed.find("clear", COMMAND).unwrap_err().hint.contains("chmod go-w"));
+    assert!(installed.find("clear", COMMAND).unwrap_err().hints[0].contains("chmod go-w"));
 }
 
 #[test]

@@ -95,12 +95,7 @@ impl Policies {
         let read = |path: &&Path| Policy::read(path).transpose();
         let files: Result<_, _> = paths.iter().filter_map(read).collect();
         let hint = "no plugin and no script is used until this is mended; the rest goes on working";
-        Ok(Self {
-            files: files.map_err(|error: PluginError| {
-                let both = [error.hint.as_str(), hint].join("\n");
-                error.hint(both.trim_start())
-            })?,
-        })
+        Ok(Self { files: files.map_err(|error: PluginError| error.hint(hint))? })
     }
 
     /// Whose signature it is, by any policy that names signers.
