@@ -27,6 +27,7 @@ mod jobs;
 mod journals;
 mod kills;
 mod leases;
+mod logging;
 mod logins;
 mod long_down;
 mod measured;

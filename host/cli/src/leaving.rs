@@ -3,7 +3,7 @@
 //! The successor is this program again, in a session of its own. It gets what this process knows
 //! and the journal doesn't through a socket that it has as its standard input, takes the job as
 //! after a crash, and says so there. Until then this process goes on with the job.
-use crate::program::SUCCESSOR;
+use crate::{logging, program::SUCCESSOR};
 use quorate_engine::Heritage;
 use quorate_ports::JobId;
 use quorate_store::{Home, SqliteStore, job_log};
@@ -224,6 +224,7 @@ fn succeed(home: &Home, job: &JobId, heritage: &Heritage) -> Result<u32, NotTake
         .args(["-c", DEAF, "sh"])
         .arg(own_program())
         .args([SUCCESSOR, &job.0])
+        .args(logging::inherited_flag())
         .env("QUORATE_HOME", home.root())
         .current_dir("/")
         .stdin(Stdio::from(OwnedFd::from(theirs)))

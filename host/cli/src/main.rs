@@ -11,6 +11,7 @@ mod exit_code;
 mod instructing;
 mod leaving;
 mod live_board;
+mod logging;
 mod notices;
 mod plugin_args;
 mod printing;
@@ -113,6 +114,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, Error> {
         Ok(matches) => matches,
         Err(error) => return Ok(told(&error, is_json)),
     };
+    logging::init(&matches)?;
     let named = |name: &str| {
         let name = if name == par::NAME { par::COMPONENT } else { name };
         plugins.known.iter().find(|manifest| manifest.name == name)
@@ -162,6 +164,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, Error> {
 
 /// The whole command line: the verbs of its own, the commands, and `plan` for each of them.
 fn with_commands(own: clap::Command, program: Program, plugins: &Commands) -> clap::Command {
+    let own = own.mut_subcommands(logging::with_verbose_flag);
     let mut cli = own.name(program.name()).subcommand_required(true).arg_required_else_help(true);
     let mut plan = clap::Command::new("plan")
         .about("Says what a command would do: the waves, what limits them, the warnings; starts nothing")

@@ -30,6 +30,8 @@ use std::{
 const ROOM: usize = 16 << 20;
 /// What nodes print takes no more of it than this, so that it never leaves out what the job tells.
 const ROOM_OF_OUTPUT: usize = ROOM / 2;
+/// Log lines take no more of it than this, so that they never crowd out an error.
+const ROOM_OF_LOGS: usize = ROOM / 4;
 /// What each line that waits costs beside its text.
 const OVERHEAD: usize = 64;
 /// How long a reader that takes nothing keeps a process whose job was left at once.
@@ -40,8 +42,6 @@ const TURN: Duration = Duration::from_millis(100);
 
 static OUT: Stream = Stream::new(told_left_out);
 static ERR: Stream = Stream::new(said_left_out);
-/// Set: whether the threads that write are there.
-static QUEUED: OnceLock<bool> = OnceLock::new();
 /// Whether programs read standard output.
 static JSON: AtomicBool = AtomicBool::new(false);
 
@@ -63,6 +63,8 @@ struct Stream {
     changed: Condvar,
     /// What stands where so many lines were left out.
     left_out: fn(usize) -> String,
+    /// Set: whether the thread that writes is there.
+    queued: OnceLock<bool>,
 }
 
 struct State {
@@ -100,7 +102,12 @@ impl Stream {
     const fn new(left_out: fn(usize) -> String) -> Self {
         let state =
             State { waiting: VecDeque::new(), bytes: 0, writing: false, left_out: 0, written: 0 };
-        Self { state: Mutex::new(state), changed: Condvar::new(), left_out }
+        Self {
+            state: Mutex::new(state),
+            changed: Condvar::new(),
+            left_out,
+            queued: OnceLock::new(),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -182,12 +189,23 @@ impl Stream {
 
 /// From now on nobody waits for a reader. Later calls change nothing.
 pub(crate) fn queue() {
-    QUEUED.get_or_init(|| {
-        let named = |name: &str| thread::Builder::new().name(name.into());
-        // Where there is no room for a thread, whoever says a line goes on writing it.
-        named("stdout").spawn(|| OUT.write_to(stdout(), || ())).is_ok()
-            && named("stderr").spawn(|| ERR.write_to(stderr(), out_first)).is_ok()
-    });
+    OUT.queued.get_or_init(|| spawn_writer("stdout", || OUT.write_to(stdout(), || ())));
+    queue_stderr();
+}
+
+/// Does what [`queue`] does, for standard error only.
+pub(crate) fn queue_stderr() {
+    ERR.queued.get_or_init(|| spawn_writer("stderr", || ERR.write_to(stderr(), out_first)));
+}
+
+/// Returns `false` if there is no room for a thread: whoever says a line then goes on writing it.
+fn spawn_writer(name: &str, write: fn()) -> bool {
+    thread::Builder::new().name(name.into()).spawn(write).is_ok()
+}
+
+/// Waits a moment for the queue of standard error to be written.
+pub(crate) fn flush_stderr() {
+    ERR.goes_first();
 }
 
 fn out_first() {
@@ -198,7 +216,7 @@ fn out_first() {
 }
 
 fn print(stream: &Stream, mut to: impl Write, text: Vec<u8>, room: usize) {
-    match QUEUED.get() {
+    match stream.queued.get() {
         Some(true) => stream.push(text, room),
         // Nobody may be reading it.
         _ => drop(to.write_all(&text).and_then(|()| to.flush())),
@@ -218,6 +236,16 @@ pub(crate) fn say_output(line: &str) {
 /// A line on standard error, or several.
 pub(crate) fn complain(line: &str) {
     print(&ERR, stderr(), format!("{}\n", printable(line)).into_bytes(), ROOM);
+}
+
+/// Prints one log line on standard error.
+pub(crate) fn log(line: &str) {
+    print(&ERR, stderr(), log_line(line).into_bytes(), ROOM_OF_LOGS);
+}
+
+/// Escapes line breaks as well as other control characters, so that no value can forge a line.
+fn log_line(text: &str) -> String {
+    printable(text).replace('\n', "\\u000a") + "\n"
 }
 
 /// Text that holds what others wrote, such as names of files: whatever could drive the terminal is
@@ -394,6 +422,11 @@ mod tests {
         let json = serde_json::to_string(text).unwrap();
         assert!(json.contains(is_unprintable) && !printable(&json).contains(is_unprintable));
         assert_eq!(serde_json::from_str::<String>(&printable(&json)).unwrap(), text);
+    }
+
+    #[test]
+    fn log_line_escapes_control_characters() {
+        assert_eq!(log_line("a\u{1b}[2J\r\nb"), "a\\u001b[2J\\u000d\\u000ab\n");
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! The terminal: an alternate screen, redrawn in place, and keys.
-use crate::printing;
+use crate::{logging::HeldLogs, printing};
 use crossterm::{
     cursor,
     event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers},
@@ -51,10 +51,13 @@ pub(crate) struct Screen {
     reader: Option<JoinHandle<()>>,
     drawn: Vec<String>,
     size: (usize, usize),
+    /// `None` once the screen is closed.
+    logs: Option<HeldLogs>,
 }
 
 impl Screen {
     pub(crate) fn open() -> io::Result<Self> {
+        let logs = Some(HeldLogs::begin());
         terminal::enable_raw_mode()?;
         let mut begin = Vec::new();
         let _ = queue!(begin, EnterAlternateScreen, cursor::Hide);
@@ -65,7 +68,7 @@ impl Screen {
             let over = over.clone();
             move || read_keys(&sender, &over)
         })?;
-        Ok(Self { keys, over, reader: Some(reader), drawn: Vec::new(), size: (0, 0) })
+        Ok(Self { keys, over, reader: Some(reader), drawn: Vec::new(), size: (0, 0), logs })
     }
 
     /// Columns and rows.
@@ -118,6 +121,7 @@ impl Screen {
             let _ = queue!(end, LeaveAlternateScreen, cursor::Show);
             printing::draw(end);
             let _ = terminal::disable_raw_mode();
+            drop(self.logs.take());
         }
     }
 }

@@ -1,4 +1,5 @@
 //! The commands and strategies that there are: components, by name.
+mod load;
 mod replace;
 
 use crate::{
@@ -74,12 +75,16 @@ impl Components {
         match (plugin, script.filter(|_| !is_reserved)) {
             (Some(plugin), _) => {
                 let permissions = plugin.permissions();
-                Ok(Called::command(name, engine.load_with(name, plugin.bytes, permissions).await?))
+                Ok(Called::command(
+                    name,
+                    load::command(&engine, name, plugin.bytes, permissions).await?,
+                ))
             }
             (None, Some(script)) => {
                 let bytes = script.component()?;
                 script_is_allowed(&self.home, name, None)?;
-                let command = engine.load(name, bytes.clone()).await?;
+                let command =
+                    load::command(&engine, name, bytes.clone(), Permissions::default()).await?;
                 let mut made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
                 made.insert(command.digest().to_owned(), bytes);
                 Ok(command)
@@ -89,7 +94,7 @@ impl Components {
                     Error::not_started(format!("there is no command {name}"))
                         .hint("`quorate --help` lists the commands")
                 })?;
-                Ok(engine.load_with(name, bytes, Permissions::Bundled).await?)
+                Ok(load::command(&engine, name, bytes, Permissions::Bundled).await?)
             }
         }
     }
@@ -143,11 +148,11 @@ impl Components {
     ) -> Result<Arc<dyn StrategyHost>, Error> {
         if let Some(bytes) = bundled::component(name, ComponentKind::Strategy)? {
             let engine = self.engine(limits, true)?;
-            return Ok(engine.load_strategy(name, bytes).await?);
+            return Ok(load::strategy(&engine, name, bytes).await?);
         }
         if let Some(plugin) = Usable::find(&self.home, name, ComponentKind::Strategy)? {
             let engine = self.engine(limits, false)?;
-            return Ok(Called::strategy(name, engine.load_strategy(name, plugin.bytes).await?));
+            return Ok(Called::strategy(name, load::strategy(&engine, name, plugin.bytes).await?));
         }
         let mut names: Vec<String> =
             Strategy::NATIVE.iter().map(|strategy| strategy.name().to_owned()).collect();
@@ -238,7 +243,8 @@ impl Components {
         let Command { name, version, digest, limits, .. } = &created.command;
         let kept = self.pinned.read(digest);
         if let Ok(Some(bytes)) = kept {
-            let loaded = self.engine(limits, false)?.load_with(name, bytes, permissions).await;
+            let loaded =
+                load::command(&self.engine(limits, false)?, name, bytes, permissions).await;
             // One of before the contract was frozen fits no longer.
             return loaded.map(|command| command as Arc<dyn CommandHost>).map_err(|error| {
                 Error::from(error).hint("continue the job with the quorate that began it")
@@ -246,7 +252,7 @@ impl Components {
         }
         // This quorate may have the same one, whatever the name means by now.
         if let Some(bytes) = bundled::by_digest(name, ComponentKind::Command, digest) {
-            return Ok(self.engine(limits, true)?.load_with(name, bytes, permissions).await?);
+            return Ok(load::command(&self.engine(limits, true)?, name, bytes, permissions).await?);
         }
         match self.load(name, limits).await {
             Ok(command) if command.digest() == digest => Ok(command),
@@ -268,7 +274,7 @@ impl Components {
         let limits = &created.command.limits;
         let kept = self.pinned.read(digest);
         if let Ok(Some(bytes)) = kept {
-            return Ok(Some(self.engine(limits, false)?.load_strategy(name, bytes).await?));
+            return Ok(Some(load::strategy(&self.engine(limits, false)?, name, bytes).await?));
         }
         match self.load_strategy(name, limits).await {
             Ok(strategy) if strategy.digest() == digest => Ok(Some(strategy)),

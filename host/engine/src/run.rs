@@ -15,6 +15,7 @@ use tokio::{
     sync::{mpsc, watch},
     task::JoinSet,
 };
+use tracing::Instrument;
 
 /// A job that is written down and held by this process.
 pub(crate) struct Begun {
@@ -81,7 +82,10 @@ impl Run<'_> {
             tellers.push(heard);
             client.heritage.learn_victims(&victims);
             let leased = self.terms.of(&self.logins, &view, victims);
+            let span = tracing::info_span!("job", id = %view.created.job);
+            tracing::info!(parent: &span, command = %view.created.command.name, "runner started");
             let driven = self.drive(view, strategy, variables, leased, live, stop.clone());
+            let driven = driven.instrument(span);
             driving.spawn(async move { (place, driven.await) });
             locks.push(Some(lock));
         }

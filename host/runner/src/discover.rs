@@ -5,7 +5,7 @@ use quorate_ports::{
 };
 use quorate_ring::{NodeId, Topology};
 use std::{sync::Arc, time::Duration};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// How long another node's tables are waited for.
 const COMPARING: Duration = Duration::from_secs(10);
@@ -60,7 +60,7 @@ pub async fn discover(
 ) -> Result<Discovered, DiscoverError> {
     let mut failures = Vec::new();
     for seed in seeds {
-        match cluster.map(seed, given).await {
+        match read_topology(cluster, seed, given).await {
             Ok(ClusterMap { topology, notes, from_tables }) => {
                 let passed_over = failures.iter().map(ToString::to_string).collect();
                 return Ok(Discovered {
@@ -78,6 +78,25 @@ pub async fn discover(
         }
     }
     Err(DiscoverError::NoSeed(failures))
+}
+
+/// Reads the topology from one node, and logs the result.
+async fn read_topology(
+    cluster: &dyn Cluster,
+    seed: &NodeHost,
+    given: &GivenReplications,
+) -> Result<ClusterMap, ClusterError> {
+    let started = Instant::now();
+    let map = cluster.map(seed, given).await;
+    let (seed, ms) = (&seed.host, started.elapsed().as_millis());
+    match &map {
+        Ok(ClusterMap { topology, from_tables, .. }) => {
+            let (cluster, nodes) = (&topology.cluster, topology.nodes.len());
+            tracing::info!(%seed, %cluster, nodes, cql = from_tables, ms, "topology read");
+        }
+        Err(error) => tracing::warn!(%seed, fault = ?error.fault, ms, "topology read failed"),
+    }
+    map
 }
 
 /// Holds a map from one node's tables against the tables of two `others`. Where their tokens
@@ -130,7 +149,8 @@ pub(crate) async fn read_anew(
     for node in nodes {
         let read = async {
             let seed = whereabouts.reach(*node).await?;
-            let ClusterMap { topology, notes, from_tables } = cluster.map(&seed, given).await?;
+            let ClusterMap { topology, notes, from_tables } =
+                read_topology(cluster, &seed, given).await?;
             let mut found =
                 Discovered { topology, seed, passed_over: Vec::new(), notes, from_tables };
             let others: Vec<CqlNode> =

@@ -15,7 +15,7 @@ use crate::{
     lookout::Lookout,
     ranges::Ranges,
     readings::Readings,
-    rounds::Rounds,
+    rounds::{Rounds, log_round},
     stop::{Stop, left},
     take_up::TakeUp,
     uploads::Uploads,
@@ -429,6 +429,7 @@ impl Driver {
             Some(note) = self.inbox.recv() => Woken::Note(note),
             round = wait_for(&mut self.round) => {
                 self.round = None;
+                log_round(&round);
                 // One that was cut short says nothing; the next one begins.
                 round.transpose().map_or(Woken::Time, Woken::Round)
             }

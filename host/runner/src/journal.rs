@@ -178,11 +178,13 @@ struct Writer {
 
 impl Writer {
     async fn append(&self, records: Vec<Stamped>) -> Result<(), StoreError> {
+        tracing::trace!(job = %self.job, records = records.len(), "writing to the journal");
         let mut waits = None;
         loop {
             match self.store.append(&self.job, records.clone()).await {
                 Ok(()) => break,
                 Err(error @ StoreError::Unavailable { .. }) => {
+                    tracing::warn!(job = %self.job, %error, "journal write failed; retrying");
                     waits.get_or_insert_with(|| Waits::begin(self, error.to_string()));
                     tokio::select! {
                         () = tokio::time::sleep(AGAIN) => {}

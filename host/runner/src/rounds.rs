@@ -1,6 +1,8 @@
 //! One observation round: every observer and every waiting node asked at the same time.
+mod log;
 mod members;
 
+pub(crate) use self::log::log_round;
 use self::members::{Places, by_address, places, schema_view};
 pub(crate) use self::members::{schema_of, statuses};
 use crate::{

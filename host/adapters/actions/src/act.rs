@@ -7,12 +7,13 @@ use crate::{
     shell::{Input, Shell},
 };
 use quorate_ports::{
-    Action, ActionEnd, ActionWatch, Boot, BoxFuture, Exit, FaultKind, PastAction, ReadyNode,
-    TransportError,
+    Action, ActionEnd, ActionId, ActionWatch, Boot, BoxFuture, Exit, FaultKind, PastAction,
+    ReadyNode, TransportError,
 };
 use quorate_ssh::{Backoff, Fault, Output, Stay, one_line};
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
+use tracing::Instrument;
 
 /// Attachments in a row that got nowhere although the connection was fine, until the node counts as
 /// unable.
@@ -204,7 +205,7 @@ async fn deliver(
     let Ready { shell, boot } = ready;
     let claim = Claim { id: &action.id, digest: &action.digest, boot: &boot };
     let delivery = Delivery { place, claim, bundle: Some(bundle) };
-    delivery.follow_to_end(Some(shell), Progress::default(), watch).await
+    delivery.follow_logged(Some(shell), Progress::default(), watch).await
 }
 
 /// Goes on with an action that was written down, and perhaps sent, by a process that is no more. An
@@ -217,7 +218,7 @@ pub(crate) async fn take_up(
     let claim = Claim { id: &past.id, digest: &past.digest, boot: &past.boot };
     let claimed = past.claimed;
     let progress = Progress { sent: true, claimed, settling: true, ..Progress::default() };
-    Delivery { place, claim, bundle: None }.follow_to_end(None, progress, watch).await
+    Delivery { place, claim, bundle: None }.follow_logged(None, progress, watch).await
 }
 
 /// An action, and where it runs.
@@ -230,6 +231,32 @@ struct Delivery<'a> {
 }
 
 impl Delivery<'_> {
+    /// Runs [`Self::follow_to_end`] in a span, and logs the start and the end. Logs no message of a
+    /// fault, because that may quote the node's output.
+    async fn follow_logged(
+        self,
+        waiting: Option<Shell>,
+        progress: Progress,
+        watch: &dyn ActionWatch,
+    ) -> Result<ActionEnd, Fault> {
+        let ActionId { job, node, stage, attempt, seq, nonce: _ } = self.claim.id;
+        let span = tracing::info_span!("action", %job, %node, %stage, attempt, seq);
+        let started = Instant::now();
+        match self.bundle {
+            Some(_) => tracing::info!(parent: &span, "sending the action"),
+            None => tracing::info!(parent: &span, "recovering the action"),
+        }
+        let end = self.follow_to_end(waiting, progress, watch).instrument(span.clone()).await;
+        let ms = started.elapsed().as_millis();
+        span.in_scope(|| match &end {
+            Ok(ActionEnd::Exited(exit)) => tracing::info!(?exit, ms, "action ended"),
+            Ok(ActionEnd::TimedOut { limit_ms }) => tracing::warn!(limit_ms, "action timed out"),
+            Ok(ActionEnd::Lost(_)) => tracing::warn!(ms, "action lost"),
+            Err(fault) => tracing::warn!(fault = ?fault.kind, ms, "action not started"),
+        });
+        end
+    }
+
     /// Attaches again and again, until the action has ended. The first script of a new action goes
     /// to the shell that waits for it.
     async fn follow_to_end(
@@ -274,6 +301,7 @@ fn backoff() -> Backoff {
 impl Progress {
     /// Tells that there is no attachment; once for each reason.
     fn tell(&mut self, watch: &dyn ActionWatch, fault: &Fault) {
+        tracing::debug!(fault = ?fault.kind, claimed = self.claimed, "not attached; retrying");
         let here = fault.kind == FaultKind::Local;
         let state = match (self.claimed, self.settling) {
             _ if watch.goes_down() => "the node was to go down, and is waited for",

@@ -31,6 +31,7 @@ use tokio::{
     sync::{Mutex, broadcast},
     time::{Instant, sleep, timeout},
 };
+use tracing::Instrument;
 
 /// A session that was refused isn't tried again for so long.
 const REFUSED_FOR: Duration = Duration::from_secs(10);
@@ -141,7 +142,13 @@ impl Connection {
         question: impl FnOnce(Arc<Session>) -> F + Send + 'a,
     ) -> CqlAnswer<'a, T> {
         let answer = async move { question(self.session().await?).await };
-        Box::pin(async move { answer.await.map_err(|error| self.named(error)) })
+        let answer = async move {
+            answer.await.map_err(|error| {
+                tracing::debug!(fault = ?error.fault, "request failed");
+                self.named(error)
+            })
+        };
+        Box::pin(answer.instrument(tracing::info_span!("cql", host = %self.route.node.host)))
     }
 
     fn named(&self, error: CqlError) -> CqlError {

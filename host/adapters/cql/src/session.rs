@@ -10,6 +10,7 @@ use scylla_cql::frame::{
     response::ResponseOpcode,
     types::Consistency,
 };
+use std::time::Instant;
 
 /// Rows of a page: with 256 tokens each some 3 MB.
 const PAGE: usize = 500;
@@ -38,6 +39,7 @@ impl Session {
             },
         };
         let (mut rows, mut bytes) = (Vec::new(), 0);
+        let (table, started) = (from.split(' ').next().unwrap_or(from), Instant::now());
         for _ in 0..MOST / PAGE {
             let body = self.wire.request(&query).await?.body_of(ResponseOpcode::Result)?;
             let page = Page::read(&body)?;
@@ -45,7 +47,11 @@ impl Session {
             rows.extend(page.rows);
             match page.paging_state {
                 _ if bytes > LARGEST || rows.len() > MOST => break,
-                None => return Ok(rows),
+                None => {
+                    let ms = started.elapsed().as_millis();
+                    tracing::debug!(%table, rows = rows.len(), ms, "table read");
+                    return Ok(rows);
+                }
                 Some(state) => {
                     query.parameters.paging_state = PagingState::new_from_raw_bytes(state)
                 }

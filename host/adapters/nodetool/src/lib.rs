@@ -26,7 +26,10 @@ use quorate_ring::{
     Member,
     parse::{self, ParseError},
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 /// Most bytes that a command may print. `describering` of 1,000 nodes with 256 tokens is some 100
 /// MB, `ring` 30; `tablestats` has 2 KB for each table; of all else a cluster of 3,000 nodes prints
@@ -93,7 +96,19 @@ impl Nodetool {
     ) -> Result<T, NodetoolError> {
         let max_output = max_output(&asked.command);
         let query = Query { argv, timeout: self.timeout, max_output, private };
-        let answer = self.transport.query(target, query).await.map_err(|mut error| {
+        let (host, request, started) = (&target.host, asked.word(), Instant::now());
+        tracing::trace!(%host, %request, "sending a request");
+        let answer = self.transport.query(target, query).await;
+        let ms = started.elapsed().as_millis();
+        match &answer {
+            Ok(answer) => {
+                tracing::debug!(%host, %request, exit = ?answer.exit, ms, "request ended")
+            }
+            Err(error) => {
+                tracing::debug!(%host, %request, fault = ?error.kind, ms, "request failed")
+            }
+        }
+        let answer = answer.map_err(|mut error| {
             if error.kind == FaultKind::TimedOut {
                 error.hint = asked.late_hint();
             }

@@ -240,14 +240,20 @@ impl Pool {
             };
             let others = self.logins.load(Ordering::Relaxed);
             let permit = self.handshakes.acquire().await;
+            let (to, started) = (name_of(config), Instant::now());
+            tracing::trace!(%to, jumps = hops.len(), "connecting");
             let fault = match connect(jump, config, &self.means, &self.ways.options.notice).await {
                 Ok(session) => {
+                    tracing::debug!(%to, ms = started.elapsed().as_millis(), "logged in");
                     self.logins.fetch_add(1, Ordering::Relaxed);
                     return Ok(Connection::new(session));
                 }
                 Err(fault) => fault,
             };
             drop::<Result<SemaphorePermit<'_>, _>>(permit);
+            // Only the kind: the message may quote the output of a `ProxyCommand`.
+            let ms = started.elapsed().as_millis();
+            tracing::warn!(%to, fault = ?fault.kind, ms, "connection attempt failed");
             let cost = match fault.kind {
                 FaultKind::Unreachable if fault.message.contains(TIMED_OUT) => 3,
                 FaultKind::Unreachable => 2,
@@ -265,7 +271,9 @@ impl Pool {
             if patience == 0 {
                 return Err(fault);
             }
-            sleep(backoff.delay()).await;
+            let delay = backoff.delay();
+            tracing::debug!(%to, delay_ms = delay.as_millis(), "retrying the connection");
+            sleep(delay).await;
         }
     }
 

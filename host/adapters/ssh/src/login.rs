@@ -92,6 +92,7 @@ impl Login<'_> {
                 if self.session.is_closed() || !self.attempts.takes(method) {
                     continue;
                 }
+                tracing::trace!(host = %self.config.host_name, ?method, "trying a login method");
                 match self.try_method(method).await {
                     Outcome::In => return true,
                     // Which methods are left is for the server to say.

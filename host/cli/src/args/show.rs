@@ -5,7 +5,7 @@ use clap::{Args, ValueEnum};
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct ShowArgs {
-    /// Say more; twice: everything
+    /// Say more; twice: everything, and log to stderr (-vv info, -vvv debug, -vvvv trace)
     #[arg(short, long, action = clap::ArgAction::Count)]
     pub(crate) verbose: u8,
     /// One plain line per event, also on a terminal

@@ -237,7 +237,7 @@ pub(crate) struct CleanupArgs {
     jmx_passwordfile: Option<String>,
     #[arg(long, hide = true, allow_hyphen_values = true)]
     jmx_addlargs: Option<String>,
-    /// Name each node that couldn't be reached
+    /// Name each node that couldn't be reached; log to stderr with -vv (info), -vvv, -vvvv
     #[arg(short, long, action = clap::ArgAction::Count)]
     pub(crate) verbose: u8,
     #[command(flatten)]

@@ -14,6 +14,7 @@ use tokio::{
     task::{AbortHandle, JoinSet},
     time::timeout,
 };
+use tracing::Instrument;
 
 /// How often the nodes are asked that it lies on, in milliseconds: a job that another one took it
 /// from learns of it within that time.
@@ -182,6 +183,11 @@ impl LeaseAsker {
     }
 
     fn tell(&self, standing: Standing) {
+        match &standing {
+            Standing::Held { .. } => tracing::debug!(nodes = self.nodes.len(), "lease held"),
+            Standing::Missing(_) => tracing::debug!("lease not held"),
+            Standing::Stolen(_) => tracing::warn!("lease taken by another job"),
+        }
         // Where the loop is over, nobody needs it.
         let _ = self.notes.send(Note::Event(Event::Lease(standing)));
     }
@@ -204,6 +210,7 @@ async fn answer(leased: &Leased, whereabouts: &Arc<Whereabouts>, node: NodeId) -
 
 /// Gives the lease back to these nodes, as far as they answer soon.
 async fn give_back(leased: &Leased, targets: Vec<NodeHost>) {
+    tracing::debug!(nodes = targets.len(), "releasing the lease");
     let mut given = JoinSet::new();
     for target in targets {
         let leased = leased.clone();
@@ -235,10 +242,10 @@ impl Driver {
             is_idle: self.is_idle.subscribe(),
             nodes: BTreeSet::new(),
         };
-        let notes = self.notes.clone();
+        let (notes, asking) = (self.notes.clone(), asker.ask_on().in_current_span());
         let task = tokio::spawn(async move {
             tokio::select! {
-                () = asker.ask_on() => {}
+                () = asking => {}
                 () = notes.closed() => {}
             }
         });
