@@ -1,19 +1,20 @@
 //! A loaded command.
 use crate::{
     cache::{CacheUse, Compiled},
-    capability::{Capability, Imports},
+    capability::Capability,
     ended::{self, printable},
     limits::Limits,
-    manifest::{self, Described as _},
+    linked::LinkedComponent,
+    manifest::Described as _,
     permissions::Permissions,
-    state::{self, Purpose, State},
+    state::Purpose,
     ticker::Ticking,
-    v0_1::{self, CommandPlugin, Refused},
+    v0_1::{CommandPlugin, Refused},
 };
 use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
 use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
 use std::sync::Arc;
-use wasmtime::{Engine, Store};
+use wasmtime::Engine;
 
 /// More characters of what a guest says about its end aren't kept.
 const MESSAGE_CHARS: usize = 4_000;
@@ -21,10 +22,7 @@ const MESSAGE_CHARS: usize = 4_000;
 /// A component that exports a command. Runs are independent of each other and may be as many as
 /// wanted.
 pub struct Command {
-    engine: Engine,
-    plugin: CommandPlugin,
-    limits: Limits,
-    instance_bytes: u64,
+    component: LinkedComponent<CommandPlugin>,
     capabilities: Vec<Capability>,
     permissions: Permissions,
     pub(crate) manifest: Manifest,
@@ -41,30 +39,11 @@ impl Command {
         permissions: Permissions,
         name: &str,
     ) -> Result<Self, CommandError> {
-        let kind = Manifest::KIND;
-        let say = |message: String| CommandError { kind, command: name.to_owned(), message };
-        let imports = Imports::read(kind, engine, &compiled.component).map_err(say)?;
-        let plugin = v0_1::linker(engine, &imports)
-            .and_then(|linker| linker.instantiate_pre(&compiled.component))
-            .and_then(CommandPlugin::new)
-            .map_err(|error| say(ended::misfit(&error)))?;
-        let instance_bytes = compiled.instance_bytes;
-        let manifest = match &compiled.manifest {
-            Some(manifest) => manifest.clone(),
-            None => {
-                let purpose = Purpose::Sandbox("describe");
-                let mut store = state::store(engine, purpose, limits, instance_bytes);
-                let told = manifest::told(plugin.describe(&mut store), &limits).await;
-                told.map_err(|why| say(store.data().log.with_last_words(why)))?
-            }
-        };
+        let (component, manifest) = LinkedComponent::link(engine, compiled, limits, name).await?;
         Ok(Self {
-            engine: engine.clone(),
-            plugin,
-            limits,
-            instance_bytes,
-            capabilities: imports.capabilities(),
+            capabilities: component.imports.capabilities(),
             permissions,
+            component,
             manifest,
             digest: compiled.digest.clone(),
             cache: CacheUse::None,
@@ -86,15 +65,11 @@ impl Command {
         format!("{} {}", Manifest::KIND, self.manifest.name)
     }
 
-    fn store(&self, purpose: Purpose) -> Store<State> {
-        state::store(&self.engine, purpose, self.limits, self.instance_bytes)
-    }
-
     async fn planned(&self, context: PlanContext) -> Result<PlanDocument, String> {
         let context = serde_json::to_string(&context).map_err(|error| error.to_string())?;
-        let mut store = self.store(Purpose::Sandbox("plan"));
+        let mut store = self.component.store(Purpose::Sandbox("plan"));
         let answer = async {
-            let answer = self.plugin.plan(&mut store, &context).await?;
+            let answer = self.component.exports.plan(&mut store, &context).await?;
             store.data().fits(answer.as_ref().map_or(0, String::len))?;
             Ok(answer)
         };
@@ -117,8 +92,8 @@ impl Command {
             }
         };
         let purpose = Purpose::Run { seed, now_ms, rules, calls };
-        let mut store = self.store(purpose);
-        let end = self.plugin.run(&mut store, &node, &context).await;
+        let mut store = self.component.store(purpose);
+        let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
         match end {
             Ok(Ok(text)) => outcome(&text),
@@ -130,7 +105,8 @@ impl Command {
                 Outcome::Failed { code, message: printable(&message, MESSAGE_CHARS) }
             }
             Err(error) => {
-                let (code, mut message) = ended::describe(&error, &self.who(), &self.limits);
+                let (code, mut message) =
+                    ended::describe(&error, &self.who(), &self.component.limits);
                 if code == "trap" {
                     message = store.data().log.with_last_words(message);
                 }

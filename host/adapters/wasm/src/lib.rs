@@ -25,6 +25,7 @@ mod engine;
 mod inspect;
 mod instance_size;
 mod limits;
+mod linked;
 mod log;
 mod manifest;
 mod permissions;

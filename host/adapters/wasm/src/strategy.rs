@@ -1,13 +1,13 @@
 //! A loaded strategy.
 use crate::{
     cache::{CacheUse, Compiled},
-    capability::Imports,
-    ended::{self, printable},
+    ended::printable,
     limits::Limits,
-    manifest::{self, Described as _},
-    state::{self, Purpose, State},
+    linked::LinkedComponent,
+    manifest::Described as _,
+    state::{Purpose, State},
     ticker::Ticking,
-    v0_1::{self, StrategyPlugin},
+    v0_1::StrategyPlugin,
 };
 use quorate_contract::{Proposal, StrategyManifest, StrategyView, wishes};
 use quorate_ports::{BoxFuture, CommandError, LogLevel, StrategyAnswer, StrategyHost};
@@ -24,10 +24,7 @@ const MISTAKES: usize = 100;
 ///
 /// What it logs counts against its limits and comes with the answer.
 pub struct Strategy {
-    engine: Engine,
-    plugin: StrategyPlugin,
-    limits: Limits,
-    instance_bytes: u64,
+    component: LinkedComponent<StrategyPlugin>,
     pub(crate) manifest: StrategyManifest,
     pub(crate) digest: String,
     pub(crate) cache: CacheUse,
@@ -41,32 +38,8 @@ impl Strategy {
         limits: Limits,
         name: &str,
     ) -> Result<Self, CommandError> {
-        let kind = StrategyManifest::KIND;
-        let say = |message: String| CommandError { kind, command: name.to_owned(), message };
-        let imports = Imports::read(kind, engine, &compiled.component).map_err(say)?;
-        let plugin = v0_1::linker(engine, &imports)
-            .and_then(|linker| linker.instantiate_pre(&compiled.component))
-            .and_then(StrategyPlugin::new)
-            .map_err(|error| say(ended::misfit(&error)))?;
-        let instance_bytes = compiled.instance_bytes;
-        let manifest = match &compiled.manifest {
-            Some(manifest) => manifest.clone(),
-            None => {
-                let purpose = Purpose::Sandbox("describe");
-                let mut store = state::store(engine, purpose, limits, instance_bytes);
-                let told = manifest::told(plugin.describe(&mut store), &limits).await;
-                told.map_err(|why| say(store.data().log.with_last_words(why)))?
-            }
-        };
-        Ok(Self {
-            engine: engine.clone(),
-            plugin,
-            limits,
-            instance_bytes,
-            manifest,
-            digest: compiled.digest.clone(),
-            cache: CacheUse::None,
-        })
+        let (component, manifest) = LinkedComponent::link(engine, compiled, limits, name).await?;
+        Ok(Self { component, manifest, digest: compiled.digest.clone(), cache: CacheUse::None })
     }
 
     /// How the cache served when it was loaded.
@@ -80,7 +53,7 @@ impl Strategy {
         view: StrategyView,
     ) -> (Result<Proposal, String>, Vec<(LogLevel, String)>) {
         let purpose = Purpose::Sandbox("propose");
-        let mut store = state::store(&self.engine, purpose, self.limits, self.instance_bytes);
+        let mut store = self.component.store(purpose);
         let proposal = self.ask(&mut store, view).await;
         (proposal, store.data().log.kept())
     }
@@ -89,7 +62,7 @@ impl Strategy {
         let targets = view.nodes.len();
         let view = serde_json::to_string(&view).map_err(|error| error.to_string())?;
         let answer = async {
-            let answer = self.plugin.propose(&mut *store, &view).await?;
+            let answer = self.component.exports.propose(&mut *store, &view).await?;
             let size = answer.as_ref().map_or_else(|refused| refused.message.len(), String::len);
             store.data().fits(size)?;
             Ok(answer)

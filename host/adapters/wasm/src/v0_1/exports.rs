@@ -23,21 +23,33 @@ impl From<types::Error> for Refused {
 /// An answer of a component's; the outer error is a trap.
 type Answer = wasmtime::Result<Result<String, Refused>>;
 
+/// The exports of one kind of component.
+pub(crate) trait Exports: Sized {
+    /// Fails if the component lacks an export, or has one of another type.
+    fn bind(linked: InstancePre<State>) -> wasmtime::Result<Self>;
+
+    /// Returns the manifest as JSON text.
+    fn describe(
+        &self,
+        store: &mut Store<State>,
+    ) -> impl Future<Output = wasmtime::Result<String>> + Send;
+}
+
 /// A component that exports a command. Every call has an instance of its own.
 pub(crate) struct CommandPlugin(EverythingPre<State>);
 
-impl CommandPlugin {
-    /// # Errors
-    /// It doesn't export what a command has to.
-    pub(crate) fn new(linked: InstancePre<State>) -> wasmtime::Result<Self> {
+impl Exports for CommandPlugin {
+    fn bind(linked: InstancePre<State>) -> wasmtime::Result<Self> {
         EverythingPre::new(linked).map(Self)
     }
 
-    pub(crate) async fn describe(&self, store: &mut Store<State>) -> wasmtime::Result<String> {
+    async fn describe(&self, store: &mut Store<State>) -> wasmtime::Result<String> {
         let guest = self.0.instantiate_async(&mut *store).await?;
         exported(&guest).call_describe(store).await
     }
+}
 
+impl CommandPlugin {
     pub(crate) async fn plan(&self, store: &mut Store<State>, context: &str) -> Answer {
         let guest = self.0.instantiate_async(&mut *store).await?;
         Ok(exported(&guest).call_plan(store, context).await?.map_err(Into::into))
@@ -56,18 +68,18 @@ fn exported(guest: &super::bindings::Everything) -> &command_plugin::Guest {
 /// A component that exports a strategy. Every call has an instance of its own.
 pub(crate) struct StrategyPlugin(strategy::StrategyPre<State>);
 
-impl StrategyPlugin {
-    /// # Errors
-    /// It doesn't export what a strategy has to.
-    pub(crate) fn new(linked: InstancePre<State>) -> wasmtime::Result<Self> {
+impl Exports for StrategyPlugin {
+    fn bind(linked: InstancePre<State>) -> wasmtime::Result<Self> {
         strategy::StrategyPre::new(linked).map(Self)
     }
 
-    pub(crate) async fn describe(&self, store: &mut Store<State>) -> wasmtime::Result<String> {
+    async fn describe(&self, store: &mut Store<State>) -> wasmtime::Result<String> {
         let guest = self.0.instantiate_async(&mut *store).await?;
         exported_strategy(&guest).call_describe(store).await
     }
+}
 
+impl StrategyPlugin {
     pub(crate) async fn propose(&self, store: &mut Store<State>, view: &str) -> Answer {
         let guest = self.0.instantiate_async(&mut *store).await?;
         Ok(exported_strategy(&guest).call_propose(store, view).await?.map_err(Into::into))

@@ -5,7 +5,7 @@ mod exports;
 mod files;
 mod imports;
 
-pub(crate) use exports::{CommandPlugin, Refused, StrategyPlugin};
+pub(crate) use exports::{CommandPlugin, Exports, Refused, StrategyPlugin};
 
 use crate::{
     capability::{Capability, Imports, Interface},
