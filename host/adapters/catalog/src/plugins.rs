@@ -18,7 +18,6 @@ mod growth;
 mod installed;
 mod lock_file;
 mod name;
-mod pattern;
 mod policy;
 mod signature;
 mod time;

@@ -39,6 +39,7 @@ mod ways;
 pub use backoff::Backoff;
 pub use channel::{Channel, Output};
 pub use config::matters as directive_matters;
+pub use config::{glob, list_matches_with_case};
 pub use connection::{Connection, NotForwarded, Stay};
 pub use connections::Connections;
 pub use fault::{Fault, one_line};

@@ -18,17 +18,8 @@ pub fn timestamp(unix_ms: u64) -> String {
 
 /// A date in UTC: `2001-02-03`.
 fn date(unix_ms: u64) -> String {
-    // Days to a civil date, after Howard Hinnant's `civil_from_days`, for days since 1970.
-    let days = unix_ms / 86_400_000 + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let year = year_of_era + era * 400 + u64::from(month <= 2);
-    format!("{year:04}-{month:02}-{day:02}")
+    let epoch = jiff::civil::date(1970, 1, 1);
+    epoch.saturating_add(core::time::Duration::from_millis(unix_ms)).to_string()
 }
 
 /// A duration: `0.4s`, `12s`, `3m05s`, `2h07m`, `3d04h`.

@@ -159,23 +159,8 @@ impl Disk {
 /// Formats a time as `system.log` does, in UTC. quorate reads a node's downtime from these times.
 fn log_time(time: SystemTime) -> String {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
-    let (mut day, second) = (since.as_secs() / 86_400, since.as_secs() % 86_400);
-    let (mut year, mut month) = (1970_u64, 1);
-    loop {
-        let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-        let days = match month {
-            2 => 28 + u64::from(is_leap),
-            4 | 6 | 9 | 11 => 30,
-            _ => 31,
-        };
-        if day < days {
-            break;
-        }
-        day -= days;
-        (year, month) = (year + month / 12, month % 12 + 1);
-    }
-    let clock = format!("{:02}:{:02}:{:02}", second / 3600, second / 60 % 60, second % 60);
-    format!("{year}-{month:02}-{:02} {clock},{:03}", day + 1, since.subsec_millis())
+    let utc = jiff::civil::datetime(1970, 1, 1, 0, 0, 0, 0).saturating_add(since);
+    utc.strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
 }
 
 /// What a folder holds, in order; nothing where the folder is missing.

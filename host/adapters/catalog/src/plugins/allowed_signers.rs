@@ -1,8 +1,7 @@
 //! Whose signatures count: a file of allowed signers, as `ssh-keygen -Y verify` and git read it.
-use crate::plugins::{
-    PluginError, Signature, file_access::read_trusted, pattern::fits_list, signature, time,
-};
+use crate::plugins::{PluginError, Signature, file_access::read_trusted, signature, time};
 use quorate_ports::UnixMs;
+use quorate_ssh::list_matches_with_case;
 use ssh_key::PublicKey;
 use std::path::{Path, PathBuf};
 
@@ -126,7 +125,9 @@ impl Signer {
         if self.is_authority {
             return Some("is a cert-authority there, and certificates aren't supported: name the key that signs".into());
         }
-        if self.namespaces.as_ref().is_some_and(|namespaces| !fits_list(namespaces, namespace)) {
+        if self.namespaces.as_ref().is_some_and(|namespaces| {
+            !list_matches_with_case(namespaces.split(',').map(str::trim), namespace)
+        }) {
             return Some(format!("may not sign for {namespace}, by `namespaces`"));
         }
         if self.after.is_some_and(|after| at < after) {

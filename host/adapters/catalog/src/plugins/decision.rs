@@ -1,10 +1,10 @@
 //! Whether a plugin may be used: from what it wants, what it was granted, and what policies leave.
 use crate::plugins::{
     Policies, Signature,
-    pattern::fits,
     policy::{Policy, Rule},
 };
 use quorate_ports::UnixMs;
+use quorate_ssh::glob;
 use std::{collections::BTreeSet, fmt};
 
 /// What is to be used, and what it wants.
@@ -136,7 +136,7 @@ impl Policy {
             let section = format!("plugin.{named}.");
             let place = Place { file: &file, section: &section };
             match cluster {
-                Some(cluster) if !only_on.iter().any(|pattern| fits(pattern, cluster)) => {
+                Some(cluster) if !only_on.iter().any(|pattern| glob(pattern, cluster)) => {
                     let what = format!("{} may not be used on the cluster {cluster}", asked.name);
                     place.denies("clusters", what)?;
                 }
@@ -150,7 +150,7 @@ impl Policy {
             }
         }
         let Some(cluster) = cluster else { return Ok(()) };
-        for (pattern, rule) in self.clusters.iter().filter(|(pattern, _)| fits(pattern, cluster)) {
+        for (pattern, rule) in self.clusters.iter().filter(|(pattern, _)| glob(pattern, cluster)) {
             let section = format!("cluster.\"{pattern}\".");
             rule.decide(asked, &Place { file: &file, section: &section })?;
         }

@@ -1,50 +1,31 @@
 //! Points in time as files for people have them.
+use jiff::civil;
 use quorate_ports::UnixMs;
+use std::time::Duration;
 use toml::value::{Date, Datetime, Offset, Time};
+
+const EPOCH: civil::DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
 
 /// Milliseconds since 1970 at the beginning of a day in UTC. None before 1970, and for days that
 /// there are not.
 pub(crate) fn midnight(year: u16, month: u8, day: u8) -> Option<UnixMs> {
-    let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-    let days = match month {
-        2 if is_leap => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        1..=12 => 31,
-        _ => return None,
-    };
-    if year < 1970 || !(1..=days).contains(&day) {
-        return None;
-    }
-    // After Howard Hinnant's `days_from_civil`: years begin in March.
-    let (year, month, day) = (u64::from(year), u64::from(month), u64::from(day));
-    let year = if month <= 2 { year - 1 } else { year };
-    let (era, year_of_era) = (year / 400, year % 400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    Some((era * 146_097 + day_of_era - 719_468) * 86_400_000)
+    let (month, day) = (month.try_into().ok()?, day.try_into().ok()?);
+    let date = civil::Date::new(year.try_into().ok()?, month, day).ok()?;
+    civil::DateTime::from(date).duration_since(EPOCH).as_millis().try_into().ok()
 }
 
-/// The date and time in UTC, to the second.
+/// Returns the date and time in UTC, to the second.
 pub(crate) fn datetime(at: UnixMs) -> Datetime {
-    let days = at / 86_400_000 + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let seconds = at / 1000 % 86_400;
-    // Each is in its range by what it is the rest of.
+    let utc = EPOCH.saturating_add(Duration::from_millis(at));
     let date = Date {
-        year: (year_of_era + era * 400 + u64::from(month <= 2)) as u16,
-        month: month as u8,
-        day: (day_of_year - (153 * shifted + 2) / 5 + 1) as u8,
+        year: utc.year().unsigned_abs(),
+        month: utc.month().unsigned_abs(),
+        day: utc.day().unsigned_abs(),
     };
     let time = Time {
-        hour: (seconds / 3600) as u8,
-        minute: (seconds / 60 % 60) as u8,
-        second: Some((seconds % 60) as u8),
+        hour: utc.hour().unsigned_abs(),
+        minute: utc.minute().unsigned_abs(),
+        second: Some(utc.second().unsigned_abs()),
         nanosecond: None,
     };
     Datetime { date: Some(date), time: Some(time), offset: Some(Offset::Z) }

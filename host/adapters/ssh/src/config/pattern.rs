@@ -1,7 +1,7 @@
 //! OpenSSH's patterns: `*`, `?`, lists with negation.
 
 /// Whether a text matches a pattern of `*` (any characters) and `?` (exactly one). Case counts.
-pub(crate) fn glob(pattern: &str, text: &str) -> bool {
+pub fn glob(pattern: &str, text: &str) -> bool {
     let (pattern, text): (Vec<char>, Vec<char>) =
         (pattern.chars().collect(), text.chars().collect());
     // The last star seen and where its match ends: the only place to come back to.
@@ -37,10 +37,7 @@ pub(crate) fn list_matches<'a>(patterns: impl IntoIterator<Item = &'a str>, text
 }
 
 /// The same where case counts.
-pub(super) fn list_matches_with_case<'a>(
-    patterns: impl IntoIterator<Item = &'a str>,
-    text: &str,
-) -> bool {
+pub fn list_matches_with_case<'a>(patterns: impl IntoIterator<Item = &'a str>, text: &str) -> bool {
     any_matches(patterns, |pattern| glob(pattern, text))
 }
 
@@ -78,6 +75,15 @@ mod tests {
             ("a*b*c", "aXbYbZ", false),
             ("10.0.?.*", "10.0.1.255", true),
             ("**", "x", true),
+            ("prod*", "prod eu", true),
+            ("prod*", "preprod", false),
+            ("p?", "pé", true),
+            ("?", "", false),
+            ("a*b", "abc", false),
+            ("X", "x", false),
+            ("a", "ab", false),
+            // Backtracking must not take exponential time.
+            (&"a*".repeat(200), &"a".repeat(199), false),
         ] {
             assert_eq!(glob(pattern, text), expected, "{pattern} {text}");
         }
@@ -93,5 +99,7 @@ mod tests {
         assert!(!list_matches_with_case(["N1"], "n1") && list_matches_with_case(["N1"], "N1"));
         assert!(list_matches_with_case(["!n1", "N*"], "N1"));
         assert!(!list_matches_with_case(["!N1", "N*"], "N1"));
+        assert!(list_matches_with_case(["git", "quorate-*"], "quorate-plugin"));
+        assert!(!list_matches_with_case(["!git"], "quorate-plugin"));
     }
 }
