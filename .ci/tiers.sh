@@ -13,7 +13,7 @@ export QUORATE_ALL_SHELLS=1
 # Each crate is built once here, and nobody debugs: both would only write gigabytes. A test that
 # fails still names its line.
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
-trap 'rm -rf "$log" "$faults" "$QUORATE_HOME"' EXIT
+trap 'rm -rf "$log" "$log".* "$faults" "$QUORATE_HOME"' EXIT
 
 # A real sshd and sudo for their tier, a registry for its own, and a BusyBox: one of the shells that
 # the scripts for nodes are tried under.
@@ -28,11 +28,41 @@ fi
 
 # tier NAME COMMAND…: runs it, adds up its closing lines "N passed, N failed".
 tier() {
-    local name=$1 begun=$SECONDS sum
+    local name=$1 begun=$SECONDS
     shift
     echo "=== $name: $*"
     "$@" 2>&1 | tee "$log"
-    local status=${PIPESTATUS[0]}
+    count "$name" "${PIPESTATUS[0]}" $((SECONDS - begun)) "$log"
+}
+
+# start_tier NAME COMMAND…: runs it in the background, for tiers that mostly wait. `finish_tiers`
+# waits for all of them, then prints and counts each.
+started=()
+start_tier() {
+    local name=$1 begun=$SECONDS
+    shift
+    echo "=== $name: $*" >"$log.$name"
+    {
+        "$@" >>"$log.$name" 2>&1
+        echo "$? $((SECONDS - begun))" >"$log.$name.end"
+    } &
+    started+=("$name")
+}
+
+finish_tiers() {
+    local name status seconds
+    wait
+    for name in "${started[@]}"; do
+        cat "$log.$name"
+        read -r status seconds <"$log.$name.end" || status=1 seconds=0
+        count "$name" "$status" "$seconds" "$log.$name"
+    done
+    started=()
+}
+
+# count NAME STATUS SECONDS LOG
+count() {
+    local name=$1 status=$2 seconds=$3 log=$4 sum
     sum=$(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$log" | tail -n 1)
     if [[ -z $sum ]]; then
         # No count of its own: the tier is one test.
@@ -43,7 +73,7 @@ tier() {
     read -r p _ f _ <<<"$sum"
     passed=$((passed + p))
     failed=$((failed + f))
-    echo "=== $name: $sum, $((SECONDS - begun)) s" | tee -a "$faults"
+    echo "=== $name: $sum, $seconds s" | tee -a "$faults"
     if ((f > 0)); then
         # What cargo's tests say behind "failures:", and the lines in which the other tiers name a
         # test.
@@ -52,17 +82,14 @@ tier() {
     fi
 }
 
-# simulation CASES RINGS JOBS, in an optimised build: so many clusters for each of the two tests of
-# whole jobs, every set of nodes out of so many small rings, and so many jobs whose process is gone
-# at each record of their journals in turn.
-simulation() {
+# cargo_tests ARGUMENT…: runs `cargo test`, and sums its results. It fails if no test matched.
+cargo_tests() {
     local out status
-    out=$(QUORATE_CASES=$1 QUORATE_RINGS=$2 QUORATE_CRASH_SEEDS=$3 cargo test --release --no-fail-fast \
-        --package quorate-schedule --package quorate-runner --test exact --test random --test crashes 2>&1)
+    out=$(cargo test --no-fail-fast "$@" 2>&1)
     status=$?
     echo "$out"
     sed -nE 's/^test result: [^.]*\. ([0-9]+) passed; ([0-9]+) failed;.*/\1 \2/p' <<<"$out" |
-        awk '{ p += $1; f += $2 } END { print p + 0 " passed, " f + 0 " failed" }'
+        awk '{ p += $1; f += $2 } END { print p + 0 " passed, " f + 0 " failed"; exit p + f == 0 }' || return
     return $status
 }
 

@@ -71,7 +71,7 @@ LONG += [scenario.name for scenario in two_centers.SCENARIOS + discovery.SHORT]
 def chosen(names: list[str], short: bool) -> list[Scenario]:
     found = [s for s in SCENARIOS if not names or any(name in s.name for name in names)]
     if short:
-        found = [s for s in found if s.shape.tokens == Shape().tokens and s.name not in LONG]
+        found = [s for s in found if s.shape == Shape() and s.name not in LONG]
     if not found:
         raise Missing(f"no test is called like {names}: {', '.join(s.name for s in SCENARIOS)}")
     return found

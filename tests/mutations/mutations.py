@@ -9,8 +9,8 @@ class Mutation:
     file: str
     old: str
     new: str
-    # What catches it: CRATE/BINARY, with `lib` for the tests in the crate itself, or
-    # CRATE/BINARY/TEST. Where one test is named, no other is tried.
+    # What catches it: CRATE/MODULE, with `lib` for the tests in the crate itself, or
+    # CRATE/MODULE/TEST. Where one test is named, no other is tried.
     by: str
 
 

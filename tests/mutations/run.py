@@ -29,15 +29,16 @@ from mutations import GUARDS, Mutation
 ROOT = Path(__file__).resolve().parents[2]
 # What is built on another stands behind it.
 CRATES = [
-    "wit", "host/core/ring", "host/core/schedule", "host/core/spec", "host/core/journal", "host/core/views", "host/core/ports", "host/runner",
-    "host/adapters/nodetool", "host/adapters/store", "host/support/signals", "host/adapters/ssh", "host/adapters/actions", "tests/oracle", "tests/fixtures",
+    "wit", "host/core/ring", "host/core/schedule", "host/core/spec", "host/core/journal", "host/core/views",
+    "host/core/ports", "host/runner", "host/adapters/nodetool", "host/adapters/store", "host/support/signals",
+    "host/adapters/ssh", "host/adapters/actions", "tests/oracle", "tests/fixtures",
 ]
 # Beside what the workspace has built, and always the same: nothing is built twice, and nothing
 # piles up.
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").absolute()
 WORK = TARGET / "mutations"
 # What tests of theirs read.
-SAMPLES = "tests/cassandra/samples"
+SAMPLES = ["tests/cassandra/samples", "tests/golden"]
 MUTATIONS = GUARDS + ACTIONS + DURABLE + LEASES + LOOKOUT + OUTAGES + STAGES
 # Seconds until a build from nothing, with the tests behind it, counts as one that is stuck.
 BUILD_TIMEOUT = 600
@@ -55,14 +56,14 @@ TESTS = [
 def copy(to: Path) -> None:
     """Copies what is needed. The copies are new, so that cargo builds them anew: what it built last had a mistake."""
     shutil.rmtree(to, ignore_errors=True)
-    for folder in [*CRATES, SAMPLES]:
+    for folder in [*CRATES, *SAMPLES]:
         shutil.copytree(ROOT / folder, to / folder, copy_function=shutil.copy)
     for name in ["Cargo.lock", "clippy.toml", "rust-toolchain.toml"]:
         if (ROOT / name).exists():
             shutil.copy(ROOT / name, to / name)
     manifest = (ROOT / "Cargo.toml").read_text()
     members = ", ".join(f'"{crate}"' for crate in CRATES)
-    manifest = re.sub(r"^members = .*$", f"members = [{members}]", manifest, flags=re.M)
+    manifest = re.sub(r"^members = \[[^]]*\]", f"members = [{members}]", manifest, flags=re.M)
     manifest = re.sub(r"^exclude = .*$", "", manifest, flags=re.M)
     # Else cargo would take what is built of the copies for the workspace's own crates.
     manifest, renamed = re.subn(r'^version = ".*"$', 'version = "0.0.0"', manifest, count=1, flags=re.M)
@@ -99,14 +100,18 @@ def test(words: list[str], limit: int) -> tuple[str, str]:
     if status != 0:
         return "broken", said
     status, said = command(["test", "--quiet", *words], limit)
+    if "running 0 tests" in said:
+        return "broken", f"no test matches: {' '.join(words)}"
     return ("passed" if status == 0 else "failed"), said
 
 
 def words_of(by: str) -> list[str]:
-    """The words behind `cargo test` for CRATE/BINARY or CRATE/BINARY/TEST."""
+    """The words behind `cargo test` for CRATE/MODULE or CRATE/MODULE/TEST."""
     crate, binary, *test = by.split("/")
-    words = ["-p", f"quorate-{crate}", *(["--lib"] if binary == "lib" else ["--test", binary])]
-    return [*words, "--", *test] if test else words
+    if binary == "lib":
+        return ["-p", f"quorate-{crate}", "--lib", *(["--", *test] if test else [])]
+    module = ["--test", "integration", f"{binary}::"]
+    return ["-p", f"quorate-{crate}", *(["--test", "integration", "--", f"{binary}::{test[0]}"] if test else module)]
 
 
 def tests_of(mutation: Mutation) -> list[list[str]]:

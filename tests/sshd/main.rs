@@ -1,4 +1,4 @@
-//! The SSH transport against OpenSSH's own server: `cargo test -p quorate-tests --features sshd`.
+//! The SSH transport against OpenSSH's own server: `cargo test --workspace --test sshd`.
 //!
 //! Every test has an sshd, an agent where it needs one, and home directories of its own, all on the
 //! loopback.

@@ -87,6 +87,7 @@ fn component(size: u32) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "needs docker-registry; run by `.ci/run`"]
 fn what_is_pushed_is_fetched_by_tag_and_by_digest() {
     let registry = Registry::start(|_| String::new());
     let (to, access) = (registry.reference(":1.0.0"), registry.access());
@@ -109,6 +110,7 @@ fn what_is_pushed_is_fetched_by_tag_and_by_digest() {
 }
 
 #[test]
+#[ignore = "needs docker-registry; run by `.ci/run`"]
 fn a_registry_with_passwords_lets_in_who_logged_in() {
     let registry = Registry::start(|directory| {
         fs::write(directory.join("passwords"), PASSWORDS).unwrap();

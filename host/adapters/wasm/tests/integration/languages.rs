@@ -314,21 +314,25 @@ async fn check(language: &str) {
 }
 
 #[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
 async fn rust() {
     check("rust").await;
 }
 
 #[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
 async fn python() {
     check("python").await;
 }
 
 #[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
 async fn javascript() {
     check("javascript").await;
 }
 
 #[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
 async fn go() {
     check("go").await;
 }

@@ -58,7 +58,7 @@ async fn a_run_asks_the_same_days_later_in_another_place() {
     fs::write(&path, lines.join("\n")).unwrap();
     // The same test in a process that sees other things.
     let told = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "a_run_asks_the_same_days_later_in_another_place"])
+        .args(["--exact", "replayed::a_run_asks_the_same_days_later_in_another_place"])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env(JOURNAL, &path)
         .envs([("TZ", "Asia/Tokyo"), ("HOME", "/nowhere"), ("LANG", "C")])
