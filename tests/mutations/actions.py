@@ -147,9 +147,9 @@ ACTIONS = [
     Mutation(
         "lost-cleared-by-another-call",
         "a node is confirmed and released while an action of it may still run",
-        EFFECTS,
-        "                self.lost.fetch_sub(1, Ordering::Relaxed);",
-        "                self.lost.store(0, Ordering::Relaxed);",
+        "host/runner/src/host_calls/state.rs",
+        "self.lock().lost_calls -= 1;",
+        "self.lock().lost_calls = 0;",
         by="runner/drive/a_lost_action_stays_lost",
     ),
     Mutation(

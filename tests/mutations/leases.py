@@ -41,7 +41,7 @@ LEASES = [
         "fence-without-a-rival",
         "two jobs work on one node at the same time",
         "host/runner/src/host_calls/actions.rs",
-        "first: !self.touched.load(Ordering::Relaxed)",
+        "first: is_first",
         "first: false",
         by="runner/leases/whoever_gets_the_lease",
     ),

@@ -18,8 +18,8 @@ OUTAGES = [
         "runs-do-not-hear-news",
         "the guard objects, and the run drains its node all the same",
         "host/runner/src/host_calls/outage.rs",
-        "self.outage.must_ask.borrow().contains(&self.node)",
-        "self.outage.must_ask.borrow().contains(&NodeId(u32::MAX))",
+        "self.must_ask.borrow().contains(&self.node)",
+        "self.must_ask.borrow().contains(&quorate_ring::NodeId(u32::MAX))",
         by="runner/crashes/no_drain_follows_news",
     ),
     Mutation(

@@ -10,6 +10,7 @@ pub(crate) mod files;
 mod outage;
 mod program;
 mod reboot;
+mod state;
 mod way;
 
 use crate::{
@@ -19,7 +20,7 @@ use crate::{
 use quorate_contract::{Condition, NodeFacts, NodeState, WaitResult};
 use quorate_journal::{Answer, JobCall, LogLevel, Noted, PastAction, Record, Request};
 use quorate_ports::{
-    ActionId, ActionOutcome, Boot, BoxFuture, CallError, Cluster, Fence, HostCalls, Nonce, Part,
+    ActionId, ActionOutcome, BoxFuture, CallError, Cluster, Fence, HostCalls, Nonce, Part,
     StoreError, Transport, Work,
 };
 use quorate_ring::NodeId;
@@ -29,7 +30,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{
     Arc, Mutex, MutexGuard, PoisonError,
-    atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
+    atomic::{AtomicU32, AtomicU64, Ordering},
 };
 use tokio::{
     sync::{mpsc::UnboundedSender, oneshot},
@@ -44,11 +45,7 @@ const MOST_TOLD: usize = 256;
 const LONG_SLEEP_MS: u64 = 1_000;
 
 pub(crate) use actions::LAST_WORD;
-pub(crate) use copies::Copies;
-pub(crate) use outage::Outage;
-
-/// Nobody has allowed a command to touch its node.
-pub(crate) const NEVER: u32 = u32::MAX;
+pub(crate) use state::RunState;
 
 /// What a node's run tells the loop.
 pub(crate) enum Note {
@@ -152,29 +149,18 @@ pub(crate) struct NodeCalls {
     pub(crate) attempt: u32,
     /// How long the node's command may take, in milliseconds.
     pub(crate) limit: Option<u64>,
-    /// The node's time is over at this moment, in milliseconds since 1970; never at the greatest
-    /// number.
-    pub(crate) over_at: AtomicU64,
-    pub(crate) sequence: AtomicU32,
+    pub(crate) state: RunState,
     /// How many calls the run has made.
     pub(crate) made: AtomicU32,
     /// Answers that merely tell something: they are on disk before anything can follow from them.
     pub(crate) told: Mutex<Vec<Record>>,
     /// Has changed where a node came under suspicion since this run began.
     pub(crate) suspects: tokio::sync::watch::Receiver<Vec<NodeId>>,
-    pub(crate) outage: Outage,
-    pub(crate) copies: Copies,
+    /// See [`quorate_schedule::Job::must_ask`].
+    pub(crate) must_ask: tokio::sync::watch::Receiver<BTreeSet<NodeId>>,
     /// How often this machine has slept: what was allowed before it did counts no more.
     pub(crate) slept: Arc<AtomicU32>,
-    /// How often that was when the command was allowed to touch its node; [`NEVER`]: it wasn't.
-    pub(crate) allowed: AtomicU32,
-    /// Of a run that was cut off: the boot that its node was in.
-    pub(crate) boot_before: Option<Boot>,
-    /// Something of the run has reached the node, or may have.
-    pub(crate) touched: AtomicBool,
     pub(crate) handed_on: Arc<HandedOn>,
-    /// How many of this run's calls had an action of which it isn't known how it ended.
-    pub(crate) lost: AtomicU32,
     /// That of the job.
     pub(crate) nonce: Option<Nonce>,
     /// That of the job's copy.

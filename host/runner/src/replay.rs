@@ -2,19 +2,15 @@
 //! until it asks for something that hasn't been answered yet. From there on the run goes on.
 mod files;
 
-use crate::{
-    host_calls::{NEVER, NodeCalls},
-    kept_outputs::Kept,
-    uploads::Payload,
-};
+use crate::{host_calls::NodeCalls, kept_outputs::Kept, uploads::Payload};
 use quorate_contract::{Condition, NodeFacts, Topology, WaitResult};
-use quorate_journal::{ActionClose, Answer, History, JobCall, PastAction, PastCall, Request};
+use quorate_journal::{Answer, History, JobCall, PastCall, Request};
 use quorate_ports::{
     ActionOutcome, BoxFuture, CallError, FileAnswer, FileCall, HostCalls, LogLevel, Part, Work,
 };
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
+    sync::{Arc, Mutex, PoisonError},
 };
 
 /// The calls of a run: first those that were made before, then new ones. A run that begins has none
@@ -33,28 +29,8 @@ impl Replay {
     }
 
     /// A run that was cut off.
-    pub(crate) fn of(mut live: NodeCalls, history: History) -> Self {
-        let calls = &history.calls;
-        // The last call, which has no answer, counts its own.
-        let stays_lost = |call: &&PastCall| match &call.answer {
-            Some(Answer::Act(Err(_))) => call.tries.iter().any(PastAction::is_lost),
-            _ => false,
-        };
-        live.lost.store(calls.iter().filter(stays_lost).count() as u32, Ordering::Relaxed);
-        let tries = || calls.iter().flat_map(|call| &call.tries);
-        let seq = tries().map(|past| past.id.seq).max().unwrap_or(0);
-        live.sequence.store(seq, Ordering::Relaxed);
-        let ran =
-            |past: &PastAction| !matches!(past.close, None | Some(ActionClose::NotStarted(_)));
-        live.touched.store(tries().any(ran), Ordering::Relaxed);
-        let is_unstarted =
-            |past: &&PastAction| matches!(past.close, Some(ActionClose::NotStarted(_)));
-        tries()
-            .filter(|past| !is_unstarted(past))
-            .for_each(|past| live.copies.reached(past.id.seq));
-        live.allowed.store(NEVER, Ordering::Relaxed);
-        let mut boots = tries().map(|past| &past.boot).filter(|boot| !boot.0.is_empty());
-        live.boot_before = boots.next_back().cloned();
+    pub(crate) fn of(live: NodeCalls, history: History) -> Self {
+        live.state.resume(&history.calls);
         let lacks_refusals = history.start.told.is_none();
         Self { live, past: Mutex::new(history.calls.into()), lacks_refusals }
     }
@@ -62,7 +38,7 @@ impl Replay {
     /// Whether it isn't known what the command did, or what an earlier attempt still does.
     pub(crate) fn is_unknown(&self) -> bool {
         let live = &self.live;
-        live.lost.load(Ordering::Relaxed) > 0 || !live.handed_on.unended().is_empty()
+        live.state.has_lost_calls() || !live.handed_on.unended().is_empty()
     }
 
     /// The node's outputs here.
@@ -91,7 +67,7 @@ impl Replay {
             Some(PastCall { tries, .. }) => self.live.run(work, tries, payload).await,
             None => self.live.run(work, Vec::new(), payload).await,
         };
-        self.live.outage.acted(&kind, &end);
+        self.live.state.acted(&kind, &end);
         end
     }
 
@@ -143,7 +119,7 @@ impl HostCalls for Replay {
                 Some(answer) => answer,
                 None => self.live.wait(condition.clone(), timeout_ms).await,
             };
-            self.live.outage.waited(&condition, end.is_ok());
+            self.live.state.waited(&condition, end.is_ok());
             end
         })
     }

@@ -1,7 +1,7 @@
 //! The runs of the job's command on nodes: begun, repeated, ended.
 use super::{Driver, instructions::MOMENT};
 use crate::{
-    host_calls::{Copies, LAST_WORD, NodeCalls, Note, Outage},
+    host_calls::{LAST_WORD, NodeCalls, Note, RunState},
     kept_outputs::Kept,
     readings::Readings,
     replay::Replay,
@@ -14,7 +14,7 @@ use quorate_schedule::{Event, Policy, Transition};
 use sha2::{Digest, Sha256};
 use std::sync::{
     Arc, Mutex,
-    atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
+    atomic::{AtomicU32, Ordering},
 };
 use tokio::task::AbortHandle;
 
@@ -175,21 +175,17 @@ impl Driver {
             readings: self.readings.clone(),
             claim: Mutex::default(),
             limit: policy.timeout_ms,
-            over_at: AtomicU64::new(
-                policy.timeout_ms.map_or(u64::MAX, |limit| self.now().saturating_add(limit)),
+            state: RunState::new(
+                self.slept.load(Ordering::Relaxed),
+                policy.timeout_ms.map(|limit| self.now().saturating_add(limit)),
+                self.job.retried_after(node),
             ),
-            sequence: AtomicU32::new(0),
             made: AtomicU32::new(0),
             told: Mutex::default(),
             suspects: self.suspects.subscribe(),
-            outage: Outage::new(self.must_ask.subscribe()),
-            copies: Copies::new(self.job.retried_after(node)),
+            must_ask: self.must_ask.subscribe(),
             slept: self.slept.clone(),
-            allowed: AtomicU32::new(self.slept.load(Ordering::Relaxed)),
-            boot_before: None,
-            touched: AtomicBool::new(false),
             handed_on,
-            lost: AtomicU32::new(0),
             nonce: self.created.nonce,
             mark: self.mark,
             fence: self.fence(node).filter(|_| policy.observes()),

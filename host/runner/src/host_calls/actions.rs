@@ -1,11 +1,12 @@
 //! Actions: each is on disk before it is sent, and again when it has ended.
 use super::{
-    NEVER, NodeCalls, Note,
+    NodeCalls, Note,
     digest::{digest, summary},
     other,
     outage::Delivery,
     program::program,
     reboot::Went,
+    state::ActionSlot,
 };
 use crate::{
     captures::Watch, clock_wait::until, kept_outputs::Nowhere, node_variables::NodeVariables,
@@ -18,7 +19,7 @@ use quorate_ports::{
 };
 use quorate_schedule::{Event, NodeRun};
 use std::{
-    sync::{Arc, PoisonError, atomic::Ordering},
+    sync::{Arc, PoisonError},
     time::Duration,
 };
 
@@ -87,7 +88,7 @@ impl NodeCalls {
             // The last of a name counts: what it is told of the node is true.
             env.extend(told.variables);
         }
-        let seq = self.sequence.fetch_add(1, Ordering::Relaxed) + 1;
+        let ActionSlot { seq, is_first, known } = self.state.next_action();
         Action {
             id: ActionId {
                 job: self.journal.job.clone(),
@@ -105,26 +106,19 @@ impl NodeCalls {
             timeout_ms: None,
             private,
             // What was begun goes on, whoever else is there.
-            fence: self
-                .fence
-                .clone()
-                .map(|fence| Fence { first: !self.touched.load(Ordering::Relaxed), ..fence }),
-            known: self.known_actions(seq),
+            fence: self.fence.clone().map(|fence| Fence { first: is_first, ..fence }),
+            // Jobs without a nonce share their directory with other jobs of the same id.
+            known: known.filter(|_| self.nonce.is_some()),
         }
     }
 
-    /// When the node's time is over, in milliseconds since 1970.
-    pub(super) fn deadline(&self) -> Option<u64> {
-        Some(self.over_at.load(Ordering::Relaxed)).filter(|at| *at != u64::MAX)
-    }
-
     pub(super) fn is_over(&self) -> bool {
-        self.deadline().is_some_and(|deadline| deadline <= self.journal.clock.now())
+        self.state.deadline().is_some_and(|deadline| deadline <= self.journal.clock.now())
     }
 
     /// What is left of the node's time, in milliseconds.
     fn left(&self) -> Option<u64> {
-        self.deadline().map(|at| at.saturating_sub(self.journal.clock.now()).max(1))
+        self.state.deadline().map(|at| at.saturating_sub(self.journal.clock.now()).max(1))
     }
 
     /// What an action here is told of the node, which may have moved since its run began.
@@ -164,7 +158,9 @@ impl NodeCalls {
             self.handed_on.unended().push(lost.clone());
         }
         let mut lost = tries.iter().any(PastAction::is_lost);
-        self.lost.fetch_add(u32::from(lost), Ordering::Relaxed);
+        if lost {
+            self.state.call_lost();
+        }
         let mut call = Call { ordinal: self.next_call(), tries, payload };
         let most = if work.on_lost == OnLost::Again { TRIES } else { 1 };
         loop {
@@ -195,7 +191,7 @@ impl NodeCalls {
             };
             let is_lost = end.as_ref().is_err_and(CallError::is_lost);
             if is_lost && !std::mem::replace(&mut lost, true) {
-                self.lost.fetch_add(1, Ordering::Relaxed);
+                self.state.call_lost();
             }
             if is_lost && call.tries.len() < most {
                 self.write(records).await?;
@@ -209,7 +205,7 @@ impl NodeCalls {
             // This try is known to have run: whatever became of those before, it came after. Of
             // other calls it says nothing.
             if lost && end.is_ok() {
-                self.lost.fetch_sub(1, Ordering::Relaxed);
+                self.state.call_recovered();
             }
             self.mind_claim(&end);
             let request = call.tries.is_empty().then_some(Request::Act(work));
@@ -229,12 +225,13 @@ impl NodeCalls {
         let not = |code: &str, why: String| match &open {
             None => Tried::Not(other(code, why)),
             Some(past) => {
-                self.touched.store(true, Ordering::Relaxed);
+                self.state.touch();
                 let (action, close) = (past.id.clone(), ActionClose::Lost(why.clone()));
                 Tried::Ended { action, close, end: Err(CallError::Lost(why)), ran: None }
             }
         };
-        let allowed = open.is_none() && !self.is_never_held(work) && self.may_go_on().await?;
+        let allowed =
+            open.is_none() && !self.state.is_never_held(&work.kind) && self.may_go_on().await?;
         // A run whose node's time is over starts nothing more.
         let asked = self.journal.clock.now();
         if self.is_over() {
@@ -245,14 +242,14 @@ impl NodeCalls {
             Err(error) => return Ok(not("moved", error.to_string())),
         };
         // What allows an action, if anything had to, was seen before that moment.
-        let counts = allowed || !self.touched.load(Ordering::Relaxed);
+        let counts = allowed || !self.state.is_touched();
         let allowed_at = (open.is_none() && counts).then_some(asked);
         if !self.handed_on.unended().is_empty() {
             // To end a program may take the node down, as an action may: the way there comes first,
             // and whoever can't go it can't end anything.
             let _ = self.ready(&target).await;
             if self.too_late(allowed_at).is_some() {
-                self.allowed.store(NEVER, Ordering::Relaxed);
+                self.state.expire_admission();
                 return Box::pin(self.once(work, call)).await;
             }
             if let Err(error) = self.end_lost(&target).await {
@@ -374,7 +371,7 @@ impl NodeCalls {
         if let Some(took) = self.too_late(allowed_at) {
             let what =
                 format!("it could be sent after {took} ms only, and what was seen is too old");
-            self.allowed.store(NEVER, Ordering::Relaxed);
+            self.state.expire_admission();
             call.tries.pop();
             return Ok(Tried::Unsent(action.id, what));
         }
@@ -384,7 +381,7 @@ impl NodeCalls {
         let delivery = Delivery::new(self, work, &watch);
         let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;
         if end.is_ok() {
-            self.copies.started(action.id.seq);
+            self.state.action_started(action.id.seq);
         }
         if let Some(why) = end.as_ref().err().and_then(|error| self.sends_anew(error, &delivery)) {
             call.tries.pop();
@@ -402,7 +399,7 @@ impl NodeCalls {
     /// Returns why an action that never started is asked for again under a new id, if it is.
     fn sends_anew(&self, error: &TransportError, delivery: &Delivery<'_>) -> Option<String> {
         match error.kind == FaultKind::Foreign {
-            true => self.overrides_copy().then(|| error.to_string()),
+            true => self.state.overrides_copy().then(|| error.to_string()),
             false => delivery.withheld().map(String::from),
         }
     }
@@ -447,7 +444,7 @@ impl NodeCalls {
             Ok(end) => end,
             Err(error) => return Tried::unstarted(action, &error),
         };
-        self.touched.store(true, Ordering::Relaxed);
+        self.state.touch();
         let id = action.clone();
         let ran = |exit| Some(Ran { target: target.clone(), output: output.clone(), id, exit });
         let (close, end, ran) = match end {
@@ -531,7 +528,7 @@ impl NodeCalls {
         watch: &Watch<'_>,
     ) -> Result<ActionEnd, TransportError> {
         let act = self.told_claimed(act, action, watch);
-        let Some(deadline) = self.deadline() else {
+        let Some(deadline) = self.state.deadline() else {
             return act.await;
         };
         // A machine that slept when it was over still has that long to hear of it; and one that

@@ -120,7 +120,7 @@ impl NodeCalls {
     /// A claim from before a crash or a sleep is granted anew before the run acts under it: another
     /// job may have had the cluster since.
     pub(super) async fn renew_claim(&self) {
-        if self.allowed.load(Ordering::Relaxed) == self.slept.load(Ordering::Relaxed) {
+        if self.state.is_admitted(self.slept.load(Ordering::Relaxed)) {
             return;
         }
         // The command has had its answer, and can't be told of another's repair any more.
@@ -182,7 +182,7 @@ impl NodeCalls {
                 Some(_) => found.iter().for_each(|(node, excess)| readings.outlasts(*node, excess)),
                 None => {}
             }
-            self.allowed.store(slept, Ordering::Relaxed);
+            self.state.admit(slept);
             let down = down.into_iter().map(|node| self.whereabouts.target(node).key.0).collect();
             return Claimed { down, unmet: found.iter().map(|it| self.unmet(it)).collect() };
         }

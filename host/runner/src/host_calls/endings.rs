@@ -2,7 +2,6 @@
 use super::{NodeCalls, other};
 use quorate_journal::{ActionClose, PastAction, Record};
 use quorate_ports::{CallError, ClusterFault, NodeHost};
-use std::sync::atomic::Ordering;
 
 impl NodeCalls {
     /// Ends what still runs of earlier attempts, where this one did nothing that would have ended
@@ -23,7 +22,7 @@ impl NodeCalls {
     /// # Errors
     /// It can't be made sure that nothing runs any more.
     pub(crate) async fn kill(&self) -> Result<&'static str, CallError> {
-        self.touched.store(true, Ordering::Relaxed);
+        self.state.touch();
         let target = self.target().await.map_err(|error| other("moved", error.to_string()))?;
         self.end_lost(&target).await?;
         if !self.observes {

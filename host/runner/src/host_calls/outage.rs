@@ -4,22 +4,13 @@
 //! if its command has closed the CQL port ahead of a stop, the port is opened for that time.
 use super::{NodeCalls, Note, stopped};
 use crate::captures::Watch;
-use quorate_contract::Condition;
 use quorate_ports::{
-    ActionOutcome, ActionWatch, CallError, ClusterFault, CommandLine, Exit, HostCalls, LogLevel,
-    Query, Stream, Work, WorkKind,
+    ActionWatch, CallError, ClusterFault, CommandLine, Exit, HostCalls, LogLevel, Query, Stream,
+    Work,
 };
-use quorate_ring::NodeId;
 use quorate_schedule::Event;
-use std::{
-    collections::BTreeSet,
-    sync::{Mutex, MutexGuard, OnceLock, PoisonError, atomic::Ordering},
-    time::Duration,
-};
-use tokio::{
-    sync::{oneshot, watch},
-    time::sleep,
-};
+use std::{sync::OnceLock, time::Duration};
+use tokio::{sync::oneshot, time::sleep};
 
 /// The first and the longest pause between two probes of a held node. Each may start a JVM.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
@@ -30,28 +21,6 @@ const NODETOOL_MAX_OUTPUT: usize = 1 << 20;
 
 /// The operation modes in which a node is no live replica.
 const DOWN_MODES: [&str; 3] = ["DRAINING", "DRAINED", "STARTING"];
-
-/// A run's view of outages, and of what it has done to its Cassandra.
-pub(crate) struct Outage {
-    /// See [`quorate_schedule::Job::must_ask`].
-    must_ask: watch::Receiver<BTreeSet<NodeId>>,
-    service: Mutex<ServiceState>,
-}
-
-#[derive(Default)]
-struct ServiceState {
-    /// The nodetool arguments with which the run closed the CQL port ahead of a stop.
-    closed_by: Option<Vec<String>>,
-    /// The run has drained the node, and has not seen it healthy since.
-    is_drained: bool,
-    /// The run is past its first stop. A port that it closes now must stay closed: the node may
-    /// lack data.
-    is_past_stop: bool,
-    /// The run has seen its Cassandra stopped.
-    was_stopped: bool,
-    /// The node was found down just before the present action.
-    is_down: bool,
-}
 
 /// What a node says of its Cassandra.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,68 +33,15 @@ enum Liveness {
     NotServing,
 }
 
-impl Outage {
-    pub(crate) fn new(must_ask: watch::Receiver<BTreeSet<NodeId>>) -> Self {
-        Self { must_ask, service: Mutex::default() }
-    }
-
-    fn service(&self) -> MutexGuard<'_, ServiceState> {
-        self.service.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Notes how an action ended, also one that is replayed from the journal.
-    pub(crate) fn acted(&self, kind: &WorkKind, end: &Result<ActionOutcome, CallError>) {
-        let WorkKind::Nodetool(args) = kind else { return };
-        let succeeded = end.as_ref().is_ok_and(|outcome| outcome.exit == Exit::Code(0));
-        let mut service = self.service();
-        match args.first().map(String::as_str) {
-            // A call that failed may have closed it all the same.
-            Some("disablebinary") if !service.is_past_stop => {
-                service.closed_by = Some(args.clone());
-            }
-            Some("enablebinary") => service.closed_by = None,
-            Some("drain") if succeeded => {
-                (service.closed_by, service.is_drained, service.is_past_stop) = (None, true, true);
-            }
-            _ => {}
-        }
-    }
-
-    /// Notes the end of a wait, also of one that is replayed from the journal.
-    pub(crate) fn waited(&self, condition: &Condition, succeeded: bool) {
-        let is_healthy = matches!(condition, Condition::Healthy {});
-        if is_healthy || matches!(condition, Condition::Stopped {}) {
-            let mut service = self.service();
-            (service.closed_by, service.is_past_stop) = (None, true);
-            service.is_drained &= !(is_healthy && succeeded);
-            service.was_stopped |= !is_healthy && succeeded;
-        }
-    }
-
-    pub(super) fn set_down(&self, is_down: bool) {
-        self.service().is_down = is_down;
-    }
-}
-
 impl NodeCalls {
     /// Returns `true` if an outage began after the run was allowed, and the guard objects now.
     pub(super) fn must_ask(&self) -> bool {
-        self.outage.must_ask.borrow().contains(&self.node)
-    }
-
-    /// Returns `true` for an action that only puts the node back into service, or keeps clients
-    /// from a restarted node that may lack data. `disablebinary --force` begins a drain instead.
-    pub(super) fn is_never_held(&self, work: &Work) -> bool {
-        let WorkKind::Nodetool(args) = &work.kind else { return false };
-        let command = args.first().map(String::as_str);
-        let restores = matches!(command, Some("enablebinary" | "enablegossip"));
-        let protects = *args == ["disablebinary"] && self.outage.service().was_stopped;
-        (restores || protects) && self.touched.load(Ordering::Relaxed)
+        self.must_ask.borrow().contains(&self.node)
     }
 
     /// Returns why an action that was allowed a while ago must not be sent now.
     pub(super) fn withheld(&self, work: &Work) -> Option<&'static str> {
-        let is_exempt = self.is_never_held(work) || self.outage.service().is_down;
+        let is_exempt = self.state.is_never_held(&work.kind) || self.state.is_admitted_as_down();
         let is_held = self.must_ask() && !is_exempt;
         self.overtaken().or(is_held.then_some("another node has gone out meanwhile"))
     }
@@ -139,7 +55,7 @@ impl NodeCalls {
         }
         let (wake, mut woken) = oneshot::channel();
         let _ = self.notes.send(Note::GoOn(self.node, wake));
-        let closed_by = self.outage.service().closed_by.clone();
+        let closed_by = self.state.port_closed_by();
         // A process before this one may have opened the port.
         let mut may_be_open = liveness == Liveness::Serving;
         // After a crash the next round usually readmits the node: that is no hold yet.
@@ -176,7 +92,7 @@ impl NodeCalls {
     }
 
     async fn liveness(&self) -> Liveness {
-        let is_drained = self.outage.service().is_drained;
+        let is_drained = self.state.is_drained();
         let unknown = if is_drained { Liveness::Down } else { Liveness::NotServing };
         let Ok(target) = self.target().await else { return unknown };
         match self.cluster.own(&target).await {

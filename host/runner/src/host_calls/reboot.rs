@@ -73,7 +73,7 @@ impl NodeCalls {
         loop {
             watch.goes(does);
             let over = async {
-                match self.deadline() {
+                match self.state.deadline() {
                     Some(deadline) => until(clock, deadline).await,
                     None => std::future::pending().await,
                 }

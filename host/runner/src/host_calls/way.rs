@@ -25,7 +25,7 @@ impl NodeCalls {
     /// What has happened since the node's start that puts the start back, as long as nothing has
     /// reached the node.
     pub(super) fn overtaken(&self) -> Option<&'static str> {
-        if self.touched.load(Ordering::Relaxed) {
+        if self.state.is_touched() {
             None
         } else if !self.windows.is_open(self.journal.clock.wall()) {
             Some("the window has closed meanwhile")
@@ -44,21 +44,22 @@ impl NodeCalls {
         }
         self.renew_claim().await;
         let slept = self.slept.load(Ordering::Relaxed);
-        self.outage.set_down(false);
-        let is_allowed = self.allowed.load(Ordering::Relaxed) == slept && !self.must_ask();
+        self.state.begin_admission();
+        let is_allowed = self.state.is_admitted(slept) && !self.must_ask();
         if is_allowed || !self.observes {
             return Ok(false);
         }
-        if !self.touched.load(Ordering::Relaxed) {
+        if !self.state.is_touched() {
             self.put_back().await;
         }
         let is_stopped = self.wait_for_guard().await?;
-        self.outage.set_down(is_stopped);
-        self.allowed.store(slept, Ordering::Relaxed);
+        match is_stopped {
+            true => self.state.admit_as_down(slept),
+            false => self.state.admit(slept),
+        }
         // Its time doesn't pass while it is held.
         if let Some(limit) = self.limit {
-            let over_at = self.journal.clock.now().saturating_add(limit);
-            self.over_at.fetch_max(over_at, Ordering::Relaxed);
+            self.state.extend_deadline(self.journal.clock.now().saturating_add(limit));
         }
         Ok(!is_stopped)
     }
@@ -68,10 +69,10 @@ impl NodeCalls {
     /// tell nothing, but the machine tells its boot, and no two machines have the same.
     pub(super) async fn target(&self) -> Result<NodeHost, ClusterError> {
         // Where actions run here, the boot is that of this machine.
-        let unknown = |_: &&Boot| self.tells.is_none() && !self.whereabouts.is_known(self.node);
-        if let Some(boot) = self.boot_before.as_ref().filter(unknown) {
+        let unknown = |_: &Boot| self.tells.is_none() && !self.whereabouts.is_known(self.node);
+        if let Some(boot) = self.state.boot_before().filter(unknown) {
             let target = self.whereabouts.target(self.node);
-            if self.ready(&target).await.is_ok_and(|ready| ready.boot() == boot) {
+            if self.ready(&target).await.is_ok_and(|ready| *ready.boot() == boot) {
                 self.whereabouts.recognized(self.node);
             }
         }
@@ -84,17 +85,12 @@ impl NodeCalls {
         let until = self.journal.clock.now().saturating_add(PATIENCE_MS);
         loop {
             let target = self.target().await;
-            let waits = self.boot_before.is_some() && !self.is_over();
+            let waits = self.state.boot_before().is_some() && !self.is_over();
             if target.is_ok() || !waits || self.journal.clock.now() >= until {
                 return target;
             }
             tokio::time::sleep(PAUSE).await;
         }
-    }
-
-    /// Whether something of the command has run on the node, or was sent by a process that is gone.
-    fn may_be_touched(&self) -> bool {
-        self.touched.load(Ordering::Relaxed) || self.boot_before.is_some()
     }
 
     /// Opens the way for an action. In the middle of a command a node that isn't reached for a
@@ -126,7 +122,7 @@ impl NodeCalls {
                     | FaultKind::Authentication
             );
             let waited = self.journal.clock.now().saturating_sub(began);
-            if !passes || !self.may_be_touched() || waited > PATIENCE_MS || self.is_over() {
+            if !passes || !self.state.may_be_touched() || waited > PATIENCE_MS || self.is_over() {
                 return tried;
             }
             if !std::mem::replace(&mut told, true) {
