@@ -117,7 +117,7 @@ DURABLE = [
         "not-ended-and-forgotten",
         "a node counts as back although a program of its last attempt couldn't be ended there",
         REPLAY,
-        "live.state.has_lost_calls() || !live.handed_on.unended().is_empty()",
+        "live.state.has_lost_calls() || live.handed_on.has_unended()",
         "live.state.has_lost_calls()",
         by="runner/replay/what_cannot_be_ended",
     ),
@@ -132,9 +132,9 @@ DURABLE = [
     Mutation(
         "slow-shells-wait-for-ever",
         "a node whose shell takes longer to open than a round may be old never gets its command",
-        WAY,
-        "took > most.max(2 * before)",
-        "took > most.max(before / 2)",
+        "host/runner/src/host_calls/handed_on.rs",
+        "took_ms > max_ms.max(2 * before)",
+        "took_ms > max_ms.max(before / 2)",
         by="runner/replay/a_node_whose_shell_always",
     ),
     Mutation(
@@ -189,8 +189,8 @@ DURABLE = [
         "lost-try-not-ended",
         "quorate dies while it ends a lost start of Cassandra, and a second one begins beside it",
         ACTIONS,
-        "        for lost in tries.iter().filter(|past| past.is_lost()) {\n",
-        "        for lost in tries.iter().filter(|past| past.is_lost()).take(0) {\n",
+        "        for lost in call.tries().iter().filter(|past| past.is_lost()) {\n",
+        "        for lost in call.tries().iter().filter(|past| past.is_lost()).take(0) {\n",
         by="runner/replay/a_lost_try_is_ended_before_the_next",
     ),
     Mutation(
@@ -236,8 +236,8 @@ DURABLE = [
     Mutation(
         "repeated-and-forgotten",
         "a program goes on that was to be ended right after a take-over",
-        "host/runner/src/host_calls.rs",
-        "        *self.open() = own;\n",
+        "host/runner/src/host_calls/handed_on.rs",
+        "        actions.open = own;\n",
         "        drop(own);\n",
         by="runner/instructions/what_is_ended_right_after",
     ),

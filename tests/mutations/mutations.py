@@ -732,9 +732,9 @@ GUARDS = [
     Mutation(
         "late-first-actions-go-out",
         "a node is drained on what was seen before the journal's disk was full for an hour",
-        "host/runner/src/host_calls/way.rs",
-        "        (took > most.max(2 * before)).then_some(took)",
-        "        (took > most.max(2 * before) && most == 0).then_some(took)",
+        "host/runner/src/host_calls/handed_on.rs",
+        "        took_ms > max_ms.max(2 * before)",
+        "        took_ms > max_ms.max(2 * before) && max_ms == 0",
         by="runner/journal",
     ),
     Mutation(

@@ -7,6 +7,7 @@ mod copies;
 mod digest;
 mod endings;
 pub(crate) mod files;
+mod handed_on;
 mod outage;
 mod program;
 mod reboot;
@@ -18,10 +19,10 @@ use crate::{
     uploads::Uploads, whereabouts::Whereabouts,
 };
 use quorate_contract::{Condition, NodeFacts, NodeState, WaitResult};
-use quorate_journal::{Answer, JobCall, LogLevel, Noted, PastAction, Record, Request};
+use quorate_journal::{Answer, JobCall, LogLevel, Noted, Record, Request};
 use quorate_ports::{
-    ActionId, ActionOutcome, BoxFuture, CallError, Cluster, Fence, HostCalls, Nonce, Part,
-    StoreError, Transport, Work,
+    ActionOutcome, BoxFuture, CallError, Cluster, Fence, HostCalls, Nonce, Part, StoreError,
+    Transport, Work,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{Event, GateFailure, Outcome};
@@ -29,8 +30,8 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{
-    Arc, Mutex, MutexGuard, PoisonError,
-    atomic::{AtomicU32, AtomicU64, Ordering},
+    Arc, Mutex, PoisonError,
+    atomic::{AtomicU32, Ordering},
 };
 use tokio::{
     sync::{mpsc::UnboundedSender, oneshot},
@@ -45,6 +46,7 @@ const MOST_TOLD: usize = 256;
 const LONG_SLEEP_MS: u64 = 1_000;
 
 pub(crate) use actions::LAST_WORD;
+pub(crate) use handed_on::HandedOn;
 pub(crate) use state::RunState;
 
 /// What a node's run tells the loop.
@@ -73,58 +75,6 @@ pub(crate) enum Note {
 
 /// Removals on nodes under way: nobody waits for one, the runner waits for all at its end.
 pub(crate) type Forgets = Arc<Mutex<JoinSet<()>>>;
-
-/// What one run on a node leaves to the next.
-#[derive(Default)]
-pub(crate) struct HandedOn {
-    /// Actions of which it isn't known how they ended: what still runs of them is ended before
-    /// anything else is done there.
-    unended: Mutex<Vec<PastAction>>,
-    /// Those of the present run: the one that runs, and those that were lost for good.
-    open: Mutex<Vec<PastAction>>,
-    /// How long the way to the node took when an action came there too late, in milliseconds.
-    late: AtomicU64,
-}
-
-impl HandedOn {
-    pub(crate) fn new(unended: Vec<PastAction>) -> Self {
-        Self { unended: Mutex::new(unended), ..Self::default() }
-    }
-
-    fn open(&self) -> MutexGuard<'_, Vec<PastAction>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// An action is about to be sent, or taken up.
-    fn begins(&self, action: PastAction) {
-        self.settled(&action.id);
-        self.open().push(action);
-    }
-
-    /// The run of this attempt is repeated: its own actions are taken up by itself, and are left to
-    /// the next if it doesn't come to that.
-    pub(crate) fn repeats(&self, attempt: u32) {
-        let mut unended = self.unended();
-        let (own, before) = unended.drain(..).partition(|past| past.id.attempt >= attempt);
-        *unended = before;
-        *self.open() = own;
-    }
-
-    /// An action has ended, or is ended before the next one begins.
-    fn settled(&self, action: &ActionId) {
-        self.open().retain(|past| past.id != *action);
-    }
-
-    /// The run is over: what is open of it is left to the next.
-    pub(crate) fn run_is_over(&self) {
-        let open = std::mem::take(&mut *self.open());
-        self.unended().extend(open);
-    }
-
-    pub(crate) fn unended(&self) -> MutexGuard<'_, Vec<PastAction>> {
-        self.unended.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 /// What the command of one node may ask for.
 pub(crate) struct NodeCalls {

@@ -38,7 +38,7 @@ impl Replay {
     /// Whether it isn't known what the command did, or what an earlier attempt still does.
     pub(crate) fn is_unknown(&self) -> bool {
         let live = &self.live;
-        live.state.has_lost_calls() || !live.handed_on.unended().is_empty()
+        live.state.has_lost_calls() || live.handed_on.has_unended()
     }
 
     /// The node's outputs here.

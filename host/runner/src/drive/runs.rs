@@ -130,7 +130,7 @@ impl Driver {
 
     /// Whether an action of an earlier attempt may still run on a node.
     pub(super) fn may_still_run(&self, node: NodeId) -> bool {
-        self.handed_on.get(&node).is_some_and(|handed_on| !handed_on.unended().is_empty())
+        self.handed_on.get(&node).is_some_and(|handed_on| handed_on.has_unended())
     }
 
     /// What still runs on a node may take it down at any time, however well it looks: it stays out

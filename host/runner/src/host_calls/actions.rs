@@ -6,7 +6,7 @@ use super::{
     outage::Delivery,
     program::program,
     reboot::Went,
-    state::ActionSlot,
+    state::{ActionCall, ActionSlot, CallStep},
 };
 use crate::{
     captures::Watch, clock_wait::until, kept_outputs::Nowhere, node_variables::NodeVariables,
@@ -23,9 +23,6 @@ use std::{
     time::Duration,
 };
 
-/// How often an action is begun that may be repeated where it was lost.
-const TRIES: usize = 3;
-
 /// Of shorter actions it isn't written down that their nodes have them.
 const A_WHILE: Duration = Duration::from_millis(200);
 
@@ -33,11 +30,10 @@ const A_WHILE: Duration = Duration::from_millis(200);
 /// seconds between the two signals.
 pub(crate) const LAST_WORD: Duration = Duration::from_secs(15);
 
-/// A component's call for an action.
-struct Call {
+/// The inputs of a component's call for an action, which are the same for each try.
+struct CallInput<'a> {
     ordinal: u32,
-    /// The actions that were written down for it.
-    tries: Vec<PastAction>,
+    work: &'a Work,
     payload: Option<Payload>,
 }
 
@@ -150,27 +146,21 @@ impl NodeCalls {
         past: Vec<PastAction>,
         payload: Option<Payload>,
     ) -> Result<ActionOutcome, CallError> {
-        let began = |past: &PastAction| !matches!(past.close, Some(ActionClose::NotStarted(_)));
-        let tries: Vec<_> = past.into_iter().filter(began).collect();
+        let mut call = ActionCall::begin(&self.state, work.on_lost, past);
         // Nothing says that these were ended before the run was cut off.
-        for lost in tries.iter().filter(|past| past.is_lost()) {
-            self.handed_on.settled(&lost.id);
-            self.handed_on.unended().push(lost.clone());
+        for lost in call.tries().iter().filter(|past| past.is_lost()) {
+            self.handed_on.must_end(lost.clone());
         }
-        let mut lost = tries.iter().any(PastAction::is_lost);
-        if lost {
-            self.state.call_lost();
-        }
-        let mut call = Call { ordinal: self.next_call(), tries, payload };
-        let most = if work.on_lost == OnLost::Again { TRIES } else { 1 };
+        let input = CallInput { ordinal: self.next_call(), work: &work, payload };
         loop {
             let tried = match self.refused(&work) {
                 Some(what) => Tried::Not(CallError::Invalid(what.into())),
-                None => self.once(&work, &mut call).await?,
+                None => self.once(&input, &mut call).await?,
             };
             let (mut records, mut after) = (Vec::new(), None);
             let end = match tried {
                 Tried::Unsent(action, why) => {
+                    call.withdraw();
                     self.handed_on.settled(&action);
                     let close = ActionClose::NotStarted(why);
                     self.write(vec![Record::Finished { action, node: self.node, close }]).await?;
@@ -178,9 +168,7 @@ impl NodeCalls {
                 }
                 Tried::Not(error) => Err(error),
                 Tried::Ended { action, close, end, ran } => {
-                    if let Some(past) = call.tries.last_mut() {
-                        past.close = Some(close.clone());
-                    }
+                    call.close(close.clone());
                     if !matches!(close, ActionClose::Lost(_)) {
                         self.handed_on.settled(&action);
                     }
@@ -189,27 +177,17 @@ impl NodeCalls {
                     end
                 }
             };
-            let is_lost = end.as_ref().is_err_and(CallError::is_lost);
-            if is_lost && !std::mem::replace(&mut lost, true) {
-                self.state.call_lost();
-            }
-            if is_lost && call.tries.len() < most {
+            if call.conclude(&end) == CallStep::Retry {
                 self.write(records).await?;
                 // The next try doesn't begin beside it.
-                if let Some(lost) = call.tries.last().cloned() {
-                    self.handed_on.settled(&lost.id);
-                    self.handed_on.unended().push(lost);
+                if let Some(lost) = call.tries().last() {
+                    self.handed_on.must_end(lost.clone());
                 }
                 continue;
             }
-            // This try is known to have run: whatever became of those before, it came after. Of
-            // other calls it says nothing.
-            if lost && end.is_ok() {
-                self.state.call_recovered();
-            }
             self.mind_claim(&end);
-            let request = call.tries.is_empty().then_some(Request::Act(work));
-            self.answered(call.ordinal, request, Answer::Act(end.clone()), &mut records)?;
+            let request = call.tries().is_empty().then(|| Request::Act(work.clone()));
+            self.answered(input.ordinal, request, Answer::Act(end.clone()), &mut records)?;
             self.write(records).await?;
             if let Some(ran) = after {
                 self.clean_up(ran).await;
@@ -219,8 +197,12 @@ impl NodeCalls {
     }
 
     /// One try of a call: goes on with the last one where it has no known end.
-    async fn once(&self, work: &Work, call: &mut Call) -> Result<Tried, CallError> {
-        let open = call.tries.last().filter(|past| past.close.is_none()).cloned();
+    async fn once(
+        &self,
+        input: &CallInput<'_>,
+        call: &mut ActionCall<'_>,
+    ) -> Result<Tried, CallError> {
+        let (work, open) = (input.work, call.open_try().cloned());
         // An action that was sent may still run, whatever keeps this process from looking.
         let not = |code: &str, why: String| match &open {
             None => Tried::Not(other(code, why)),
@@ -244,13 +226,13 @@ impl NodeCalls {
         // What allows an action, if anything had to, was seen before that moment.
         let counts = allowed || !self.state.is_touched();
         let allowed_at = (open.is_none() && counts).then_some(asked);
-        if !self.handed_on.unended().is_empty() {
+        if self.handed_on.has_unended() {
             // To end a program may take the node down, as an action may: the way there comes first,
             // and whoever can't go it can't end anything.
             let _ = self.ready(&target).await;
             if self.too_late(allowed_at).is_some() {
                 self.state.expire_admission();
-                return Box::pin(self.once(work, call)).await;
+                return Box::pin(self.once(input, call)).await;
             }
             if let Err(error) = self.end_lost(&target).await {
                 return Ok(Tried::Not(error));
@@ -259,8 +241,8 @@ impl NodeCalls {
         let nowhere: Arc<dyn NodeOutput> = Arc::new(Nowhere);
         let output = if work.internal { &nowhere } else { self.kept.open().await };
         match open {
-            Some(past) => self.take_up(&target, output, past, work, call).await,
-            None => self.start(&target, output, work, call, allowed_at).await,
+            Some(past) => self.take_up(&target, output, past, work).await,
+            None => self.start(&target, output, input, call, allowed_at).await,
         }
     }
 
@@ -271,7 +253,6 @@ impl NodeCalls {
         output: &Arc<dyn NodeOutput>,
         past: PastAction,
         work: &Work,
-        call: &mut Call,
     ) -> Result<Tried, CallError> {
         // Whoever has the job by now may write these outputs: a process that was deposed ends here.
         self.journal.write(Vec::new()).await.map_err(|error| self.unwritable(error))?;
@@ -286,8 +267,6 @@ impl NodeCalls {
             self.taken(past.id, error).await;
         }
         if end.is_err() {
-            // The next try is the first of what is left.
-            call.tries.pop();
             return Ok(Tried::Unsent(past.id, "quorate was gone before it was sent".into()));
         }
         let went = self.until_rebooted(work, &past.boot, &end, &watch).await;
@@ -303,10 +282,11 @@ impl NodeCalls {
         &self,
         target: &NodeHost,
         output: &Arc<dyn NodeOutput>,
-        work: &Work,
-        call: &mut Call,
+        input: &CallInput<'_>,
+        call: &mut ActionCall<'_>,
         allowed_at: Option<u64>,
     ) -> Result<Tried, CallError> {
+        let work = input.work;
         let mut action = self.action(work.clone(), target);
         action.digest = digest(&action, &self.variables, self.mark);
         // The command's own variables win.
@@ -323,9 +303,9 @@ impl NodeCalls {
             node: self.node,
             digest: action.digest.clone(),
             summary: summary(&work.kind),
-            first_try: call.tries.first().map(|past| past.id.seq),
+            first_try: call.tries().first().map(|past| past.id.seq),
             sent: Some(Box::new(Sent {
-                call: call.ordinal,
+                call: input.ordinal,
                 request,
                 boot: boot.clone(),
                 outputs,
@@ -342,7 +322,7 @@ impl NodeCalls {
         };
         self.handed_on.begins(past.clone());
         self.write(records).await?;
-        call.tries.push(past);
+        call.intend(past);
         let ready = match ready {
             Ok(ready) => ready,
             Err(error) => return Ok(Tried::unstarted(action.id, &error)),
@@ -356,7 +336,7 @@ impl NodeCalls {
                 "the node doesn't tell one boot from another, so that its reboot wouldn't be seen";
             return not("no-boot-id", what.into());
         }
-        let _room = match self.uploads.load(call.payload.as_ref(), &mut action.stdin).await {
+        let _room = match self.uploads.load(input.payload.as_ref(), &mut action.stdin).await {
             Ok(room) => room,
             Err(why) => return not("file", why),
         };
@@ -365,14 +345,12 @@ impl NodeCalls {
             return not("time-over", "the node's time is over".into());
         }
         if let Some(what) = self.withheld(work) {
-            call.tries.pop();
             return Ok(Tried::Unsent(action.id, what.into()));
         }
         if let Some(took) = self.too_late(allowed_at) {
             let what =
                 format!("it could be sent after {took} ms only, and what was seen is too old");
             self.state.expire_admission();
-            call.tries.pop();
             return Ok(Tried::Unsent(action.id, what));
         }
         // The node's supervisor ends what the host no longer waits for.
@@ -384,7 +362,6 @@ impl NodeCalls {
             self.state.action_started(action.id.seq);
         }
         if let Some(why) = end.as_ref().err().and_then(|error| self.sends_anew(error, &delivery)) {
-            call.tries.pop();
             return Ok(Tried::Unsent(action.id, why));
         }
         match &end {

@@ -44,7 +44,7 @@ impl NodeCalls {
 
     /// Ends what still runs of earlier attempts, and writes that down.
     pub(super) async fn end_lost(&self, target: &NodeHost) -> Result<(), CallError> {
-        let lost = self.handed_on.unended().clone();
+        let lost = self.handed_on.unended();
         for past in &lost {
             let ended = self.insist(|| self.transport.end(target, past)).await;
             ended.map_err(|error| {
@@ -57,7 +57,7 @@ impl NodeCalls {
             Record::Finished { action, node: self.node, close }
         };
         self.write(lost.into_iter().map(ended).collect()).await?;
-        self.handed_on.unended().clear();
+        self.handed_on.all_ended();
         Ok(())
     }
 }

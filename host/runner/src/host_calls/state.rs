@@ -23,12 +23,34 @@
 //!     any     -- drain, a wait for `stopped` or `healthy` -------> PastStop
 //! ```
 //!
+//! # An action
+//!
+//! A component's call for an action is an [`ActionCall`]. Each try of it is an action with an id of
+//! its own, and goes through the states of [`ActionState`]:
+//!
+//! ```text
+//!     intend --> Open -- withdraw --> NotStarted    the call goes on; the try does not count
+//!                 |----- close -----> NotStarted    the call fails
+//!                 |----- close -----> Ended         the call is answered
+//!                 '----- close -----> Lost          the call fails, or tries again if it may
+//!                                      '--> Ended   terminated before the node's next action
+//! ```
+//!
+//! `Intended` is on disk before an action is sent, and `Finished` before anything follows from its
+//! end. An action that the journal shows as `Open` is taken up, never sent again. `HandedOn` keeps
+//! the `Open` and `Lost` actions of a node beyond the run.
+//!
+//! # Cancellation
+//!
 //! The driver may cancel a run at any `await`. Transitions are synchronous, so none is half done.
 use super::copies::Copies;
 use quorate_contract::Condition;
 use quorate_journal::{ActionClose, Answer, PastAction, PastCall};
-use quorate_ports::{ActionOutcome, Boot, CallError, Exit, KnownActions, WorkKind};
+use quorate_ports::{ActionOutcome, Boot, CallError, Exit, KnownActions, OnLost, WorkKind};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// The maximum number of tries of a call that may be repeated after its action was lost.
+const MAX_TRIES: usize = 3;
 
 /// Whether anything of a run has reached its node. It never moves back.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -245,12 +267,12 @@ impl RunState {
     }
 
     /// Counts a call that has lost an action.
-    pub(super) fn call_lost(&self) {
+    fn call_lost(&self) {
         self.lock().lost_calls += 1;
     }
 
     /// Takes one such call back: a later try of it has run. That says nothing of other calls.
-    pub(super) fn call_recovered(&self) {
+    fn call_recovered(&self) {
         self.lock().lost_calls -= 1;
     }
 }
@@ -363,6 +385,81 @@ impl ActionState {
     /// Returns `true` if the action makes its run [`Contact::Touched`].
     fn touches(self) -> bool {
         matches!(self, Self::Lost | Self::Ended)
+    }
+}
+
+/// The step that follows a try of a call.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum CallStep {
+    /// The action was lost, and the call tries again.
+    Retry,
+    /// The component gets the result of this try.
+    Answer,
+}
+
+/// A component's call for an action, with its tries.
+pub(super) struct ActionCall<'a> {
+    run: &'a RunState,
+    /// The journalled actions that count as tries, oldest first.
+    tries: Vec<PastAction>,
+    max_tries: usize,
+    /// A try was lost, so the call is among the run's lost calls.
+    is_lost: bool,
+}
+
+impl<'a> ActionCall<'a> {
+    /// Begins a call, or continues one whose actions `past` an earlier process journalled.
+    pub(super) fn begin(run: &'a RunState, on_lost: OnLost, mut past: Vec<PastAction>) -> Self {
+        past.retain(|action| ActionState::of(action).may_have_started());
+        let is_lost = past.iter().any(PastAction::is_lost);
+        if is_lost {
+            run.call_lost();
+        }
+        let max_tries = if on_lost == OnLost::Again { MAX_TRIES } else { 1 };
+        Self { run, tries: past, max_tries, is_lost }
+    }
+
+    pub(super) fn tries(&self) -> &[PastAction] {
+        &self.tries
+    }
+
+    /// Returns the action that must be taken up. `None`: the next try is a new action.
+    pub(super) fn open_try(&self) -> Option<&PastAction> {
+        self.tries.last().filter(|action| ActionState::of(action) == ActionState::Open)
+    }
+
+    /// Adds a try whose `Intended` record is on disk.
+    pub(super) fn intend(&mut self, action: PastAction) {
+        self.tries.push(action);
+    }
+
+    /// Drops the newest try, which never reached the node and never will.
+    pub(super) fn withdraw(&mut self) {
+        self.tries.pop();
+    }
+
+    /// Closes the newest try.
+    pub(super) fn close(&mut self, close: ActionClose) {
+        if let Some(action) = self.tries.last_mut() {
+            action.close = Some(close);
+        }
+    }
+
+    /// Decides what follows the result of a try, and updates the run's lost calls.
+    pub(super) fn conclude(&mut self, end: &Result<ActionOutcome, CallError>) -> CallStep {
+        if end.as_ref().is_err_and(CallError::is_lost) {
+            if !std::mem::replace(&mut self.is_lost, true) {
+                self.run.call_lost();
+            }
+            if self.tries.len() < self.max_tries {
+                return CallStep::Retry;
+            }
+        }
+        // This try is known to have run, and it came after the lost ones.
+        if end.is_ok() && std::mem::take(&mut self.is_lost) {
+            self.run.call_recovered();
+        }
+        CallStep::Answer
     }
 }
 

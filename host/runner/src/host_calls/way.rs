@@ -9,9 +9,6 @@ use std::{sync::atomic::Ordering, time::Duration};
 /// How long a node is waited for that isn't reached in the middle of its command, in milliseconds.
 const PATIENCE_MS: u64 = 600_000;
 
-/// The way to a node that takes longer, in milliseconds, isn't what it usually takes.
-const LONGEST_WAY_MS: u64 = 30_000;
-
 /// The pause between two attempts to reach it.
 const PAUSE: Duration = Duration::from_secs(5);
 
@@ -133,13 +130,10 @@ impl NodeCalls {
     }
 
     /// How long ago an action was allowed, in milliseconds, where what was seen then is too old by
-    /// now. A node whose shell always opens slowly isn't put off for ever: next time it has twice
-    /// as long.
+    /// now.
     pub(super) fn too_late(&self, allowed_at: Option<u64>) -> Option<u64> {
         let (most, at) = (self.most_age?, allowed_at?);
         let took = self.journal.clock.now().saturating_sub(at);
-        let late = if took > most { took.min(LONGEST_WAY_MS) } else { 0 };
-        let before = self.handed_on.late.swap(late, Ordering::Relaxed);
-        (took > most.max(2 * before)).then_some(took)
+        self.handed_on.note_delay(took, most).then_some(took)
     }
 }

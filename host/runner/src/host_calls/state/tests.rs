@@ -173,3 +173,59 @@ fn only_restoring_or_protecting_actions_are_never_held() {
     assert!(run.is_never_held(&nodetool("disablebinary")));
     assert!(!run.is_never_held(&nodetool("disablebinary --force")));
 }
+
+/// Makes one try that is lost, and returns the next step.
+fn lose(call: &mut ActionCall<'_>, seq: u32) -> CallStep {
+    call.intend(action(seq, "b1", None));
+    call.close(ActionClose::Lost(String::new()));
+    call.conclude(&lost())
+}
+
+#[test]
+fn lost_action_is_retried_only_if_repeatable() {
+    let run = new_run();
+    for on_lost in [OnLost::Fail, OnLost::Expected] {
+        assert_eq!(lose(&mut ActionCall::begin(&run, on_lost, Vec::new()), 1), CallStep::Answer);
+    }
+    let mut call = ActionCall::begin(&run, OnLost::Again, Vec::new());
+    let steps = [1, 2, 3].map(|seq| lose(&mut call, seq));
+    assert_eq!(steps, [CallStep::Retry, CallStep::Retry, CallStep::Answer]);
+    assert_eq!(run.lock().lost_calls, 3);
+}
+
+#[test]
+fn unsent_actions_do_not_count_as_tries() {
+    let run = new_run();
+    let mut call = ActionCall::begin(&run, OnLost::Again, vec![action(1, "b1", NOT_STARTED)]);
+    call.intend(action(2, "b1", None));
+    call.withdraw();
+    assert!(call.tries().is_empty());
+}
+
+#[test]
+fn only_an_open_try_is_taken_up() {
+    let run = new_run();
+    let past = vec![action(1, "b1", LOST), action(2, "b1", None)];
+    let mut call = ActionCall::begin(&run, OnLost::Again, past);
+    assert_eq!(call.open_try().map(|action| action.id.seq), Some(2));
+    call.close(ActionClose::TookDown);
+    assert_eq!(call.open_try(), None);
+}
+
+#[test]
+fn later_try_recovers_only_its_own_call() {
+    let run = new_run();
+    lose(&mut ActionCall::begin(&run, OnLost::Fail, Vec::new()), 1);
+    let mut call = ActionCall::begin(&run, OnLost::Again, vec![action(2, "b1", LOST)]);
+    assert_eq!(run.lock().lost_calls, 2);
+    assert_eq!(call.conclude(&exit(1)), CallStep::Answer);
+    assert_eq!(run.lock().lost_calls, 1);
+}
+
+#[test]
+fn failed_retry_leaves_the_call_lost() {
+    let run = new_run();
+    let mut call = ActionCall::begin(&run, OnLost::Again, vec![action(1, "b1", LOST)]);
+    assert_eq!(call.conclude(&Err(CallError::TimedOut(1))), CallStep::Answer);
+    assert!(run.has_lost_calls());
+}
