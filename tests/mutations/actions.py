@@ -139,9 +139,7 @@ ACTIONS = [
         "a crash leaves a journal that knows the end of an action whose output was never written",
         EFFECTS,
         "        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;",
-        "        let (id, close) = (action.id.clone(), ActionClose::Exited(quorate_ports::Exit::Code(0)));\n"
-        "        self.write(vec![Record::Finished { action: id, node: self.node, close }]).await?;\n"
-        "        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;",
+        "        let (id, close) = (action.id.clone(), ActionClose::Exited(quorate_ports::Exit::Code(0)));\n        self.log.write(vec![Record::Finished { action: id, node: self.access.node, close }]).await?;\n        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;",
         by="runner/drive/output_is_on_disk_before_the_end",
     ),
     Mutation(

@@ -40,7 +40,7 @@ LEASES = [
     Mutation(
         "fence-without-a-rival",
         "two jobs work on one node at the same time",
-        "host/runner/src/host_calls/actions.rs",
+        "host/runner/src/host_calls/builder.rs",
         "first: is_first",
         "first: false",
         by="runner/leases/whoever_gets_the_lease",

@@ -17,9 +17,9 @@ OUTAGES = [
     Mutation(
         "runs-do-not-hear-news",
         "the guard objects, and the run drains its node all the same",
-        "host/runner/src/host_calls/outage.rs",
-        "self.must_ask.borrow().contains(&self.node)",
-        "self.must_ask.borrow().contains(&quorate_ring::NodeId(u32::MAX))",
+        "host/runner/src/host_calls/link.rs",
+        "self.must_ask.borrow().contains(&node)",
+        "self.must_ask.borrow().contains(&NodeId(u32::MAX))",
         by="runner/crashes/no_drain_follows_news",
     ),
     Mutation(

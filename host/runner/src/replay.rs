@@ -38,21 +38,21 @@ impl Replay {
     /// Whether it isn't known what the command did, or what an earlier attempt still does.
     pub(crate) fn is_unknown(&self) -> bool {
         let live = &self.live;
-        live.state.has_lost_calls() || live.handed_on.has_unended()
+        live.state.has_lost_calls() || live.actions.handed_on.has_unended()
     }
 
     /// The node's outputs here.
     pub(crate) fn kept(&self) -> Arc<Kept> {
-        self.live.kept.clone()
+        self.live.access.kept.clone()
     }
 
     /// The run is over. Whether it left something out that it had asked before.
     pub(crate) async fn finish(&self) {
         if let Some(call) = self.next() {
-            self.live.diverged(self.live.next_call(), &call.request, None).await;
+            self.live.log.diverged(self.live.log.next_call(), &call.request, None).await;
         }
-        self.live.end_earlier().await;
-        self.live.finish();
+        self.live.actions.end_earlier().await;
+        self.live.log.finish();
     }
 
     /// Runs an action, goes on with it, or tells how it ended before the run was cut off.
@@ -64,8 +64,8 @@ impl Replay {
         let kind = work.kind.clone();
         let end = match self.recall(&Request::Act(work.clone())).await {
             Some(PastCall { answer: Some(Answer::Act(answer)), .. }) => answer,
-            Some(PastCall { tries, .. }) => self.live.run(work, tries, payload).await,
-            None => self.live.run(work, Vec::new(), payload).await,
+            Some(PastCall { tries, .. }) => self.live.actions.run(work, tries, payload).await,
+            None => self.live.actions.run(work, Vec::new(), payload).await,
         };
         self.live.state.acted(&kind, &end);
         end
@@ -80,10 +80,10 @@ impl Replay {
     async fn recall(&self, request: &Request) -> Option<PastCall> {
         let call = self.next()?;
         if call.request != *request {
-            self.live.diverged(self.live.next_call(), &call.request, Some(request)).await;
+            self.live.log.diverged(self.live.log.next_call(), &call.request, Some(request)).await;
         }
         if call.answer.is_some() {
-            self.live.next_call();
+            self.live.log.next_call();
         }
         Some(call)
     }
@@ -176,7 +176,7 @@ impl HostCalls for Replay {
         let is_it = |past: &mut PastCall| matches!(&past.request, Request::Refused(refused) if refused == call);
         match past.pop_front_if(is_it)?.answer {
             Some(Answer::Refused(why)) => {
-                self.live.next_call();
+                self.live.log.next_call();
                 Some(why)
             }
             // Each is written down with its answer.

@@ -1,7 +1,10 @@
 //! The runs of the job's command on nodes: begun, repeated, ended.
 use super::{Driver, instructions::MOMENT};
 use crate::{
-    host_calls::{LAST_WORD, NodeCalls, Note, RunState},
+    host_calls::{
+        ActionBuilder, DriverLink, JobResources, LAST_WORD, NodeAccess, NodeCalls, Note,
+        RunSettings, RunState,
+    },
     kept_outputs::Kept,
     readings::Readings,
     replay::Replay,
@@ -12,10 +15,7 @@ use quorate_ports::{Outcome, RunInput, STUBS};
 use quorate_ring::NodeId;
 use quorate_schedule::{Event, Policy, Transition};
 use sha2::{Digest, Sha256};
-use std::sync::{
-    Arc, Mutex,
-    atomic::{AtomicU32, Ordering},
-};
+use std::sync::{Arc, atomic::Ordering};
 use tokio::task::AbortHandle;
 
 impl Driver {
@@ -46,7 +46,7 @@ impl Driver {
             while run.as_ref().is_some_and(|run| !run.is_finished()) {
                 tokio::time::sleep(MOMENT).await;
             }
-            calls.handed_on.run_is_over();
+            calls.actions.handed_on.run_is_over();
             let killed = calls.kill().await;
             let unknown = killed.is_err();
             let message = match killed {
@@ -88,7 +88,7 @@ impl Driver {
             handed_on.repeats(attempt);
         }
         let calls = self.calls(node, attempt, &start.node);
-        if let Some(Ok(replicas)) = history.claim().map(|claim| calls.hold(claim)) {
+        if let Some(Ok(replicas)) = history.claim().map(|claim| calls.claims.hold(claim)) {
             self.job.restore_claim(node, &replicas);
         }
         self.run_component(node, attempt, start, Replay::of(calls, history));
@@ -159,46 +159,56 @@ impl Driver {
             self.readings = Some(Arc::new(Readings::new(cluster, self.whereabouts.clone(), clock)));
         }
         let policy = self.job.policy();
-        NodeCalls {
+        let state = RunState::new(
+            self.slept.load(Ordering::Relaxed),
+            policy.timeout_ms.map(|limit| self.now().saturating_add(limit)),
+            self.job.retried_after(node),
+        );
+        let access = NodeAccess {
             node,
-            kept: Arc::new(kept),
             whereabouts: self.whereabouts.clone(),
-            stage: self.stage_name(),
-            attempt,
+            transport: self.deps.transport.clone(),
+            cluster: self.deps.cluster.clone(),
+            clock: self.journal.clock.clone(),
+            kept: Arc::new(kept),
+            is_local: tells.is_some(),
+            state: Arc::new(state),
+        };
+        let link = DriverLink {
+            notes: self.notes.clone(),
+            suspects: self.suspects.subscribe(),
+            must_ask: self.must_ask.subscribe(),
+            slept: self.slept.clone(),
+        };
+        let settings = RunSettings {
             observes: policy.observes(),
             most_age: most_age(policy),
             windows: policy.windows.clone(),
             round_pause_ms: policy.round_pause_ms,
+            limit: policy.timeout_ms,
             service: (self.created.command.arguments.get("service"))
                 .and_then(|value| value.as_str().map(str::to_owned)),
-            ranges: self.ranges.clone(),
-            readings: self.readings.clone(),
-            claim: Mutex::default(),
-            limit: policy.timeout_ms,
-            state: RunState::new(
-                self.slept.load(Ordering::Relaxed),
-                policy.timeout_ms.map(|limit| self.now().saturating_add(limit)),
-                self.job.retried_after(node),
-            ),
-            made: AtomicU32::new(0),
-            told: Mutex::default(),
-            suspects: self.suspects.subscribe(),
-            must_ask: self.must_ask.subscribe(),
-            slept: self.slept.clone(),
-            handed_on,
+        };
+        let builder = ActionBuilder {
+            job: self.journal.job.clone(),
+            stage: self.stage_name(),
+            attempt,
             nonce: self.created.nonce,
             mark: self.mark,
             fence: self.fence(node).filter(|_| policy.observes()),
-            transport: self.deps.transport.clone(),
-            cluster: self.deps.cluster.clone(),
             variables: self.deps.variables.get(&node).cloned().unwrap_or_default(),
-            uploads: self.deps.uploads.clone(),
             tells,
-            journal: self.journal.clone(),
             cluster_name: self.job.topology().cluster.to_string(),
-            notes: self.notes.clone(),
+        };
+        let resources = JobResources {
+            journal: self.journal.clone(),
+            ranges: self.ranges.clone(),
+            readings: self.readings.clone(),
+            uploads: self.deps.uploads.clone(),
             forgets: self.forgets.clone(),
-        }
+            handed_on,
+        };
+        NodeCalls::new(access, link, settings, builder, resources)
     }
 
     /// Ends a run whose node's time is over, once its action has had the time to end and to say so.

@@ -1,27 +1,35 @@
 //! Actions: each is on disk before it is sent, and again when it has ended.
 use super::{
-    NodeCalls, Note,
-    digest::{digest, summary},
+    access::NodeAccess,
+    builder::ActionBuilder,
+    call_log::CallLog,
+    claims::ReplicaClaims,
+    digest::summary,
+    endings::ActionTerminator,
+    handed_on::HandedOn,
+    link::{DriverLink, Note},
     other,
-    outage::Delivery,
-    program::program,
-    reboot::Went,
-    state::{ActionCall, ActionSlot, CallStep},
+    reboot::{Went, until_rebooted},
+    state::{ActionCall, CallStep, RunState},
+    way::{AdmissionControl, Delivery},
 };
 use crate::{
-    captures::Watch, clock_wait::until, kept_outputs::Nowhere, node_variables::NodeVariables,
-    uploads::Payload,
+    captures::Watch,
+    clock_wait::until,
+    kept_outputs::Nowhere,
+    uploads::{Payload, Uploads},
 };
 use quorate_journal::{ActionClose, Answer, PastAction, Record, Request, Sent};
 use quorate_ports::{
-    Action, ActionEnd, ActionId, ActionOutcome, Boot, BoxFuture, CallError, Exit, FaultKind, Fence,
-    NodeHost, NodeOutput, OnLost, TransportError, Work, WorkKind,
+    ActionEnd, ActionId, ActionOutcome, Boot, BoxFuture, CallError, Exit, FaultKind, NodeHost,
+    NodeOutput, OnLost, TransportError, Work,
 };
 use quorate_schedule::{Event, NodeRun};
 use std::{
-    sync::{Arc, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
+use tokio::task::JoinSet;
 
 /// Of shorter actions it isn't written down that their nodes have them.
 const A_WHILE: Duration = Duration::from_millis(200);
@@ -29,6 +37,9 @@ const A_WHILE: Duration = Duration::from_millis(200);
 /// How long the end of an action may come after its node's time: a supervisor gives a program ten
 /// seconds between the two signals.
 pub(crate) const LAST_WORD: Duration = Duration::from_secs(15);
+
+/// Removals on nodes under way: nobody waits for one, the runner waits for all at its end.
+pub(crate) type Forgets = Arc<Mutex<JoinSet<()>>>;
 
 /// The inputs of a component's call for an action, which are the same for each try.
 struct CallInput<'a> {
@@ -75,66 +86,33 @@ struct Ran {
     exit: Option<Exit>,
 }
 
-impl NodeCalls {
-    fn action(&self, work: Work, target: &NodeHost) -> Action {
-        let (mut program, private) = program(work.kind, &*self.cluster, &target.host);
-        let mut env = work.env;
-        if let Some(told) = self.variables_at(target) {
-            program = told.address_in(program);
-            // The last of a name counts: what it is told of the node is true.
-            env.extend(told.variables);
-        }
-        let ActionSlot { seq, is_first, known } = self.state.next_action();
-        Action {
-            id: ActionId {
-                job: self.journal.job.clone(),
-                node: target.key.clone(),
-                stage: self.stage.clone(),
-                attempt: self.attempt,
-                seq,
-                nonce: self.nonce,
-            },
-            digest: String::new(),
-            program,
-            stdin: work.stdin,
-            env,
-            // What is left of the node's time is known when it is sent.
-            timeout_ms: None,
-            private,
-            // What was begun goes on, whoever else is there.
-            fence: self.fence.clone().map(|fence| Fence { first: is_first, ..fence }),
-            // Jobs without a nonce share their directory with other jobs of the same id.
-            known: known.filter(|_| self.nonce.is_some()),
-        }
-    }
+/// Runs the actions of one run, each at most once. Their states are described in `state`.
+pub(crate) struct ActionRunner {
+    pub(super) state: Arc<RunState>,
+    pub(super) access: Arc<NodeAccess>,
+    pub(super) link: DriverLink,
+    pub(super) log: Arc<CallLog>,
+    pub(crate) builder: ActionBuilder,
+    pub(super) admission: AdmissionControl,
+    pub(super) terminator: ActionTerminator,
+    pub(super) claims: Arc<ReplicaClaims>,
+    pub(crate) handed_on: Arc<HandedOn>,
+    pub(crate) uploads: Uploads,
+    pub(super) forgets: Forgets,
+}
 
-    pub(super) fn is_over(&self) -> bool {
-        self.state.deadline().is_some_and(|deadline| deadline <= self.journal.clock.now())
-    }
-
-    /// What is left of the node's time, in milliseconds.
-    fn left(&self) -> Option<u64> {
-        self.state.deadline().map(|at| at.saturating_sub(self.journal.clock.now()).max(1))
-    }
-
-    /// What an action here is told of the node, which may have moved since its run began.
-    fn variables_at(&self, target: &NodeHost) -> Option<NodeVariables> {
-        let mut facts = self.tells.clone()?;
-        facts.address.clone_from(&self.whereabouts.facts()[self.node.index()].address);
-        Some(NodeVariables::of(&facts, target, &self.cluster_name))
-    }
-
-    /// Why this can't be an action.
-    fn refused(&self, work: &Work) -> Option<&'static str> {
-        let on_node = self.tells.is_none() || self.cluster.asks_from_here();
-        match &work.kind {
-            _ if work.on_lost == OnLost::Expected && self.tells.is_some() => {
-                Some("where actions run here, it would take down this machine and not the node")
-            }
-            WorkKind::Nodetool(_) if !on_node => {
-                Some("where actions run here, nodetool on the node is no action")
-            }
-            _ => None,
+impl ActionRunner {
+    /// Ends what still runs of earlier attempts, where this one did nothing that would have ended
+    /// it.
+    pub(crate) async fn end_earlier(&self) {
+        let is_left =
+            self.handed_on.unended().iter().any(|past| past.id.attempt < self.builder.attempt);
+        if is_left
+            && self.admission.may_go_on().await.is_ok()
+            && let Ok(target) = self.access.target().await
+        {
+            // Where it can't be ended, the node stays lost.
+            let _ = self.terminator.end_lost(&target).await;
         }
     }
 
@@ -151,9 +129,9 @@ impl NodeCalls {
         for lost in call.tries().iter().filter(|past| past.is_lost()) {
             self.handed_on.must_end(lost.clone());
         }
-        let input = CallInput { ordinal: self.next_call(), work: &work, payload };
+        let input = CallInput { ordinal: self.log.next_call(), work: &work, payload };
         loop {
-            let tried = match self.refused(&work) {
+            let tried = match self.builder.refused(&work, &*self.access.cluster) {
                 Some(what) => Tried::Not(CallError::Invalid(what.into())),
                 None => self.once(&input, &mut call).await?,
             };
@@ -163,7 +141,9 @@ impl NodeCalls {
                     call.withdraw();
                     self.handed_on.settled(&action);
                     let close = ActionClose::NotStarted(why);
-                    self.write(vec![Record::Finished { action, node: self.node, close }]).await?;
+                    self.log
+                        .write(vec![Record::Finished { action, node: self.access.node, close }])
+                        .await?;
                     continue;
                 }
                 Tried::Not(error) => Err(error),
@@ -172,23 +152,23 @@ impl NodeCalls {
                     if !matches!(close, ActionClose::Lost(_)) {
                         self.handed_on.settled(&action);
                     }
-                    records.push(Record::Finished { action, node: self.node, close });
+                    records.push(Record::Finished { action, node: self.access.node, close });
                     after = ran;
                     end
                 }
             };
             if call.conclude(&end) == CallStep::Retry {
-                self.write(records).await?;
+                self.log.write(records).await?;
                 // The next try doesn't begin beside it.
                 if let Some(lost) = call.tries().last() {
                     self.handed_on.must_end(lost.clone());
                 }
                 continue;
             }
-            self.mind_claim(&end);
+            self.claims.mind_claim(&end);
             let request = call.tries().is_empty().then(|| Request::Act(work.clone()));
-            self.answered(input.ordinal, request, Answer::Act(end.clone()), &mut records)?;
-            self.write(records).await?;
+            self.log.answered(input.ordinal, request, Answer::Act(end.clone()), &mut records)?;
+            self.log.write(records).await?;
             if let Some(ran) = after {
                 self.clean_up(ran).await;
             }
@@ -212,14 +192,15 @@ impl NodeCalls {
                 Tried::Ended { action, close, end: Err(CallError::Lost(why)), ran: None }
             }
         };
-        let allowed =
-            open.is_none() && !self.state.is_never_held(&work.kind) && self.may_go_on().await?;
+        let allowed = open.is_none()
+            && !self.state.is_never_held(&work.kind)
+            && self.admission.may_go_on().await?;
         // A run whose node's time is over starts nothing more.
-        let asked = self.journal.clock.now();
-        if self.is_over() {
+        let asked = self.access.clock.now();
+        if self.access.is_over() {
             return Ok(not("time-over", "the node's time is over".into()));
         }
-        let target = match self.target_again().await {
+        let target = match self.access.target_again().await {
             Ok(target) => target,
             Err(error) => return Ok(not("moved", error.to_string())),
         };
@@ -229,17 +210,17 @@ impl NodeCalls {
         if self.handed_on.has_unended() {
             // To end a program may take the node down, as an action may: the way there comes first,
             // and whoever can't go it can't end anything.
-            let _ = self.ready(&target).await;
-            if self.too_late(allowed_at).is_some() {
+            let _ = self.access.ready(&target).await;
+            if self.admission.too_late(allowed_at).is_some() {
                 self.state.expire_admission();
                 return Box::pin(self.once(input, call)).await;
             }
-            if let Err(error) = self.end_lost(&target).await {
+            if let Err(error) = self.terminator.end_lost(&target).await {
                 return Ok(Tried::Not(error));
             }
         }
         let nowhere: Arc<dyn NodeOutput> = Arc::new(Nowhere);
-        let output = if work.internal { &nowhere } else { self.kept.open().await };
+        let output = if work.internal { &nowhere } else { self.access.kept.open().await };
         match open {
             Some(past) => self.take_up(&target, output, past, work).await,
             None => self.start(&target, output, input, call, allowed_at).await,
@@ -255,11 +236,11 @@ impl NodeCalls {
         work: &Work,
     ) -> Result<Tried, CallError> {
         // Whoever has the job by now may write these outputs: a process that was deposed ends here.
-        self.journal.write(Vec::new()).await.map_err(|error| self.unwritable(error))?;
-        self.kept.cut(&**output, past.outputs).await;
+        self.log.journal.write(Vec::new()).await.map_err(|error| self.log.unwritable(error))?;
+        self.access.kept.cut(&**output, past.outputs).await;
         self.handed_on.begins(past.clone());
         let watch = self.watch(output, work);
-        let end = self.transport.take_up(target, &past, &watch);
+        let end = self.access.transport.take_up(target, &past, &watch);
         let end = self.until_late(end, &past.id, &watch).await;
         if let Err(error) = &end
             && error.kind == FaultKind::Foreign
@@ -269,12 +250,12 @@ impl NodeCalls {
         if end.is_err() {
             return Ok(Tried::Unsent(past.id, "quorate was gone before it was sent".into()));
         }
-        let went = self.until_rebooted(work, &past.boot, &end, &watch).await;
+        let went = until_rebooted(&self.access, work, &past.boot, &end, &watch).await;
         Ok(self.ended(target, output, past.id, (end, went), watch, work))
     }
 
     fn watch<'a>(&'a self, output: &'a Arc<dyn NodeOutput>, work: &Work) -> Watch<'a> {
-        Watch::new(self.node, &self.kept, &self.journal.live, &**output, work)
+        Watch::new(self.access.node, &self.access.kept, &self.log.journal.live, &**output, work)
     }
 
     /// Starts an action. It is on disk before anything is sent that could start it.
@@ -287,20 +268,18 @@ impl NodeCalls {
         allowed_at: Option<u64>,
     ) -> Result<Tried, CallError> {
         let work = input.work;
-        let mut action = self.action(work.clone(), target);
-        action.digest = digest(&action, &self.variables, self.mark);
-        // The command's own variables win.
-        action.env.splice(..0, self.variables.iter().cloned());
+        let mut action =
+            self.builder.build(work.clone(), self.state.next_action(), &self.access, target);
         // What was observed of the node before this action counts no more.
-        let _ = self.notes.send(Note::Event(Event::Acting(self.node)));
-        let outputs = self.kept.lengths(&**output).await;
-        let ready = self.ready(target).await;
+        self.link.event(Event::Acting(self.access.node));
+        let outputs = self.access.kept.lengths(&**output).await;
+        let ready = self.access.ready(target).await;
         let boot = ready.as_ref().map_or_else(|_| Boot::default(), |ready| ready.boot().clone());
         let mut records = Vec::new();
-        let request = self.note(Request::Act(work.clone()), &mut records)?;
+        let request = self.log.note(Request::Act(work.clone()), &mut records)?;
         records.push(Record::Intended {
             action: action.id.clone(),
-            node: self.node,
+            node: self.access.node,
             digest: action.digest.clone(),
             summary: summary(&work.kind),
             first_try: call.tries().first().map(|past| past.id.seq),
@@ -321,7 +300,7 @@ impl NodeCalls {
             close: None,
         };
         self.handed_on.begins(past.clone());
-        self.write(records).await?;
+        self.log.write(records).await?;
         call.intend(past);
         let ready = match ready {
             Ok(ready) => ready,
@@ -341,22 +320,22 @@ impl NodeCalls {
             Err(why) => return not("file", why),
         };
         // Until an action is written down, and its node reached, long may pass.
-        if self.is_over() {
+        if self.access.is_over() {
             return not("time-over", "the node's time is over".into());
         }
-        if let Some(what) = self.withheld(work) {
+        if let Some(what) = self.admission.withheld(work) {
             return Ok(Tried::Unsent(action.id, what.into()));
         }
-        if let Some(took) = self.too_late(allowed_at) {
+        if let Some(took) = self.admission.too_late(allowed_at) {
             let what =
                 format!("it could be sent after {took} ms only, and what was seen is too old");
             self.state.expire_admission();
             return Ok(Tried::Unsent(action.id, what));
         }
         // The node's supervisor ends what the host no longer waits for.
-        action.timeout_ms = work.timeout_ms.into_iter().chain(self.left()).min();
+        action.timeout_ms = work.timeout_ms.into_iter().chain(self.access.left()).min();
         let watch = self.watch(output, work);
-        let delivery = Delivery::new(self, work, &watch);
+        let delivery = Delivery::new(&self.admission, work, &watch);
         let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;
         if end.is_ok() {
             self.state.action_started(action.id.seq);
@@ -369,7 +348,7 @@ impl NodeCalls {
             Err(error) if error.kind == FaultKind::Fenced => self.fenced(action.id, error).await,
             _ => {}
         }
-        let went = self.until_rebooted(work, &boot, &end, &watch).await;
+        let went = until_rebooted(&self.access, work, &boot, &end, &watch).await;
         Ok(self.ended(target, output, action.id, (end, went), watch, work))
     }
 
@@ -389,9 +368,9 @@ impl NodeCalls {
         );
         let close = ActionClose::NotStarted(error.to_string());
         // Where it can't be written, the job ends anyway.
-        let _ = self.write(vec![Record::Finished { action, node: self.node, close }]).await;
-        let _ = self.notes.send(Note::CutShort(self.node, NodeRun::TAKEN, text));
-        std::future::pending().await
+        let _ =
+            self.log.write(vec![Record::Finished { action, node: self.access.node, close }]).await;
+        self.link.end_run(Note::CutShort(self.access.node, NodeRun::TAKEN, text)).await
     }
 
     /// Another job is at work on the node, and this one has begun nothing there: the run is ended
@@ -399,11 +378,10 @@ impl NodeCalls {
     async fn fenced(&self, action: ActionId, error: &TransportError) -> ! {
         self.handed_on.settled(&action);
         let close = ActionClose::NotStarted(error.message.clone());
-        let record = Record::Finished { action, node: self.node, close };
+        let record = Record::Finished { action, node: self.access.node, close };
         // Where it can't be written, the job ends anyway.
-        let _ = self.write(vec![record]).await;
-        let _ = self.notes.send(Note::Event(Event::Fenced(self.node, error.message.clone())));
-        std::future::pending().await
+        let _ = self.log.write(vec![record]).await;
+        self.link.end_run(Note::Event(Event::Fenced(self.access.node, error.message.clone()))).await
     }
 
     /// What the end of an action means, and of a node that it was to take down.
@@ -461,9 +439,9 @@ impl NodeCalls {
     async fn clean_up(&self, ran: Ran) {
         let Ran { target, output, id, exit } = ran;
         if let Some(exit) = exit {
-            self.kept.write_status(&*output, exit).await;
+            self.access.kept.write_status(&*output, exit).await;
         }
-        let transport = self.transport.clone();
+        let transport = self.access.transport.clone();
         let mut forgets = self.forgets.lock().unwrap_or_else(PoisonError::into_inner);
         forgets.spawn(async move {
             let synced = tokio::task::spawn_blocking(move || output.sync()).await;
@@ -491,8 +469,8 @@ impl NodeCalls {
             end = &mut act => return end,
             () = claimed => {}
         }
-        let (action, node) = (action.clone(), self.node);
-        self.journal.write_later(Record::Claimed { action, node });
+        let (action, node) = (action.clone(), self.access.node);
+        self.log.journal.write_later(Record::Claimed { action, node });
         act.await
     }
 
@@ -511,8 +489,8 @@ impl NodeCalls {
         // A machine that slept when it was over still has that long to hear of it; and one that
         // can't keep what the node prints, which comes before the end, has it from when it can.
         let over = async {
-            until(&*self.journal.clock, deadline).await;
-            self.kept.quiet(LAST_WORD).await;
+            until(&*self.access.clock, deadline).await;
+            self.access.kept.quiet(LAST_WORD).await;
         };
         tokio::select! {
             biased;

@@ -1,18 +1,26 @@
 //! What a run asks of its job: ranges, claims on replicas, and arguments that were changed.
-use super::{NodeCalls, Note, other, stopped};
-use crate::readings::Readings;
+use super::{
+    access::NodeAccess,
+    call_log::CallLog,
+    link::{DriverLink, Note},
+    or_end, other,
+    settings::RunSettings,
+    state::RunState,
+    stopped,
+};
+use crate::{ranges::Ranges, readings::Readings};
 use quorate_contract::{Claim, Claimed, Unmet};
 use quorate_journal::{Answer, JobCall, Request};
-use quorate_ports::{ActionOutcome, CallError, Exit, Gauge, HostCalls as _, LogLevel};
+use quorate_ports::{ActionOutcome, CallError, Exit, Gauge, LogLevel};
 use quorate_ring::NodeId;
 use quorate_schedule::{Event, Excess, Gate};
 use serde::Serialize;
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
-    sync::{Arc, MutexGuard, PoisonError, atomic::Ordering},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
-use tokio::sync::{mpsc::UnboundedSender, oneshot};
+use tokio::sync::oneshot;
 
 /// How often the node is asked for its view of the ring until it counts as down.
 const VIEWS: u32 = 3;
@@ -21,10 +29,10 @@ const VIEWS: u32 = 3;
 const STALE_MS: u64 = 5_000;
 
 /// A run's claim. The job hears of its end however the run ends.
-pub(crate) struct Held {
+pub(super) struct Held {
     wanted: Wanted,
     run: NodeId,
-    notes: UnboundedSender<Note>,
+    link: DriverLink,
     /// Once the run has released it.
     rest_ms: Option<u64>,
 }
@@ -34,7 +42,7 @@ impl Drop for Held {
         if self.rest_ms.is_none() {
             self.wanted.readings.abandoned(self.run, &self.wanted.replicas);
         }
-        let _ = self.notes.send(Note::Event(Event::Releases(self.run, self.rest_ms.unwrap_or(0))));
+        self.link.event(Event::Releases(self.run, self.rest_ms.unwrap_or(0)));
     }
 }
 
@@ -51,14 +59,28 @@ fn json(answer: impl Serialize) -> Result<Value, CallError> {
     serde_json::to_value(answer).map_err(|error| other("contract", error.to_string()))
 }
 
-impl NodeCalls {
+/// A run's claim on replicas, and its other questions to the job.
+pub(crate) struct ReplicaClaims {
+    pub(super) state: Arc<RunState>,
+    pub(super) access: Arc<NodeAccess>,
+    pub(super) link: DriverLink,
+    pub(super) log: Arc<CallLog>,
+    pub(super) settings: Arc<RunSettings>,
+    pub(super) ranges: Arc<Ranges>,
+    /// Present in a stage with claims.
+    pub(super) readings: Option<Arc<Readings>>,
+    pub(super) claim: Mutex<Option<Held>>,
+}
+
+impl ReplicaClaims {
     pub(super) async fn answer_job_call(&self, call: JobCall) -> Result<Value, CallError> {
         let mut released = None;
         let result = match &call {
             JobCall::Keyspaces => json(self.ranges.keyspaces()),
-            JobCall::Ranges(keyspace) => {
-                self.ranges.primary(self.node, keyspace, &self.whereabouts.targets()).and_then(json)
-            }
+            JobCall::Ranges(keyspace) => self
+                .ranges
+                .primary(self.access.node, keyspace, &self.access.whereabouts.targets())
+                .and_then(json),
             JobCall::Claim(claim) => self.claim(claim).await.and_then(json),
             JobCall::Release(rest_ms) => {
                 released = self.held().take();
@@ -67,16 +89,20 @@ impl NodeCalls {
             }
             JobCall::Tunables => {
                 let (asker, told) = oneshot::channel();
-                let _ = self.notes.send(Note::Tunables(asker));
-                json(self.or_end(told.await.map_err(|_| stopped())).await)
+                self.link.send(Note::Tunables(asker));
+                json(or_end(told.await.map_err(|_| stopped())).await)
             }
         };
-        self.tell(Request::Job(call), Answer::Job(result.clone())).await?;
+        self.log.tell(Request::Job(call), Answer::Job(result.clone())).await?;
         // On disk before another run gets the replicas: no journal shows two holders of one.
         if released.is_some() {
-            self.write(Vec::new()).await?;
+            self.log.write(Vec::new()).await?;
         }
         result
+    }
+
+    async fn pause(&self, began: u64, limit_ms: u64) {
+        self.settings.pause(&*self.access.clock, began, limit_ms).await;
     }
 
     fn held(&self) -> MutexGuard<'_, Option<Held>> {
@@ -87,7 +113,7 @@ impl NodeCalls {
     pub(crate) fn hold(&self, claim: &Claim) -> Result<BTreeSet<NodeId>, CallError> {
         let invalid = |what: &str| CallError::Invalid(what.into());
         let readings = self.readings.clone().ok_or_else(|| invalid("the stage has no `claims`"))?;
-        let targets = self.whereabouts.targets();
+        let targets = self.access.whereabouts.targets();
         let node = |key: &String| {
             let place = targets.iter().position(|target| target.key.0 == *key);
             let node = place.map(|place| NodeId(place as u32));
@@ -108,7 +134,8 @@ impl NodeCalls {
         }
         let wanted =
             Wanted { replicas: replicas.clone(), limits, patience_ms: claim.patience_ms, readings };
-        *held = Some(Held { wanted, run: self.node, notes: self.notes.clone(), rest_ms: None });
+        *held =
+            Some(Held { wanted, run: self.access.node, link: self.link.clone(), rest_ms: None });
         Ok(replicas)
     }
 
@@ -120,21 +147,21 @@ impl NodeCalls {
     /// A claim from before a crash or a sleep is granted anew before the run acts under it: another
     /// job may have had the cluster since.
     pub(super) async fn renew_claim(&self) {
-        if self.state.is_admitted(self.slept.load(Ordering::Relaxed)) {
+        if self.state.is_admitted(self.link.suspends()) {
             return;
         }
         // The command has had its answer, and can't be told of another's repair any more.
         let repairs = Gate::Below(Gauge::Repairs, 1).to_string();
         while self.obtain(false).await.unmet.iter().any(|unmet| unmet.gate == repairs) {
-            self.pause(self.journal.clock.now(), u64::MAX).await;
+            self.pause(self.access.clock.now(), u64::MAX).await;
         }
     }
 
     /// Under a claim, an action that didn't end well may have left a repair running.
-    pub(crate) fn mind_claim(&self, end: &Result<ActionOutcome, CallError>) {
+    pub(super) fn mind_claim(&self, end: &Result<ActionOutcome, CallError>) {
         let is_well = end.as_ref().is_ok_and(|outcome| outcome.exit == Exit::Code(0));
         if let Some(held) = self.held().as_ref().filter(|_| !is_well) {
-            held.wanted.readings.abandoned(self.node, &held.wanted.replicas);
+            held.wanted.readings.abandoned(self.access.node, &held.wanted.replicas);
         }
     }
 
@@ -145,11 +172,11 @@ impl NodeCalls {
             return Claimed::default();
         };
         let Wanted { replicas, limits, patience_ms, readings } = &wanted;
-        let clock = &*self.journal.clock;
+        let clock = &*self.access.clock;
         self.granted(replicas).await;
         let (mut began, mut has_told) = (clock.now(), false);
         loop {
-            let slept = self.slept.load(Ordering::Relaxed);
+            let slept = self.link.suspends();
             let (not_up, down) = self.down_among(&wanted).await;
             let found = if down.is_empty() || !heeds_down {
                 readings.excesses(&(replicas - &down), limits, &(&not_up | &down)).await
@@ -169,7 +196,8 @@ impl NodeCalls {
             match repair.or(other) {
                 Some(first) if clock.now().saturating_sub(began) < *patience_ms => {
                     if !std::mem::replace(&mut has_told, true) {
-                        self.log(LogLevel::Info, format!("waits: {}", self.unmet(first).text));
+                        self.log
+                            .message(LogLevel::Info, format!("waits: {}", self.unmet(first).text));
                     }
                     // A claim that the journal already shows must keep its replicas.
                     if repair.is_some() && heeds_down {
@@ -183,7 +211,8 @@ impl NodeCalls {
                 None => {}
             }
             self.state.admit(slept);
-            let down = down.into_iter().map(|node| self.whereabouts.target(node).key.0).collect();
+            let down =
+                down.into_iter().map(|node| self.access.whereabouts.target(node).key.0).collect();
             return Claimed { down, unmet: found.iter().map(|it| self.unmet(it)).collect() };
         }
     }
@@ -193,8 +222,8 @@ impl NodeCalls {
     /// neighbours, and those theirs. Returns for how many milliseconds the job held the run back.
     async fn wait_without_replicas(&self, wanted: &Wanted, began: u64) -> u64 {
         let Wanted { replicas, patience_ms, readings, .. } = wanted;
-        let (clock, mut held_ms) = (&*self.journal.clock, 0);
-        let _ = self.notes.send(Note::Event(Event::Releases(self.node, 0)));
+        let (clock, mut held_ms) = (&*self.access.clock, 0);
+        self.link.event(Event::Releases(self.access.node, 0));
         loop {
             let paused = clock.now();
             self.pause(began + held_ms, *patience_ms).await;
@@ -216,24 +245,24 @@ impl NodeCalls {
     /// no ring is in its own way.
     async fn down_among(&self, wanted: &Wanted) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
         for _ in 0..VIEWS {
-            match wanted.readings.not_up(self.node, &wanted.replicas).await {
+            match wanted.readings.not_up(self.access.node, &wanted.replicas).await {
                 Ok(not_up) => return (not_up.clone(), &not_up & &wanted.replicas),
-                Err(why) => self.log(LogLevel::Warn, why),
+                Err(why) => self.log.message(LogLevel::Warn, why),
             }
-            self.pause(self.journal.clock.now(), u64::MAX).await;
+            self.pause(self.access.clock.now(), u64::MAX).await;
         }
-        (BTreeSet::new(), [self.node].into())
+        (BTreeSet::new(), [self.access.node].into())
     }
 
     /// Where the job grants nothing any more, the run is ended here and can be repeated up to here.
     async fn granted(&self, replicas: &BTreeSet<NodeId>) {
         let (wake, woken) = oneshot::channel();
-        let _ = self.notes.send(Note::Claims(self.node, replicas.clone(), wake));
-        self.or_end(woken.await.map_err(|_| stopped())).await;
+        self.link.send(Note::Claims(self.access.node, replicas.clone(), wake));
+        or_end(woken.await.map_err(|_| stopped())).await;
     }
 
     fn unmet(&self, (node, excess): &(NodeId, Excess)) -> Unmet {
-        let node = self.whereabouts.target(*node).key.0;
+        let node = self.access.whereabouts.target(*node).key.0;
         let (gate, text) = (
             Gate::Below(excess.gauge, excess.limit).to_string(),
             format!("{node} {}", excess.text()),

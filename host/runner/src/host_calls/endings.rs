@@ -1,34 +1,29 @@
 //! Ends the programs of actions that were lost, or whose command was killed.
-use super::{NodeCalls, other};
+use super::{access::NodeAccess, call_log::CallLog, handed_on::HandedOn, other};
 use quorate_journal::{ActionClose, PastAction, Record};
 use quorate_ports::{CallError, ClusterFault, NodeHost};
+use std::sync::Arc;
 
-impl NodeCalls {
-    /// Ends what still runs of earlier attempts, where this one did nothing that would have ended
-    /// it.
-    pub(crate) async fn end_earlier(&self) {
-        let is_left = self.handed_on.unended().iter().any(|past| past.id.attempt < self.attempt);
-        if is_left
-            && self.may_go_on().await.is_ok()
-            && let Ok(target) = self.target().await
-        {
-            // Where it can't be ended, the node stays lost.
-            let _ = self.end_lost(&target).await;
-        }
-    }
+/// Terminates the unended actions of a node.
+pub(super) struct ActionTerminator {
+    pub(super) access: Arc<NodeAccess>,
+    pub(super) log: Arc<CallLog>,
+    pub(super) handed_on: Arc<HandedOn>,
+}
 
+impl ActionTerminator {
     /// Ends what still runs of a command that was ended itself. What became of the node, in words.
     ///
     /// # Errors
     /// It can't be made sure that nothing runs any more.
-    pub(crate) async fn kill(&self) -> Result<&'static str, CallError> {
-        self.state.touch();
-        let target = self.target().await.map_err(|error| other("moved", error.to_string()))?;
+    pub(super) async fn kill(&self, observes: bool) -> Result<&'static str, CallError> {
+        let target =
+            self.access.target().await.map_err(|error| other("moved", error.to_string()))?;
         self.end_lost(&target).await?;
-        if !self.observes {
+        if !observes {
             return Ok("");
         }
-        Ok(match self.cluster.own(&target).await {
+        Ok(match self.access.cluster.own(&target).await {
             Ok(own) if own.serving => "; Cassandra runs there",
             Ok(_) => {
                 "; Cassandra runs there and accepts no clients: where it was drained, or is being \
@@ -46,7 +41,7 @@ impl NodeCalls {
     pub(super) async fn end_lost(&self, target: &NodeHost) -> Result<(), CallError> {
         let lost = self.handed_on.unended();
         for past in &lost {
-            let ended = self.insist(|| self.transport.end(target, past)).await;
+            let ended = self.access.insist(|| self.access.transport.end(target, past)).await;
             ended.map_err(|error| {
                 let what = format!("it can't be made sure that {} has ended: {error}", past.id);
                 other("transport", what)
@@ -54,9 +49,9 @@ impl NodeCalls {
         }
         let ended = |past: PastAction| {
             let (action, close) = (past.id, ActionClose::Ended);
-            Record::Finished { action, node: self.node, close }
+            Record::Finished { action, node: self.access.node, close }
         };
-        self.write(lost.into_iter().map(ended).collect()).await?;
+        self.log.write(lost.into_iter().map(ended).collect()).await?;
         self.handed_on.all_ended();
         Ok(())
     }

@@ -1,5 +1,9 @@
 //! The node's side of `files`: the script, what the script tells, and the copies that it keeps.
-use super::{NodeCalls, Note, other};
+use super::{
+    access::NodeAccess,
+    link::{DriverLink, Note},
+    other,
+};
 use crate::uploads::sha256;
 use quorate_contract::FileFacts;
 use quorate_ports::{ActionOutcome, CallError, Exit, Program, Query, Secret};
@@ -58,45 +62,42 @@ impl Report {
         };
         Some(Self { facts, remark: remark.into() })
     }
+
+    /// The content of a file that was read, of at most so many bytes. The journal says that the
+    /// read went well, so the component can't be told an error: without the copy the run ends here.
+    pub(crate) async fn fetch(&self, access: &NodeAccess, link: &DriverLink, most: u64) -> Secret {
+        let why = match self.copy_of(access, most).await {
+            Ok(content) => return content,
+            Err(why) => why,
+        };
+        let path = &self.facts.path;
+        let text = format!("the run has read {path}, and the node doesn't give its copy: {why}");
+        link.end_run(Note::CutShort(access.node, "copy-gone", text)).await
+    }
+
+    async fn copy_of(&self, access: &NodeAccess, most: u64) -> Result<Secret, String> {
+        let target = access.target_again().await.map_err(|error| error.to_string())?;
+        let query = Query {
+            argv: vec!["cat".into(), self.remark.clone()],
+            timeout: FETCH,
+            max_output: ERRORS.max(most as usize),
+            private: Vec::new(),
+        };
+        let answer = access.insist(|| access.transport.query(&target, query.clone())).await;
+        let answer = answer.map_err(|error| error.to_string())?;
+        if answer.exit != Exit::Code(0) {
+            return Err(complaint(&answer.stderr, answer.exit));
+        }
+        match self.facts.sha256 == Some(sha256(&answer.stdout)) {
+            true => Ok(Secret::new(answer.stdout)),
+            false => Err(format!("{} has been changed", self.remark)),
+        }
+    }
 }
 
 fn complaint(stderr: &[u8], exit: Exit) -> String {
     match String::from_utf8_lossy(stderr).trim() {
         "" => format!("the work on the file ended with {exit}"),
         said => said.replace('\n', "; "),
-    }
-}
-
-impl NodeCalls {
-    /// The content of a file that was read, of at most so many bytes. The journal says that the
-    /// read went well, so the component can't be told an error: without the copy the run ends here.
-    pub(crate) async fn fetch(&self, read: &Report, most: u64) -> Secret {
-        let why = match self.copy_of(read, most).await {
-            Ok(content) => return content,
-            Err(why) => why,
-        };
-        let path = &read.facts.path;
-        let text = format!("the run has read {path}, and the node doesn't give its copy: {why}");
-        let _ = self.notes.send(Note::CutShort(self.node, "copy-gone", text));
-        std::future::pending().await
-    }
-
-    async fn copy_of(&self, read: &Report, most: u64) -> Result<Secret, String> {
-        let target = self.target_again().await.map_err(|error| error.to_string())?;
-        let query = Query {
-            argv: vec!["cat".into(), read.remark.clone()],
-            timeout: FETCH,
-            max_output: ERRORS.max(most as usize),
-            private: Vec::new(),
-        };
-        let answer = self.insist(|| self.transport.query(&target, query.clone())).await;
-        let answer = answer.map_err(|error| error.to_string())?;
-        if answer.exit != Exit::Code(0) {
-            return Err(complaint(&answer.stderr, answer.exit));
-        }
-        match read.facts.sha256 == Some(sha256(&answer.stdout)) {
-            true => Ok(Secret::new(answer.stdout)),
-            false => Err(format!("{} has been changed", read.remark)),
-        }
     }
 }

@@ -1,5 +1,5 @@
 //! Actions that take their node down: another boot of the node is their end, and nothing else.
-use super::NodeCalls;
+use super::access::NodeAccess;
 use crate::{
     captures::{GOES, Watch},
     clock_wait::until,
@@ -39,87 +39,85 @@ pub(super) enum Went {
     Stays(u64),
 }
 
-impl NodeCalls {
-    /// Waits until the node has started anew since this boot, where the action is one that takes it
-    /// down. None: the action's own end counts, since it is no such one or never began.
-    ///
-    /// A node that can't be reached is waited for as long as its time lasts.
-    pub(super) async fn until_rebooted(
-        &self,
-        work: &Work,
-        boot: &Boot,
-        end: &Result<ActionEnd, TransportError>,
-        watch: &Watch<'_>,
-    ) -> Option<Went> {
-        let fails = |code: i32| code != 0 && !ENDED_BY_SIGNAL.contains(&code);
-        match end {
-            _ if work.on_lost != OnLost::Expected || boot.0.is_empty() => return None,
-            Err(_) => return None,
-            // It was followed until then.
-            Ok(ActionEnd::Lost(_)) if self.is_over() => return Some(Went::Away),
-            Ok(ActionEnd::Exited(_) | ActionEnd::TimedOut { .. } | ActionEnd::Lost(_)) => {}
-        }
-        let most = match end {
-            Ok(ActionEnd::Exited(Exit::Code(code))) if fails(*code) => FAILED_GOES_MS,
-            _ => work.timeout_ms.unwrap_or(GOES_MS),
-        };
-        let clock = &*self.journal.clock;
-        let began = clock.now();
-        let mut does = match end {
-            Ok(ActionEnd::Exited(_)) => GOES,
-            _ => AWAY,
-        };
-        let (mut pause, mut reasons) = (PAUSE, BTreeMap::new());
-        loop {
-            watch.goes(does);
-            let over = async {
-                match self.state.deadline() {
-                    Some(deadline) => until(clock, deadline).await,
-                    None => std::future::pending().await,
-                }
-            };
-            let now = tokio::select! {
-                biased;
-                now = self.boot_now(&mut reasons) => now,
-                () = over => None,
-            };
-            let waited = clock.now().saturating_sub(began);
-            does = match now {
-                Some(now) if now != *boot => return Some(Went::Rebooted),
-                Some(_) if waited >= most || self.is_over() => return Some(Went::Stays(waited)),
-                Some(_) => GOES,
-                None if self.is_over() => return Some(Went::Away),
-                None => AWAY,
-            };
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
-        }
+/// Waits until the node has started anew since this boot, where the action is one that takes it
+/// down. None: the action's own end counts, since it is no such one or never began.
+///
+/// A node that can't be reached is waited for as long as its time lasts.
+pub(super) async fn until_rebooted(
+    access: &NodeAccess,
+    work: &Work,
+    boot: &Boot,
+    end: &Result<ActionEnd, TransportError>,
+    watch: &Watch<'_>,
+) -> Option<Went> {
+    let fails = |code: i32| code != 0 && !ENDED_BY_SIGNAL.contains(&code);
+    match end {
+        _ if work.on_lost != OnLost::Expected || boot.0.is_empty() => return None,
+        Err(_) => return None,
+        // It was followed until then.
+        Ok(ActionEnd::Lost(_)) if access.is_over() => return Some(Went::Away),
+        Ok(ActionEnd::Exited(_) | ActionEnd::TimedOut { .. } | ActionEnd::Lost(_)) => {}
     }
-
-    /// Which boot the node is in; none where it can't be reached or doesn't tell, for whatever
-    /// reason: one that starts lets nobody in for a while. A reason that lasts is told, once, but
-    /// not that nobody answers: so does a machine that is down.
-    async fn boot_now(&self, reasons: &mut BTreeMap<String, u32>) -> Option<Boot> {
-        let looked = match self.whereabouts.reach(self.node).await {
-            Ok(target) => match self.transport.ready(&target).await {
-                Ok(ready) => Ok(ready.boot().clone()),
-                Err(error) => match error.kind {
-                    FaultKind::Unreachable | FaultKind::Disconnected | FaultKind::TimedOut => {
-                        return None;
-                    }
-                    _ => Err(format!("{error}; {}", error.hint)),
-                },
-            },
-            Err(error) => Err(error.told()),
-        };
-        let looked = looked.map_err(|why| {
-            let why = format!("it isn't known whether it is back: {}", why.trim_end_matches("; "));
-            let times = reasons.entry(why.clone()).or_default();
-            *times += 1;
-            if *times == LASTS {
-                self.kept.waits(why);
+    let most = match end {
+        Ok(ActionEnd::Exited(Exit::Code(code))) if fails(*code) => FAILED_GOES_MS,
+        _ => work.timeout_ms.unwrap_or(GOES_MS),
+    };
+    let clock = &*access.clock;
+    let began = clock.now();
+    let mut does = match end {
+        Ok(ActionEnd::Exited(_)) => GOES,
+        _ => AWAY,
+    };
+    let (mut pause, mut reasons) = (PAUSE, BTreeMap::new());
+    loop {
+        watch.goes(does);
+        let over = async {
+            match access.state.deadline() {
+                Some(deadline) => until(clock, deadline).await,
+                None => std::future::pending().await,
             }
-        });
-        looked.ok().filter(|boot| !boot.0.is_empty())
+        };
+        let now = tokio::select! {
+            biased;
+            now = boot_now(access, &mut reasons) => now,
+            () = over => None,
+        };
+        let waited = clock.now().saturating_sub(began);
+        does = match now {
+            Some(now) if now != *boot => return Some(Went::Rebooted),
+            Some(_) if waited >= most || access.is_over() => return Some(Went::Stays(waited)),
+            Some(_) => GOES,
+            None if access.is_over() => return Some(Went::Away),
+            None => AWAY,
+        };
+        tokio::time::sleep(pause).await;
+        pause = (pause * 2).min(LONGEST_PAUSE);
     }
+}
+
+/// Which boot the node is in; none where it can't be reached or doesn't tell, for whatever
+/// reason: one that starts lets nobody in for a while. A reason that lasts is told, once, but
+/// not that nobody answers: so does a machine that is down.
+async fn boot_now(access: &NodeAccess, reasons: &mut BTreeMap<String, u32>) -> Option<Boot> {
+    let looked = match access.whereabouts.reach(access.node).await {
+        Ok(target) => match access.transport.ready(&target).await {
+            Ok(ready) => Ok(ready.boot().clone()),
+            Err(error) => match error.kind {
+                FaultKind::Unreachable | FaultKind::Disconnected | FaultKind::TimedOut => {
+                    return None;
+                }
+                _ => Err(format!("{error}; {}", error.hint)),
+            },
+        },
+        Err(error) => Err(error.told()),
+    };
+    let looked = looked.map_err(|why| {
+        let why = format!("it isn't known whether it is back: {}", why.trim_end_matches("; "));
+        let times = reasons.entry(why.clone()).or_default();
+        *times += 1;
+        if *times == LASTS {
+            access.kept.waits(why);
+        }
+    });
+    looked.ok().filter(|boot| !boot.0.is_empty())
 }

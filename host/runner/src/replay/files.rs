@@ -25,7 +25,7 @@ impl Replay {
         if let Some(why) = self.refused(REFUSED) {
             return Err(why);
         }
-        if self.live.tells.is_some() {
+        if self.live.access.is_local {
             let why = "where actions run here, a command can't reach the files of its node";
             return self.or_refuse(Err(CallError::Invalid(why.into()))).await;
         }
@@ -35,7 +35,12 @@ impl Replay {
         let report = match &call.operation {
             FileOperation::Write(bytes, options) => self.write(&call, bytes, options).await?,
             FileOperation::Put(digest, options) if options.render => {
-                let text = self.live.uploads.rendered(digest, &self.live.variables).await;
+                let text = self
+                    .live
+                    .actions
+                    .uploads
+                    .rendered(digest, &self.live.actions.builder.variables)
+                    .await;
                 match self.rendered_before(&call) {
                     // The node writes no other text than the one whose digest the words name.
                     Some(work) => self.step(work, text.ok().map(Payload::Bytes)).await?,
@@ -49,7 +54,9 @@ impl Replay {
             | FileOperation::Remove(_) => self.step(call.work(None), None).await?,
         };
         let content = match (&call.operation, &report) {
-            (FileOperation::Read(most), Some(read)) => Some(self.live.fetch(read, *most).await),
+            (FileOperation::Read(most), Some(read)) => {
+                Some(read.fetch(&self.live.access, &self.live.link, *most).await)
+            }
             _ => None,
         };
         Ok(FileAnswer { facts: report.map(|report| report.facts), content })
@@ -85,7 +92,7 @@ impl Replay {
 
     /// A long file goes in parts, and only to a node that needs the file and can take it.
     async fn put(&self, call: &FileCall, digest: &str, options: &WriteOptions) -> Reported {
-        let file = self.or_refuse(self.live.uploads.named(digest)).await?;
+        let file = self.or_refuse(self.live.actions.uploads.named(digest)).await?;
         let work = call.work(Some((digest, file.size())));
         if options.dry_run || file.size() <= PART {
             return self.step(work, (!options.dry_run).then_some(Payload::Part(file, 0))).await;
