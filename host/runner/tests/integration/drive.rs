@@ -74,7 +74,7 @@ async fn output_goes_to_disk_whole_and_to_the_component_by_its_ends() {
         usize::MAX,
     );
     play.drive().await.unwrap();
-    let files = play.outputs.files.lock().unwrap();
+    let files = play.outputs.disk.files.lock().unwrap();
     assert_eq!(files["10.0.0.1/Stdout"].len(), 520_000);
     assert_eq!(files["10.0.0.1/status"], b"exit status 0");
     let outcome = seen.lock().unwrap().clone().unwrap();
@@ -202,9 +202,9 @@ async fn a_try_that_ran_settles_the_lost_ones_of_its_call() {
 #[tokio::test(start_paused = true)]
 async fn a_status_that_cannot_be_written_here_holds_the_node_until_it_can() {
     let play = Play::new(1, Policy::default(), once());
-    play.outputs.unwritable_statuses.store(3, std::sync::atomic::Ordering::Relaxed);
+    play.outputs.faults.unwritable_statuses.store(3, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    assert_eq!(play.outputs.files.lock().unwrap()["10.0.0.1/status"], b"exit status 0");
+    assert_eq!(play.outputs.disk.files.lock().unwrap()["10.0.0.1/status"], b"exit status 0");
     let told = play.tale.holding("\"connection\"");
     assert!(told.len() == 2 && told[0].contains("can't be written here"), "{told:?}");
     // Its files on the node are needed until then.

@@ -174,7 +174,7 @@ async fn what_is_ended_right_after_a_take_over_is_what_the_process_before_began(
     let mut next = slow(Policy::default());
     next.goes_on(records, Retry::default());
     // The repeated run doesn't come to its action: the disk is full here.
-    next.outputs.failing_opens.store(u32::MAX, Ordering::Relaxed);
+    next.outputs.faults.failing_opens.store(u32::MAX, Ordering::Relaxed);
     let asks = async {
         sleep(Duration::from_secs(5)).await;
         next.people.ask(Instruction::Cancel { kill: true });
@@ -229,13 +229,13 @@ async fn an_attempt_that_is_out_of_time_does_not_end_the_next_one() {
     let asks = async {
         told(&play.tale, "\"timed-out\"").await;
         // The loop waits for the journal, and hears of both at once: first of the person.
-        *play.store.busy.lock().unwrap() = Some("max-concurrency");
+        *play.store.faults.busy.lock().unwrap() = Some("max-concurrency");
         play.people.ask(Instruction::Set(Setting::MaxConcurrency(9)));
         sleep(Duration::from_secs(1)).await;
         play.people.ask(Instruction::Retry(NodeId(0)));
         told(&play.tale, "acted 1").await;
         sleep(Duration::from_secs(1)).await;
-        *play.store.busy.lock().unwrap() = None;
+        *play.store.faults.busy.lock().unwrap() = None;
     };
     let (end, ()) = tokio::join!(play.drive(), asks);
     assert_eq!(end.unwrap(), Some(End::Completed));

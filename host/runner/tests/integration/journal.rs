@@ -16,11 +16,11 @@ fn busy_for<'a>(
     text: &'static str,
     time: Duration,
 ) -> impl Future<Output = ()> + use<'a> {
-    *play.store.busy.lock().unwrap() = Some(text);
+    *play.store.faults.busy.lock().unwrap() = Some(text);
     async move {
         sleep(time).await;
         assert!(play.tale.beginning("act ").is_empty(), "{:#?}", play.tale.all());
-        *play.store.busy.lock().unwrap() = None;
+        *play.store.faults.busy.lock().unwrap() = None;
     }
 }
 
@@ -105,12 +105,12 @@ async fn an_action_whose_node_has_no_time_left_when_it_is_written_is_not_sent() 
 async fn a_person_can_leave_while_the_journal_is_busy() {
     for text in ["\"started\"", "\"intended\"", "\"finished\"", "\"taken-up\""] {
         let play = Play::new(2, Policy::default(), once());
-        *play.store.busy.lock().unwrap() = Some(text);
+        *play.store.faults.busy.lock().unwrap() = Some(text);
         let (stop, store) = (play.stop.clone(), play.store.clone());
         tokio::spawn(async move {
             sleep(Duration::from_secs(100)).await;
             // Nothing else is written either.
-            *store.busy.lock().unwrap() = Some("\"record\"");
+            *store.faults.busy.lock().unwrap() = Some("\"record\"");
             stop.send_replace(Stop::Starting);
             sleep(Duration::from_secs(100)).await;
             stop.send_replace(Stop::Now);
@@ -131,7 +131,7 @@ async fn a_person_can_leave_while_the_journal_is_busy() {
 async fn who_is_deposed_starts_nothing_more() {
     for text in ["\"taken-up\"", "\"started\"", "\"intended\"", "\"finished\""] {
         let play = Play::new(2, Policy::default(), once());
-        *play.store.deposed.lock().unwrap() = Some(text);
+        *play.store.faults.deposed.lock().unwrap() = Some(text);
         let error = play.drive().await.unwrap_err();
         assert!(matches!(error, RunnerError::Store(StoreError::Deposed(_))), "{error}");
         assert!(error.to_string().contains("belongs to another process"), "{error}");

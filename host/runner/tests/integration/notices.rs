@@ -1,7 +1,8 @@
 //! Who is told of a job without watching it, in virtual time.
+use crate::fake::{Append, MemoryStore, SleepyClock, StoreFaults};
 use quorate_fixtures::{Cluster, created};
 use quorate_journal::{Asked, JobView, Notify, Record, Stamped};
-use quorate_ports::{BoxFuture, Clock, JobId, Message, Receiver, Store, StoreError};
+use quorate_ports::{BoxFuture, JobId, Message, Receiver, StoreError};
 use quorate_ring::NodeId;
 use quorate_runner::{Heard, Teller, Untold};
 use quorate_schedule::{End, Outcome, Policy, Transition};
@@ -17,40 +18,18 @@ use tokio::{
 
 const BEGAN: u64 = 1_000_000;
 
-struct Timers(Instant);
+/// The error with which every append fails, if there is one.
+#[derive(Default)]
+struct AppendError(Mutex<Option<StoreError>>);
 
-impl Clock for Timers {
-    fn wall(&self) -> u64 {
-        Clock::now(self)
-    }
-
-    fn now(&self) -> u64 {
-        BEGAN + self.0.elapsed().as_millis() as u64
+impl StoreFaults for AppendError {
+    async fn before(&self, _: &Append<'_>) -> Result<(), StoreError> {
+        self.0.lock().unwrap().clone().map_or(Ok(()), Err)
     }
 }
 
 /// A journal that may be taken by another process, or break.
-#[derive(Default)]
-struct Journal {
-    records: Mutex<Vec<Stamped>>,
-    fails: Mutex<Option<StoreError>>,
-}
-
-impl Store for Journal {
-    fn append<'a>(
-        &'a self,
-        _: &'a JobId,
-        records: Vec<Stamped>,
-    ) -> BoxFuture<'a, Result<(), StoreError>> {
-        Box::pin(async move {
-            if let Some(error) = &*self.fails.lock().unwrap() {
-                return Err(error.clone());
-            }
-            self.records.lock().unwrap().extend(records);
-            Ok(())
-        })
-    }
-}
+type Journal = MemoryStore<AppendError>;
 
 /// Somebody who fails so often, and then has what is told, each with its time.
 struct Friend {
@@ -140,7 +119,7 @@ fn tells(records: &[Stamped], friends: &[&Arc<Friend>]) -> Play {
     let journal = Arc::new(Journal::default());
     let receivers = friends.iter().map(|friend| (*friend).clone() as Arc<dyn Receiver>).collect();
     let view = JobView::fold(records).unwrap();
-    let clock = Arc::new(Timers(Instant::now()));
+    let clock = Arc::new(SleepyClock::starting_at(BEGAN));
     let teller = Teller::new(view, journal.clone(), clock, receivers, |_| {});
     let ((heard, hears), (enough, has_enough)) = (mpsc::unbounded_channel(), oneshot::channel());
     let task = tokio::spawn(teller.run(hears, has_enough));
@@ -213,14 +192,14 @@ async fn a_broken_journal_is_told_and_another_process_tells_its_own() {
     let (records, friend) = (fails_and_ends(1), Friend::new(0));
     let play = tells(&records[..3], &[&friend]);
     let broken = StoreError::Storage { path: "state.db".into(), message: "malformed".into() };
-    *play.journal.fails.lock().unwrap() = Some(broken.clone());
+    *play.journal.faults.0.lock().unwrap() = Some(broken.clone());
     play.heard.as_ref().unwrap().send(Heard::Broken(broken.to_string())).unwrap();
     assert_eq!(play.end(1).await, []);
     assert_eq!(friend.has.lock().unwrap()[0].2, "ended");
 
     let friend = Friend::new(0);
     let play = tells(&records, &[&friend]);
-    *play.journal.fails.lock().unwrap() = Some(StoreError::Deposed(JobId("a".into())));
+    *play.journal.faults.0.lock().unwrap() = Some(StoreError::Deposed(JobId("a".into())));
     play.end(1).await;
     assert_eq!(friend.seconds(), [0; 0]);
 }
@@ -243,7 +222,7 @@ async fn a_full_disk_here_is_told_and_mutes_nobody() {
     let (records, friend) = (fails_and_ends(1), Friend::new(0));
     let play = tells(&records[..2], &[&friend]);
     let full = StoreError::Unavailable { path: "state.db".into(), message: "disk full".into() };
-    *play.journal.fails.lock().unwrap() = Some(full.clone());
+    *play.journal.faults.0.lock().unwrap() = Some(full.clone());
     let waits = |why| play.heard.as_ref().unwrap().send(Heard::JournalWaits(why)).unwrap();
     // One that passes soon isn't worth a word.
     waits(Some(full.to_string()));
@@ -261,7 +240,7 @@ async fn a_full_disk_here_is_told_and_mutes_nobody() {
         (vec![610; 2], "failed".into(), "held".into())
     );
     // What was told is written down once that can be done.
-    *play.journal.fails.lock().unwrap() = None;
+    *play.journal.faults.0.lock().unwrap() = None;
     sleep(Duration::from_secs(2)).await;
     let journal = play.journal.clone();
     let made = |record: &Stamped| matches!(record.record, Record::Notice(_) | Record::Told { .. });
@@ -274,7 +253,7 @@ async fn a_job_that_is_left_while_the_disk_is_full_is_told_at_once() {
     let (records, friend) = (fails_and_ends(1), Friend::new(0));
     let play = tells(&records[..3], &[&friend]);
     let full = StoreError::Unavailable { path: "state.db".into(), message: "disk full".into() };
-    *play.journal.fails.lock().unwrap() = Some(full.clone());
+    *play.journal.faults.0.lock().unwrap() = Some(full.clone());
     play.heard.as_ref().unwrap().send(Heard::Broken(full.to_string())).unwrap();
     assert_eq!(play.end(1).await, []);
     assert_eq!(friend.has.lock().unwrap()[0].2, "ended");

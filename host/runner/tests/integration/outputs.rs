@@ -12,7 +12,7 @@ use tokio::time::sleep;
 #[tokio::test(start_paused = true)]
 async fn outputs_that_cannot_be_opened_hold_the_node_until_they_can() {
     let play = Play::new(1, Policy { impact: Impact::None, ..Policy::default() }, once());
-    play.outputs.failing_opens.store(5, Relaxed);
+    play.outputs.faults.failing_opens.store(5, Relaxed);
     assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
     let connection = play.tale.holding("\"connection\"");
     assert!(connection.len() == 2, "{connection:?}");
@@ -25,7 +25,7 @@ async fn outputs_that_cannot_be_opened_hold_the_node_until_they_can() {
 async fn a_round_that_is_too_old_once_the_outputs_are_open_starts_nothing() {
     let play = Play::new(1, Policy::default(), once());
     // The pauses between them add up to more than a round may be old.
-    play.outputs.failing_opens.store(12, Relaxed);
+    play.outputs.faults.failing_opens.store(12, Relaxed);
     assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
     assert!(play.tale.place("\"not-started\"") < play.tale.place("\"put-back\""));
     assert!(play.tale.place("\"put-back\"") < play.tale.place("act "));
@@ -36,7 +36,7 @@ async fn a_round_that_is_too_old_once_the_outputs_are_open_starts_nothing() {
 async fn a_node_whose_time_is_over_while_its_outputs_cannot_be_opened_gets_nothing() {
     let policy = Policy { impact: Impact::None, timeout_ms: Some(60_000), ..Policy::default() };
     let play = Play::new(1, policy, once());
-    play.outputs.failing_opens.store(u32::MAX, Relaxed);
+    play.outputs.faults.failing_opens.store(u32::MAX, Relaxed);
     assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 0 }));
     assert!(play.tale.holding("act ").is_empty());
     assert_eq!(play.tale.holding("\"timed-out\"").len(), 1);
@@ -50,7 +50,7 @@ fn printing(unwritable: u32) -> Play {
     };
     let policy = Policy { impact: Impact::None, timeout_ms: Some(60_000), ..Policy::default() };
     let play = Play::with(1, policy, once(), prints, usize::MAX);
-    play.outputs.unwritable_pieces.store(unwritable, Relaxed);
+    play.outputs.faults.unwritable_pieces.store(unwritable, Relaxed);
     play
 }
 
@@ -63,7 +63,7 @@ async fn what_cannot_be_kept_here_is_held_and_not_lost_whatever_the_nodes_time_i
     assert_eq!(view.job.nodes().values().next().unwrap().phase, Phase::Failed);
     // `--retry-failed` takes it up: it is known how it ended.
     assert!(view.lost().next().is_none() && view.unfinished().next().is_none());
-    let files = play.outputs.files.lock().unwrap();
+    let files = play.outputs.disk.files.lock().unwrap();
     assert_eq!(files["10.0.0.1/Stdout"], b"one\ntwo\n");
     assert_eq!(files["10.0.0.1/status"], b"exit status 0");
 }

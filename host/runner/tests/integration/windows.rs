@@ -41,11 +41,11 @@ async fn a_start_whose_window_closes_before_anything_is_sent_is_put_back() {
     for impact in [Impact::None, Impact::Down] {
         for record in ["\"started\"", "\"intended\""] {
             let play = play("00:00-01:00 UTC", impact);
-            *play.store.busy.lock().unwrap() = Some(record);
+            *play.store.faults.busy.lock().unwrap() = Some(record);
             let meanwhile = async {
                 sleep(Duration::from_secs(2)).await;
                 set_ahead(&play, 60 * MINUTE);
-                *play.store.busy.lock().unwrap() = None;
+                *play.store.faults.busy.lock().unwrap() = None;
                 sleep(MINUTE).await;
                 assert_eq!(acted(&play), 0, "{impact:?}, {record}");
                 set_ahead(&play, Duration::ZERO);

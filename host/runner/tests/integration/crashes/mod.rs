@@ -2,16 +2,19 @@
 //! else goes wrong, nothing runs twice, nothing is left out, and no node is taken down beside one
 //! that shares a range with it and was known to be down, or runs an action of another job.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
+mod faults;
 mod plans;
 mod ports;
 mod program;
 mod world;
 
+use crate::fake::{MemoryOutputs, MemoryStore, People, SleepyClock};
+use faults::DiskFaults;
 use ports::{Crash, Ports, Process};
 use quorate_contract::OnLost;
 use quorate_fixtures::{Chance, Cluster, created, staged};
 use quorate_journal::{Answer, History, JobView, Record, Request, Stamped};
-use quorate_ports::{Nonce, SharedPlace};
+use quorate_ports::{Nonce, SharedPlace, Stream};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{Deps, Fences, Retry, RunnerError, Stop, TakeUp, drive_with_fences};
 use quorate_schedule::{
@@ -27,7 +30,7 @@ use tokio::{
     runtime::{Builder, Runtime},
     sync::{Notify, mpsc, watch},
     task::JoinHandle,
-    time::{Instant, timeout},
+    time::timeout,
 };
 use world::{Event, NODES, World};
 
@@ -93,7 +96,7 @@ impl Play {
     }
 
     fn records(&self) -> Vec<Stamped> {
-        self.world.lock().unwrap().journal.clone()
+        self.world.lock().unwrap().records()
     }
 
     /// One process, until the job's end or its own: what is left of it where it merely sleeps.
@@ -111,17 +114,17 @@ impl Play {
         let take_up = take_up.unwrap_or_else(|why| panic!("{why}"));
         let runtime =
             Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-        let (now, epoch) = {
+        let (now, epoch, journal, disk) = {
             let mut world = self.world.lock().unwrap();
             world.epoch += 1;
             world.shown_down.clear();
-            (world.now, world.epoch)
+            (world.now, world.epoch, world.journal.clone(), world.outputs.clone())
         };
         let process = runtime.block_on(async {
             Arc::new(Process {
                 world: self.world.clone(),
                 topology: self.topology.clone(),
-                base: Mutex::new((now, Instant::now())),
+                clock: Arc::new(SleepyClock::starting_at(now)),
                 epoch,
                 crash,
                 gone: Notify::new(),
@@ -132,13 +135,16 @@ impl Play {
         let fences = Some(Fences { leases: ports.clone(), place, own: Nonce(1) });
         let deps = Deps {
             transport: ports.clone(),
-            store: ports.clone(),
-            control: ports.clone(),
+            store: Arc::new(MemoryStore { records: journal, faults: DiskFaults(process.clone()) }),
+            control: Arc::new(People::default()),
             operator: "anna@bastion".into(),
-            outputs: ports.clone(),
+            outputs: Arc::new(MemoryOutputs {
+                disk,
+                faults: Arc::new(DiskFaults(process.clone())),
+            }),
             command: program::command(self.program),
             strategy: None,
-            clock: ports.clone(),
+            clock: process.clock.clone(),
             cluster: ports,
             variables: BTreeMap::new(),
             uploads: quorate_runner::Uploads::default(),
@@ -175,10 +181,10 @@ impl Play {
             assert!(turn < 29, "it isn't done after {turn} processes");
             if let Some(StopCause::NoWayBack { stage, .. }) = view.job.stopping() {
                 let what = Instruction::Set(Setting::YesThrough(stage.clone()));
-                let mut world = self.world.lock().unwrap();
+                let world = self.world.lock().unwrap();
                 let at = world.now;
                 let answer = view.job.answer(Instructed { id: 0, at, by: "anna".into(), what });
-                world.journal.push(Stamped { at, record: Record::Step(answer) });
+                world.journal.lock().unwrap().push(Stamped { at, record: Record::Step(answer) });
             }
             // Together, or one after the other, as a person does it.
             let lost = !view.lost_nodes().is_empty();
@@ -199,7 +205,7 @@ impl Play {
             // Another job comes, is killed, and leaves an action behind.
             let mut chance = Chance(then);
             let node = NodeId(chance.below(NODES as u64) as u32);
-            let out = || JobView::fold(&world.journal).unwrap().job.out_by_job();
+            let out = || JobView::fold(&world.records()).unwrap().job.out_by_job();
             if self.mishaps && chance.one_in(3) && !out().contains_key(&node) {
                 world.occupy(node.index(), chance.below(120_000));
             }
@@ -211,7 +217,7 @@ impl Play {
                     let world = process.world.lock().unwrap();
                     (world.now, world.epoch)
                 };
-                *process.base.lock().unwrap() = (now, Instant::now());
+                process.clock.wake_at(now);
                 let end = timeout(Duration::from_secs(600), driven).await;
                 let ended = end.expect("it goes on").unwrap();
                 // One that fell asleep over the job's end, which is written together with what
@@ -291,8 +297,7 @@ impl Play {
         // Every action whose end was told printed its name once.
         for (node, history) in &histories {
             let key = self.topology.node(*node).address.to_string();
-            let Some((_, printed)) = world.outputs.get(&(key, false)) else { continue };
-            let printed = String::from_utf8(printed.clone()).unwrap();
+            let printed = String::from_utf8(world.outputs.read(&key, Stream::Stdout)).unwrap();
             for call in history.calls.iter().filter(|c| !reboots(&c.request)) {
                 for past in call.tries.iter().filter(|_| call.tries.len() == 1) {
                     // Behind what a lost one had begun to print.
@@ -318,7 +323,7 @@ fn case(plan: fn(u64) -> Vec<plans::Planned>, seed: u64, crashes: &[(usize, Cras
     }));
     if let Err(panic) = played {
         if std::env::var_os("QUORATE_SEED").is_some() {
-            let records = play.world.lock().unwrap_or_else(|e| e.into_inner()).journal.clone();
+            let records = play.world.lock().unwrap_or_else(|e| e.into_inner()).records();
             for (place, record) in records.iter().enumerate().skip(records.len().saturating_sub(90))
             {
                 let text = quorate_journal::encode(record).unwrap();
@@ -332,7 +337,7 @@ fn case(plan: fn(u64) -> Vec<plans::Planned>, seed: u64, crashes: &[(usize, Cras
         );
         std::panic::resume_unwind(panic);
     }
-    play.world.lock().unwrap().journal.len()
+    play.world.lock().unwrap().records().len()
 }
 
 /// `QUORATE_CRASHES`: the one case to see again.

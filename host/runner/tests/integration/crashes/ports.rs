@@ -1,25 +1,23 @@
-//! The ports of one process: it may be gone at any moment, and with it whatever it waited for.
+//! A process, and the ports through which it reaches the simulated machines.
+//!
+//! These differ in kind from the scripted nodes of `fake`, which end each action as a test has set
+//! and answer with nodetool's text. Here an action is a message that may be lost or late, and the
+//! machine keeps its claim across processes: that is what shows whether anything runs twice.
 use super::world::{Claim, Event, Parcel, World};
-use quorate_journal::Stamped;
+use crate::fake::SleepyClock;
 use quorate_ports::{
     Action, ActionEnd, ActionId, ActionWatch, Answer, Boot, BoxFuture, Clock, Cluster,
-    ClusterError, ClusterFault, ClusterMap, CommandLine, Control, Exit, FaultKind, Gauge,
-    GivenReplications, Instructed, JobId, NodeHost, NodeKey, NodeOutput, Nonce, Outputs,
-    OutputsError, OwnState, PastAction, Program, Query, ReadyNode, SchemaTold, Store, StoreError,
-    Stream, Transport, TransportError,
-};
-use quorate_ports::{
-    Fence, Holder, Lease, LeaseAnswer, Leases, RunningAction, SharedPlace, Tenant,
+    ClusterError, ClusterFault, ClusterMap, CommandLine, Exit, FaultKind, Fence, Gauge,
+    GivenReplications, Holder, JobId, Lease, LeaseAnswer, Leases, NodeHost, Nonce, OwnState,
+    PastAction, Program, Query, ReadyNode, RunningAction, SchemaTold, SharedPlace, Stream, Tenant,
+    Transport, TransportError,
 };
 use quorate_ring::{Member, NodeStatus, Topology};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
-use tokio::{
-    sync::Notify,
-    time::{Instant, sleep},
-};
+use tokio::{sync::Notify, time::sleep};
 
 /// How a process is gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,8 +36,7 @@ pub enum Crash {
 pub struct Process {
     pub world: Arc<Mutex<World>>,
     pub topology: Arc<Topology>,
-    /// The world's time when it began, or woke.
-    pub base: Mutex<(u64, Instant)>,
+    pub clock: Arc<SleepyClock>,
     pub epoch: u64,
     /// It is gone at this record of the journal.
     pub crash: Option<(usize, Crash)>,
@@ -48,8 +45,7 @@ pub struct Process {
 
 impl Process {
     fn now(&self) -> u64 {
-        let (base, began) = *self.base.lock().unwrap();
-        base + began.elapsed().as_millis() as u64
+        self.clock.now()
     }
 
     /// The world as it is now.
@@ -141,16 +137,6 @@ fn fault(message: &str) -> TransportError {
 }
 
 pub struct Ports(pub Arc<Process>);
-
-impl Clock for Ports {
-    fn wall(&self) -> u64 {
-        Clock::now(self)
-    }
-
-    fn now(&self) -> u64 {
-        self.0.now()
-    }
-}
 
 struct Waiting<'a> {
     process: &'a Process,
@@ -472,116 +458,5 @@ impl Leases for Ports {
         fence: &'a Fence,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         panic!("{fence:?} is left")
-    }
-}
-
-impl Control for Ports {
-    fn instructions<'a>(
-        &'a self,
-        _: &'a JobId,
-        _: u64,
-    ) -> BoxFuture<'a, Result<Vec<Instructed>, StoreError>> {
-        // Nobody asks for anything.
-        Box::pin(std::future::pending())
-    }
-}
-
-impl Store for Ports {
-    fn append<'a>(
-        &'a self,
-        job: &'a JobId,
-        records: Vec<Stamped>,
-    ) -> BoxFuture<'a, Result<(), StoreError>> {
-        Box::pin(async move {
-            let process = &*self.0;
-            sleep(Duration::from_millis(2)).await;
-            let crash = {
-                let mut world = process.world();
-                if world.epoch != process.epoch {
-                    return Err(StoreError::Deposed(job.clone()));
-                }
-                if world.chance.one_in(100) {
-                    let message = "no space left on device".into();
-                    return Err(StoreError::Unavailable { path: "state.db".into(), message });
-                }
-                let from = world.journal.len();
-                let crash =
-                    process.crash.filter(|(at, _)| (from..from + records.len()).contains(at));
-                let crash = crash.map(|(_, crash)| crash);
-                if crash != Some(Crash::Before) {
-                    world.append(process.epoch, &records);
-                }
-                crash
-            };
-            match crash {
-                None => {}
-                Some(Crash::After) => {
-                    let moment = process.world().chance.below(400);
-                    let process = self.0.clone();
-                    tokio::spawn(async move {
-                        sleep(Duration::from_millis(moment)).await;
-                        process.gone.notify_one();
-                    });
-                }
-                Some(Crash::Sleeps) => process.gone.notify_one(),
-                Some(Crash::Before | Crash::Unacknowledged) => {
-                    process.gone.notify_one();
-                    std::future::pending::<()>().await;
-                }
-            }
-            Ok(())
-        })
-    }
-}
-
-/// The outputs of a node, as they were opened.
-struct Files(Arc<Process>, String, Mutex<[u64; 2]>);
-
-const STREAMS: [Stream; 2] = [Stream::Stdout, Stream::Stderr];
-
-impl Outputs for Ports {
-    fn open(&self, _: &JobId, node: &NodeKey) -> Result<Arc<dyn NodeOutput>, OutputsError> {
-        let mut world = self.0.world();
-        let files = STREAMS.map(|stream| world.output(&node.0, stream).0);
-        Ok(Arc::new(Files(self.0.clone(), node.0.clone(), Mutex::new(files))))
-    }
-}
-
-impl NodeOutput for Files {
-    fn append(&self, stream: Stream, bytes: &[u8]) -> Result<(), OutputsError> {
-        let mut world = self.0.world();
-        if world.chance.one_in(30) {
-            let message = "no space left on device".into();
-            return Err(OutputsError { path: "out".into(), message });
-        }
-        let (file, text) = world.output(&self.1, stream);
-        if *file == self.2.lock().unwrap()[usize::from(stream == Stream::Stderr)] {
-            text.extend_from_slice(bytes);
-        }
-        Ok(())
-    }
-
-    fn status(&self, _: Exit) -> Result<(), OutputsError> {
-        Ok(())
-    }
-
-    fn lengths(&self) -> Result<[u64; 2], OutputsError> {
-        let mut world = self.0.world();
-        Ok(STREAMS.map(|stream| world.output(&self.1, stream).1.len() as u64))
-    }
-
-    fn cut(&self, lengths: [u64; 2]) -> Result<(), OutputsError> {
-        let mut world = self.0.world();
-        for (place, stream) in STREAMS.into_iter().enumerate() {
-            let (file, text) = world.output(&self.1, stream);
-            *file += 1;
-            text.truncate(lengths[place] as usize);
-            self.2.lock().unwrap()[place] = *file;
-        }
-        Ok(())
-    }
-
-    fn sync(&self) -> Result<(), OutputsError> {
-        Ok(())
     }
 }

@@ -1,11 +1,11 @@
 //! A command that restarts its node, some of them by a reboot, and asks for all that a command can
 //! ask for: what, and in which order, follows from the node's key, so that it is known what must
 //! have run.
-use quorate_contract::{Claim, Condition, Impact, Manifest, PlanContext, PlanDocument, Range};
+use crate::fake;
+use quorate_contract::{Claim, Condition, Range};
 use quorate_fixtures::Chance;
 use quorate_ports::{
-    BoxFuture, CallError, CommandError, CommandHost, HostCalls, JobCall, OnLost, Outcome, RunInput,
-    Work, WorkKind,
+    CallError, CommandHost, HostCalls, JobCall, OnLost, Outcome, RunInput, Work, WorkKind,
 };
 use std::sync::Arc;
 
@@ -84,14 +84,7 @@ fn work(words: Vec<String>) -> Work {
         "reboot" => OnLost::Expected,
         _ => OnLost::Fail,
     };
-    Work {
-        kind: WorkKind::Shell(words),
-        stdin: Vec::new(),
-        env: Vec::new(),
-        timeout_ms: None,
-        on_lost,
-        internal: false,
-    }
+    Work { kind: WorkKind::Shell(words), on_lost, ..fake::shell(&[]) }
 }
 
 async fn run(
@@ -125,47 +118,13 @@ async fn run(
     Ok(())
 }
 
-struct Restarts(Program, Manifest);
-
-impl CommandHost for Restarts {
-    fn manifest(&self) -> &Manifest {
-        &self.1
-    }
-
-    fn digest(&self) -> &str {
-        "00"
-    }
-
-    fn plan(&self, _: PlanContext) -> BoxFuture<'_, Result<PlanDocument, CommandError>> {
-        Box::pin(async { Ok(PlanDocument::default()) })
-    }
-
-    fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
-        let program = self.0;
+pub fn command(program: Program) -> Arc<dyn CommandHost> {
+    fake::command(move |input, calls| {
         Box::pin(async move {
             match run(program, input, calls).await {
                 Ok(()) => Outcome::Done(String::new()),
                 Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
             }
         })
-    }
-}
-
-pub fn command(program: Program) -> Arc<dyn CommandHost> {
-    let manifest = Manifest {
-        name: "restarts".into(),
-        version: "1".into(),
-        summary: String::new(),
-        arguments: Vec::new(),
-        strategy: None,
-        cluster_parallel: false,
-        dc_parallel: false,
-        impact: Impact::Down,
-        gates: Vec::new(),
-        programs: Vec::new(),
-        variables: Vec::new(),
-        minimum_host: None,
-        lighter_stages: Vec::new(),
-    };
-    Arc::new(Restarts(program, manifest))
+    })
 }

@@ -1,11 +1,14 @@
 //! The world around the runner, as data: machines and what runs there, what is still on its way to
 //! them, the journal, the outputs. It goes on whoever looks at it: a process that is gone takes
 //! nothing of it along.
+use crate::fake::OutputDisk;
 use quorate_fixtures::Chance;
 use quorate_journal::{Record, Stamped};
-use quorate_ports::Stream;
 use quorate_schedule::Transition;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex},
+};
 
 /// Racks of two nodes each: nodes of different racks share ranges.
 pub const NODES: usize = 6;
@@ -21,12 +24,10 @@ pub struct World {
     /// What will happen, by its moment.
     ahead: BTreeMap<(u64, u64), Event>,
     counted: u64,
-    pub journal: Vec<Stamped>,
+    pub journal: Arc<Mutex<Vec<Stamped>>>,
     /// Who may append to it.
     pub epoch: u64,
-    /// By node and whether it is standard error. The number changes where another file takes the
-    /// place of the one before.
-    pub outputs: BTreeMap<(String, bool), (u64, Vec<u8>)>,
+    pub outputs: Arc<OutputDisk>,
     /// Since when each node's command may touch it.
     permits: BTreeMap<usize, Permit>,
     /// The nodes that the newest round of the present process showed as down.
@@ -128,9 +129,9 @@ impl World {
             machines: (0..NODES).map(machine).collect(),
             ahead: BTreeMap::new(),
             counted: 0,
-            journal: vec![first],
+            journal: Arc::new(Mutex::new(vec![first])),
             epoch: 0,
-            outputs: BTreeMap::new(),
+            outputs: Arc::default(),
             permits: BTreeMap::new(),
             shown_down: BTreeSet::new(),
             broken: Vec::new(),
@@ -258,7 +259,7 @@ impl World {
 
     fn is_intended(&self, id: &str) -> bool {
         let intends = |record: &Stamped| matches!(&record.record, Record::Intended { action, .. } if action.to_string() == id);
-        self.journal.iter().rev().any(intends)
+        self.journal.lock().unwrap().iter().rev().any(intends)
     }
 
     /// What a program does to the node's Cassandra.
@@ -329,8 +330,8 @@ impl World {
         }
     }
 
-    /// Appends records: from then on what follows from them may happen.
-    pub fn append(&mut self, epoch: u64, records: &[Stamped]) {
+    /// Notes appended records: from then on what follows from them may happen.
+    pub fn appended(&mut self, epoch: u64, records: &[Stamped]) {
         for Stamped { record, .. } in records {
             if let Record::Step(Transition::Looked { down, .. }) = record {
                 self.shown_down = down.iter().map(|node| node.index()).collect();
@@ -351,10 +352,10 @@ impl World {
                 }
             }
         }
-        self.journal.extend_from_slice(records);
     }
 
-    pub fn output(&mut self, node: &str, stream: Stream) -> &mut (u64, Vec<u8>) {
-        self.outputs.entry((node.to_owned(), stream == Stream::Stderr)).or_default()
+    /// Returns a copy of the journal.
+    pub fn records(&self) -> Vec<Stamped> {
+        self.journal.lock().unwrap().clone()
     }
 }

@@ -1,0 +1,143 @@
+//! Scripted nodes: their state, the faults that a test sets, and the text of their nodetool.
+use super::tale::Tale;
+use quorate_fixtures::Cluster as Made;
+use quorate_ports::{Action, ActionEnd, NodeHost, Stream, TransportError};
+use quorate_ring::{Address, HostId, Topology};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    fmt::Write,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+use tokio::time::Instant;
+
+/// Every pair of these nodes shares a range. The nodes are 10.0.0.1, 10.0.0.2, …, with 4 tokens
+/// each.
+pub fn topology(nodes: u8) -> Topology {
+    let mut cluster = Made::new(&format!("dc1 r1 {nodes}")).vnodes(4).keyspace("shop", "dc1=3");
+    // As the sample of `describecluster` has it.
+    cluster.schema_version = "4631f8b1-ca56-39c7-8dd5-52ba2e8b8a76".into();
+    for (n, node) in (1..).zip(&mut cluster.nodes) {
+        node.host_id = Some(HostId::new(host_id(n)));
+        node.address = Address([10, 0, 0, n].into());
+    }
+    cluster.topology()
+}
+
+fn host_id(n: u8) -> String {
+    format!("00000000-0000-0000-0000-0000000000{n:02x}")
+}
+
+/// How long a node's answer to a command takes: before it looks at the cluster, and from then on.
+pub type Pace = Box<dyn Fn(u8, &str) -> [Duration; 2] + Send + Sync>;
+
+/// What nodetool says on standard error in the place of a node's answer to a command.
+pub type Failure = Box<dyn Fn(u8, &str) -> Option<&'static str> + Send + Sync>;
+
+/// A node that is stopped and started: how long after its start nodetool answers, it serves, and
+/// the others show it up.
+#[derive(Clone, Copy)]
+pub struct Boot {
+    pub answers: Duration,
+    pub serves: Duration,
+    pub up: Duration,
+}
+
+/// Which boot a node is in so long after its last action ended; none: nobody gets in.
+pub type Machine = Box<dyn Fn(Duration) -> Option<&'static str> + Send + Sync>;
+
+#[derive(Default)]
+pub struct Cluster {
+    pub nodes: u8,
+    /// 100 ms before a round, where absent.
+    pub pace: Mutex<Option<Pace>>,
+    /// What `stop` and `start` among the actions do; nothing where absent.
+    pub boot: Option<Boot>,
+    /// Nodes that were stopped: when each was started again, if it was, and how often that was.
+    pub stopped: Mutex<BTreeMap<u8, (Option<Instant>, u64)>>,
+    /// Not `UN` for anyone.
+    pub down: Mutex<BTreeSet<u8>>,
+    /// nodetool of these fails.
+    pub mute: Mutex<BTreeSet<u8>>,
+    /// These start: they answer, and don't serve yet.
+    pub starting: Mutex<BTreeSet<u8>>,
+    /// Nobody is at these hosts any more: to be told so takes as long as SSH waits for a
+    /// connection, twice.
+    pub deserted: Mutex<BTreeSet<String>>,
+    /// Single commands of nodetool that fail.
+    pub fails: Mutex<Option<Failure>>,
+    pub tale: Arc<Tale>,
+    /// How long an action takes and what it prints.
+    pub takes: Duration,
+    /// Its connection breaks when it has begun.
+    pub breaks: bool,
+    pub prints: Vec<(Stream, Vec<u8>)>,
+    pub ends: Mutex<Option<Result<ActionEnd, TransportError>>>,
+    /// How the next actions end, before `ends` counts.
+    pub queued: Mutex<VecDeque<Result<ActionEnd, TransportError>>>,
+    /// The actions that came.
+    pub acted: Mutex<Vec<Action>>,
+    /// How long a shell takes to open.
+    pub way: Duration,
+    /// These let nobody in.
+    pub locked: BTreeSet<u8>,
+    /// No shell opens.
+    pub shut: bool,
+    /// Always in the same boot, where absent.
+    pub machine: Option<Machine>,
+    /// When the last action ended.
+    pub acted_at: Mutex<Option<Instant>>,
+    /// What still runs can't be ended.
+    pub unendable: bool,
+}
+
+impl Cluster {
+    pub(super) fn number(target: &NodeHost) -> u8 {
+        target.key.0.rsplit('.').next().unwrap().parse().unwrap()
+    }
+
+    pub(super) fn status(&self) -> String {
+        let mut text = String::from(
+            "Datacenter: dc1\n===============\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving\n\
+             --  Address    Load        Tokens  Owns  Host ID                               Rack\n",
+        );
+        for n in 1..=self.nodes {
+            let up = self.boot.is_none_or(|boot| self.has(n, boot.up));
+            let state = if !up || self.down.lock().unwrap().contains(&n) { "DN" } else { "UN" };
+            writeln!(text, "{state}  10.0.0.{n}  91.42 KiB   4       ?     {}  r1", host_id(n))
+                .unwrap();
+        }
+        text.push('\n');
+        text
+    }
+
+    pub(super) fn describecluster(&self) -> String {
+        let nodes: Vec<String> = (1..=self.nodes).map(|n| format!("10.0.0.{n}")).collect();
+        include_str!("../../../../../tests/cassandra/samples/5.0.4/normal/describecluster.txt")
+            .replace("127.0.0.1, 127.0.0.2, 127.0.0.3", &nodes.join(", "))
+            .replace("127.0.0.1:7000, 127.0.0.2:7000, 127.0.0.3:7000", &nodes.join(", "))
+    }
+
+    pub(super) fn info(&self, n: u8) -> String {
+        let starts = self.stopped.lock().unwrap().get(&n).map_or(0, |(_, starts)| *starts);
+        let starts_still = self.starting.lock().unwrap().contains(&n);
+        let serves = !starts_still && self.boot.is_none_or(|boot| self.has(n, boot.serves));
+        include_str!("../../../../../tests/cassandra/samples/5.0.4/normal/info.txt")
+            .replace("b32e66dd-00e9-4b4d-833d-d29c4a2ecb8e", &host_id(n))
+            .replace(": 1795308475", &format!(": {}", 1_795_308_475 + starts))
+            .replace("Transport active: true", &format!("Transport active: {serves}"))
+    }
+
+    /// Whether so long has passed since a stopped node was started.
+    fn has(&self, n: u8, after: Duration) -> bool {
+        match self.stopped.lock().unwrap().get(&n) {
+            None => true,
+            Some((started, _)) => started.is_some_and(|at| at.elapsed() >= after),
+        }
+    }
+
+    pub(super) fn answers(&self, n: u8) -> bool {
+        let boots = self.boot.is_none_or(|boot| self.has(n, boot.answers));
+        boots && !self.mute.lock().unwrap().contains(&n)
+    }
+}

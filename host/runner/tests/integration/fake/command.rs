@@ -1,0 +1,76 @@
+//! The port `CommandHost`: a command that is a closure.
+use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument};
+use quorate_ports::{
+    BoxFuture, CommandError, CommandHost, HostCalls, OnLost, Outcome, RunInput, Work, WorkKind,
+};
+use std::sync::Arc;
+
+type Run = dyn Fn(RunInput, Arc<dyn HostCalls>) -> BoxFuture<'static, Outcome> + Send + Sync;
+
+pub struct FakeCommand {
+    manifest: Manifest,
+    run: Box<Run>,
+}
+
+impl CommandHost for FakeCommand {
+    fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    fn digest(&self) -> &str {
+        "00"
+    }
+
+    fn plan(&self, _: PlanContext) -> BoxFuture<'_, Result<PlanDocument, CommandError>> {
+        Box::pin(async { Ok(PlanDocument::default()) })
+    }
+
+    fn run(&self, input: RunInput, effects: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
+        (self.run)(input, effects)
+    }
+}
+
+pub fn command(
+    run: impl Fn(RunInput, Arc<dyn HostCalls>) -> BoxFuture<'static, Outcome> + Send + Sync + 'static,
+) -> Arc<dyn CommandHost> {
+    let manifest = Manifest {
+        name: "fake".into(),
+        version: "1".into(),
+        summary: String::new(),
+        arguments: Vec::new(),
+        strategy: None,
+        cluster_parallel: false,
+        dc_parallel: false,
+        impact: Impact::Down,
+        gates: Vec::new(),
+        programs: Vec::new(),
+        variables: Vec::new(),
+        minimum_host: None,
+        lighter_stages: Vec::new(),
+    };
+    Arc::new(FakeCommand { manifest, run: Box::new(run) })
+}
+
+/// Work that is these words, run by a shell.
+pub fn shell(words: &[&str]) -> Work {
+    Work {
+        kind: WorkKind::Shell(words.iter().map(|word| (*word).to_owned()).collect()),
+        stdin: Vec::new(),
+        env: Vec::new(),
+        timeout_ms: None,
+        on_lost: OnLost::Fail,
+        internal: false,
+    }
+}
+
+/// A command that runs `true` once and reports how that ended.
+pub fn once() -> Arc<dyn CommandHost> {
+    command(|_, effects| {
+        Box::pin(async move {
+            match effects.act(shell(&["true"])).await {
+                Ok(outcome) => Outcome::Done(outcome.exit.to_string()),
+                Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
+            }
+        })
+    })
+}

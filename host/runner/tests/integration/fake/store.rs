@@ -1,0 +1,100 @@
+//! The port `Store`: a journal in memory, with hooks for faults.
+use super::tale::Tale;
+use quorate_journal::Stamped;
+use quorate_ports::{BoxFuture, JobId, Store, StoreError};
+use std::{
+    future::ready,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+/// One append to the journal.
+pub struct Append<'a> {
+    pub job: &'a JobId,
+    /// The index in the journal of the first record.
+    pub index: usize,
+    pub records: &'a [Stamped],
+}
+
+/// Hooks around each append. One whose future never completes models a process that died there.
+pub trait StoreFaults: Send + Sync {
+    /// The time that passes before an append takes effect.
+    const LATENCY: Duration = Duration::ZERO;
+
+    /// Runs before the records are stored. An error refuses them.
+    fn before(&self, append: &Append<'_>) -> impl Future<Output = Result<(), StoreError>> + Send;
+
+    /// Runs after the records are stored, and before the writer learns of that.
+    fn after(&self, _: &Append<'_>) -> impl Future<Output = ()> + Send {
+        ready(())
+    }
+}
+
+#[derive(Default)]
+pub struct MemoryStore<F> {
+    /// The journal, which the stores of several processes may share.
+    pub records: Arc<Mutex<Vec<Stamped>>>,
+    pub faults: F,
+}
+
+impl<F: StoreFaults> Store for MemoryStore<F> {
+    fn append<'a>(
+        &'a self,
+        job: &'a JobId,
+        records: Vec<Stamped>,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            if !F::LATENCY.is_zero() {
+                tokio::time::sleep(F::LATENCY).await;
+            }
+            let index = self.records.lock().unwrap().len();
+            let append = Append { job, index, records: &records };
+            self.faults.before(&append).await?;
+            self.records.lock().unwrap().extend_from_slice(&records);
+            self.faults.after(&append).await;
+            Ok(())
+        })
+    }
+}
+
+/// Faults that a test switches on and off. Accepted records are logged.
+pub struct ScriptedStoreFaults {
+    tale: Arc<Tale>,
+    /// Appends fail once the journal has this many records.
+    appends_until_full: usize,
+    /// Appends of a record with this text fail, for a reason that passes.
+    pub busy: Mutex<Option<&'static str>>,
+    /// Appends of a record with this text fail, since another process has the job now.
+    pub deposed: Mutex<Option<&'static str>>,
+}
+
+impl ScriptedStoreFaults {
+    pub fn new(tale: Arc<Tale>, appends_until_full: usize) -> Self {
+        Self { tale, appends_until_full, busy: Mutex::default(), deposed: Mutex::default() }
+    }
+}
+
+impl StoreFaults for ScriptedStoreFaults {
+    async fn before(&self, append: &Append<'_>) -> Result<(), StoreError> {
+        let lines: Vec<_> =
+            append.records.iter().map(|r| quorate_journal::encode(r).unwrap()).collect();
+        let fails = |on: &Mutex<Option<&str>>| {
+            on.lock().unwrap().is_some_and(|text| lines.iter().any(|line| line.contains(text)))
+        };
+        if fails(&self.deposed) {
+            return Err(StoreError::Deposed(append.job.clone()));
+        }
+        if fails(&self.busy) {
+            let message = "database is locked".into();
+            return Err(StoreError::Unavailable { path: "state.db".into(), message });
+        }
+        if append.index >= self.appends_until_full {
+            let message = "no space left on device".into();
+            return Err(StoreError::Storage { path: "state.db".into(), message });
+        }
+        for line in &lines {
+            self.tale.tell(format!("record {}", line.split_once("\"record\":").unwrap().1));
+        }
+        Ok(())
+    }
+}
