@@ -2,7 +2,6 @@
 from mutations import Mutation
 
 ACTIONS = "host/runner/src/host_calls/actions.rs"
-CALLS = "host/runner/src/host_calls.rs"
 WAY = "host/runner/src/host_calls/way.rs"
 REPLAY = "host/runner/src/replay.rs"
 RUNS = "host/runner/src/drive/runs.rs"
