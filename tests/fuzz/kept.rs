@@ -1,5 +1,5 @@
-//! What is kept for the fuzzer, through every target, without it: an ordinary test, which takes
-//! seconds. What once told something is told again.
+//! Runs the stored corpus through every fuzz target as an ordinary test, without libFuzzer. It
+//! takes seconds and repeats the inputs that were once interesting.
 use std::{
     fs, panic,
     path::{Path, PathBuf},
@@ -10,14 +10,14 @@ mod outside;
 #[path = "src/targets.rs"]
 mod targets;
 
-/// Fewer files than this are no corpus.
-const FEWEST: usize = 6;
+/// Minimum number of files in a corpus.
+const MIN_CORPUS_FILES: usize = 6;
 
 #[test]
-fn what_nodes_print_makes_no_parser_panic() {
+fn node_output_never_panics_a_parser() {
     for (name, target) in targets::ALL {
         run(name, |bytes| {
-            // Whoever asks a node refuses bytes that are no text before a parser sees them.
+            // The adapters reject bytes that are not text before a parser sees them.
             if let Ok(text) = str::from_utf8(bytes) {
                 target(text);
             }
@@ -26,7 +26,7 @@ fn what_nodes_print_makes_no_parser_panic() {
 }
 
 #[test]
-fn files_of_the_operator_and_attachments_make_no_parser_panic() {
+fn operator_files_and_frames_never_panic_a_parser() {
     for (name, target) in outside::ALL {
         run(name, target);
     }
@@ -37,7 +37,7 @@ fn run(name: &str, target: impl Fn(&[u8]) + panic::RefUnwindSafe) {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut files = Vec::new();
     collect(&tests.join("fuzz/corpus").join(name), &mut files);
-    assert!(files.len() >= FEWEST, "{name} has a corpus of {} files", files.len());
+    assert!(files.len() >= MIN_CORPUS_FILES, "{name} has a corpus of {} files", files.len());
     let seeds = tests.join("fuzz/seeds").join(name);
     // What has samples needs no seeds.
     if seeds.exists() {

@@ -1,5 +1,5 @@
-//! Who may depend on whom.
-use crate::workspace::Graph;
+//! Checks which crates may depend on which.
+use crate::workspace::DependencyGraph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
@@ -14,11 +14,11 @@ const RULES: [(&str, &[&str]); 28] = [
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),
     ("cql", &["ports", "ring", "tls"]),
-    ("wasm", EDGE),
+    ("wasm", ADAPTER_DEPENDENCIES),
     // An OpenSSH client, and nothing of what runs at its other end.
     ("ssh", &["ports"]),
     ("actions", &["ports", "ssh"]),
-    ("store", EDGE),
+    ("store", ADAPTER_DEPENDENCIES),
     ("notify", &["ports", "spec", "tls"]),
     ("catalog", &["bundled", "contract", "ports", "ssh"]),
     // Bytes by their digests: it knows neither plugins nor clusters.
@@ -30,8 +30,7 @@ const RULES: [(&str, &[&str]); 28] = [
     ("bundled", &[]),
     ("templates", &[]),
     ("xtask", &[]),
-    // From a specification to jobs. It opens the edges itself: whoever starts it would else write
-    // the same.
+    // Turns a spec into jobs. It opens the adapters itself, or every caller would repeat that code.
     (
         "engine",
         &[
@@ -59,18 +58,18 @@ const RULES: [(&str, &[&str]); 28] = [
         ],
     ),
     ("tests", &[]),
-    // Shares nothing with what it is held against.
+    // Shares no code with what it checks.
     ("oracle", &[]),
     ("fixtures", &["contract", "journal", "oracle", "ring", "schedule"]),
 ];
 
-/// An edge: the ports and the words that they use.
-const EDGE: &[&str] = &["contract", "journal", "ports", "ring", "schedule"];
+/// The dependencies of an adapter: the ports and the types that they use.
+const ADAPTER_DEPENDENCIES: &[&str] = &["contract", "journal", "ports", "ring", "schedule"];
 
 #[test]
-fn crates_depend_on_each_other_only_as_the_architecture_says() {
-    let graph = Graph::load();
-    for package in graph.ours() {
+fn crate_dependencies_follow_the_rules() {
+    let graph = DependencyGraph::load();
+    for package in graph.members() {
         let name = package.name.strip_prefix("quorate-").expect("our packages are named quorate-*");
         let rule = RULES.iter().find(|(known, _)| *known == name);
         let (_, allowed) = rule.unwrap_or_else(|| {
@@ -88,9 +87,9 @@ fn crates_depend_on_each_other_only_as_the_architecture_says() {
 }
 
 #[test]
-fn the_rules_name_only_crates_that_exist_and_make_no_circle() {
-    let graph = Graph::load();
-    let names: BTreeSet<&str> = graph.ours().map(|package| package.name.as_str()).collect();
+fn rules_are_acyclic_and_name_real_crates() {
+    let graph = DependencyGraph::load();
+    let names: BTreeSet<&str> = graph.members().map(|package| package.name.as_str()).collect();
     let mut placed: BTreeSet<&str> = BTreeSet::new();
     while placed.len() < RULES.len() {
         let ready = RULES.iter().find(|(name, allowed)| {
@@ -103,10 +102,10 @@ fn the_rules_name_only_crates_that_exist_and_make_no_circle() {
 }
 
 #[test]
-fn a_runner_links_no_edge() {
-    let graph = Graph::load();
+fn runner_links_no_adapter() {
+    let graph = DependencyGraph::load();
     for name in ["quorate-runner", "quorate-ports", "quorate-views"] {
-        let linked = graph.linked(graph.our(name));
+        let linked = graph.linked(graph.member(name));
         for heavy in ["wasmtime", "russh", "rusqlite", "libsqlite3-sys"] {
             assert!(!linked.contains(heavy), "{name} links {heavy}");
         }
@@ -114,13 +113,13 @@ fn a_runner_links_no_edge() {
 }
 
 #[test]
-fn an_engine_knows_no_command_line_and_no_terminal_and_it_alone_knows_the_runner() {
-    let graph = Graph::load();
-    let linked = graph.linked(graph.our("quorate-engine"));
+fn engine_is_headless_and_alone_uses_runner() {
+    let graph = DependencyGraph::load();
+    let linked = graph.linked(graph.member("quorate-engine"));
     for other in ["clap", "clap_builder", "crossterm", "signal-hook", "hyper"] {
         assert!(!linked.contains(other), "quorate-engine links {other}");
     }
-    for package in graph.ours().filter(|package| package.name != "quorate-engine") {
+    for package in graph.members().filter(|package| package.name != "quorate-engine") {
         assert!(
             !graph.direct(package).contains("quorate-runner"),
             "{} names the runner: the engine gives what is needed of it",

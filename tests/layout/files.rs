@@ -1,12 +1,12 @@
-//! What stands in files, and how long they are.
-use crate::workspace::{Graph, root};
+//! Checks the contents and the length of files.
+use crate::workspace::{DependencyGraph, root};
 use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt, path::PathBuf, process::Command};
 
 /// Lines of a source file without its tests.
 const MAX_LINES: usize = 600;
 
 /// Every file of the repository that isn't ignored, committed yet or not; relative to the root.
-pub(crate) fn tracked() -> Vec<PathBuf> {
+pub(crate) fn tracked_files() -> Vec<PathBuf> {
     let answer = Command::new("git")
         .args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"])
         .current_dir(root())
@@ -28,8 +28,8 @@ pub(crate) fn tracked() -> Vec<PathBuf> {
 }
 
 #[test]
-fn every_crate_has_the_lints_of_the_workspace() {
-    for package in Graph::load().ours() {
+fn every_crate_uses_workspace_lints() {
+    for package in DependencyGraph::load().members() {
         let manifest = fs::read_to_string(&package.manifest).unwrap();
         let mut lines = manifest.lines().map(str::trim);
         let has_lints = lines.any(|line| line == "[lints]")
@@ -74,8 +74,8 @@ fn machine_paths_are_recognised() {
 }
 
 #[test]
-fn no_file_names_a_path_of_somebodys_machine() {
-    for path in tracked() {
+fn no_file_has_machine_specific_paths() {
+    for path in tracked_files() {
         let bytes = fs::read(root().join(&path)).unwrap();
         if let Some(found) = machine_path(&String::from_utf8_lossy(&bytes)) {
             panic!("{} names {found}, which exists on one machine only", path.display());
@@ -95,7 +95,7 @@ fn lines_without_tests(text: &str) -> usize {
 }
 
 #[test]
-fn tests_at_the_end_of_a_file_are_not_counted() {
+fn trailing_test_module_is_not_counted() {
     assert_eq!(lines_without_tests("a\nb\n#[cfg(test)]\nmod tests {\n}\n"), 2);
     assert_eq!(lines_without_tests("a\n#[cfg(test)]\n#[allow(x)]\nmod tests {\n}\n"), 1);
     assert_eq!(lines_without_tests("a\n#[cfg(test)]\nmod tests;\nb\n"), 4);
@@ -104,7 +104,7 @@ fn tests_at_the_end_of_a_file_are_not_counted() {
 
 #[test]
 fn source_files_stay_short() {
-    for path in tracked() {
+    for path in tracked_files() {
         let is_source = path.extension() == Some(OsStr::new("rs"))
             && path.components().any(|part| part.as_os_str() == "src");
         let stem = path.file_stem().and_then(OsStr::to_str).unwrap_or_default();

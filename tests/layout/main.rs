@@ -1,15 +1,15 @@
-//! The layout of the repository, held by tests: who may depend on whom, what a pure crate may
-//! reach, how long a file may get, and what must not stand in one.
+//! Tests for the layout of the repository: dependencies between crates, what a pure crate may use,
+//! the length of files, and what files must not contain.
 //!
-//! The rules are those of docs/ARCHITECTURE.md. A test that fails here says which rule
-//! and what to do about it; a rule that no longer fits is changed here, in the open.
+//! The rules are those of docs/ARCHITECTURE.md. A failing test names the rule and the fix. Change a
+//! rule here, openly, if it no longer fits.
 #![allow(clippy::unwrap_used)]
 
-mod circles;
-mod closed;
 mod dependencies;
-mod faults;
+mod documented_tests;
+mod exhaustive_matches;
 mod files;
+mod import_cycles;
 mod prose;
 mod pure;
 mod sources;

@@ -1,20 +1,20 @@
-//! What people read: how wide its lines may be, how long the README, and that the files exist which
-//! it names.
-use crate::{files::tracked, workspace::root};
+//! Checks comments and docs: the width of lines, the length of the README, and that the files they
+//! name exist.
+use crate::{files::tracked_files, workspace::root};
 use std::{fs, path::Path};
 
 /// Columns of a line that is all comment.
-const COMMENT: usize = 100;
+const MAX_COMMENT_COLUMNS: usize = 100;
 
 /// Columns of a line of prose.
-const PROSE: usize = 120;
+const MAX_PROSE_COLUMNS: usize = 120;
 
 /// Lines of the README.
-const README: usize = 60;
+const MAX_README_LINES: usize = 60;
 
 /// What a line of comment begins with, by the file's extension; none of them is a shell script
 /// without one, or a list of what to ignore.
-fn comment(path: &Path) -> Option<&'static str> {
+fn comment_prefix(path: &Path) -> Option<&'static str> {
     match path.extension()?.to_str()? {
         "rs" | "wit" => Some("//"),
         "sh" | "py" | "toml" => Some("#"),
@@ -23,7 +23,7 @@ fn comment(path: &Path) -> Option<&'static str> {
 }
 
 /// The numbers and widths of lines that are too wide, but for those of examples.
-fn too_wide(text: &str, most: usize, is_read: impl Fn(&str) -> bool) -> Vec<(usize, usize)> {
+fn too_wide(text: &str, max_columns: usize, is_read: impl Fn(&str) -> bool) -> Vec<(usize, usize)> {
     let mut example = false;
     let mut wide = Vec::new();
     for (i, line) in text.lines().enumerate() {
@@ -31,7 +31,7 @@ fn too_wide(text: &str, most: usize, is_read: impl Fn(&str) -> bool) -> Vec<(usi
             example = !example;
         }
         let width = line.chars().count();
-        if width > most && !example && is_read(line) {
+        if width > max_columns && !example && is_read(line) {
             wide.push((i + 1, width));
         }
     }
@@ -40,14 +40,14 @@ fn too_wide(text: &str, most: usize, is_read: impl Fn(&str) -> bool) -> Vec<(usi
 
 /// A line of a script's head can't be cut.
 fn wide_comments(text: &str, begin: &str) -> Vec<(usize, usize)> {
-    too_wide(text, COMMENT, |line| {
+    too_wide(text, MAX_COMMENT_COLUMNS, |line| {
         line.trim_start().starts_with(begin) && !line.starts_with("# C* ")
     })
 }
 
 /// A table has lines as wide as they are, and a word can't be cut.
 fn wide_prose(text: &str) -> Vec<(usize, usize)> {
-    too_wide(text, PROSE, |line| !line.starts_with('|') && line.trim().contains(' '))
+    too_wide(text, MAX_PROSE_COLUMNS, |line| !line.starts_with('|') && line.trim().contains(' '))
 }
 
 #[test]
@@ -59,10 +59,10 @@ fn tables_and_examples_may_be_wide() {
 }
 
 #[test]
-fn comments_and_prose_are_narrow_enough_to_be_read() {
+fn comments_and_prose_fit_column_limits() {
     let mut wide = Vec::new();
-    for path in tracked() {
-        let lines = match comment(&path) {
+    for path in tracked_files() {
+        let lines = match comment_prefix(&path) {
             Some(begin) => {
                 let text = fs::read_to_string(root().join(&path)).unwrap();
                 wide_comments(&text, begin)
@@ -77,17 +77,17 @@ fn comments_and_prose_are_narrow_enough_to_be_read() {
     }
     assert!(
         wide.is_empty(),
-        "a comment has {COMMENT} columns at most, prose {PROSE}:\n{}",
+        "a comment has {MAX_COMMENT_COLUMNS} columns at most, prose {MAX_PROSE_COLUMNS}:\n{}",
         wide.join("\n")
     );
 }
 
 #[test]
-fn the_readme_is_read_in_a_minute() {
+fn readme_fits_line_limit() {
     let lines = fs::read_to_string(root().join("README.md")).unwrap().lines().count();
     assert!(
-        lines <= README,
-        "README.md has {lines} lines, {README} are the limit: what can go to docs/?"
+        lines <= MAX_README_LINES,
+        "README.md has {lines} lines, {MAX_README_LINES} are the limit: what can go to docs/?"
     );
 }
 

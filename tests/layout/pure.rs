@@ -1,5 +1,5 @@
-//! Pure crates: every decision is in one, and none does input, output or asks a clock.
-use crate::workspace::{Graph, root};
+//! Checks that the pure crates, which hold every decision, do no I/O and read no clock.
+use crate::workspace::{DependencyGraph, root};
 use std::fs;
 
 const PURE: [&str; 7] = [
@@ -33,10 +33,10 @@ const DATA_ONLY: [&str; 13] = [
 ];
 
 #[test]
-fn pure_crates_link_nothing_that_does_input_or_output() {
-    let graph = Graph::load();
+fn pure_crates_link_no_io() {
+    let graph = DependencyGraph::load();
     for name in PURE {
-        for linked in graph.linked(graph.our(name)) {
+        for linked in graph.linked(graph.member(name)) {
             assert!(
                 DATA_ONLY.contains(&linked),
                 "{name} links {linked}, which is not among the crates known to be data only"
@@ -46,15 +46,15 @@ fn pure_crates_link_nothing_that_does_input_or_output() {
 }
 
 #[test]
-fn pure_crates_are_without_std_or_ban_what_it_offers() {
-    let graph = Graph::load();
+fn pure_crates_are_no_std_or_ban_io() {
+    let graph = DependencyGraph::load();
     let ban = fs::read_to_string(root().join("host/core/journal/clippy.toml")).unwrap();
     for needed in ["std::fs::File", "std::env::var", "std::net::TcpStream", "std::process::Command"]
     {
         assert!(ban.contains(&format!("\"{needed}\"")), "the ban lacks {needed}");
     }
     for name in PURE {
-        let folder = graph.our(name).manifest.parent().unwrap().to_path_buf();
+        let folder = graph.member(name).manifest.parent().unwrap().to_path_buf();
         let lib = fs::read_to_string(folder.join("src/lib.rs")).unwrap();
         if lib.lines().any(|line| line == "#![no_std]") {
             continue;

@@ -1,5 +1,5 @@
-//! Our sources as syntax trees, without their tests.
-use crate::workspace::{Graph, root};
+//! Parses our sources into syntax trees, without their tests.
+use crate::workspace::{DependencyGraph, root};
 use std::{
     collections::BTreeMap,
     fs,
@@ -8,25 +8,25 @@ use std::{
 use syn::{Attribute, Item};
 
 /// A module: the names from its crate's root to it.
-pub(crate) type Module = Vec<String>;
+pub(crate) type ModulePath = Vec<String>;
 
 /// One crate's modules that have a file of their own.
-pub(crate) struct Crate {
-    pub(crate) files: BTreeMap<Module, Source>,
+pub(crate) struct CrateSources {
+    pub(crate) files: BTreeMap<ModulePath, SourceFile>,
 }
 
 /// One file.
-pub(crate) struct Source {
+pub(crate) struct SourceFile {
     /// Relative to the root of the repository.
     pub(crate) path: PathBuf,
     pub(crate) syntax: syn::File,
 }
 
-impl Crate {
+impl CrateSources {
     /// Every library and program of ours below `host/`, and the contract.
     pub(crate) fn all() -> Vec<Self> {
-        let graph = Graph::load();
-        let folders = graph.ours().map(|package| package.manifest.parent().unwrap().join("src"));
+        let graph = DependencyGraph::load();
+        let folders = graph.members().map(|package| package.manifest.parent().unwrap().join("src"));
         let crates: Vec<Self> =
             folders.filter(|src| src.is_dir()).map(|src| Self::read(&src)).collect();
         assert!(crates.len() > 10, "these can't be all crates");
@@ -44,7 +44,12 @@ impl Crate {
     }
 
     /// Adds a file and those of its modules.
-    fn add(files: &mut BTreeMap<Module, Source>, module: Module, path: &Path, folder: &Path) {
+    fn add(
+        files: &mut BTreeMap<ModulePath, SourceFile>,
+        module: ModulePath,
+        path: &Path,
+        folder: &Path,
+    ) {
         let mut syntax = syn::parse_file(&fs::read_to_string(path).unwrap()).unwrap();
         syntax.items.retain(|item| !is_test(item));
         for item in &syntax.items {
@@ -60,7 +65,7 @@ impl Crate {
             Self::add(files, inner, &own, &folder.join(&name));
         }
         let path = path.strip_prefix(root()).unwrap().to_path_buf();
-        files.insert(module, Source { path, syntax });
+        files.insert(module, SourceFile { path, syntax });
     }
 }
 

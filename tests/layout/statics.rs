@@ -1,13 +1,13 @@
-//! What one process has once, and two sessions of an engine would share unseen.
-use crate::sources::Crate;
+//! Checks that the engine has no process-wide state, which two sessions would share unnoticed.
+use crate::sources::CrateSources;
 use syn::{ItemStatic, Macro, visit::Visit};
 
 #[derive(Default)]
-struct Statics {
+struct StaticFinder {
     found: Vec<String>,
 }
 
-impl<'a> Visit<'a> for Statics {
+impl<'a> Visit<'a> for StaticFinder {
     fn visit_item_static(&mut self, node: &'a ItemStatic) {
         self.found.push(node.ident.to_string());
     }
@@ -20,13 +20,13 @@ impl<'a> Visit<'a> for Statics {
 }
 
 #[test]
-fn an_engine_keeps_nothing_for_the_whole_process() {
-    let crates = Crate::all();
+fn engine_has_no_statics() {
+    let crates = CrateSources::all();
     let files = crates.iter().flat_map(|krate| krate.files.values());
     let engine: Vec<_> = files.filter(|file| file.path.starts_with("host/engine")).collect();
     assert!(engine.len() > 20, "these can't be all files of the engine");
     for file in engine {
-        let mut statics = Statics::default();
+        let mut statics = StaticFinder::default();
         statics.visit_file(&file.syntax);
         assert_eq!(statics.found, [""; 0], "{}: keep it in a session", file.path.display());
     }

@@ -1,4 +1,4 @@
-//! The workspace as cargo sees it.
+//! The workspace's dependency graph, read from `cargo metadata`.
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,9 +12,9 @@ pub(crate) fn root() -> PathBuf {
 }
 
 /// Every package of the dependency graph, ours and others'.
-pub(crate) struct Graph {
+pub(crate) struct DependencyGraph {
     packages: BTreeMap<String, Package>,
-    ours: BTreeSet<String>,
+    members: BTreeSet<String>,
 }
 
 /// One package.
@@ -23,10 +23,10 @@ pub(crate) struct Package {
     pub(crate) manifest: PathBuf,
     pub(crate) is_proc_macro: bool,
     /// Package ids of what it is built with: normal and build dependencies.
-    needs: Vec<Need>,
+    dependencies: Vec<Dependency>,
 }
 
-struct Need {
+struct Dependency {
     id: String,
     is_build: bool,
 }
@@ -39,7 +39,7 @@ fn host_platform() -> String {
     text.lines().find_map(|line| line.strip_prefix("host: ")).unwrap().to_owned()
 }
 
-impl Graph {
+impl DependencyGraph {
     /// Asks cargo. Dev-dependencies are left out: tests may use what they like.
     pub(crate) fn load() -> Self {
         let cargo = std::env::var_os("CARGO").unwrap_or("cargo".into());
@@ -69,7 +69,7 @@ impl Graph {
                 name: text(&package["name"]),
                 manifest: text(&package["manifest_path"]).into(),
                 is_proc_macro,
-                needs: Vec::new(),
+                dependencies: Vec::new(),
             };
             packages.insert(text(&package["id"]), read);
         }
@@ -80,28 +80,28 @@ impl Graph {
                 let is_normal = kinds.iter().any(|kind| kind["kind"].is_null());
                 let is_build = kinds.iter().any(|kind| kind["kind"] == "build");
                 if is_normal || is_build {
-                    needs.push(Need { id: text(&need["pkg"]), is_build: !is_normal });
+                    needs.push(Dependency { id: text(&need["pkg"]), is_build: !is_normal });
                 }
             }
-            packages.get_mut(&text(&node["id"])).unwrap().needs = needs;
+            packages.get_mut(&text(&node["id"])).unwrap().dependencies = needs;
         }
-        let ours = list(&metadata["workspace_members"]).iter().map(text).collect();
-        Self { packages, ours }
+        let members = list(&metadata["workspace_members"]).iter().map(text).collect();
+        Self { packages, members }
     }
 
     /// Our own packages.
-    pub(crate) fn ours(&self) -> impl Iterator<Item = &Package> {
-        self.ours.iter().map(|id| &self.packages[id])
+    pub(crate) fn members(&self) -> impl Iterator<Item = &Package> {
+        self.members.iter().map(|id| &self.packages[id])
     }
 
     /// One of our own packages.
-    pub(crate) fn our(&self, name: &str) -> &Package {
-        self.ours().find(|package| package.name == name).unwrap()
+    pub(crate) fn member(&self, name: &str) -> &Package {
+        self.members().find(|package| package.name == name).unwrap()
     }
 
     /// Names of those of our own packages that a package is built with.
     pub(crate) fn direct(&self, package: &Package) -> BTreeSet<&str> {
-        let ours = package.needs.iter().filter(|need| self.ours.contains(&need.id));
+        let ours = package.dependencies.iter().filter(|need| self.members.contains(&need.id));
         ours.map(|need| self.packages[&need.id].name.as_str()).collect()
     }
 
@@ -111,7 +111,7 @@ impl Graph {
         let mut linked = BTreeSet::new();
         let mut waiting = vec![package];
         while let Some(package) = waiting.pop() {
-            for need in package.needs.iter().filter(|need| !need.is_build) {
+            for need in package.dependencies.iter().filter(|need| !need.is_build) {
                 let needed = &self.packages[&need.id];
                 let is_new = !needed.is_proc_macro && linked.insert(needed.name.as_str());
                 if is_new {
@@ -119,7 +119,7 @@ impl Graph {
                 }
             }
         }
-        linked.retain(|name| !self.ours().any(|package| package.name == *name));
+        linked.retain(|name| !self.members().any(|package| package.name == *name));
         linked
     }
 }

@@ -2,7 +2,7 @@
 from mutations import Mutation
 
 REMOTE = "host/adapters/actions/src/remote/"
-ACT = "host/adapters/actions/src/act.rs"
+ACT = "host/adapters/actions/src/delivery.rs"
 EFFECTS = "host/runner/src/host_calls/actions.rs"
 
 ACTIONS = [
@@ -12,7 +12,7 @@ ACTIONS = [
         REMOTE + "start.sh",
         "  if settle; then\n    unable=unstarted\n    fault \"$@\"\n  fi\n",
         "  unable=unstarted\n  fault \"$@\"\n",
-        by="actions/lib/a_supervisor_whose_word_is_not_heard",
+        by="actions/lib/claim_decides_if_supervisor_output_is_lost",
     ),
     Mutation(
         "no-digest-compared",
@@ -20,7 +20,7 @@ ACTIONS = [
         REMOTE + "claim.sh",
         "[ ! -e \"$dir/run/$digest\" ] || return 0",
         "return 0",
-        by="actions/lib/output_is_never_that_of_another_action",
+        by="actions/lib/rejects_directory_of_action_with_other_digest",
     ),
     Mutation(
         "identity-without-random-bits",
@@ -28,7 +28,7 @@ ACTIONS = [
         REMOTE + "key.rs",
         "        Some(nonce) => format!(\"{name},{nonce}\"),",
         "        Some(_) => name,",
-        by="actions/lib/output_is_never_that_of_another_action",
+        by="actions/lib/rejects_directory_of_action_with_other_digest",
     ),
     Mutation(
         "offset-off-by-one",
@@ -36,7 +36,7 @@ ACTIONS = [
         REMOTE + "stream.sh",
         "skip=$((at / block))",
         "skip=$(((at - (at > 0)) / block))",
-        by="actions/lib/output_can_be_taken_up_at_any_byte",
+        by="actions/lib/output_resumes_at_any_offset",
     ),
     Mutation(
         "claim-not-exclusive",
@@ -44,7 +44,7 @@ ACTIONS = [
         REMOTE + "supervise.sh",
         "said=$(mkdir \"$dir/run\" 2>&1)",
         "said=$(mkdir -p \"$dir/run\" 2>&1)",
-        by="actions/lib/an_action_starts_once_however_often",
+        by="actions/lib/repeated_delivery_starts_action_once",
     ),
     Mutation(
         "tombstone-gone",
@@ -52,7 +52,7 @@ ACTIONS = [
         REMOTE + "forget.sh",
         "  [ \"$file\" = \"$dir/run\" ] || set -- \"$@\" \"$file\"",
         "  set -- \"$@\" \"$file\"",
-        by="actions/lib/what_is_forgotten_leaves_its_claim",
+        by="actions/lib/forgotten_action_keeps_claim_and_never_reruns",
     ),
     Mutation(
         "forget-without-a-claim",
@@ -60,7 +60,7 @@ ACTIONS = [
         REMOTE + "forget.sh",
         "settle || [ -d \"$dir/run\" ]",
         "true",
-        by="actions/lib/what_was_never_claimed_is_forgotten",
+        by="actions/lib/forgetting_unclaimed_action_blocks_late_delivery",
     ),
     Mutation(
         "over-mark-ignored",
@@ -68,15 +68,16 @@ ACTIONS = [
         REMOTE + "supervise.sh",
         "  [ ! -e \"${dir%/*}/over\" ] || unstarted \"the job is over\"\n",
         "",
-        by="actions/lib/a_supervisor_looks_for_the_end_of_its_job",
+        by="actions/lib/supervisor_checks_job_marker_after_claiming",
     ),
     Mutation(
         "sent-before-the-mark",
         "a login of which nothing is seen runs what is then told as not started",
         ACT,
-        "    greeting(place, reached.open(Stay::Long).await?).await",
-        "    let _ = place;\n    Ok(Ready { shell: reached.open(Stay::Long).await?, boot: Boot::default() })",
-        by="actions/lib/nothing_is_sent_to_a_login",
+        "    await_greeting(site, reached.open_shell(ChannelLifetime::Long).await?).await",
+        "    let _ = site;\n"
+        "    Ok(ReadyShell { shell: reached.open_shell(ChannelLifetime::Long).await?, boot: Boot::default() })",
+        by="actions/lib/unverified_shell_gets_no_action",
     ),
     Mutation(
         "unsettled-is-not-started",
@@ -84,21 +85,23 @@ ACTIONS = [
         ACT,
         "                return Ok(ActionEnd::Lost(fault.message));",
         "                return Err(fault);",
-        by="actions/lib/a_fault_on_a_redelivery",
+        by="actions/lib/fault_on_redelivery_is_settled_or_lost",
     ),
     Mutation(
         "output-that-cannot-be-kept-is-dropped",
         "a disk that was full for a moment costs a piece of the output",
         ACT,
-        "            watch.output(stream, &bytes).map_err(|message| Stop::Again(withheld(&message)))?;",
-        "            let _ = watch.output(stream, &bytes).map_err(|message| withheld(&message));",
-        by="actions/lib/what_cannot_be_kept_here",
+        "watch\n"
+        "                .on_output(stream, &bytes)\n"
+        "                .map_err(|message| AttachError::Retry(output_write_fault(&message)))?;",
+        "let _ = watch.on_output(stream, &bytes).map_err(|message| output_write_fault(&message));",
+        by="actions/lib/output_waits_on_node_until_storable",
     ),
     Mutation(
         "noise-among-output",
         "what a login prints gets into an action's output in the place of some of it",
         "host/adapters/actions/src/frames.rs",
-        "!is_whole || !self.buffer[length..].starts_with(&self.tail)",
+        "!is_whole || !self.buffer[length..].starts_with(&self.trailer)",
         "!is_whole || self.buffer[length] != b'\\n'",
         by="actions/lib/what_else_a_node_prints",
     ),
@@ -108,7 +111,7 @@ ACTIONS = [
         REMOTE + "unshared.sh",
         "        \"$place\" | \"$place\"/*) sticky= ;;\n",
         "",
-        by="actions/lib/a_directory_that_others_may_change",
+        by="actions/lib/rejects_directory_writable_by_others",
     ),
     Mutation(
         "led-by-others",
@@ -116,7 +119,7 @@ ACTIONS = [
         REMOTE + "unshared.sh",
         "if [ \"$owner\" != 0 ] && [ \"$owner\" != \"$(id -u)\" ]; then",
         "if false; then",
-        by="actions/lib/nothing_is_used_through_a_link",
+        by="actions/lib/rejects_links_controlled_by_another_user",
     ),
     Mutation(
         "looked-at-once",
@@ -124,7 +127,7 @@ ACTIONS = [
         REMOTE + "start.sh",
         "if ! unshared \"$root/actions\" \"$key\"; then",
         "if [ -z \"$there\" ] && ! unshared \"$root/actions\" \"$key\"; then",
-        by="actions/lib/what_others_made_while",
+        by="actions/lib/rejects_directories_planted_by_another_user",
     ),
     Mutation(
         "settled-beside-the-mark",
@@ -132,15 +135,19 @@ ACTIONS = [
         REMOTE + "claim.sh",
         "  [ ! -e \"${dir%/*}/over\" ] || lapse\n",
         "",
-        by="actions/lib/a_job_that_is_over",
+        by="actions/lib/removed_job_leaves_marker_and_starts_nothing",
     ),
     Mutation(
         "finished-before-the-output",
         "a crash leaves a journal that knows the end of an action whose output was never written",
         EFFECTS,
-        "        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;",
-        "        let (id, close) = (action.id.clone(), ActionClose::Exited(quorate_ports::Exit::Code(0)));\n        self.log.write(vec![Record::Finished { action: id, node: self.access.node, close }]).await?;\n        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;",
-        by="runner/drive/output_is_on_disk_before_the_end",
+        "let end = self\n"
+        "            .await_action_end(ready.run_action(&action, &delivery), &action.id, &observer)\n"
+        "            .await;",
+        "let (id, close) = (action.id.clone(), ActionClose::Exited(quorate_ports::Exit::Code(0)));\n"
+        "        self.log.write(vec![Record::Finished { action: id, node: self.access.node, close }]).await?;\n"
+        "        let end = self.await_action_end(ready.run_action(&action, &delivery), &action.id, &observer).await;",
+        by="runner/drive/output_is_stored_before_action_end",
     ),
     Mutation(
         "lost-cleared-by-another-call",
@@ -148,7 +155,7 @@ ACTIONS = [
         "host/runner/src/host_calls/state.rs",
         "self.lock().lost_calls -= 1;",
         "self.lock().lost_calls = 0;",
-        by="runner/drive/a_lost_action_stays_lost",
+        by="runner/drive/lost_action_is_not_settled_by_another_call",
     ),
     Mutation(
         "only-the-newest-action-counts",
@@ -156,6 +163,6 @@ ACTIONS = [
         "host/core/journal/src/job_view.rs",
         "                self.unsettled.entry(*node).or_default().push(view.clone());",
         "                self.unsettled.insert(*node, vec![view.clone()]);",
-        by="journal/records/every_action_without_a_known_end",
+        by="journal/records/lost_and_unfinished_actions_stay_unsettled",
     ),
 ]

@@ -15,17 +15,17 @@ class Mutation:
 
 
 GUARD = "host/core/schedule/src/guard.rs"
-SETS = "host/core/schedule/src/sets.rs"
+SETS = "host/core/schedule/src/guarded_sets.rs"
 PLACEMENT = "host/core/ring/src/placement.rs"
 ADMISSION = "host/core/schedule/src/job/admission.rs"
 CONFIRMATION = "host/core/schedule/src/job/confirmation.rs"
-MAP = "host/core/schedule/src/job/map.rs"
+MAP = "host/core/schedule/src/job/topology_updates.rs"
 STATE = "host/core/schedule/src/state.rs"
 GATES = "host/core/schedule/src/gates.rs"
 REPLICATION = "host/core/ring/src/replication.rs"
 ASSEMBLY = "host/core/ring/src/assembly.rs"
 INFERENCE = "host/core/ring/src/inference.rs"
-AGE = "host/core/schedule/src/job/age.rs"
+AGE = "host/core/schedule/src/job/round_age.rs"
 JOB = "host/core/schedule/src/job.rs"
 OWNERS = "host/adapters/store/src/owners.rs"
 
@@ -34,7 +34,7 @@ GUARDS = [
         "forget-down-nodes",
         "a second replica goes while one is down",
         GUARD,
-        "                wanted.entry(*id).or_insert(OutCause::Shown(*status));",
+        "                wanted.entry(*id).or_insert(OutCause::Observed(*status));",
         "                let _ = (&mut wanted, id, status);",
         by="schedule/guard",
     ),
@@ -42,32 +42,32 @@ GUARDS = [
         "out-by-the-journal",
         "a node that failed and serves again is started although a neighbour has gone down since",
         GUARD,
-        "    if !guard.on || outs.down.contains(&node) {",
-        "    if !guard.on || outs.down.contains(&node) || matches!(outs.out.get(&node), Some(OutCause::Job(_))) {",
+        "    if !guard.is_enabled || outages.down.contains(&node) {",
+        "    if !guard.is_enabled || outages.down.contains(&node) || matches!(outages.out.get(&node), Some(OutCause::Job(_))) {",
         by="schedule/retry",
     ),
     Mutation(
         "in-its-own-way",
         "a node that failed, serves again and is to run again waits for itself for ever",
         GUARD,
-        "        true => guard.sets.head(set).room(outs.lost[set as usize] - 1),",
-        "        true => guard.sets.head(set).room(outs.lost[set as usize]),",
+        "        true => guard.sets.header(set).room(outages.out_per_set[set as usize] - 1),",
+        "        true => guard.sets.header(set).room(outages.out_per_set[set as usize]),",
         by="schedule/retry",
     ),
     Mutation(
         "rf-from-endpoints",
         "RF 3 on two nodes is taken for RF 2, whose quorum is the same, and RF 5 on three for RF 3",
         SETS,
-        "            level => level.replicas(self.factor),",
-        "            level => level.replicas(members as u32),",
+        "            level => level.required_replicas(self.factor),",
+        "            level => level.required_replicas(members as u32),",
         by="schedule/guard",
     ),
     Mutation(
         "ignore-pending",
         "a replica goes while another is being replaced: writes lose their quorum",
         SETS,
-        "            let need = family.replicas(natural.len()) + set.pending.len() as u32;",
-        "            let need = family.replicas(natural.len());",
+        "            let required = group.required_replicas(natural.len()) + set.pending.len() as u32;",
+        "            let required = group.required_replicas(natural.len());",
         by="schedule/guard",
     ),
     Mutation(
@@ -82,8 +82,8 @@ GUARDS = [
         "joining-tokens-are-natural",
         "a node that joins is counted as a replica that it isn't",
         PLACEMENT,
-        "                (Mode::Joining, _) if counted == shown => None,",
-        "                (Mode::Joining, _) if counted == shown => Some(shown),",
+        "                (NodeMode::Joining, _) if counted == shown => None,",
+        "                (NodeMode::Joining, _) if counted == shown => Some(shown),",
         by="ring/placement",
     ),
     Mutation(
@@ -138,16 +138,16 @@ GUARDS = [
         "slack-off-by-one",
         "one replica more than the level bears",
         SETS,
-        "            false => (self.members() - lost).saturating_sub(self.need),",
-        "            false => (self.members() - lost + 1).saturating_sub(self.need),",
+        "            false => (self.member_count() - lost).saturating_sub(self.required),",
+        "            false => (self.member_count() - lost + 1).saturating_sub(self.required),",
         by="schedule/guard",
     ),
     Mutation(
         "no-max-out",
         "a cluster without a user's keyspace restarts all at once",
         GUARD,
-        "    if outs.in_center[number] - usize::from(by_job) >= center.cap {",
-        "    if outs.in_center[number] - usize::from(by_job) >= center.cap + usize::MAX / 2 {",
+        "    if outages.out_per_center[number] - usize::from(by_job) >= center.cap {",
+        "    if outages.out_per_center[number] - usize::from(by_job) >= center.cap + usize::MAX / 2 {",
         by="schedule/textbook",
     ),
     Mutation(
@@ -162,8 +162,8 @@ GUARDS = [
         "admit-the-unsettled",
         "a node that joins or leaves is restarted",
         GUARD,
-        "    if let Some(status) = outs.not_up.get(&node).filter(|_| !by_job) {",
-        "    if let Some(status) = outs.not_up.get(&node).filter(|_| false) {",
+        "    if let Some(status) = outages.not_up.get(&node).filter(|_| !by_job) {",
+        "    if let Some(status) = outages.not_up.get(&node).filter(|_| false) {",
         by="schedule/order",
     ),
     Mutation(
@@ -178,9 +178,11 @@ GUARDS = [
         "phantoms-forgotten-at-quorum",
         "Cassandra counts a removed data center's replicas for QUORUM: what can't be kept isn't named",
         SETS,
-        "            living => [Key::Cluster(living, sum(replication).all, level, inferred)].into(),",
-        "            living => {\n                let all = sum(&living).all;\n"
-        "                [Key::Cluster(living, all, level, inferred)].into()\n            }",
+        "            living => [GroupKey::Cluster(living, total_factor(replication).total, level, inferred)].into(),",
+        "            living => {\n"
+        "                let all = total_factor(&living).total;\n"
+        "                [GroupKey::Cluster(living, total, level, inferred)].into()\n"
+        "            }",
         by="schedule/textbook",
     ),
     Mutation(
@@ -219,7 +221,7 @@ GUARDS = [
         "a-released-node-stays-out",
         "the job never goes on",
         GUARD,
-        "            self.take_back(guard, id);",
+        "            self.mark_back(guard, id);",
         "            let _ = id;",
         by="schedule/guard",
     ),
@@ -227,8 +229,9 @@ GUARDS = [
         "old-rounds-will-do",
         "a start relies on what was seen a minute ago",
         ADMISSION,
-        "now.saturating_sub(newest.asked) <= self.pace.oldest(&self.policy)",
-        "now >= newest.asked",
+        "now.saturating_sub(newest.queried_at)\n"
+        "                    <= self.round_durations.max_age_ms(&self.policy)",
+        "now >= newest.queried_at",
         by="schedule/order",
     ),
     Mutation(
@@ -243,22 +246,22 @@ GUARDS = [
         "a-new-ring-goes-unnoticed",
         "a node that joins in the middle of a job isn't counted",
         MAP,
-        "        self.outdated = Some(why);",
-        "        let _ = why;\n        return;",
+        "        self.topology_outdated = Some(reason);",
+        "        let _ = reason;\n        return;",
         by="schedule/guard",
     ),
     Mutation(
         "the-new-map-is-not-used",
         "a keyspace that was made in the middle of a job isn't guarded",
         MAP,
-        "        self.topology = topology.into();\n        self.ready = None;",
+        "        self.topology = topology.into();\n        self.scheduling = None;",
         "        self.topology = topology.into();",
         by="schedule/guard",
     ),
     Mutation(
         "one-observer-is-enough",
         "a node that one observer calls down is started beside a neighbour that is out",
-        "host/core/schedule/src/observe.rs",
+        "host/core/schedule/src/round.rs",
         "others.peek().is_some() && others.all(down)",
         "others.peek().is_some() && others.any(down)",
         by="schedule/order",
@@ -275,18 +278,18 @@ GUARDS = [
         "streams-confirm",
         "a node is released while ranges stream to it",
         GATES,
-        "            Self::Streams => match round.own(node)?.streams.first() {",
-        "            Self::Streams => match round.own(node)?.streams.first().filter(|_| false) {",
+        "            Self::Streams => match round.subject_state(node)?.streams.first() {",
+        "            Self::Streams => match round.subject_state(node)?.streams.first().filter(|_| false) {",
         by="schedule/retry",
     ),
     Mutation(
         "ignored-is-forgotten",
         "--ignore-down-nodes takes a down node for one that is up: its neighbour goes as well",
         ADMISSION,
-        "        outs.update(guard, &self.state.not_up, &self.state.down, out);",
+        "        outages.update(guard, &self.state.not_up, &self.state.down, out);",
         "        let seen = !self.policy.ignore_down_nodes;\n"
         "        let not_up = self.state.not_up.clone().into_iter().filter(|_| seen).collect();\n"
-        "        outs.update(guard, &not_up, &self.state.down, out);",
+        "        outages.update(guard, &not_up, &self.state.down, out);",
         by="schedule/order",
     ),
     Mutation(
@@ -301,21 +304,22 @@ GUARDS = [
         "simple-strategy-per-data-center",
         "SimpleStrategy, which knows no data centers, is placed and counted in each: other nodes, other counts",
         SETS,
-        "        Replication::Simple(_) => {\n"
-        "            let all = sum(replication).all;\n"
-        "            let open = !open.is_empty();\n"
-        "            [Key::Cluster(replication.clone(), all, level.anywhere(), open)].into()\n",
-        "        Replication::Simple(factor) => {\n"
+        "Replication::Simple(_) => {\n"
+        "            let all = total_factor(replication).total;\n"
+        "            let unknown_rf_dcs = !unknown_rf_dcs.is_empty();\n"
+        "            [GroupKey::Cluster(replication.clone(), all, level.cluster_wide(), unknown_rf_dcs)]\n"
+        "                .into()",
+        "Replication::Simple(factor) => {\n"
         "            let centers = topology.data_centers().into_iter();\n"
-        "            let open = !open.is_empty();\n"
-        "            centers.map(|dc| Key::Local(dc.clone(), *factor, level, open)).collect()\n",
+        "            let unknown_rf_dcs = !unknown_rf_dcs.is_empty();\n"
+        "            centers.map(|dc| GroupKey::Local(dc.clone(), *factor, level, unknown_rf_dcs)).collect()",
         by="schedule/exact",
     ),
     Mutation(
         "nobody-logs-in",
         "a well replicated system_auth isn't guarded: nodes are up and refuse every login",
         REPLICATION,
-        '                "system_auth" => factors.values().any(|f| f.all >= 3),\n',
+        "                \"system_auth\" => factors.values().any(|f| f.total >= 3),\n",
         '                "system_auth" => false,\n',
         by="schedule/guard",
     ),
@@ -331,16 +335,16 @@ GUARDS = [
         "started-together-uncounted",
         "those that start at one moment aren't counted against each other",
         ADMISSION,
-        "                        if observes {\n                            outs.put_out(",
-        "                        if false {\n                            outs.put_out(",
+        "                        if observes {\n                            outages.mark_out(",
+        "                        if false {\n                            outages.mark_out(",
         by="schedule/guard",
     ),
     Mutation(
         "one-set-of-a-node",
         "only the first replica set of a node is looked at",
         GUARD,
-        "mine.iter().find(|set|",
-        "mine.iter().take(1).find(|set|",
+        "node_sets.iter().find(|set|",
+        "node_sets.iter().take(1).find(|set|",
         by="schedule/guard",
     ),
     Mutation(
@@ -354,7 +358,7 @@ GUARDS = [
     Mutation(
         "doubts-are-not-noticed",
         "describering is read and not compared",
-        "host/core/ring/src/comparison.rs",
+        "host/core/ring/src/compare_ranges.rs",
         "            if next != computed {",
         "            if next != computed && false {",
         by="ring/lib",
@@ -371,9 +375,10 @@ GUARDS = [
         "accepted-is-unguarded",
         "--accept-outage silences a finding; here it lets all replicas go together",
         SETS,
-        "        if !named && (!self.only.is_empty() || !keyspace.is_guarded()) {",
+        "        if !named && (!self.only_keyspaces.is_empty() || !keyspace.is_guarded()) {",
         "        if self.accepted.contains(&keyspace.name)\n"
-        "            || !named && (!self.only.is_empty() || !keyspace.is_guarded())\n        {",
+        "            || !named && (!self.only_keyspaces.is_empty() || !keyspace.is_guarded())\n"
+        "        {",
         by="schedule/guard",
     ),
     Mutation(
@@ -396,8 +401,8 @@ GUARDS = [
         "no-tokens-no-doubt",
         "a node that joins without tokens that are shown is taken for settled",
         "host/core/ring/src/topology.rs",
-        "                    _ if !replaced && !owners.contains(&id) => Some(Unclear::Tokenless(id)),\n",
-        "                    _ if !replaced && !owners.contains(&id) && false => Some(Unclear::Tokenless(id)),\n",
+        "                    _ if !replaced && !owners.contains(&id) => Some(UnknownPendingCause::Tokenless(id)),\n",
+        "                    _ if !replaced && !owners.contains(&id) && false => Some(UnknownPendingCause::Tokenless(id)),\n",
         by="ring/placement",
     ),
     Mutation(
@@ -421,7 +426,7 @@ GUARDS = [
         "a node whose restart failed is taken for up: its neighbours go",
         STATE,
         "run.stays_out |= run.lacks_data;",
-        "run.out &= !run.counts;",
+        "run.out &= !run.counts_as_failure;",
         by="schedule/guard",
     ),
     Mutation(
@@ -436,8 +441,8 @@ GUARDS = [
         "taken-up-is-back",
         "a job that is taken up again forgets who is out since the last run",
         STATE,
-        "            Transition::TakenUp { stop_after, same_run } => {\n",
-        "            Transition::TakenUp { stop_after, same_run } => {\n"
+        "            Transition::RunnerStarted { stop_after, same_run } => {\n",
+        "            Transition::RunnerStarted { stop_after, same_run } => {\n"
         "                self.nodes.values_mut().for_each(|run| run.out = false);\n",
         by="schedule/guard",
     ),
@@ -445,7 +450,7 @@ GUARDS = [
         "an-old-maps-round-will-do",
         "a new map is counted with what was seen of the old one",
         MAP,
-        "        self.newest = None;\n",
+        "        self.newest_round = None;\n",
         "",
         by="schedule/guard",
     ),
@@ -469,8 +474,8 @@ GUARDS = [
         "exposed-unasked",
         "a dead replica is removed in the middle of a job: now no order keeps the level, and it goes on",
         MAP,
-        "        let exposed = self.exposed(&topology);",
-        "        let exposed = self.exposed(&topology).filter(|_| false);",
+        "        let exposed = self.newly_exposed_keyspace(&topology);",
+        "        let exposed = self.newly_exposed_keyspace(&topology).filter(|_| false);",
         by="schedule/maps",
     ),
     Mutation(
@@ -485,24 +490,24 @@ GUARDS = [
         "who-is-slow-counts-as-released",
         "a node that may start is never asked for its generation, as long as another one is too slow to be released",
         "host/core/schedule/src/job/rounds.rs",
-        "        let mut admitted = self.select(now, For::Asking).admitted;",
-        "        let mut admitted = if due.is_empty() { self.select(now, For::Asking).admitted } else { Vec::new() };",
+        "        let mut admitted = self.select(now, SelectionPurpose::Predicting).admitted;",
+        "        let mut admitted = if due.is_empty() { self.select(now, SelectionPurpose::Predicting).admitted } else { Vec::new() };",
         by="schedule/random",
     ),
     Mutation(
         "any-process-goes-on",
         "a node is confirmed at the first answer of a process that began while nobody waited for it",
         CONFIRMATION,
-        "held.filter(|held| held.generation == generation);",
-        "held.filter(|_| generation.is_some());",
+        "streak.filter(|streak| streak.generation == generation);",
+        "streak.filter(|_| generation.is_some());",
         by="schedule/rounds",
     ),
     Mutation(
         "one-view-is-enough",
         "a node is confirmed because the first observer shows it as UN",
-        "host/core/schedule/src/observe.rs",
-        "        self.views.iter().filter_map(told).min_by_key(",
-        "        self.views.iter().take(1).filter_map(told).min_by_key(",
+        "host/core/schedule/src/round.rs",
+        "        self.views.iter().filter_map(not_up).min_by_key(",
+        "        self.views.iter().take(1).filter_map(not_up).min_by_key(",
         by="schedule/gates",
     ),
     Mutation(
@@ -517,16 +522,16 @@ GUARDS = [
         "not-serving-confirms",
         "a node is released before it accepts clients",
         GATES,
-        "            Self::Serving => match round.own(node)?.serving {",
-        "            Self::Serving => match round.own(node)?.serving || true {",
+        "            Self::Serving => match round.subject_state(node)?.serving {",
+        "            Self::Serving => match round.subject_state(node)?.serving || true {",
         by="schedule/gates",
     ),
     Mutation(
         "the-old-process-confirms",
         "a restart that did nothing counts as done",
         GATES,
-        "            Self::NewProcess => match judged.generation >= Some(round.own(node)?.generation) {",
-        "            Self::NewProcess => match judged.generation.is_none() && false {",
+        "            Self::NewProcess => match context.generation >= Some(round.subject_state(node)?.generation) {",
+        "            Self::NewProcess => match context.generation.is_none() && false {",
         by="schedule/gates",
     ),
     Mutation(
@@ -541,15 +546,15 @@ GUARDS = [
         "as-many-nodes-as-replicas-are-enough",
         "3.x: RF 5 on three nodes is taken for RF 3, and one node too many goes",
         INFERENCE,
-        "    let open = counts.iter().filter(|(dc, count)| holders.get(*dc) == Some(count));",
-        "    let open = counts.iter().filter(|(dc, count)| holders.get(*dc) == Some(count) && false);",
+        "    let unknown_rf_dcs = counts.iter().filter(|(dc, count)| owner_counts.get(*dc) == Some(count));",
+        "    let unknown_rf_dcs = counts.iter().filter(|(dc, count)| owner_counts.get(*dc) == Some(count) && false);",
         by="schedule/exact",
     ),
     Mutation(
         "a-joining-node-takes-but-some-ranges",
         "3.x: with more replicas configured than there are nodes a joining one takes every range",
         INFERENCE,
-        "                readings.extend(more);\n",
+        "                candidates.extend(more);\n",
         "                let _ = more;\n",
         by="schedule/exact",
     ),
@@ -557,16 +562,16 @@ GUARDS = [
         "one-strategy-that-fits-is-enough",
         "3.x: where both strategies place the ranges so, the other one's pending replicas and quorum are forgotten",
         INFERENCE,
-        "        match readings.is_empty() {\n",
-        "        readings.truncate(1);\n        match readings.is_empty() {\n",
+        "        match candidates.is_empty() {\n",
+        "        candidates.truncate(1);\n        match candidates.is_empty() {\n",
         by="schedule/exact",
     ),
     Mutation(
         "a-retried-node-is-not-out",
         "a failed node that isn't back counts as live as soon as somebody wants it run again",
         STATE,
-        "*run = run.waiting()",
-        "*run = NodeRun { out: false, ..run.waiting() }",
+        "*run = run.reset_to_waiting()",
+        "*run = NodeRun { out: false, ..run.reset_to_waiting() }",
         by="schedule/retry",
     ),
     Mutation(
@@ -582,48 +587,49 @@ GUARDS = [
         "age-from-arrival",
         "a network that stalled delivers views from before a node died, and another one starts on them",
         CONFIRMATION,
-        "            self.newest = Some(Newest { asked: round.asked, released: None });",
-        "            self.newest = Some(Newest { asked: round.seen, released: None });",
+        "self.newest_round =\n"
+        "                Some(NewestRound { queried_at: round.queried_at, released_at: None });",
+        "self.newest_round = Some(NewestRound { queried_at: round.seen, released_at: None });",
         by="schedule/rounds",
     ),
     Mutation(
         "no-round-takes-too-long",
         "views that were held up for a minute confirm a node that has died since",
         AGE,
-        "        (took > longest).then(|| {",
-        "        (took > longest && took == 0).then(|| {",
+        "        (duration_ms > longest).then(|| {",
+        "        (duration_ms > longest && duration_ms == 0).then(|| {",
         by="schedule/rounds",
     ),
     Mutation(
         "refused-rounds-tell-nothing",
         "a cluster that has become slow is held for ever: what is usual is never learnt again",
         AGE,
-        "        self.pace.add(took);\n",
-        "        if took <= longest {\n            self.pace.add(took);\n        }\n",
+        "        self.round_durations.add(duration_ms);\n",
+        "        if duration_ms <= longest {\n            self.round_durations.add(duration_ms);\n        }\n",
         by="schedule/rounds",
     ),
     Mutation(
         "slow-rounds-are-usual-without-end",
         "where most nodes answer late each time, views that are minutes old start nodes",
         AGE,
-        "        self.usual().map_or(0, |usual| (2 * usual).min(limit)).max(FLOOR_MS)",
-        "        self.usual().map_or(limit - limit, |usual| 2 * usual).max(FLOOR_MS)",
+        "        self.median_ms().map_or(0, |median| (2 * median).min(limit)).max(MIN_DURATION_LIMIT_MS)",
+        "        self.median_ms().map_or(limit - limit, |median| 2 * median).max(MIN_DURATION_LIMIT_MS)",
         by="schedule/rounds",
     ),
     Mutation(
         "a-sleep-isn't-counted",
         "a node that was healthy before the lid was closed is confirmed by the first round after it",
         JOB,
-        "                self.round_failed(why, now);\n            }\n",
-        "                let _ = why;\n            }\n",
+        "                self.on_round_failed(reason, now);\n            }\n",
+        "                let _ = reason;\n            }\n",
         by="schedule/rounds",
     ),
     Mutation(
         "any-round-follows-a-release",
         "a round from before a node was released starts its neighbour",
         ADMISSION,
-        "newest.knows_release(self.state.released_at)",
-        "newest.knows_release(0)",
+        "newest.covers_release(self.state.released_at)",
+        "newest.covers_release(0)",
         by="schedule/rounds",
     ),
     Mutation(
@@ -639,15 +645,15 @@ GUARDS = [
         "epoch-unchecked",
         "two processes write one journal: each knows half of what runs on the nodes",
         OWNERS,
-        "    Ok((newest != Some(epoch)).then(",
-        "    Ok((newest != Some(epoch) && newest.is_none()).then(",
+        "    Ok((latest != Some(epoch)).then(",
+        "    Ok((latest != Some(epoch) && latest.is_none()).then(",
         by="store/lib",
     ),
     Mutation(
         "created-twice",
         "a second process makes the job anew: its journal can't be read any more, with nodes out",
         OWNERS,
-        "        if is_known(transaction, job)? {\n"
+        "        if job_exists(transaction, job)? {\n"
         "            return Ok(Some(StoreError::Exists(job.clone())));\n"
         "        }\n"
         "        let mut own = transaction.prepare(\"INSERT INTO owner",
@@ -690,15 +696,15 @@ GUARDS = [
         "whoever-held-it-holds-it",
         "a person is told to look at a process that is gone",
         "host/adapters/store/src/lock.rs",
-        "    Ok(lives.then(|| pid.to_owned()))",
-        "    Ok(Some(lives).map(|_| pid.to_owned()))",
+        "    Ok(is_alive.then(|| pid.to_owned()))",
+        "    Ok(Some(is_alive).map(|_| pid.to_owned()))",
         by="store/lib",
     ),
     Mutation(
         "looking-is-holding",
         "`quorate jobs` makes a `continue` be refused",
         "host/adapters/store/src/lock.rs",
-        "                    // Nobody has it: others only looked.\n                    Ok(()) => {}\n",
+        "                    // Nobody holds it: others were only checking.\n                    Ok(()) => {}\n",
         "                    Ok(()) => {\n"
         "                        let pid = \"?\".into();\n"
         "                        return Err(StoreError::Busy { job: job.clone(), pid });\n"
@@ -725,14 +731,14 @@ GUARDS = [
         "late-starts-go-out",
         "a node is started on what was seen before the journal's disk was full for an hour",
         "host/runner/src/drive.rs",
-        "                Effect::Start { node, .. } if self.too_late(decided) => {",
-        "                Effect::Start { node, .. } if self.too_late(decided) && false => {",
+        "                Effect::Start { node, .. } if self.is_decision_stale(decided_at) => {",
+        "                Effect::Start { node, .. } if self.is_decision_stale(decided_at) && false => {",
         by="runner/journal",
     ),
     Mutation(
         "late-first-actions-go-out",
         "a node is drained on what was seen before the journal's disk was full for an hour",
-        "host/runner/src/host_calls/handed_on.rs",
+        "host/runner/src/host_calls/unsettled_actions.rs",
         "        took_ms > max_ms.max(2 * before)",
         "        took_ms > max_ms.max(2 * before) && max_ms == 0",
         by="runner/journal",

@@ -1,148 +1,164 @@
 //! `backup` and `restore`, with a directory as the store.
-use crate::procedures::{each, words};
-use crate::stage::{Stage, end_of, holding};
-use quorate_sim::{SimSpec, Version};
+use crate::procedure_helpers::{per_node, split_args};
+use crate::test_env::{TestEnv, files_containing, wait_for_exit};
+use quorate_sim::{SimRelease, SimSpec};
 use std::fs;
 
-pub fn upload(stage: &Stage) -> String {
-    let to = format!("\"{}/store/$REMOTE_DIR\"", stage.home.path().display());
+pub fn upload_command(env: &TestEnv) -> String {
+    let to = format!("\"{}/store/$REMOTE_DIR\"", env.home.path().display());
     format!("mkdir -p {to} && cp -R \"$LOCAL_DIR/.\" {to}")
 }
 
-pub fn download(stage: &Stage) -> String {
-    format!("cp -R \"{}/store/$REMOTE_DIR/.\" \"$LOCAL_DIR\"", stage.home.path().display())
+pub fn download_command(env: &TestEnv) -> String {
+    format!("cp -R \"{}/store/$REMOTE_DIR/.\" \"$LOCAL_DIR\"", env.home.path().display())
 }
 
 /// The flags that restore `shop.orders`.
-pub fn restoring<'a>(tag: &'a str, download: &'a str) -> Vec<&'a str> {
+pub fn restore_flags<'a>(tag: &'a str, download: &'a str) -> Vec<&'a str> {
     vec!["--tag", tag, "--download", download, "--keyspace-name", "shop", "--table", "orders"]
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_node_gets_its_own_rows_back_but_none_while_a_file_is_damaged() {
-    let spec = SimSpec { data_directories: 2, ..Stage::installation(Version::V3_11_17) };
-    let stage = Stage::with(spec).await;
-    let rows = stage.orders();
-    let job = stage.job("backup", &["--upload", &upload(&stage)]).await.code(0).job();
-    stage.lose_orders();
-    let stored = holding(&stage.home.path().join("store"), &rows[1][0]).remove(0);
+async fn restore_returns_rows_and_refuses_damaged_file() {
+    let spec = SimSpec { data_directories: 2, ..TestEnv::installed_spec(SimRelease::V3_11_17) };
+    let env = TestEnv::from_spec(spec).await;
+    let rows = env.order_rows();
+    let job = env.run_job("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();
+    env.delete_order_sstables();
+    let stored = files_containing(&env.home.path().join("store"), &rows[1][0]).remove(0);
     let sound = fs::read(&stored).unwrap();
     fs::write(&stored, sound.to_ascii_uppercase()).unwrap();
-    let (tag, download) = (format!("backup-{job}"), download(&stage));
-    let job = stage.job("restore", &restoring(&tag, &download)).await.code(1).says("damaged").job();
+    let (tag, download) = (format!("backup-{job}"), download_command(&env));
+    let job = env
+        .run_job("restore", &restore_flags(&tag, &download))
+        .await
+        .code(1)
+        .assert_stdout("damaged")
+        .job_id();
     fs::write(&stored, sound).unwrap();
-    stage.call(&["continue", &job, "--retry-failed"]).await.code(4).says("--yes-through load");
-    assert_eq!(stage.orders().concat(), [""; 0]);
-    stage.call(&["continue", &job, "--yes-through", "load"]).await.code(0);
-    assert_eq!(stage.orders(), rows);
-    assert_eq!(each(|node| stage.sim.disk(node).snapshots().len()), [0; 3]);
-    stage.end_unharmed().await;
+    env.run_cli(&["continue", &job, "--retry-failed"])
+        .await
+        .code(4)
+        .assert_stdout("--yes-through load");
+    assert_eq!(env.order_rows().concat(), [""; 0]);
+    env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
+    assert_eq!(env.order_rows(), rows);
+    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_upload_keeps_its_snapshot_and_is_no_backup_to_restore() {
-    let stage = Stage::installed(Version::V4_0_17).await;
-    let breaks_off = format!("{}; exit 9", upload(&stage));
-    let said = stage.job_on_seed("backup", &["--upload", &breaks_off]).await;
-    let tag = format!("backup-{}", said.code(1).says("its snapshot stays").job());
-    assert!(stage.sim.disk(0).snapshots().contains(&tag));
-    let said = stage.job_on_seed("restore", &restoring(&tag, &download(&stage))).await;
-    let job = said.code(1).says("no complete backup").job();
+async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
+    let env = TestEnv::installed(SimRelease::V4_0_17).await;
+    let breaks_off = format!("{}; exit 9", upload_command(&env));
+    let output = env.run_job_on_seed("backup", &["--upload", &breaks_off]).await;
+    let tag = format!("backup-{}", output.code(1).assert_stdout("its snapshot stays").job_id());
+    assert!(env.sim.disk(0).snapshots().contains(&tag));
+    let output =
+        env.run_job_on_seed("restore", &restore_flags(&tag, &download_command(&env))).await;
+    let job = output.code(1).assert_stdout("no complete backup").job_id();
     // A call that is refused allows nothing for later.
-    let said = stage.call(&["continue", &job, "--yes-through", "load"]).await;
-    let said = said.complains("begins no further stage");
-    assert!(!said.out.contains("--yes-through"), "{}", said.out);
-    stage.end_unharmed().await;
+    let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await;
+    let output = output.assert_stderr("begins no further stage");
+    assert!(!output.out.contains("--yes-through"), "{}", output.out);
+    env.shutdown_unharmed().await;
 }
 
-fn complete_backups(stage: &Stage) -> usize {
-    holding(&stage.home.path().join("store"), "\"schema-versions\"").len()
+fn complete_backups(env: &TestEnv) -> usize {
+    files_containing(&env.home.path().join("store"), "\"schema-versions\"").len()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backup_and_restore_run_beside_a_dead_machine() {
-    let stage = Stage::installed(Version::V4_1_9).await;
-    let (rows, dead) = (stage.orders(), stage.sim.nodes()[1].address);
-    stage.kill(1).await;
-    stage.sim.sshd_down(1).await;
-    let upload = upload(&stage);
-    let said = stage.job("backup", &["--upload", &upload, "--gate", "schema-agreed"]).await;
-    let job = said.code(1).says("2 done, 1 failed").says(&format!("not done on {dead}")).job();
-    assert_eq!(complete_backups(&stage), 2);
-    assert_eq!(each(|node| stage.sim.disk(node).snapshots().len()), [0; 3]);
+    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let (rows, dead) = (env.order_rows(), env.sim.nodes()[1].address);
+    env.kill_node(1).await;
+    env.sim.sshd_down(1).await;
+    let upload = upload_command(&env);
+    let output = env.run_job("backup", &["--upload", &upload, "--gate", "schema-agreed"]).await;
+    let job = output
+        .code(1)
+        .assert_stdout("2 done, 1 failed")
+        .assert_stdout(&format!("not done on {dead}"))
+        .job_id();
+    assert_eq!(complete_backups(&env), 2);
+    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
 
-    stage.lose_orders();
-    let (tag, download) = (format!("backup-{job}"), download(&stage));
-    let flags = [restoring(&tag, &download), words("--ignore-down-nodes --yes-through load")];
-    stage.job("restore", &flags.concat()).await.code(0).says("1 node left out");
-    assert_eq!(stage.orders(), [rows[0].clone(), vec![], rows[2].clone()]);
-    stage.end().await;
+    env.delete_order_sstables();
+    let (tag, download) = (format!("backup-{job}"), download_command(&env));
+    let flags =
+        [restore_flags(&tag, &download), split_args("--ignore-down-nodes --yes-through load")];
+    env.run_job("restore", &flags.concat()).await.code(0).assert_stdout("1 node left out");
+    assert_eq!(env.order_rows(), [rows[0].clone(), vec![], rows[2].clone()]);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backup_runs_beside_a_repair_and_outlives_a_failed_upload() {
-    let stage = Stage::installed(Version::V4_1_9).await;
-    stage.sim.hold("repair");
-    let repair = stage.spawn("repair", &words("--keyspace-name shop --segments 1"));
-    stage.until(|sim| sim.held() > 0).await;
-    let first = stage.home.path().join("first");
-    let fails_once = format!("! mkdir '{}' || exit 9; {}", first.display(), upload(&stage));
+    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    env.sim.hold("repair");
+    let repair = env.spawn_job("repair", &split_args("--keyspace-name shop --segments 1"));
+    env.wait_until(|sim| sim.held_calls() > 0).await;
+    let first = env.home.path().join("first");
+    let fails_once = format!("! mkdir '{}' || exit 9; {}", first.display(), upload_command(&env));
     // Earlier releases needed --steal-lease here. It is accepted, and takes nothing.
-    let said = stage.job("backup", &["--upload", &fails_once, "--steal-lease", "2t9635ld"]).await;
-    let job = said.code(1).says("2 done, 1 failed").job();
-    let snapshots = || each(|node| stage.sim.disk(node).snapshots().len()).iter().sum::<usize>();
-    assert_eq!((complete_backups(&stage), snapshots()), (2, 1));
-    stage.call(&["continue", &job, "--retry-failed"]).await.code(0);
-    assert_eq!((complete_backups(&stage), snapshots()), (3, 0));
-    stage.sim.let_go();
-    end_of(repair).await.code(0);
-    stage.end_unharmed().await;
+    let output =
+        env.run_job("backup", &["--upload", &fails_once, "--steal-lease", "2t9635ld"]).await;
+    let job = output.code(1).assert_stdout("2 done, 1 failed").job_id();
+    let snapshots = || per_node(|node| env.sim.disk(node).snapshots().len()).iter().sum::<usize>();
+    assert_eq!((complete_backups(&env), snapshots()), (2, 1));
+    env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
+    assert_eq!((complete_backups(&env), snapshots()), (3, 0));
+    env.sim.release_all();
+    wait_for_exit(repair).await.code(0);
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn max_failures_bounds_failed_uploads() {
-    let stage = Stage::installed(Version::V4_1_9).await;
-    let said = stage.job("backup", &words("--upload false --max-failures 1")).await;
-    said.code(1).says("2 failed, 1 left");
-    stage.end_unharmed().await;
+    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let output = env.run_job("backup", &split_args("--upload false --max-failures 1")).await;
+    output.code(1).assert_stdout("2 failed, 1 left");
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn yaml_that_lacks_a_data_directory_gives_no_backup() {
-    let spec = SimSpec { data_directories: 2, ..Stage::installation(Version::V4_1_9) };
-    let stage = Stage::with(spec).await;
-    for (node, yaml) in stage.yamls().iter().enumerate() {
+    let spec = SimSpec { data_directories: 2, ..TestEnv::installed_spec(SimRelease::V4_1_9) };
+    let env = TestEnv::from_spec(spec).await;
+    for (node, yaml) in env.yamls().iter().enumerate() {
         let lines: Vec<_> = yaml.lines().filter(|line| !line.contains("/disk2/")).collect();
-        fs::write(stage.sim.disk(node).yaml(), lines.join("\n")).unwrap();
+        fs::write(env.sim.disk(node).yaml(), lines.join("\n")).unwrap();
     }
-    let said = stage.job_on_seed("backup", &["--upload", &upload(&stage)]).await;
-    said.code(1).says("is incomplete in the data directories of cassandra.yaml");
-    assert!(!stage.home.path().join("store").exists());
-    assert_eq!(each(|node| stage.sim.disk(node).snapshots().len()), [0; 3]);
-    stage.end_unharmed().await;
+    let output = env.run_job_on_seed("backup", &["--upload", &upload_command(&env)]).await;
+    output.code(1).assert_stdout("is incomplete in the data directories of cassandra.yaml");
+    assert!(!env.home.path().join("store").exists());
+    assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_refuses_a_format_that_import_would_ignore() {
-    let stage = Stage::installed(Version::V5_0_4).await;
-    let job = stage.job_on_seed("backup", &["--upload", &upload(&stage)]).await.code(0).job();
+    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    let job =
+        env.run_job_on_seed("backup", &["--upload", &upload_command(&env)]).await.code(0).job_id();
     // The backup gets the names of the mode NONE. The node runs in the default, CASSANDRA_4.
     let rename = r#"cd store/*/*/*; old=$(sha256sum <manifest/files.txt)
         for file in data/shop/*/nb-*; do mv "$file" "${file%/*}/oa-${file##*/nb-}"; done
         sed -i '/ shop/s|/nb-|/oa-|' manifest/files.txt; new=$(sha256sum <manifest/files.txt)
         sed -i "s/${old%% *}/${new%% *}/" manifest/manifest.json"#;
     let mut sh = std::process::Command::new("sh");
-    assert!(sh.args(["-ec", rename]).current_dir(stage.home.path()).status().unwrap().success());
-    let (tag, download) = (format!("backup-{job}"), download(&stage));
-    let said = stage.job_on_seed("restore", &restoring(&tag, &download)).await.code(1);
-    assert!(!said.says("format oa").out.contains("TRUNCATE"));
+    assert!(sh.args(["-ec", rename]).current_dir(env.home.path()).status().unwrap().success());
+    let (tag, download) = (format!("backup-{job}"), download_command(&env));
+    let output = env.run_job_on_seed("restore", &restore_flags(&tag, &download)).await.code(1);
+    assert!(!output.assert_stdout("format oa").out.contains("TRUNCATE"));
 
-    let rows = stage.orders();
+    let rows = env.order_rows();
     let import = format!(
         "nodetool import shop orders {}/store/*/*/*/data/shop/orders",
-        stage.home.path().display()
+        env.home.path().display()
     );
-    stage.job_on_seed("run", &["--impact", "none", "--command", &import]).await.code(0);
-    assert_eq!(stage.orders(), rows, "the simulator must ignore the files, as Cassandra does");
-    stage.end_unharmed().await;
+    env.run_job_on_seed("run", &["--impact", "none", "--command", &import]).await.code(0);
+    assert_eq!(env.order_rows(), rows, "the simulator must ignore the files, as Cassandra does");
+    env.shutdown_unharmed().await;
 }

@@ -1,5 +1,5 @@
-//! Lines that worked with cstar: its flags, and the names `cstar` and `cstarpar`.
-use crate::stage::{Said, Stage, end_of};
+//! Compatibility with cstar: its flags, and the program names `cstar` and `cstarpar`.
+use crate::test_env::{CliOutput, TestEnv, wait_for_exit};
 use std::{fs, os::unix::fs::symlink, path::PathBuf};
 
 /// Flags of a command of cstar, each as it may be given there (cstar/args.py).
@@ -78,43 +78,43 @@ const CLEANUP: [&[&str]; 12] = [
 ];
 
 /// The binary under another name.
-fn named(stage: &Stage, name: &str) -> PathBuf {
-    let link = stage.home.path().join(name);
+fn link_binary_as(env: &TestEnv, name: &str) -> PathBuf {
+    let link = env.home.path().join(name);
     if !link.exists() {
         symlink(env!("CARGO_BIN_EXE_quorate"), &link).unwrap();
     }
     link
 }
 
-async fn call_as(stage: &Stage, name: &str, words: &[&str]) -> Said {
-    end_of(stage.command_as(&named(stage, name), words).spawn().unwrap()).await
+async fn call_as(env: &TestEnv, name: &str, words: &[&str]) -> CliOutput {
+    wait_for_exit(env.command_as(&link_binary_as(env, name), words).spawn().unwrap()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_flag_of_cstar_is_understood_where_cstar_takes_it() {
-    let stage = Stage::new(1, 1, 1).await;
+async fn accepts_every_cstar_flag() {
+    let env = TestEnv::new(1, 1, 1).await;
     let lists: [(&str, &[&[&str]]); 4] =
         [("run", &COMMAND), ("par", &COMMAND), ("continue", &CONTINUE), ("cleanup-jobs", &CLEANUP)];
     for (verb, flags) in lists {
         // Help is printed once what stands before it was understood.
         for flag in flags {
             let words = [&[verb], *flag, &["--help"]].concat();
-            let said = call_as(&stage, "cstar", &words).await;
-            assert_eq!(said.code, 0, "{words:?}: {}", said.err);
-            said.says("Usage: cstar ");
+            let output = call_as(&env, "cstar", &words).await;
+            assert_eq!(output.code, 0, "{words:?}: {}", output.err);
+            output.assert_stdout("Usage: cstar ");
         }
     }
-    call_as(&stage, "cstar", &["run", "--no-such-flag", "--help"]).await.code(2);
+    call_as(&env, "cstar", &["run", "--no-such-flag", "--help"]).await.code(2);
     for flag in &COMMAND {
-        let said = call_as(&stage, "cstarpar", &[*flag, &["--help"]].concat()).await;
-        assert_eq!(said.code, 0, "{flag:?}: {}", said.err);
-        said.says("Usage: cstarpar COMMAND");
+        let output = call_as(&env, "cstarpar", &[*flag, &["--help"]].concat()).await;
+        assert_eq!(output.code, 0, "{flag:?}: {}", output.err);
+        output.assert_stdout("Usage: cstarpar COMMAND");
     }
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[test]
-fn every_flag_of_cstar_has_a_row_in_the_migration_table() {
+fn migration_table_lists_every_cstar_flag() {
     let page = include_str!("../../docs/migrate-from-cstar.md");
     let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `")).collect();
     for flag in COMMAND.iter().chain(&CONTINUE).chain(&CLEANUP).map(|flag| flag[0]) {
@@ -128,17 +128,17 @@ fn every_flag_of_cstar_has_a_row_in_the_migration_table() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_line_of_cstar_runs_as_it_is() {
-    let stage = Stage::new(1, 3, 1).await;
-    let (seed, config) = (stage.sim.seed(), stage.sim.ssh_config().display().to_string());
-    let outputs = stage.home.path().join("outputs");
+async fn cstar_command_line_runs_unchanged() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let (seed, config) = (env.sim.seed(), env.sim.ssh_config().display().to_string());
+    let outputs = env.home.path().join("outputs");
     let id = "90642c11-4714-44c4-a13a-94b86f09e3bb";
     let words = [
         "run",
         "--command=echo $QUORATE_NODE; exit 0",
         "--seed-host",
         &seed,
-        &stage.sim.nodes()[1].address.to_string(),
+        &env.sim.nodes()[1].address.to_string(),
         "--topology",
         "--ssh-pause-time",
         "0.5",
@@ -155,53 +155,54 @@ async fn a_line_of_cstar_runs_as_it_is() {
         "--round-pause",
         "100ms",
     ];
-    let said = call_as(&stage, "cstar", &words).await.code(4);
-    assert_eq!(said.job(), id);
-    said.says(&format!("go on with `cstar continue {id}`"))
-        .complains("--ssh-pause-time changes nothing here")
-        .complains("--ssh-lib paramiko changes nothing here");
-    call_as(&stage, "cstar", &["continue", id]).await.code(0).says("all 3 nodes done");
-    for node in stage.sim.nodes() {
+    let output = call_as(&env, "cstar", &words).await.code(4);
+    assert_eq!(output.job_id(), id);
+    output
+        .assert_stdout(&format!("go on with `cstar continue {id}`"))
+        .assert_stderr("--ssh-pause-time changes nothing here")
+        .assert_stderr("--ssh-lib paramiko changes nothing here");
+    call_as(&env, "cstar", &["continue", id]).await.code(0).assert_stdout("all 3 nodes done");
+    for node in env.sim.nodes() {
         let read =
             |name| fs::read_to_string(outputs.join(node.address.to_string()).join(name)).unwrap();
         assert_eq!(read("out"), format!("{}\n", node.address));
         assert_eq!((read("err"), read("status")), (String::new(), "0\n".into()));
     }
-    let first = stage.sim.nodes()[0].address.to_string();
-    stage.call(&["logs", id, &first]).await.code(0).says(&first);
+    let first = env.sim.nodes()[0].address.to_string();
+    env.run_cli(&["logs", id, &first]).await.code(0).assert_stdout(&first);
     // The same id, and the same directory, would be two jobs in one place.
-    call_as(&stage, "cstar", &words).await.code(3).complains("there is a job 90642c11");
+    call_as(&env, "cstar", &words).await.code(3).assert_stderr("there is a job 90642c11");
     let mut other = words.to_vec();
     other[11] = "another";
-    call_as(&stage, "cstar", &other).await.code(3).complains("outputs of another job");
-    stage.end().await;
+    call_as(&env, "cstar", &other).await.code(3).assert_stderr("outputs of another job");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_line_of_cstarpar_runs_here_once_for_each_node() {
-    let stage = Stage::new(1, 3, 1).await;
-    let (seed, config) = (stage.sim.seed(), stage.sim.ssh_config().display().to_string());
-    let second = stage.sim.nodes()[1].address.to_string();
+async fn cstarpar_runs_locally_once_per_node() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let (seed, config) = (env.sim.seed(), env.sim.ssh_config().display().to_string());
+    let second = env.sim.nodes()[1].address.to_string();
     let short = ["-F", &config, "--stable", "200ms", "--round-pause", "100ms", "--impact", "none"];
     let words = [&["echo to {}", "--seed-host", &seed, &second, "--ssh-pause-time=0"][..], &short];
-    let said = call_as(&stage, "cstarpar", &words.concat()).await.code(0);
-    let job = said.job();
-    for (place, node) in stage.sim.nodes().iter().enumerate() {
-        let out = fs::read_to_string(stage.output(&job, place, "out")).unwrap();
+    let output = call_as(&env, "cstarpar", &words.concat()).await.code(0);
+    let job = output.job_id();
+    for (place, node) in env.sim.nodes().iter().enumerate() {
+        let out = fs::read_to_string(env.output_path(&job, place, "out")).unwrap();
         assert_eq!(out, format!("to {}\n", node.address));
     }
     // Under its own name the command stands behind the flags, too.
     let words = [&["par"][..], &short, &["--seed-host", &seed, "echo to {}"]].concat();
-    stage.call(&words).await.code(0).says("all 3 nodes done");
-    stage.call(&["cleanup-jobs", "--max-job-age", "0"]).await.code(0).says(&job);
-    stage.end().await;
+    env.run_cli(&words).await.code(0).assert_stdout("all 3 nodes done");
+    env.run_cli(&["cleanup-jobs", "--max-job-age", "0"]).await.code(0).assert_stdout(&job);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_line_of_cstarpar_runs_here_as_it_is() {
-    let stage = Stage::new(1, 3, 1).await;
-    let (seed, config) = (stage.sim.seed(), stage.sim.ssh_config().display().to_string());
-    let other = stage.sim.nodes()[1].address.to_string();
+async fn cstarpar_accepts_command_in_any_position() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let (seed, config) = (env.sim.seed(), env.sim.ssh_config().display().to_string());
+    let other = env.sim.nodes()[1].address.to_string();
     let line = "echo {} 'a,  b'";
     let ours = ["-F", &config, "--impact", "none"];
     for words in [
@@ -210,18 +211,19 @@ async fn a_line_of_cstarpar_runs_here_as_it_is() {
         [&ours[..], &["--seed-host", &seed, &other, "--", line]].concat(),
         [&["--seed-host", &seed][..], &ours, &[line]].concat(),
     ] {
-        let said = call_as(&stage, "cstarpar", &words).await.code(0).says("all 3 nodes done");
-        let out = fs::read_to_string(stage.output(&said.job(), 1, "out")).unwrap();
+        let output =
+            call_as(&env, "cstarpar", &words).await.code(0).assert_stdout("all 3 nodes done");
+        let out = fs::read_to_string(env.output_path(&output.job_id(), 1, "out")).unwrap();
         assert_eq!(out, format!("{other} a,  b\n"), "{words:?}");
     }
-    let help = call_as(&stage, "cstarpar", &["--help"]).await.code(0);
-    help.says("Usage: cstarpar ");
-    stage.end().await;
+    let help = call_as(&env, "cstarpar", &["--help"]).await.code(0);
+    help.assert_stdout("Usage: cstarpar ");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn short_names_of_strategies_are_those_of_cstar() {
-    let stage = Stage::new(2, 3, 1).await;
+async fn strategy_shorthands_match_cstar() {
+    let env = TestEnv::new(2, 3, 1).await;
     for (flag, strategy, parallel) in [
         ("--one", "one", false),
         ("--one-per-dc", "one", true),
@@ -230,123 +232,128 @@ async fn short_names_of_strategies_are_those_of_cstar() {
         ("--all", "all", true),
     ] {
         let words = ["--output", "json", "--command", "true", "--impact", "none", flag];
-        let said = stage.job("run", &words).await.code(0);
+        let output = env.run_job("run", &words).await.code(0);
         let first: serde_json::Value =
-            serde_json::from_str(said.out.lines().next().unwrap()).unwrap();
+            serde_json::from_str(output.out.lines().next().unwrap()).unwrap();
         assert_eq!(first["policy"]["strategy"], strategy, "{flag}");
         assert_eq!(first["policy"]["dc_parallel"], parallel, "{flag}");
     }
     for more in [&["--strategy", "one"][..], &["--dc-parallel"], &["--dc-serial"], &["--all"]] {
         let words = [&["--command", "true", "--topology"], more].concat();
-        stage.job("run", &words).await.code(2).complains("cannot be used with");
+        env.run_job("run", &words).await.code(2).assert_stderr("cannot be used with");
     }
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn old_jobs_that_have_ended_go_and_no_others() {
-    let stage = Stage::new(1, 3, 1).await;
+async fn cleanup_removes_only_old_finished_jobs() {
+    let env = TestEnv::new(1, 3, 1).await;
     let run = ["--impact", "none", "--command", "echo kept"];
-    let done = stage.job("run", &run).await.code(0).job();
-    let left = stage.job("run", &[&run[..], &["--stop-after", "1"]].concat()).await.code(4).job();
-    let marker = stage.home.path().join("started");
+    let done = env.run_job("run", &run).await.code(0).job_id();
+    let left =
+        env.run_job("run", &[&run[..], &["--stop-after", "1"]].concat()).await.code(4).job_id();
+    let marker = env.home.path().join("started");
     let command = format!("touch {}; sleep 5", marker.display());
-    let hosts: Vec<String> = stage.sim.nodes().iter().map(|n| n.address.to_string()).collect();
-    let mut killed = stage.spawn("run", &["--host", &hosts[0], "--command", &command]);
-    crate::stage::appears(&marker).await;
+    let hosts: Vec<String> = env.sim.nodes().iter().map(|n| n.address.to_string()).collect();
+    let mut killed = env.spawn_job("run", &["--host", &hosts[0], "--command", &command]);
+    crate::test_env::wait_for_file(&marker).await;
     killed.kill().await.unwrap();
-    let jobs = stage.call(&["jobs"]).await.code(0);
+    let jobs = env.run_cli(&["jobs"]).await.code(0);
     let dead = jobs.out.lines().find(|line| line.contains("interrupted")).unwrap();
     let dead = dead.split_whitespace().next().unwrap().to_owned();
     fs::remove_file(&marker).unwrap();
     // What the dead one began goes on on its node, beside which no node is taken down.
     let command = format!("touch {}; sleep 4", marker.display());
     let words = ["--impact", "none", "--host", &hosts[1], "--command", &command];
-    let running = stage.spawn("run", &words);
-    crate::stage::appears(&marker).await;
-    let kept = |job: &str| stage.home.path().join(".quorate/jobs").join(job).exists();
+    let running = env.spawn_job("run", &words);
+    crate::test_env::wait_for_file(&marker).await;
+    let kept = |job: &str| env.home.path().join(".quorate/jobs").join(job).exists();
 
-    stage.call(&["cleanup-jobs"]).await.code(0).says("no job that has ended is older than 7d00h");
-    let dry = stage.call(&["cleanup-jobs", "--max-job-age", "0", "--dry-run"]).await.code(0);
-    dry.says(&format!("job {done} would be removed"));
+    env.run_cli(&["cleanup-jobs"])
+        .await
+        .code(0)
+        .assert_stdout("no job that has ended is older than 7d00h");
+    let dry = env.run_cli(&["cleanup-jobs", "--max-job-age", "0", "--dry-run"]).await.code(0);
+    dry.assert_stdout(&format!("job {done} would be removed"));
     assert!(kept(&done) && kept(&left));
-    let said = call_as(&stage, "cstar", &["cleanup-jobs", "--max-job-age=0"]).await.code(0);
-    said.says(&format!("job {done} removed"))
-        .says(&format!("job {left} removed"))
-        .complains(&format!("job {dead} is kept: it was left in the middle"));
+    let output = call_as(&env, "cstar", &["cleanup-jobs", "--max-job-age=0"]).await.code(0);
+    output
+        .assert_stdout(&format!("job {done} removed"))
+        .assert_stdout(&format!("job {left} removed"))
+        .assert_stderr(&format!("job {dead} is kept: it was left in the middle"));
     assert!(!kept(&done) && !kept(&left) && kept(&dead));
     // On the nodes one mark is left of a job that is gone, and everything of the others.
     let names = |job: &str| -> Vec<_> {
-        let entries = fs::read_dir(Stage::actions(&stage.sim.home(0), job)).unwrap();
+        let entries = fs::read_dir(TestEnv::actions_dir(&env.sim.home(0), job)).unwrap();
         entries.map(|entry| entry.unwrap().file_name()).collect()
     };
     assert_eq!(names(&done), ["over"]);
     assert!(!names(&dead).is_empty() && names(&dead) != ["over"]);
-    stage.call(&["show", &done]).await.code(3).complains("there is no job");
-    let jobs = stage.call(&["jobs"]).await.code(0).says(&dead).says("running");
+    env.run_cli(&["show", &done]).await.code(3).assert_stderr("there is no job");
+    let jobs = env.run_cli(&["jobs"]).await.code(0).assert_stdout(&dead).assert_stdout("running");
     assert_eq!(jobs.out.lines().count(), 3, "{}", jobs.out);
-    end_of(running).await;
-    stage.end().await;
+    wait_for_exit(running).await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_id_that_is_given_again_has_nothing_of_the_job_before() {
-    let stage = Stage::new(1, 1, 2).await;
+async fn reused_job_id_inherits_nothing() {
+    let env = TestEnv::new(1, 1, 2).await;
     let weekly = async |command: &str| {
         let words = ["--impact", "none", "--enforced-job-id", "weekly", "--command", command];
-        let said = stage.job("run", &words).await.code(0).says("all 2 nodes done");
-        let out = fs::read_to_string(stage.output("weekly", 1, "out")).unwrap();
-        (said.job(), out)
+        let output = env.run_job("run", &words).await.code(0).assert_stdout("all 2 nodes done");
+        let out = fs::read_to_string(env.output_path("weekly", 1, "out")).unwrap();
+        (output.job_id(), out)
     };
     assert_eq!(weekly("echo first").await, ("weekly".into(), "first\n".into()));
     // What lies on the nodes is that of another bastion's job, or of one that was cleaned up here
     // alone.
-    stage.call(&["cleanup-jobs", "--max-job-age", "0", "--local"]).await.code(0);
+    env.run_cli(&["cleanup-jobs", "--max-job-age", "0", "--local"]).await.code(0);
     assert_eq!(weekly("echo second").await, ("weekly".into(), "second\n".into()));
-    stage.call(&["cleanup-jobs", "--max-job-age", "0"]).await.code(0);
+    env.run_cli(&["cleanup-jobs", "--max-job-age", "0"]).await.code(0);
     assert_eq!(weekly("echo third").await, ("weekly".into(), "third\n".into()));
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn outputs_that_a_job_left_behind_are_no_new_jobs() {
-    let stage = Stage::new(1, 1, 1).await;
+async fn leftover_outputs_are_not_reused() {
+    let env = TestEnv::new(1, 1, 1).await;
     let words = ["--impact", "none", "--enforced-job-id", "weekly", "--command", "echo new"];
-    let out = stage.output("weekly", 0, "out");
+    let out = env.output_path("weekly", 0, "out");
     let dir = out.parent().unwrap();
     fs::create_dir_all(dir).unwrap();
     fs::write(&out, "old\n").unwrap();
-    let said = stage.job("run", &words).await.code(3);
-    said.complains("outputs of another job").complains("choose another id");
+    let output = env.run_job("run", &words).await.code(3);
+    output.assert_stderr("outputs of another job").assert_stderr("choose another id");
     assert_eq!(fs::read_to_string(&out).unwrap(), "old\n");
     fs::remove_dir_all(dir).unwrap();
-    // Of a job that couldn't be written down once its outputs had a place.
-    let elsewhere = stage.home.path().join("elsewhere");
+    // The link of a job that could not be journalled after its output directory was chosen.
+    let elsewhere = env.home.path().join("elsewhere");
     fs::create_dir(&elsewhere).unwrap();
     std::os::unix::fs::symlink(&elsewhere, dir.with_file_name("outputs")).unwrap();
-    stage.job("run", &words).await.code(0).says("1 node done");
+    env.run_job("run", &words).await.code(0).assert_stdout("1 node done");
     assert_eq!(fs::read_to_string(&out).unwrap(), "new\n");
     assert_eq!(fs::read_dir(&elsewhere).unwrap().count(), 0);
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_job_that_is_too_old_is_not_gone_on_with() {
-    let stage = Stage::new(1, 1, 2).await;
+async fn continue_refuses_job_older_than_max_age() {
+    let env = TestEnv::new(1, 1, 2).await;
     let run = ["--impact", "none", "--command", "true", "--stop-after", "1"];
-    let job = stage.job("run", &run).await.code(4).job();
-    let refused = stage.call(&["continue", &job, "--max-job-age", "0"]).await.code(3);
-    refused.complains("--max-job-age allows 0.0s");
-    stage.call(&["continue", &job, "--max-job-age", "1d"]).await.code(0);
-    stage.end().await;
+    let job = env.run_job("run", &run).await.code(4).job_id();
+    let refused = env.run_cli(&["continue", &job, "--max-job-age", "0"]).await.code(3);
+    refused.assert_stderr("--max-job-age allows 0.0s");
+    env.run_cli(&["continue", &job, "--max-job-age", "1d"]).await.code(0);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn topology_takes_no_flag_that_means_nothing_there() {
-    let stage = Stage::new(1, 1, 1).await;
+async fn topology_rejects_job_only_flags() {
+    let env = TestEnv::new(1, 1, 1).await;
     for flag in [&["--strict"][..], &["--max-out", "1"], &["--allow-topology-change"]] {
         let words = [&["topology", "--seed-host", "x"], flag].concat();
-        stage.call(&words).await.code(2).complains("unexpected argument");
+        env.run_cli(&words).await.code(2).assert_stderr("unexpected argument");
     }
-    stage.end().await;
+    env.shutdown().await;
 }

@@ -1,64 +1,64 @@
-//! What is said of mistakes in how nodetool is called and how nodes are reached, word for word:
+//! The exact error messages for mistakes in calling nodetool and reaching nodes, held against
 //! `expected/errors.txt`.
-use crate::stage::Stage;
+use crate::test_env::TestEnv;
 use quorate_sim::{NodetoolFault, SimSpec, Timings};
 use std::{fmt::Write, fs, os::unix::fs::PermissionsExt, path::Path};
 
-/// What a call complained of, without what differs from run to run.
-fn complaint(stage: &Stage, err: &str) -> String {
+/// Returns standard error without the parts that differ from run to run.
+fn normalize_stderr(env: &TestEnv, err: &str) -> String {
     let mut text = err.to_owned();
-    for (number, node) in stage.sim.nodes().iter().enumerate() {
+    for (number, node) in env.sim.nodes().iter().enumerate() {
         text = text.replace(&node.address.to_string(), &format!("10.0.0.{}", number + 1));
     }
     // Both are asked at the same time; either may answer first.
-    text.replace(&stage.home.path().display().to_string(), "~")
+    text.replace(&env.home.path().display().to_string(), "~")
         .replace("nodetool describecluster", "nodetool status")
 }
 
-struct Told<'a> {
-    stage: &'a Stage,
+struct ErrorTranscript<'a> {
+    env: &'a TestEnv,
     text: String,
 }
 
-impl Told<'_> {
+impl ErrorTranscript<'_> {
     /// Runs something that must be refused before anything is touched.
-    async fn of(&mut self, what: &str, words: &[&str]) {
+    async fn record_refusal(&mut self, what: &str, words: &[&str]) {
         let run = ["--impact", "none", "--command", "true"];
-        let said = self.stage.job("run", &[words, &run].concat()).await;
-        assert!(matches!(said.code, 2 | 3), "{what}: {said:?}");
-        let shown = complaint(self.stage, &words.join(" ")).replace("hunter2", "…");
-        let complaint = complaint(self.stage, &said.err);
+        let output = self.env.run_job("run", &[words, &run].concat()).await;
+        assert!(matches!(output.code, 2 | 3), "{what}: {output:?}");
+        let shown = normalize_stderr(self.env, &words.join(" ")).replace("hunter2", "…");
+        let complaint = normalize_stderr(self.env, &output.err);
         assert!(!complaint.contains("hunter2"), "{complaint}");
-        writeln!(self.text, "# {what}\n$ {shown}\n{}: {complaint}", said.code).unwrap();
+        writeln!(self.text, "# {what}\n$ {shown}\n{}: {complaint}", output.code).unwrap();
     }
 
-    /// Writes a file that its owner alone can read; gives its path.
+    /// Writes a file that only its owner can read, and returns its path.
     fn file(&self, name: &str, text: &str) -> String {
-        let path = self.stage.home.path().join(name);
+        let path = self.env.home.path().join(name);
         fs::write(&path, text).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
         path.display().to_string()
     }
 
-    async fn of_logins_to_jmx(&mut self) {
-        self.of("JMX wants a login", &[]).await;
+    async fn record_jmx_errors(&mut self) {
+        self.record_refusal("JMX wants a login", &[]).await;
         let wrong = self.file("wrong", "hunter2\n");
         let words = ["--jmx-username", "ops", "--jmx-password-file", &wrong];
-        self.of("JMX password wrong", &words).await;
-        self.of("JMX username without password", &["--jmx-username", "ops"]).await;
-        self.of("JMX password without username", &["--jmx-password", "hunter2"]).await;
+        self.record_refusal("JMX password wrong", &words).await;
+        self.record_refusal("JMX username without password", &["--jmx-username", "ops"]).await;
+        self.record_refusal("JMX password without username", &["--jmx-password", "hunter2"]).await;
         let several = self.file("several", "monitor hunter2\nadmin hunter2\n");
         let words = ["--jmx-username", "ops", "--jmx-password-file", &several];
-        self.of("no password of that user in the file", &words).await;
+        self.record_refusal("no password of that user in the file", &words).await;
         let words = ["--jmx-username", "ops", "--jmx-password-file", "/no/such/file"];
-        self.of("no such file here", &words).await;
+        self.record_refusal("no such file here", &words).await;
         let words = ["--jmx-username", "ops", "--jmx-passwordfile", "/no/such/file"];
-        self.of("no such file on the node", &words).await;
-        self.of("a password among other words", &["--jmx-args", "-pw hunter2"]).await;
+        self.record_refusal("no such file on the node", &words).await;
+        self.record_refusal("a password among other words", &["--jmx-args", "-pw hunter2"]).await;
     }
 
-    async fn of_files_about_nodes(&mut self, login: &[&str]) {
-        let nodes = self.stage.sim.nodes();
+    async fn record_host_file_errors(&mut self, login: &[&str]) {
+        let nodes = self.env.sim.nodes();
         let [first, second, third] = [0, 1, 2].map(|node| nodes[node].address.to_string());
         let id = &nodes[0].host_id;
         for (what, flag, text) in [
@@ -85,48 +85,48 @@ impl Told<'_> {
         ] {
             let given = self.file("given", &text);
             let given = ["--seed-host", &second, flag, &given];
-            self.of(what, &[login, &given].concat()).await;
+            self.record_refusal(what, &[login, &given].concat()).await;
         }
     }
 
-    async fn of_nodetool(&mut self, login: &[&str]) {
+    async fn record_nodetool_errors(&mut self, login: &[&str]) {
         let words = [login, &["--nodetool", "/opt/nodetool"]].concat();
-        self.of("nodetool absent", &words).await;
-        self.stage.sim.break_nodetool(0, Some(NodetoolFault::MissingFromPath)).unwrap();
-        self.of("nodetool not on the PATH", login).await;
-        self.stage.sim.break_nodetool(0, None).unwrap();
-        self.stage.sim.kill(0);
-        self.of("Cassandra stopped", login).await;
+        self.record_refusal("nodetool absent", &words).await;
+        self.env.sim.break_nodetool(0, Some(NodetoolFault::MissingFromPath)).unwrap();
+        self.record_refusal("nodetool not on the PATH", login).await;
+        self.env.sim.break_nodetool(0, None).unwrap();
+        self.env.sim.kill(0);
+        self.record_refusal("Cassandra stopped", login).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn mistakes_are_told_word_for_word() {
+async fn error_messages_match_snapshot() {
     const RIGHT: &str = "Vf2gM9tUa4";
     let mut spec = SimSpec::uniform(1, 3, 1);
     spec.timings = Timings::fast();
     spec.jmx_login = Some(("ops".into(), RIGHT.into()));
-    let stage = Stage::with(spec).await;
-    let mut told = Told { stage: &stage, text: String::new() };
-    let right = told.file("right", &format!("{RIGHT}\n"));
+    let env = TestEnv::from_spec(spec).await;
+    let mut transcript = ErrorTranscript { env: &env, text: String::new() };
+    let right = transcript.file("right", &format!("{RIGHT}\n"));
     let login = ["--jmx-username", "ops", "--jmx-password-file", &right];
-    told.of_logins_to_jmx().await;
-    told.of_files_about_nodes(&login).await;
-    told.of_nodetool(&login).await;
-    let text = told.text;
+    transcript.record_jmx_errors().await;
+    transcript.record_host_file_errors(&login).await;
+    transcript.record_nodetool_errors(&login).await;
+    let text = transcript.text;
     let expected =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/scenarios/expected/errors.txt");
     if std::env::var_os("UPDATE_EXPECTED").is_some() {
         fs::write(&expected, &text).unwrap();
     }
     assert_eq!(text, fs::read_to_string(&expected).unwrap(), "UPDATE_EXPECTED=1 writes it anew");
-    stage.end_without(&[RIGHT, "hunter2"]).await;
+    env.shutdown_without_secrets(&[RIGHT, "hunter2"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_the_arguments_alone_show_is_told_before_anything_is_asked_or_read() {
-    let stage = Stage::new(1, 1, 1).await;
-    let empty = stage.home.path().join("empty");
+async fn argument_errors_precede_prompts_and_ring_read() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let empty = env.home.path().join("empty");
     fs::write(&empty, " \n").unwrap();
     let script = format!("--script={}", empty.display());
     let run = "run --impact none --command true";
@@ -156,36 +156,36 @@ async fn what_the_arguments_alone_show_is_told_before_anything_is_asked_or_read(
         (&format!("{run} --output-directory /dev/null/x"), "/dev/null isn't a directory"),
         ("par --local-nodetool --sudo --command true", "--sudo is for what runs on nodes"),
     ] {
-        let seed = stage.sim.seed();
+        let seed = env.sim.seed();
         let words: Vec<&str> = line.split(' ').collect();
         // Behind what is wrong there are passwords to ask for, and a ring to read.
         let verb = if words[0] == "plan" { 2 } else { 1 };
         let asks = ["--seed-host", &seed, "--ask-ssh-password", "--jmx-username", "ops"];
-        let said = stage.call(&[&words[..verb], &asks, &words[verb..]].concat()).await.code(2);
-        let asked = ["asked", "reading the ring"].iter().any(|word| said.err.contains(word));
-        assert!(said.err.contains(text) && !asked, "{line}: {}", said.err);
+        let output = env.run_cli(&[&words[..verb], &asks, &words[verb..]].concat()).await.code(2);
+        let asked = ["asked", "reading the ring"].iter().any(|word| output.err.contains(word));
+        assert!(output.err.contains(text) && !asked, "{line}: {}", output.err);
     }
     // What isn't wrong by itself is asked for.
     let words = ["--host", "n", "--ask-ssh-password"].into_iter();
     let words: Vec<&str> = run.split(' ').chain(words).collect();
-    let said = stage.call(&words);
-    said.await.code(3).complains("nobody can be asked here");
-    stage.end().await;
+    let output = env.run_cli(&words);
+    output.await.code(3).assert_stderr("nobody can be asked here");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn hints_and_numbers_fit_what_they_are_said_of() {
-    let stage = Stage::new(1, 1, 1).await;
+async fn hints_and_counts_match_their_error() {
+    let env = TestEnv::new(1, 1, 1).await;
     let run = ["--impact", "none", "--command", "true"];
     for (dir, what, hint) in [
         ("/dev/null/x", "/dev/null isn't a directory", "outputs go to DIR/NODE"),
         ("/proc/none", "No such file or directory", "that you can write to"),
     ] {
-        let said = stage.job("run", &[&run[..], &["--output-directory", dir]].concat()).await;
-        assert!(matches!(said.code, 2 | 3), "{said:?}");
-        said.complains(what).complains(hint);
+        let output = env.run_job("run", &[&run[..], &["--output-directory", dir]].concat()).await;
+        assert!(matches!(output.code, 2 | 3), "{output:?}");
+        output.assert_stderr(what).assert_stderr(hint);
     }
-    let map = stage.home.path().join("map");
+    let map = env.home.path().join("map");
     for (lines, more) in [
         ("192.0.2.1 a\n", "isn't a node of the cluster\n"),
         ("192.0.2.1 a\n192.0.2.2 b\n", "the cluster, nor is that of another line\n"),
@@ -193,9 +193,9 @@ async fn hints_and_numbers_fit_what_they_are_said_of() {
     ] {
         fs::write(&map, lines).unwrap();
         let map = map.display().to_string();
-        let said = stage.job("run", &[&run[..], &["--host-map", &map]].concat()).await;
-        said.code(2).complains(more);
+        let output = env.run_job("run", &[&run[..], &["--host-map", &map]].concat()).await;
+        output.code(2).assert_stderr(more);
     }
-    stage.job("run", &run).await.code(0).says("1 node done");
-    stage.end().await;
+    env.run_job("run", &run).await.code(0).assert_stdout("1 node done");
+    env.shutdown().await;
 }

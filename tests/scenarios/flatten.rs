@@ -1,41 +1,45 @@
 //! `flatten` on nodes that become new nodes where `system.local` is lost.
-use crate::stage::Stage;
-use quorate_sim::{SimSpec, Version};
+use crate::test_env::TestEnv;
+use quorate_sim::{SimRelease, SimSpec};
 use std::fs;
 
-async fn with_three_disks() -> Stage {
-    Stage::with(SimSpec { data_directories: 3, ..Stage::installation(Version::V3_11_17) }).await
+async fn with_three_disks() -> TestEnv {
+    TestEnv::from_spec(SimSpec {
+        data_directories: 3,
+        ..TestEnv::installed_spec(SimRelease::V3_11_17)
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_keeps_its_rows_and_its_host_id_in_the_chosen_directory() {
-    let stage = with_three_disks().await;
-    let (rows, into) = (stage.orders(), stage.sim.disk(0).data_directories().remove(1));
-    stage.job_on_seed("flatten", &["--into", into.to_str().unwrap()]).await.code(0);
-    assert_eq!(stage.sim.disk(0).data_directories(), [into]);
-    stage.job_on_seed("flatten", &[]).await.code(0).says("has one data directory");
-    assert_eq!((stage.orders(), stage.launches()), (rows, [0, 0, 1]));
-    stage.end_unharmed().await;
+async fn flatten_keeps_rows_and_host_id() {
+    let env = with_three_disks().await;
+    let (rows, into) = (env.order_rows(), env.sim.disk(0).data_directories().remove(1));
+    env.run_job_on_seed("flatten", &["--into", into.to_str().unwrap()]).await.code(0);
+    assert_eq!(env.sim.disk(0).data_directories(), [into]);
+    env.run_job_on_seed("flatten", &[]).await.code(0).assert_stdout("has one data directory");
+    assert_eq!((env.order_rows(), env.launch_counts()), (rows, [0, 0, 1]));
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn names_that_collide_on_one_node_keep_every_node_as_it_is() {
-    let stage = with_three_disks().await;
-    let (before, files) = (stage.yamls(), stage.sim.disk(1).sstables("shop", "orders"));
+async fn name_collision_leaves_all_nodes_unchanged() {
+    let env = with_three_disks().await;
+    let (before, files) = (env.yamls(), env.sim.disk(1).sstables("shop", "orders"));
     fs::write(files[2].with_file_name(files[0].file_name().unwrap()), "other rows\n").unwrap();
-    stage.job("flatten", &[]).await.code(1).says("names collide");
-    assert_eq!((stage.yamls(), stage.launches()), (before, [0; 3]));
-    stage.end_unharmed().await;
+    env.run_job("flatten", &[]).await.code(1).assert_stdout("names collide");
+    assert_eq!((env.yamls(), env.launch_counts()), (before, [0; 3]));
+    env.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_yaml_that_is_changed_without_moving_the_data_makes_a_new_and_empty_node() {
-    let stage = Stage::installed(Version::V3_11_17).await;
-    let moved = stage.yamls()[0].replace("/data/data", "/elsewhere");
-    fs::write(stage.sim.disk(0).yaml(), moved).unwrap();
-    stage.sim.kill(0);
-    stage.sim.start_node(0);
-    assert_ne!(stage.sim.host_id(0), stage.sim.nodes()[0].host_id);
-    assert_eq!(stage.orders()[0], [""; 0]);
-    stage.end().await;
+async fn yaml_change_without_move_creates_empty_node() {
+    let env = TestEnv::installed(SimRelease::V3_11_17).await;
+    let moved = env.yamls()[0].replace("/data/data", "/elsewhere");
+    fs::write(env.sim.disk(0).yaml(), moved).unwrap();
+    env.sim.kill(0);
+    env.sim.start_node(0);
+    assert_ne!(env.sim.host_id(0), env.sim.nodes()[0].host_id);
+    assert_eq!(env.order_rows()[0], [""; 0]);
+    env.shutdown().await;
 }

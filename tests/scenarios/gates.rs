@@ -1,207 +1,212 @@
-//! What holds a job that has CQL, each with its reason.
-use crate::stage::{Lines, Stage, script};
-use quorate_sim::{CqlEvent, CqlFault, CqlSpec, Sim, SimSpec, Version};
+//! Gates and liveness signals that hold a job with CQL, each with its reason.
+use crate::test_env::{RunningCli, TestEnv, write_script};
+use quorate_sim::{CqlEvent, CqlPortFault, CqlSpec, Sim, SimRelease, SimSpec};
 use std::time::Duration;
 
 const LONG: Duration = Duration::from_secs(100);
 
-async fn three() -> Stage {
-    Stage::with(Stage::cql(1, CqlSpec::default())).await
+async fn three_cql_nodes() -> TestEnv {
+    TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await
 }
 
-/// A job whose first node is in its command until the file `go` is there, with the lookout posted.
-async fn in_the_first_command(stage: &Stage, flags: &[&str]) -> Lines {
-    let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", stage.home.path().display());
-    let mut job = Lines::of(stage.spawn("run", &[&["--command", &waits], flags].concat()));
-    job.until("started").await;
+/// Starts a job whose first node stays in its command until the file `go` exists. Returns once the
+/// liveness monitor has subscribed.
+async fn start_blocked_job(env: &TestEnv, flags: &[&str]) -> RunningCli {
+    let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
+    let mut job = RunningCli::new(env.spawn_job("run", &[&["--command", &waits], flags].concat()));
+    job.wait_for_line("started").await;
     let listen = |sim: &Sim| (1..3).all(|node| sim.cql_subscriptions(node) > 0);
-    stage.sim.wait_until(LONG, listen).await.unwrap();
+    env.sim.wait_until(LONG, listen).await.unwrap();
     job
 }
 
-fn let_go(stage: &Stage) {
-    std::fs::write(stage.home.path().join("go"), "").unwrap();
+fn release_command(env: &TestEnv) {
+    std::fs::write(env.home.path().join("go"), "").unwrap();
 }
 
-async fn ends_well(stage: Stage, job: Lines) {
-    job.end().await.code(0);
-    assert_eq!(stage.sim.quorum_losses(), [""; 0]);
-    stage.end().await;
+async fn assert_completes(env: TestEnv, job: RunningCli) {
+    job.finish().await.code(0);
+    assert_eq!(env.sim.quorum_losses(), [""; 0]);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_runs_no_nodetool_to_ask_but_status_and_info() {
-    let stage = three().await;
-    stage.job("restart", &["--cql-timeout", "30s"]).await.code(0);
-    for words in (0..3).flat_map(|node| stage.sim.nodetool_arguments(node)) {
+async fn restart_queries_nodetool_only_for_status_and_info() {
+    let env = three_cql_nodes().await;
+    env.run_job("restart", &["--cql-timeout", "30s"]).await.code(0);
+    for words in (0..3).flat_map(|node| env.sim.nodetool_arguments(node)) {
         assert!(
             ["status", "info", "drain", "disablebinary"].contains(&words[0].as_str()),
             "{words:?}"
         );
     }
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_node_holds_the_job_though_observers_and_events_call_it_up() {
-    let stage = Stage::with(Stage::cql(2, CqlSpec::default())).await;
-    let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", stage.home.path().display());
-    let mut job = Lines::of(stage.spawn("run", &["--command", &waits]));
-    job.until("started").await;
+async fn killed_node_blocks_job_despite_up_reports() {
+    let env = TestEnv::from_spec(TestEnv::cql_spec(2, CqlSpec::default())).await;
+    let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
+    let mut job = RunningCli::new(env.spawn_job("run", &["--command", &waits]));
+    job.wait_for_line("started").await;
     for observer in 0..6 {
-        stage.sim.misreport(observer, 2, Some(true));
-        stage.sim.cql_fault(observer, (observer != 1).then_some(CqlFault::NoEvents));
+        env.sim.misreport(observer, 2, Some(true));
+        env.sim.cql_fault(observer, (observer != 1).then_some(CqlPortFault::NoEvents));
     }
-    stage.sim.kill(2);
-    job.until("lost its CQL connection and counts as out").await;
-    stage.sim.push_event(1, CqlEvent::Up(2));
-    let_go(&stage);
-    job.until_all(&["needs 2 of 3", "lost its CQL connection"]).await;
-    stage.sim.start_node(2);
-    ends_well(stage, job).await;
+    env.sim.kill(2);
+    job.wait_for_line("lost its CQL connection and counts as out").await;
+    env.sim.push_event(1, CqlEvent::Up(2));
+    release_command(&env);
+    job.wait_for_line_with_all(&["needs 2 of 3", "lost its CQL connection"]).await;
+    env.sim.start_node(2);
+    assert_completes(env, job).await;
 }
 
 /// The process lives on, as after `nodetool disablebinary`. quorate is given no login.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closed_cql_port_makes_a_suspect() {
     let check = async |login| {
-        let stage = Stage::with(Stage::cql(1, CqlSpec { login, ..CqlSpec::default() })).await;
-        let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", stage.home.path().display());
-        let mut job = Lines::of(stage.spawn("run", &["--command", &waits]));
-        job.until("started").await;
-        stage.sim.wait_until(LONG, |sim| sim.cql_pings(2) >= 3).await.unwrap();
-        stage.sim.native_transport_off(2, true);
-        job.until_all(&[&stage.sim.nodes()[2].address.to_string(), "lost its CQL connection"])
-            .await;
-        stage.sim.native_transport_off(2, false);
-        let_go(&stage);
-        assert_eq!(stage.sim.cql_logins(), 0);
-        ends_well(stage, job).await;
+        let env =
+            TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec { login, ..CqlSpec::default() })).await;
+        let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
+        let mut job = RunningCli::new(env.spawn_job("run", &["--command", &waits]));
+        job.wait_for_line("started").await;
+        env.sim.wait_until(LONG, |sim| sim.cql_pings(2) >= 3).await.unwrap();
+        env.sim.native_transport_off(2, true);
+        job.wait_for_line_with_all(&[
+            &env.sim.nodes()[2].address.to_string(),
+            "lost its CQL connection",
+        ])
+        .await;
+        env.sim.native_transport_off(2, false);
+        release_command(&env);
+        assert_eq!(env.sim.cql_logins(), 0);
+        assert_completes(env, job).await;
     };
     tokio::join!(check(None), check(Some(("anna".into(), "secret".into()))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_event_that_lies_holds_until_the_next_round() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &[]).await;
-    stage.sim.push_event(1, CqlEvent::Down(2));
-    job.until("was reported down by an event and counts as out").await;
-    let_go(&stage);
-    ends_well(stage, job).await;
+async fn false_down_event_holds_until_next_round() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &[]).await;
+    env.sim.push_event(1, CqlEvent::Down(2));
+    job.wait_for_line("was reported down by an event and counts as out").await;
+    release_command(&env);
+    assert_completes(env, job).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn events_of_changes_hold_for_as_long_as_no_round_is_newer() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &[]).await;
-    let_go(&stage);
+async fn change_events_hold_until_newer_round() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &[]).await;
+    release_command(&env);
     let pushes = async {
         loop {
-            stage.sim.push_event(2, CqlEvent::KeyspaceChanged("shop".into()));
+            env.sim.push_event(2, CqlEvent::KeyspaceChanged("shop".into()));
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     };
     tokio::select! {
-        _ = job.until("reports that keyspace shop changed") => {}
+        _ = job.wait_for_line("reports that keyspace shop changed") => {}
         () = pushes => {}
     }
-    ends_well(stage, job).await;
+    assert_completes(env, job).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_heartbeat_that_stands_still_holds_where_no_event_comes() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &[]).await;
-    stage.sim.freeze_heartbeat(2, true);
-    job.until("stands still and counts as out").await;
-    let_go(&stage);
-    job.until_all(&["needs 2 of 3", "stands still"]).await;
-    stage.sim.freeze_heartbeat(2, false);
-    ends_well(stage, job).await;
+async fn frozen_heartbeat_holds_without_events() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &[]).await;
+    env.sim.freeze_heartbeat(2, true);
+    job.wait_for_line("stands still and counts as out").await;
+    release_command(&env);
+    job.wait_for_line_with_all(&["needs 2 of 3", "stands still"]).await;
+    env.sim.freeze_heartbeat(2, false);
+    assert_completes(env, job).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_up_and_mute_on_cql_is_not_confirmed() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &[]).await;
-    stage.sim.cql_fault(0, Some(CqlFault::Mute));
-    let_go(&stage);
-    job.until("accepts no CQL clients").await;
-    stage.sim.cql_fault(0, None);
-    ends_well(stage, job).await;
+async fn node_mute_on_cql_is_not_confirmed() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &[]).await;
+    env.sim.cql_fault(0, Some(CqlPortFault::Mute));
+    release_command(&env);
+    job.wait_for_line("accepts no CQL clients").await;
+    env.sim.cql_fault(0, None);
+    assert_completes(env, job).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_up_for_itself_only_or_for_all_but_one_is_not_confirmed() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &[]).await;
-    (1..3).for_each(|observer| stage.sim.misreport(observer, 0, Some(false)));
-    let_go(&stage);
+async fn node_down_for_any_observer_is_not_confirmed() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &[]).await;
+    (1..3).for_each(|observer| env.sim.misreport(observer, 0, Some(false)));
+    release_command(&env);
     for observer in 1..3 {
-        job.until(&format!("{} shows it as DN", stage.sim.nodes()[observer].address)).await;
-        stage.sim.misreport(observer, 0, None);
+        job.wait_for_line(&format!("{} shows it as DN", env.sim.nodes()[observer].address)).await;
+        env.sim.misreport(observer, 0, None);
     }
-    ends_well(stage, job).await;
+    assert_completes(env, job).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_that_restarts_nothing_is_found_out_over_cql() {
-    let stage = three().await;
+async fn new_process_gate_detects_missing_restart() {
+    let env = three_cql_nodes().await;
     let flags = ["--command", "true", "--gate", "new-process", "--via", "cql"];
-    Lines::of(stage.spawn("run", &flags)).until("the same process as before").await;
-    stage.end().await;
+    RunningCli::new(env.spawn_job("run", &flags)).wait_for_line("the same process as before").await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_work_of_a_neighbour_holds_a_start_by_both_ways() {
+async fn busy_neighbour_blocks_start_via_cql_and_nodetool() {
     for via in ["cql", "nodetool"] {
-        let stage = three().await;
-        stage.sim.pending_hints(2, 1, 3);
-        stage.sim.repairing(2, true);
-        stage.sim.streaming(2, Some("Bulk Load"));
+        let env = three_cql_nodes().await;
+        env.sim.pending_hints(2, 1, 3);
+        env.sim.repairing(2, true);
+        env.sim.streaming(2, Some("Bulk Load"));
         let gates = ["--gate=hints<3", "--gate=no-repair", "--gate=no-streams"];
         let flags = [&["--command", "true", "--via", via][..], &gates].concat();
-        let mut job = Lines::of(stage.spawn("run", &flags));
-        job.until("of hints to deliver (hints<3)").await;
-        stage.sim.pending_hints(2, 1, 1);
-        job.until("takes part in a repair").await;
-        stage.sim.repairing(2, false);
-        job.until("has 1 stream (no-streams)").await;
-        stage.sim.streaming(2, None);
-        job.until("started").await;
-        stage.end().await;
+        let mut job = RunningCli::new(env.spawn_job("run", &flags));
+        job.wait_for_line("of hints to deliver (hints<3)").await;
+        env.sim.pending_hints(2, 1, 1);
+        job.wait_for_line("takes part in a repair").await;
+        env.sim.repairing(2, false);
+        job.wait_for_line("has 1 stream (no-streams)").await;
+        env.sim.streaming(2, None);
+        job.wait_for_line("started").await;
+        env.shutdown().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_slow_node_is_not_confirmed() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &["--gate", "latency<500ms"]).await;
-    stage.sim.cql_fault(0, Some(CqlFault::Slow(Duration::from_millis(500))));
-    let_go(&stage);
-    job.until("ms (latency<500ms)").await;
-    stage.sim.cql_fault(0, None);
-    ends_well(stage, job).await;
+async fn slow_node_is_not_confirmed() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &["--gate", "latency<500ms"]).await;
+    env.sim.cql_fault(0, Some(CqlPortFault::Slow(Duration::from_millis(500))));
+    release_command(&env);
+    job.wait_for_line("ms (latency<500ms)").await;
+    env.sim.cql_fault(0, None);
+    assert_completes(env, job).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_wait_that_times_out_tells_its_command_the_gate() {
-    let stage = three().await;
-    stage.sim.pending_compactions(0, 38);
+async fn wait_timeout_reports_failing_gate() {
+    let env = three_cql_nodes().await;
+    env.sim.pending_compactions(0, 38);
     let flags = ["--gate", "pending-compactions<20", "--wait-timeout", "8s"];
-    let said = stage.job("restart", &flags).await.code(1);
-    said.says("timed out after 8 s: it has 38 pending compactions");
-    stage.end().await;
+    let output = env.run_job("restart", &flags).await.code(1);
+    output.assert_stdout("timed out after 8 s: it has 38 pending compactions");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn gates_that_can_not_hold_or_be_left_out_are_refused_before_the_first_node() {
-    let spec = SimSpec { version: Version::V4_0_17, ..Stage::cql(1, CqlSpec::default()) };
-    let stage = Stage::with(spec).await;
-    stage.sim.disagree_on_schema(1, true);
-    let slow = || Some(CqlFault::Slow(Duration::from_millis(5)));
-    (0..3).for_each(|node| stage.sim.cql_fault(node, slow()));
+async fn impossible_gate_options_are_refused_upfront() {
+    let spec = SimSpec { version: SimRelease::V4_0_17, ..TestEnv::cql_spec(1, CqlSpec::default()) };
+    let env = TestEnv::from_spec(spec).await;
+    env.sim.disagree_on_schema(1, true);
+    let slow = || Some(CqlPortFault::Slow(Duration::from_millis(5)));
+    (0..3).for_each(|node| env.sim.cql_fault(node, slow()));
     for (flags, code, told) in [
         ("--gate latency<1s --via nodetool", 3, "only CQL tells"),
         ("--gate latency<5ms", 3, "ms already"),
@@ -212,43 +217,43 @@ async fn gates_that_can_not_hold_or_be_left_out_are_refused_before_the_first_nod
         ("--no-gate hints", 2, "streams, new-process"),
     ] {
         let flags: Vec<&str> = flags.split(' ').collect();
-        stage.job("restart", &flags).await.code(code).complains(told);
+        env.run_job("restart", &flags).await.code(code).assert_stderr(told);
     }
-    assert_eq!(stage.sim.max_down("dc1"), 0);
-    stage.end().await;
+    assert_eq!(env.sim.max_down("dc1"), 0);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_that_take_no_clients_are_confirmed_without_the_gate_serving() {
-    let stage = three().await;
-    (0..3).for_each(|node| stage.sim.native_transport_off(node, true));
-    stage.job("run", &["--command", "true", "--no-gate", "serving", "--force"]).await.code(0);
-    stage.end().await;
+async fn no_gate_serving_confirms_nodes_without_clients() {
+    let env = three_cql_nodes().await;
+    (0..3).for_each(|node| env.sim.native_transport_off(node, true));
+    env.run_job("run", &["--command", "true", "--no-gate", "serving", "--force"]).await.code(0);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_dies_while_a_start_is_written_down_puts_the_start_back() {
-    let stage = three().await;
-    let mut job = in_the_first_command(&stage, &["--node-done-pause", "2s"]).await;
-    let_go(&stage);
-    job.until("pause after").await;
-    let journal = rusqlite::Connection::open(stage.home.path().join(".quorate/state.db")).unwrap();
+async fn death_while_journalling_start_requeues_it() {
+    let env = three_cql_nodes().await;
+    let mut job = start_blocked_job(&env, &["--node-done-pause", "2s"]).await;
+    release_command(&env);
+    job.wait_for_line("pause after").await;
+    let journal = rusqlite::Connection::open(env.home.path().join(".quorate/state.db")).unwrap();
     journal.execute_batch("BEGIN IMMEDIATE").unwrap();
-    // Nothing shows that a start waits for the journal; after 5 s it would be put back anyway.
+    // Nothing shows that a start waits for the journal; after 5 s it would be requeued anyway.
     tokio::time::sleep(Duration::from_secs(3)).await;
-    stage.kill(2).await;
+    env.kill_node(2).await;
     journal.execute_batch("ROLLBACK").unwrap();
     // Where the machine is too slow for that, the start isn't decided, and the node waits as well.
-    job.until(&format!("{} waits", stage.sim.nodes()[1].address)).await;
-    stage.end().await;
+    job.wait_for_line(&format!("{} waits", env.sim.nodes()[1].address)).await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_gauge_that_is_slower_than_rounds_wait_gets_its_time() {
-    let stage = three().await;
+async fn slow_gauge_gets_enough_time() {
+    let env = three_cql_nodes().await;
     let slow = r#"case "$*" in *netstats) sleep 14 ;; esac; exec nodetool "$@""#;
-    let slow = script(&stage.home.path().join("slow"), slow);
+    let slow = write_script(&env.home.path().join("slow"), slow);
     let flags = ["--via", "nodetool", "--gate", "no-streams", "--nodetool", &slow];
-    Lines::of(stage.spawn("restart", &flags)).until("started").await;
-    stage.end().await;
+    RunningCli::new(env.spawn_job("restart", &flags)).wait_for_line("started").await;
+    env.shutdown().await;
 }

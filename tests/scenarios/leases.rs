@@ -1,145 +1,156 @@
 //! Two operators with homes of their own, and one cluster.
-use crate::stage::{Lines, Said, Stage, appears, end_of, operator, used_home};
+use crate::test_env::{
+    CliOutput, RunningCli, TestEnv, home_with_warm_cache, operator_command, wait_for_exit,
+    wait_for_file,
+};
 use std::{fs, path::Path};
 use tempfile::TempDir;
 use tokio::process::Child;
 
 /// A cluster on which somebody's job has begun: its first node runs until it is let go.
-struct Shared {
-    stage: Stage,
-    first: Lines,
+struct SharedCluster {
+    env: TestEnv,
+    first: RunningCli,
     job: String,
     /// The home of another operator.
     anna: TempDir,
 }
 
-impl Shared {
+impl SharedCluster {
     async fn new() -> Self {
-        let stage = Stage::new(1, 3, 1).await;
-        let home = stage.home.path().display();
+        let env = TestEnv::new(1, 3, 1).await;
+        let home = env.home.path().display();
         let command = format!(
             "echo $QUORATE_NODE >>{home}/began; until test -e {home}/go; do sleep 0.05; done"
         );
-        let mut first = Lines::of(stage.spawn("run", &["--plain", "--command", &command]));
-        first.until(" job ").await;
-        appears(&stage.home.path().join("began")).await;
-        let job = first.job();
-        Self { stage, first, job, anna: used_home() }
+        let mut first = RunningCli::new(env.spawn_job("run", &["--plain", "--command", &command]));
+        first.wait_for_line(" job ").await;
+        wait_for_file(&env.home.path().join("began")).await;
+        let job = first.job_id();
+        Self { env, first, job, anna: home_with_warm_cache() }
     }
 
     fn spawn(&self, words: &[&str]) -> Child {
         let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
-        operator(self.anna.path(), program, words).env("USER", "anna").spawn().unwrap()
+        operator_command(self.anna.path(), program, words).env("USER", "anna").spawn().unwrap()
     }
 
-    /// What the other operator gets for a job.
-    async fn annas(&self, verb: &str, rest: &[&str]) -> Said {
-        let words = self.stage.words(verb, rest);
+    /// Runs a job as the other operator.
+    async fn run_as_anna(&self, verb: &str, rest: &[&str]) -> CliOutput {
+        let words = self.env.job_args(verb, rest);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        end_of(self.spawn(&words)).await
+        wait_for_exit(self.spawn(&words)).await
     }
 
-    fn let_go(&self) {
-        fs::write(self.stage.home.path().join("go"), "").unwrap();
+    fn release(&self) {
+        fs::write(self.env.home.path().join("go"), "").unwrap();
     }
 
-    /// How many nodes the first job has begun.
-    fn began(&self) -> usize {
-        fs::read_to_string(self.stage.home.path().join("began")).unwrap().lines().count()
+    /// Returns how many nodes the first job has started.
+    fn started_count(&self) -> usize {
+        fs::read_to_string(self.env.home.path().join("began")).unwrap().lines().count()
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_job_is_refused_by_the_name_of_the_first() {
-    let shared = Shared::new().await;
+async fn second_job_is_refused_and_names_holder() {
+    let shared = SharedCluster::new().await;
     let (job, touch) = (shared.job.clone(), ["--command", "touch ran"]);
-    let said = shared.annas("run", &touch).await.code(3);
-    let said = said.complains(&format!("job {job} (run) of operator@"));
-    said.complains("wait until it has ended").complains(&format!("--steal-lease {job} "));
-    let said = shared.annas("run", &[&touch[..], &["--steal-lease", "k3f9"]].concat()).await;
-    said.code(3).complains("it isn't job k3f9 that has it").complains(&job);
-    assert!((0..3).all(|node| !shared.stage.sim.home(node).join("ran").exists()));
-    let config = shared.stage.sim.ssh_config().display().to_string();
-    let doctor = ["doctor", "--seed-host", &shared.stage.sim.seed(), "-F", &config];
-    end_of(shared.spawn(&doctor)).await.says(&format!("job {job} (run) of operator@"));
+    let output = shared.run_as_anna("run", &touch).await.code(3);
+    let output = output.assert_stderr(&format!("job {job} (run) of operator@"));
+    output.assert_stderr("wait until it has ended").assert_stderr(&format!("--steal-lease {job} "));
+    let output =
+        shared.run_as_anna("run", &[&touch[..], &["--steal-lease", "k3f9"]].concat()).await;
+    output.code(3).assert_stderr("it isn't job k3f9 that has it").assert_stderr(&job);
+    assert!((0..3).all(|node| !shared.env.sim.home(node).join("ran").exists()));
+    let config = shared.env.sim.ssh_config().display().to_string();
+    let doctor = ["doctor", "--seed-host", &shared.env.sim.seed(), "-F", &config];
+    wait_for_exit(shared.spawn(&doctor))
+        .await
+        .assert_stdout(&format!("job {job} (run) of operator@"));
     // What leaves its nodes serving is in nobody's way.
-    shared.annas("run", &["--impact", "none", "--command", "true"]).await.code(0);
-    shared.let_go();
-    let Shared { stage, first, anna, .. } = shared;
-    first.end().await.code(0).says("all 3 nodes done");
-    let words = stage.words("run", &touch);
+    shared.run_as_anna("run", &["--impact", "none", "--command", "true"]).await.code(0);
+    shared.release();
+    let SharedCluster { env, first, anna, .. } = shared;
+    first.finish().await.code(0).assert_stdout("all 3 nodes done");
+    let words = env.job_args("run", &touch);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
-    end_of(operator(anna.path(), program, &words).spawn().unwrap()).await.code(0);
-    assert!((0..3).all(|node| stage.sim.home(node).join("ran").exists()));
-    stage.end().await;
+    wait_for_exit(operator_command(anna.path(), program, &words).spawn().unwrap()).await.code(0);
+    assert!((0..3).all(|node| env.sim.home(node).join("ran").exists()));
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_job_whose_lease_is_stolen_starts_no_further_node() {
-    let mut shared = Shared::new().await;
+async fn job_with_stolen_lease_starts_no_node() {
+    let mut shared = SharedCluster::new().await;
     let job = shared.job.clone();
-    let words = shared.stage.words("run", &["--command", "touch ran", "--steal-lease", &job]);
+    let words = shared.env.job_args("run", &["--command", "touch ran", "--steal-lease", &job]);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let mut thief = Lines::of(shared.spawn(&words));
-    shared.first.until_all(&["no lease: stolen by anna@", "for job "]).await;
-    shared.let_go();
-    assert_eq!(shared.began(), 1);
-    let Shared { stage, first, .. } = shared;
-    first.end().await.code(4).says("1 done, 2 left");
-    thief.until("all 3 nodes done").await;
-    thief.end().await.code(0);
-    let began = fs::read_to_string(stage.home.path().join("began")).unwrap();
+    let mut thief = RunningCli::new(shared.spawn(&words));
+    shared.first.wait_for_line_with_all(&["no lease: stolen by anna@", "for job "]).await;
+    shared.release();
+    assert_eq!(shared.started_count(), 1);
+    let SharedCluster { env, first, .. } = shared;
+    first.finish().await.code(4).assert_stdout("1 done, 2 left");
+    thief.wait_for_line("all 3 nodes done").await;
+    thief.finish().await.code(0);
+    let began = fs::read_to_string(env.home.path().join("began")).unwrap();
     assert_eq!(began.lines().count(), 1, "{began}");
-    assert!((0..3).all(|node| stage.sim.home(node).join("ran").exists()));
+    assert!((0..3).all(|node| env.sim.home(node).join("ran").exists()));
     // It has given the lease back.
-    stage.call(&["continue", &job]).await.code(0);
-    stage.end().await;
+    env.run_cli(&["continue", &job]).await.code(0);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_dead_process_left_is_in_the_way_of_others_and_not_of_its_owner() {
-    let mut shared = Shared::new().await;
+async fn dead_process_lease_blocks_others_not_owner() {
+    let mut shared = SharedCluster::new().await;
     shared.first.child.kill().await.unwrap();
-    shared.let_go();
+    shared.release();
     let job = shared.job.clone();
-    shared.annas("run", &["--command", "true"]).await.code(3).complains(&job);
-    let stage = shared.stage;
+    shared.run_as_anna("run", &["--command", "true"]).await.code(3).assert_stderr(&job);
+    let env = shared.env;
     // What it began on its first node may go on there.
-    let said = stage.job("run", &["--command", "touch ran"]).await.code(3);
-    said.complains("in the middle of its command").complains(&format!("quorate continue {job} "));
-    assert!(!stage.sim.home(1).join("ran").exists());
-    stage.call(&["continue", &job, "--stop-after", "0"]).await.code(4).says("1 done, 2 left");
+    let output = env.run_job("run", &["--command", "touch ran"]).await.code(3);
+    output
+        .assert_stderr("in the middle of its command")
+        .assert_stderr(&format!("quorate continue {job} "));
+    assert!(!env.sim.home(1).join("ran").exists());
+    env.run_cli(&["continue", &job, "--stop-after", "0"])
+        .await
+        .code(4)
+        .assert_stdout("1 done, 2 left");
     let held = ["--plain", "--command", "true", "--node-done-pause", "10m"];
-    let mut between = Lines::of(stage.spawn("run", &held));
-    between.until(" confirmed").await;
+    let mut between = RunningCli::new(env.spawn_job("run", &held));
+    between.wait_for_line(" confirmed").await;
     between.child.kill().await.unwrap();
-    stage.job("run", &["--command", "touch ran"]).await.code(0);
-    assert!((0..3).all(|node| stage.sim.home(node).join("ran").exists()));
-    stage.end().await;
+    env.run_job("run", &["--command", "touch ran"]).await.code(0);
+    assert!((0..3).all(|node| env.sim.home(node).join("ran").exists()));
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lease_is_stolen_back() {
-    let mut shared = Shared::new().await;
+async fn lease_can_be_stolen_back() {
+    let mut shared = SharedCluster::new().await;
     let job = shared.job.clone();
-    let go = shared.stage.home.path().join("annas-go");
+    let go = shared.env.home.path().join("annas-go");
     let command = format!("until test -e {}; do sleep 0.05; done", go.display());
     let words = ["--plain", "--command", &command, "--steal-lease", &job];
-    let words = shared.stage.words("run", &words);
+    let words = shared.env.job_args("run", &words);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let mut thief = Lines::of(shared.spawn(&words));
-    shared.first.until_all(&["no lease: stolen by anna@", "for job "]).await;
-    shared.let_go();
-    let Shared { stage, first, .. } = shared;
-    first.end().await.code(4).says("1 done, 2 left");
-    thief.until(" job ").await;
-    let annas = thief.job();
-    let back = stage.command(&["continue", &job, "--steal-lease", &annas]).spawn().unwrap();
-    thief.until("no lease: stolen by operator@").await;
+    let mut thief = RunningCli::new(shared.spawn(&words));
+    shared.first.wait_for_line_with_all(&["no lease: stolen by anna@", "for job "]).await;
+    shared.release();
+    let SharedCluster { env, first, .. } = shared;
+    first.finish().await.code(4).assert_stdout("1 done, 2 left");
+    thief.wait_for_line(" job ").await;
+    let annas = thief.job_id();
+    let back = env.command(&["continue", &job, "--steal-lease", &annas]).spawn().unwrap();
+    thief.wait_for_line("no lease: stolen by operator@").await;
     // Within the half minute that it gave, or somewhat later.
     fs::write(go, "").unwrap();
-    thief.end().await.code(4).says(" left; go on with");
-    end_of(back).await.code(0).says("all 3 nodes done");
-    stage.end().await;
+    thief.finish().await.code(4).assert_stdout(" left; go on with");
+    wait_for_exit(back).await.code(0).assert_stdout("all 3 nodes done");
+    env.shutdown().await;
 }

@@ -1,5 +1,7 @@
 //! The diagnostic log on standard error: `-vv` and more, and `QUORATE_LOG`.
-use crate::stage::{Lines, Said, Stage, Successor, end_of, is_running, operator};
+use crate::test_env::{
+    CliOutput, RunningCli, SuccessorGuard, TestEnv, is_running, operator_command, wait_for_exit,
+};
 use quorate_sim::CqlSpec;
 use std::{
     collections::BTreeSet, fs, os::unix::fs::PermissionsExt, path::Path, process::Stdio,
@@ -19,15 +21,15 @@ fn levels(text: &str) -> Vec<&str> {
     text.lines().filter_map(level).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-async fn run_with_variable(stage: &Stage, value: &str, flags: &[&str]) -> Said {
+async fn run_with_variable(stage: &TestEnv, value: &str, flags: &[&str]) -> CliOutput {
     let mut command = stage.command(&[]);
-    command.args(stage.words("run", &[&HARMLESS, flags].concat()));
-    end_of(command.env("QUORATE_LOG", value).spawn().unwrap()).await
+    command.args(stage.job_args("run", &[&HARMLESS, flags].concat()));
+    wait_for_exit(command.env("QUORATE_LOG", value).spawn().unwrap()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn verbose_flags_select_the_level() {
-    let stage = Stage::new(1, 1, 1).await;
+    let stage = TestEnv::new(1, 1, 1).await;
     let cases: [(&[&str], &[&str]); 5] = [
         (&[], &[]),
         (&["-v"], &[]),
@@ -36,64 +38,64 @@ async fn verbose_flags_select_the_level() {
         (&["-vvvv"], &["DEBUG", "INFO", "TRACE"]),
     ];
     for (flags, expected) in cases {
-        let job = stage.job("run", &[&HARMLESS, flags].concat()).await.code(0);
-        let topology = stage.look("topology", flags).await.code(0);
+        let job = stage.run_job("run", &[&HARMLESS, flags].concat()).await.code(0);
+        let topology = stage.inspect("topology", flags).await.code(0);
         for said in [job, topology] {
             assert_eq!(levels(&said.err), expected, "{flags:?}: {}", said.err);
             assert_eq!(levels(&said.out), [""; 0]);
         }
     }
     for words in [&["jobs", "-vv"][..], &["plugin", "list", "-vv"], &["plugin", "-vv", "list"]] {
-        stage.call(words).await.code(0);
+        stage.run_cli(words).await.code(0);
     }
-    stage.end().await;
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn variable_overrides_flags() {
-    let stage = Stage::new(1, 1, 1).await;
+    let stage = TestEnv::new(1, 1, 1).await;
     let said = run_with_variable(&stage, "off", &["-vvvv"]).await.code(0);
     assert_eq!(levels(&said.err), [""; 0]);
     let said = run_with_variable(&stage, "quorate_ssh=debug", &["-vvvv"]).await.code(0);
     let mut lines = said.err.lines().filter(|line| level(line).is_some());
     assert!(lines.all(|line| line.contains(" DEBUG quorate_ssh::")), "{}", said.err);
-    said.complains("logged in");
+    said.assert_stderr("logged in");
     let said = run_with_variable(&stage, "info", &[]).await.code(0);
-    let span = format!("job={} node={}", said.job(), stage.sim.nodes()[0].address);
-    said.complains(&span).complains("action ended");
-    stage.end().await;
+    let span = format!("job={} node={}", said.job_id(), stage.sim.nodes()[0].address);
+    said.assert_stderr(&span).assert_stderr("action ended");
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_variable_is_a_usage_error() {
-    let stage = Stage::new(1, 1, 1).await;
+    let stage = TestEnv::new(1, 1, 1).await;
     let said = run_with_variable(&stage, "loud", &[]).await.code(2);
-    said.complains("error: invalid QUORATE_LOG: unknown level \"loud\"").complains("debug");
+    said.assert_stderr("error: invalid QUORATE_LOG: unknown level \"loud\"").assert_stderr("debug");
     let said = run_with_variable(&stage, "russh=trace", &[]).await.code(2);
-    said.complains("unknown target \"russh\"").complains("quorate_ssh");
+    said.assert_stderr("unknown target \"russh\"").assert_stderr("quorate_ssh");
     assert_eq!(stage.sim.commands(0), [""; 0]);
-    stage.end().await;
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn logging_leaves_json_output_unchanged() {
-    let stage = Stage::new(1, 1, 1).await;
+    let stage = TestEnv::new(1, 1, 1).await;
     let events = async |value| {
         let said = run_with_variable(&stage, value, &["--output", "json"]).await.code(0);
         let parse = |line| serde_json::from_str::<serde_json::Value>(line).unwrap();
         said.out.lines().map(|line| parse(line)["event"].to_string()).collect::<BTreeSet<_>>()
     };
     assert_eq!(events("trace").await, events("").await);
-    stage.end().await;
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn trace_log_holds_no_secret() {
     const SECRET: &str = "Zq7wLk93vT";
     let login = Some(("ops".to_owned(), SECRET.to_owned()));
-    let mut spec = Stage::cql(1, CqlSpec { login: login.clone(), ..CqlSpec::default() });
+    let mut spec = TestEnv::cql_spec(1, CqlSpec { login: login.clone(), ..CqlSpec::default() });
     (spec.jmx_login, spec.ssh_password) = (login, Some(SECRET.into()));
-    let stage = Stage::with(spec).await;
+    let stage = TestEnv::from_spec(spec).await;
     let file = stage.home.path().join("password");
     fs::write(&file, SECRET).unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
@@ -108,42 +110,42 @@ async fn trace_log_holds_no_secret() {
         ["--ssh-password-file", &file, "--via", "cql"],
     ];
     let mut run = stage.command(&[]);
-    run.args(stage.words("run", flags.as_flattened())).env("QUORATE_LOG", "trace");
-    let said = end_of(run.spawn().unwrap()).await.code(0);
+    run.args(stage.job_args("run", flags.as_flattened())).env("QUORATE_LOG", "trace");
+    let said = wait_for_exit(run.spawn().unwrap()).await.code(0);
     let log: Vec<&str> = said.err.lines().filter(|line| level(line).is_some()).collect();
     for event in ["method=Password", "quorate_cql", "quorate_nodetool", "action ended"] {
         assert!(log.iter().any(|line| line.contains(event)), "{event}: {}", said.err);
     }
     assert!(log.iter().all(|line| line.contains(" quorate_")), "{}", said.err);
     assert!(!said.err.contains(SECRET), "{}", said.err);
-    stage.end().await;
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unread_log_does_not_block_the_job() {
-    let stage = Stage::new(1, 1, 1).await;
+    let stage = TestEnv::new(1, 1, 1).await;
     let (reader, mut writer) = std::io::pipe().unwrap();
     // Fill the pipe, so that the first log line already has no room.
     rustix::io::ioctl_fionbio(&writer, true).unwrap();
     while std::io::Write::write(&mut writer, b"\n").is_ok() {}
     rustix::io::ioctl_fionbio(&writer, false).unwrap();
     let mut command = stage.command(&[]);
-    command.args(stage.words("run", &HARMLESS)).arg("-vvvv").stderr(writer);
-    let mut lines = Lines::of(command.spawn().unwrap());
-    lines.until("node done").await;
+    command.args(stage.job_args("run", &HARMLESS)).arg("-vvvv").stderr(writer);
+    let mut lines = RunningCli::new(command.spawn().unwrap());
+    lines.wait_for_line("node done").await;
     drop(reader);
     assert!(lines.child.wait().await.unwrap().success());
-    stage.end().await;
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn detached_job_logs_to_its_background_log() {
-    let stage = Stage::new(1, 1, 1).await;
+    let stage = TestEnv::new(1, 1, 1).await;
     let go = stage.home.path().join("go");
     let command = format!("until test -e {}; do sleep 0.02; done", go.display());
     let flags = ["-vv", "--detach", "--impact", "none", "--command", &command];
-    let said = stage.job("run", &flags).await.code(0);
-    let successor = Successor::of(&said);
+    let said = stage.run_job("run", &flags).await.code(0);
+    let successor = SuccessorGuard::from_output(&said);
     fs::write(go, "").unwrap();
     let ended = async {
         while is_running(&successor.0) {
@@ -151,24 +153,25 @@ async fn detached_job_logs_to_its_background_log() {
         }
     };
     timeout(Duration::from_secs(60), ended).await.unwrap();
-    let job = stage.home.path().join(".quorate/jobs").join(said.job());
+    let job = stage.home.path().join(".quorate/jobs").join(said.job_id());
     let log = fs::read_to_string(job.join("background.log")).unwrap();
     assert!(levels(&log) == ["INFO"] && log.contains("action ended"), "{log}");
-    stage.end().await;
+    stage.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn log_waits_until_the_board_closes() {
-    let stage = Stage::new(1, 1, 1).await;
-    let (program, words) = (env!("CARGO_BIN_EXE_quorate"), stage.words("run", &HARMLESS).join(" "));
+    let stage = TestEnv::new(1, 1, 1).await;
+    let (program, words) =
+        (env!("CARGO_BIN_EXE_quorate"), stage.job_args("run", &HARMLESS).join(" "));
     let line = format!("stty rows 24 cols 150; exec {program} {words} -vvv");
     let mut script =
-        operator(stage.home.path(), Path::new("script"), &["-qec", &line, "/dev/null"]);
+        operator_command(stage.home.path(), Path::new("script"), &["-qec", &line, "/dev/null"]);
     let mut child = script.env("TERM", "xterm").stdin(Stdio::piped()).spawn().unwrap();
     let _keyboard = child.stdin.take();
-    let said = end_of(child).await.code(0);
+    let said = wait_for_exit(child).await.code(0);
     let (_, rest) = said.out.split_once("\u{1b}[?1049h").expect("no board");
     let (board, after) = rest.split_once("\u{1b}[?1049l").unwrap();
     assert!(!board.contains("quorate_") && after.contains("action ended"), "{}", said.out);
-    stage.end().await;
+    stage.shutdown().await;
 }

@@ -1,20 +1,21 @@
 //! Nodes that were down for a long time before a job.
-use crate::stage::Stage;
-use quorate_sim::{CqlSpec, SimSpec, Version};
+use crate::test_env::TestEnv;
+use quorate_sim::{CqlSpec, SimRelease, SimSpec};
 use std::{
     fs::File,
     time::{Duration, SystemTime},
 };
 
-async fn installed() -> Stage {
-    let spec = SimSpec { cql: Some(CqlSpec::default()), ..Stage::installation(Version::V5_0_4) };
-    Stage::with(spec).await
+async fn installed() -> TestEnv {
+    let spec =
+        SimSpec { cql: Some(CqlSpec::default()), ..TestEnv::installed_spec(SimRelease::V5_0_4) };
+    TestEnv::from_spec(spec).await
 }
 
 /// Kills a node, and dates its commit log and its log so many days back.
-async fn kill_days_ago(stage: &Stage, node: usize, days: u64) {
-    stage.kill(node).await;
-    let disk = stage.sim.disk(node);
+async fn kill_days_ago(env: &TestEnv, node: usize, days: u64) {
+    env.kill_node(node).await;
+    let disk = env.sim.disk(node);
     let time = SystemTime::now() - Duration::from_secs(days * 86_400);
     for path in [disk.home().join("data/commitlog/CommitLog-7-1.log"), disk.log()] {
         File::create(path).unwrap().set_modified(time).unwrap();
@@ -23,32 +24,35 @@ async fn kill_days_ago(stage: &Stage, node: usize, days: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_dead_for_weeks_starts_only_with_the_flag() {
-    let stage = installed().await;
-    let dead = stage.sim.nodes()[2].address.to_string();
-    kill_days_ago(&stage, 2, 40).await;
+    let env = installed().await;
+    let dead = env.sim.nodes()[2].address.to_string();
+    kill_days_ago(&env, 2, 40).await;
     let reason = format!("{dead}: has been down for 40 days, longer than gc_grace_seconds");
     let start = ["--command", "service cassandra start"];
     let lowered = ["--impact", "load"];
     for (command, flags) in [("restart", &[][..]), ("restart", &lowered), ("run", &start)] {
-        let said = stage.job(command, flags).await.code(3).complains(&reason);
-        said.complains("(10 days, shop.items)").complains("--allow-long-down");
+        let output = env.run_job(command, flags).await.code(3).assert_stderr(&reason);
+        output.assert_stderr("(10 days, shop.items)").assert_stderr("--allow-long-down");
     }
-    assert!(!stage.sim.is_live(2));
-    let said = stage.job("restart", &["--host", &dead, "--allow-long-down"]).await;
-    said.code(0).says("deleted rows may come back").says("1 node done");
-    stage.end().await;
+    assert!(!env.sim.is_live(2));
+    let output = env.run_job("restart", &["--host", &dead, "--allow-long-down"]).await;
+    output.code(0).assert_stdout("deleted rows may come back").assert_stdout("1 node done");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn continue_refuses_node_that_became_too_old() {
-    let stage = installed().await;
-    let job = stage.job("restart", &["--stop-after", "1"]).await.code(4).job();
+    let env = installed().await;
+    let job = env.run_job("restart", &["--stop-after", "1"]).await.code(4).job_id();
     let is_waiting =
-        |node: &usize| !stage.sim.nodetool_arguments(*node).concat().contains(&"drain".to_owned());
+        |node: &usize| !env.sim.nodetool_arguments(*node).concat().contains(&"drain".to_owned());
     let node = (0..3).find(is_waiting).unwrap();
-    kill_days_ago(&stage, node, 11).await;
-    stage.call(&["continue", &job]).await.code(3).complains("has been down for 11 days");
-    assert!(!stage.sim.is_live(node));
-    stage.call(&["continue", &job, "--allow-long-down"]).await.code(0).says("3 nodes done");
-    stage.end().await;
+    kill_days_ago(&env, node, 11).await;
+    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("has been down for 11 days");
+    assert!(!env.sim.is_live(node));
+    env.run_cli(&["continue", &job, "--allow-long-down"])
+        .await
+        .code(0)
+        .assert_stdout("3 nodes done");
+    env.shutdown().await;
 }

@@ -1,5 +1,5 @@
-//! Who is told of a job without watching it.
-use crate::stage::{Lines, Stage, signal};
+//! Notices that a job sends to commands and web addresses.
+use crate::test_env::{RunningCli, TestEnv, send_signal};
 use std::{
     fs,
     io::{BufRead, BufReader, Write},
@@ -9,14 +9,14 @@ use std::{
 };
 use tokio::io::AsyncBufReadExt;
 
-/// What came, a notice a line.
-fn told(file: &Path) -> Vec<String> {
+/// Returns the received notices, one per line.
+fn received_notices(file: &Path) -> Vec<String> {
     fs::read_to_string(file).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_end_is_told_with_what_failed_and_a_secret_address_stays_secret() {
-    let stage = Stage::new(1, 1, 2).await;
+async fn end_notice_reports_failure_and_hides_secret_url() {
+    let env = TestEnv::new(1, 1, 2).await;
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let host = server.local_addr().unwrap();
     let (asked, requests) = std::sync::mpsc::channel();
@@ -32,18 +32,18 @@ async fn the_end_is_told_with_what_failed_and_a_secret_address_stays_secret() {
             let _ = asked.send(first);
         }
     });
-    let file = stage.home.path().join("told");
+    let file = env.home.path().join("told");
     let tell =
         format!("cat >>'{0}'; echo \"$QUORATE_EVENT $QUORATE_TEXT\" >>'{0}'", file.display());
     let url = format!("http://{host}/hook/sesame");
     let words = ["--notify", &tell, "--notify-url", &url, "--command", "exit 7"];
-    let mut lines = Lines::of(stage.spawn("run", &words));
-    lines.until("1 failed, 1 left").await;
-    let job = lines.job();
+    let mut lines = RunningCli::new(env.spawn_job("run", &words));
+    lines.wait_for_line("1 failed, 1 left").await;
+    let job = lines.job_id();
     // The address never takes it: that isn't waited for if nobody wants to wait.
     assert_eq!(requests.recv().unwrap(), "POST /hook/sesame HTTP/1.1\r\n");
     let began = Instant::now();
-    while told(&file).len() < 2 {
+    while received_notices(&file).len() < 2 {
         assert!(began.elapsed() < Duration::from_secs(60), "nobody was told");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -55,37 +55,37 @@ async fn the_end_is_told_with_what_failed_and_a_secret_address_stays_secret() {
         assert!(stderr.read_line(&mut line).await.unwrap() > 0, "it didn't wait");
     }
     lines.child.stderr = Some(stderr.into_inner());
-    signal(&lines.child, "INT");
-    let said = lines.end().await.code(1);
-    let said = said.complains("doesn't have 1 notice of job").complains("status 500");
-    let notices = told(&file);
+    send_signal(&lines.child, "INT");
+    let output = lines.finish().await.code(1);
+    let output = output.assert_stderr("doesn't have 1 notice of job").assert_stderr("status 500");
+    let notices = received_notices(&file);
     assert_eq!(notices.len(), 2, "{notices:?}");
     for part in ["\"event\":\"ended\"", "\"result\":\"failed\"", "\"cluster\":", &job] {
         assert!(notices[0].contains(part), "no {part} in {}", notices[0]);
     }
     assert!(notices[1].starts_with("ended run on "), "{notices:?}");
-    let shown = stage.call(&["show", &job, "--output", "json"]).await.code(0);
-    for text in [&said.out, &said.err, &shown.out] {
+    let shown = env.run_cli(&["show", &job, "--output", "json"]).await.code(0);
+    for text in [&output.out, &output.err, &shown.out] {
         assert!(!text.contains("sesame"), "{text}");
     }
     assert!(shown.out.contains(&format!("http://{host}/…")), "{}", shown.out);
     // Nothing is left to run, and somebody lacks a notice: another one gets it, with the same id.
-    let again = stage.home.path().join("again");
+    let again = env.home.path().join("again");
     let tell = format!("cat >>'{}'", again.display());
-    stage.call(&["continue", &job, "--retry-lost", "--notify", &tell]).await.code(2);
-    assert_eq!(told(&again), notices[..1]);
-    stage.end().await;
+    env.run_cli(&["continue", &job, "--retry-lost", "--notify", &tell]).await.code(2);
+    assert_eq!(received_notices(&again), notices[..1]);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_that_hangs_holds_no_job() {
-    let stage = Stage::new(1, 1, 2).await;
+async fn hanging_notify_command_does_not_block_job() {
+    let env = TestEnv::new(1, 1, 2).await;
     let words = ["--impact", "none", "--notify", "sleep 600", "--command", "true"];
     let began = Instant::now();
-    let mut lines = Lines::of(stage.spawn("run", &words));
-    lines.until("all 2 nodes done").await;
+    let mut lines = RunningCli::new(env.spawn_job("run", &words));
+    lines.wait_for_line("all 2 nodes done").await;
     assert!(began.elapsed() < Duration::from_secs(25), "the job waited for it");
-    let said = lines.end().await.code(0);
-    said.complains("--notify `sleep …` doesn't have 1 notice");
-    stage.end().await;
+    let output = lines.finish().await.code(0);
+    output.assert_stderr("--notify `sleep …` doesn't have 1 notice");
+    env.shutdown().await;
 }

@@ -1,6 +1,6 @@
 //! `par`: commands that run on the operator's machine, once for each node.
-use crate::stage::{Said, Stage, appears, end_of, is_running, script};
-use quorate_sim::{Happening, SimSpec, Timings};
+use crate::test_env::{CliOutput, TestEnv, is_running, wait_for_exit, wait_for_file, write_script};
+use quorate_sim::{SimEvent, SimSpec, Timings};
 use std::{
     collections::BTreeSet,
     fs,
@@ -10,16 +10,16 @@ use std::{
 use tokio::process::Child;
 
 /// Begins `par` in a directory of its own.
-fn spawn(stage: &Stage, rest: &[&str]) -> (Child, PathBuf) {
-    let words = stage.words("par", rest);
+fn spawn(env: &TestEnv, rest: &[&str]) -> (Child, PathBuf) {
+    let words = env.job_args("par", rest);
     let words: Vec<_> = words.iter().map(String::as_str).collect();
-    let directory = stage.home.path().join("here it's");
+    let directory = env.home.path().join("here it's");
     fs::create_dir_all(&directory).unwrap();
-    (stage.command(&words).current_dir(&directory).spawn().unwrap(), directory)
+    (env.command(&words).current_dir(&directory).spawn().unwrap(), directory)
 }
 
-async fn par(stage: &Stage, rest: &[&str]) -> Said {
-    end_of(spawn(stage, rest).0).await
+async fn par(env: &TestEnv, rest: &[&str]) -> CliOutput {
+    wait_for_exit(spawn(env, rest).0).await
 }
 
 fn read(path: &Path) -> String {
@@ -35,20 +35,20 @@ fn has_ssh() -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_runs_here_once_for_each_node_and_is_told_of_it() {
+async fn runs_locally_per_node_with_node_variables() {
     let mut spec = SimSpec::uniform(1, 3, 1);
     spec.timings = Timings::fast();
     spec.cluster_name = "Test 'Cluster' $x".into();
     spec.data_centers[0].racks[1].name = "r'$(touch$IFS./hurt)\"`id`\\".into();
-    let stage = Stage::with(spec).await;
+    let env = TestEnv::from_spec(spec).await;
     let text = "printf '%s\\n' \"$1\" \"$NODE_ADDRESS\" \"$NODE_HOST\" \"$FQDN\" \"$NODE_HOST_ID\" \"$NODE_DC\" \
                 \"$NODE_RACK\" \"$NODE_STATUS\" \"$NODE_CLUSTER\" \"$QUORATE_NODE\" \"${NODE_VERSION+set}\" \"$PWD\"";
     let words = ["--impact", "none", "--", "sh", "-c", text, "sh", "at {}:7000"];
-    let (child, directory) = spawn(&stage, &words);
-    let said = end_of(child).await.code(0).says("all 3 nodes done");
-    let (job, directory) = (said.job(), directory.canonicalize().unwrap());
-    let before: Vec<usize> = (0..3).map(|node| stage.sim.commands_run(node)).collect();
-    for (node, known) in stage.sim.nodes().iter().enumerate() {
+    let (child, directory) = spawn(&env, &words);
+    let output = wait_for_exit(child).await.code(0).assert_stdout("all 3 nodes done");
+    let (job, directory) = (output.job_id(), directory.canonicalize().unwrap());
+    let before: Vec<usize> = (0..3).map(|node| env.sim.commands_run(node)).collect();
+    for (node, known) in env.sim.nodes().iter().enumerate() {
         let address = known.address.to_string();
         let (colon, place) = (format!("at {address}:7000"), directory.display().to_string());
         let (id, dc, rack) = (&known.host_id, &known.dc, &known.rack);
@@ -66,13 +66,13 @@ async fn a_command_runs_here_once_for_each_node_and_is_told_of_it() {
             "set",
             &place,
         ];
-        let out = read(&stage.output(&job, node, "out"));
+        let out = read(&env.output_path(&job, node, "out"));
         assert_eq!(out.lines().collect::<Vec<_>>(), expected);
-        assert_eq!(read(&stage.output(&job, node, "status")), "0\n");
+        assert_eq!(read(&env.output_path(&job, node, "status")), "0\n");
     }
     assert!(!directory.join("hurt").exists());
     // A line in one word, a line for the shell, a script: none of them on a node.
-    let script = stage.home.path().join("probe.sh");
+    let script = env.home.path().join("probe.sh");
     fs::write(&script, "echo \"$1 {} $NODE_ADDRESS\"\n").unwrap();
     let script = script.display().to_string();
     for (words, expected) in [
@@ -80,103 +80,106 @@ async fn a_command_runs_here_once_for_each_node_and_is_told_of_it() {
         (&["--command", "echo \"{}\" '{}' $NODE_ADDRESS"], "% % %\n"),
         (&["--script", &script, "--", "{}"], "% {} %\n"),
     ] {
-        let job = par(&stage, &[&["--impact", "none"], words].concat()).await.code(0).job();
-        for (node, known) in stage.sim.nodes().iter().enumerate() {
+        let job = par(&env, &[&["--impact", "none"], words].concat()).await.code(0).job_id();
+        for (node, known) in env.sim.nodes().iter().enumerate() {
             let expected = expected.replace('%', &known.address.to_string());
-            assert_eq!(read(&stage.output(&job, node, "out")), expected);
+            assert_eq!(read(&env.output_path(&job, node, "out")), expected);
         }
     }
-    let ran: Vec<usize> = (1..3).map(|node| stage.sim.commands_run(node) - before[node]).collect();
-    assert_eq!(ran, [0, 0], "{:?}", stage.sim.commands(1));
-    stage.end().await;
+    let ran: Vec<usize> = (1..3).map(|node| env.sim.commands_run(node) - before[node]).collect();
+    assert_eq!(ran, [0, 0], "{:?}", env.sim.commands(1));
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_that_restarts_nodes_goes_in_safe_order_and_waits_for_each() {
+async fn restarts_nodes_in_safe_order() {
     if !has_ssh() {
         return;
     }
-    let stage = Stage::new(2, 3, 2).await;
-    let line =
-        format!("ssh -F {} {{}} service cassandra restart", stage.sim.ssh_config().display());
-    let said = par(&stage, &["--dc-parallel", "--gate", "new-process", &line]).await.code(0);
-    said.says("all 12 nodes done");
-    assert_eq!(stage.sim.quorum_losses(), Vec::<String>::new());
-    let stopped: Vec<usize> = stage
+    let env = TestEnv::new(2, 3, 2).await;
+    let line = format!("ssh -F {} {{}} service cassandra restart", env.sim.ssh_config().display());
+    let output = par(&env, &["--dc-parallel", "--gate", "new-process", &line]).await.code(0);
+    output.assert_stdout("all 12 nodes done");
+    assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
+    let stopped: Vec<usize> = env
         .sim
         .history()
         .iter()
-        .filter(|(_, _, what)| *what == Happening::Stopped)
+        .filter(|(_, _, what)| *what == SimEvent::Stopped)
         .map(|(_, node, _)| *node)
         .collect();
     assert_eq!(stopped.len(), 12, "each once: {stopped:?}");
     assert_eq!(stopped.iter().collect::<BTreeSet<_>>().len(), 12);
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_never_went_has_not_come_back() {
-    let stage = Stage::new(1, 3, 1).await;
+async fn node_that_never_restarted_is_not_confirmed() {
+    let env = TestEnv::new(1, 3, 1).await;
     // Asks for a reboot, and nothing comes of it.
     let words = ["--gate", "new-process", "--timeout", "3s", "echo reboot {}"];
-    let said = par(&stage, &words).await.code(1);
-    said.says("not confirmed within").says("2 left");
+    let output = par(&env, &words).await.code(1);
+    output.assert_stdout("not confirmed within").assert_stdout("2 left");
     // Without the gate it is taken for done, and a person is told so before.
-    let said = par(&stage, &["echo reboot {}"]).await.code(0);
-    said.says("--gate new-process").says("all 3 nodes done");
+    let output = par(&env, &["echo reboot {}"]).await.code(0);
+    output.assert_stdout("--gate new-process").assert_stdout("all 3 nodes done");
     let both = ["--gate", "new-process", "--impact", "none", "true"];
-    par(&stage, &both).await.code(2).complains("--impact none");
-    stage.end().await;
+    par(&env, &both).await.code(2).assert_stderr("--impact none");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_that_fails_stops_the_job_and_the_rest_continues_here() {
-    let stage = Stage::new(1, 3, 1).await;
-    let first = stage.sim.nodes()[0].address.to_string();
+async fn failure_stops_job_and_continue_runs_locally() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let first = env.sim.nodes()[0].address.to_string();
     let text = format!(
         "echo for {{}}; touch ran-{{}}; test {{}} != {first} || {{ echo no such instance >&2; exit 7; }}"
     );
-    let (child, directory) = spawn(&stage, &["--command", &text]);
-    let said = end_of(child).await.code(1);
-    let job = said.job();
-    said.says("exit status 7: no such instance").says("2 left");
-    assert_eq!(read(&stage.output(&job, 0, "out")), format!("for {first}\n"));
-    assert_eq!(read(&stage.output(&job, 0, "err")), "no such instance\n");
-    assert_eq!(read(&stage.output(&job, 0, "status")), "7\n");
-    stage.call(&["jobs"]).await.code(0).says("par --command");
+    let (child, directory) = spawn(&env, &["--command", &text]);
+    let output = wait_for_exit(child).await.code(1);
+    let job = output.job_id();
+    output.assert_stdout("exit status 7: no such instance").assert_stdout("2 left");
+    assert_eq!(read(&env.output_path(&job, 0, "out")), format!("for {first}\n"));
+    assert_eq!(read(&env.output_path(&job, 0, "err")), "no such instance\n");
+    assert_eq!(read(&env.output_path(&job, 0, "status")), "7\n");
+    env.run_cli(&["jobs"]).await.code(0).assert_stdout("par --command");
     // From another directory: it runs where the job began.
-    stage.call(&["continue", &job]).await.code(1).says("2 done, 1 failed, 0 left");
-    for node in stage.sim.nodes() {
+    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("2 done, 1 failed, 0 left");
+    for node in env.sim.nodes() {
         assert!(directory.join(format!("ran-{}", node.address)).exists());
     }
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_in_the_middle_the_action_goes_on_and_runs_once() {
-    let stage = Stage::new(1, 3, 1).await;
+async fn action_survives_kill_and_runs_once() {
+    let env = TestEnv::new(1, 3, 1).await;
     let text = "echo run >>count; touch begun; while [ ! -f go ]; do sleep 0.05; done; echo end >>count; touch over";
-    let (mut child, directory) = spawn(&stage, &["--command", text]);
-    appears(&directory.join("begun")).await;
+    let (mut child, directory) = spawn(&env, &["--command", text]);
+    wait_for_file(&directory.join("begun")).await;
     child.kill().await.unwrap();
-    let jobs = stage.call(&["jobs"]).await.code(0).says("interrupted");
+    let jobs = env.run_cli(&["jobs"]).await.code(0).assert_stdout("interrupted");
     let job = jobs.out.lines().nth(1).unwrap().split_whitespace().next().unwrap().to_owned();
     fs::write(directory.join("go"), "").unwrap();
-    appears(&directory.join("over")).await;
+    wait_for_file(&directory.join("over")).await;
     assert_eq!(read(&directory.join("count")), "run\nend\n");
     // It is told how the first ended, and runs the others.
-    stage.call(&["continue", &job]).await.code(0).says("all 3 nodes done");
+    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(read(&directory.join("count")), "run\nend\n".repeat(3));
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn at_its_time_limit_a_command_is_ended_with_all_that_it_started() {
-    let stage = Stage::new(1, 1, 1).await;
+async fn timeout_kills_command_and_children() {
+    let env = TestEnv::new(1, 1, 1).await;
     let words =
         ["--impact", "none", "--timeout", "2s", "--command", "sleep 100 & echo $! >pid; wait"];
-    let (child, directory) = spawn(&stage, &words);
-    end_of(child).await.code(1).says("not confirmed within 2.0s").says("action 1 ended after its ");
+    let (child, directory) = spawn(&env, &words);
+    wait_for_exit(child)
+        .await
+        .code(1)
+        .assert_stdout("not confirmed within 2.0s")
+        .assert_stdout("action 1 ended after its ");
     let pid = read(&directory.join("pid"));
     assert!(!pid.is_empty());
     let ends = async {
@@ -185,51 +188,55 @@ async fn at_its_time_limit_a_command_is_ended_with_all_that_it_started() {
         }
     };
     tokio::time::timeout(Duration::from_secs(60), ends).await.expect("it still runs");
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn with_a_nodetool_here_no_node_is_logged_in_to() {
+async fn local_nodetool_needs_no_login() {
     if !has_ssh() {
         return;
     }
-    let stage = Stage::new(1, 3, 1).await;
-    let bin = stage.home.path().join("bin");
+    let env = TestEnv::new(1, 3, 1).await;
+    let bin = env.home.path().join("bin");
     fs::create_dir(&bin).unwrap();
     // In place of JMX over the network: what `-h` names is asked.
     let text = format!(
         "[ \"$1\" = -h ] || exit 9\nhost=$2\nshift 2\nexec ssh -F '{}' \"$host\" nodetool \"$@\"",
-        stage.sim.ssh_config().display()
+        env.sim.ssh_config().display()
     );
-    script(&bin.join("nodetool"), &text);
-    let seed = stage.sim.seed();
+    write_script(&bin.join("nodetool"), &text);
+    let seed = env.sim.seed();
     // This configuration leads to no node.
     let words =
         ["par", "--seed-host", &seed, "-F", "none", "--stable", "200ms", "--round-pause", "100ms"];
     let call = |rest: &[&str]| {
-        let mut command = stage.command(&[&words, rest].concat());
+        let mut command = env.command(&[&words, rest].concat());
         let path = format!("{}:/usr/local/bin:/usr/bin:/bin", bin.display());
         command.env("PATH", path).spawn().unwrap()
     };
-    let said = end_of(call(&["--local-nodetool", "--stop-after", "1", "echo {}"])).await.code(4);
-    let job = said.job();
-    assert_eq!(read(&stage.output(&job, 0, "out")), format!("{seed}\n"));
-    let mut again = stage.command(&["continue", &job]);
+    let output =
+        wait_for_exit(call(&["--local-nodetool", "--stop-after", "1", "echo {}"])).await.code(4);
+    let job = output.job_id();
+    assert_eq!(read(&env.output_path(&job, 0, "out")), format!("{seed}\n"));
+    let mut again = env.command(&["continue", &job]);
     let path = format!("{}:/usr/local/bin:/usr/bin:/bin", bin.display());
-    end_of(again.env("PATH", path).spawn().unwrap()).await.code(0).says("all 3 nodes done");
-    end_of(call(&["echo {}"])).await.code(3).complains("nothing was touched");
-    stage.end().await;
+    wait_for_exit(again.env("PATH", path).spawn().unwrap())
+        .await
+        .code(0)
+        .assert_stdout("all 3 nodes done");
+    wait_for_exit(call(&["echo {}"])).await.code(3).assert_stderr("nothing was touched");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_cannot_be_understood_is_refused_before_anything_is_asked() {
-    let stage = Stage::new(1, 1, 1).await;
-    par(&stage, &["ssh {} 'oops"]).await.code(2).complains("a quote is opened and not closed");
-    par(&stage, &["true", "--command", "true"]).await.code(2).complains("cannot be used with");
-    par(&stage, &["ssh", "{}"]).await.code(2).complains("'{}'");
-    par(&stage, &[]).await.code(2).complains("nothing to run");
-    let words = stage.words("par", &["--", "true"]);
+async fn invalid_command_line_is_refused_upfront() {
+    let env = TestEnv::new(1, 1, 1).await;
+    par(&env, &["ssh {} 'oops"]).await.code(2).assert_stderr("a quote is opened and not closed");
+    par(&env, &["true", "--command", "true"]).await.code(2).assert_stderr("cannot be used with");
+    par(&env, &["ssh", "{}"]).await.code(2).assert_stderr("'{}'");
+    par(&env, &[]).await.code(2).assert_stderr("nothing to run");
+    let words = env.job_args("par", &["--", "true"]);
     let words: Vec<_> = ["plan"].into_iter().chain(words.iter().map(String::as_str)).collect();
-    stage.call(&words).await.code(0).says("Nothing was touched.");
-    stage.end().await;
+    env.run_cli(&words).await.code(0).assert_stdout("Nothing was touched.");
+    env.shutdown().await;
 }

@@ -1,5 +1,5 @@
-//! Plugins that a person installs: what is shown, agreed to, refused, and what becomes of it.
-use crate::stage::{Said, Stage};
+//! Installing plugins: description, consent, refusal, use and removal.
+use crate::test_env::{CliOutput, TestEnv};
 use std::{
     fs,
     os::unix::fs::PermissionsExt,
@@ -8,16 +8,16 @@ use std::{
 };
 
 /// A component that comes with quorate, as a file that somebody may install.
-pub fn component(stage: &Stage, name: &str) -> PathBuf {
+pub fn component(env: &TestEnv, name: &str) -> PathBuf {
     let all = quorate_bundled::commands().iter().chain(quorate_bundled::strategies());
     let component = all.into_iter().find(|component| component.name == name).unwrap();
-    let path = stage.home.path().join(format!("{name}.wasm"));
+    let path = env.home.path().join(format!("{name}.wasm"));
     fs::write(&path, component.bytes).unwrap();
     path
 }
 
-pub async fn plugin(stage: &Stage, words: &[&str]) -> Said {
-    stage.call(&[&["plugin"], words].concat()).await
+pub async fn plugin(env: &TestEnv, words: &[&str]) -> CliOutput {
+    env.run_cli(&[&["plugin"], words].concat()).await
 }
 
 pub fn text(path: &Path) -> &str {
@@ -25,23 +25,23 @@ pub fn text(path: &Path) -> &str {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plugin_is_shown_agreed_to_listed_and_removed() {
-    let stage = Stage::new(1, 1, 1).await;
-    let file = component(&stage, "restart");
+async fn plugin_is_described_granted_listed_and_removed() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let file = component(&env, "restart");
     let file = text(&file);
     // Nobody is there to be asked.
-    plugin(&stage, &["add", file, "--as", "bounce"])
+    plugin(&env, &["add", file, "--as", "bounce"])
         .await
         .code(3)
-        .says("run nodetool on your nodes (nodetool), run commands on your nodes (shell)")
-        .says("called bounce here; restart is its own name")
-        .says("not signed")
-        .complains("type --grant nodetool,shell");
-    plugin(&stage, &["add", file, "--as", "bounce", "--grant", "shell", "--yes"])
+        .assert_stdout("run nodetool on your nodes (nodetool), run commands on your nodes (shell)")
+        .assert_stdout("called bounce here; restart is its own name")
+        .assert_stdout("not signed")
+        .assert_stderr("type --grant nodetool,shell");
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", "shell", "--yes"])
         .await
         .code(3)
-        .complains("it wants nodetool, which isn't granted");
-    plugin(&stage, &["list"]).await.code(0).says("no plugin is installed");
+        .assert_stderr("it wants nodetool, which isn't granted");
+    plugin(&env, &["list"]).await.code(0).assert_stdout("no plugin is installed");
     for (name, taken) in [
         ("restart", "comes with quorate"),
         ("jobs", "a verb of quorate"),
@@ -49,87 +49,89 @@ async fn a_plugin_is_shown_agreed_to_listed_and_removed() {
         ("../x", "can't be a name"),
     ] {
         let words = ["add", file, "--as", name, "--grant", "nodetool,shell"];
-        plugin(&stage, &words).await.code(2).complains(taken);
+        plugin(&env, &words).await.code(2).assert_stderr(taken);
     }
-    plugin(&stage, &["add", file, "--as", "bounce", "--grant", "nodetool,shell"])
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", "nodetool,shell"])
         .await
         .code(0)
-        .says("bounce is installed");
-    plugin(&stage, &["add", file, "--as", "bounce", "--grant", "nodetool,shell"])
+        .assert_stdout("bounce is installed");
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", "nodetool,shell"])
         .await
         .code(2)
-        .complains("quorate plugin update bounce");
-    plugin(&stage, &["list"]).await.code(0).says("bounce").says("nodetool, shell");
-    let all = plugin(&stage, &["list", "--output", "json"]).await.code(0).out;
+        .assert_stderr("quorate plugin update bounce");
+    plugin(&env, &["list"]).await.code(0).assert_stdout("bounce").assert_stdout("nodetool, shell");
+    let all = plugin(&env, &["list", "--output", "json"]).await.code(0).out;
     let all: serde_json::Value = serde_json::from_str(&all).unwrap();
     assert_eq!(all["plugins"][0]["capabilities"], serde_json::json!(["nodetool", "shell"]));
     assert_eq!(all["plugins"][0]["own_name"], "restart");
-    plugin(&stage, &["info", "bounce"]).await.code(0).says("granted it nodetool, shell");
-    plugin(&stage, &["info", file]).await.code(0).says("takes its node down");
-    plugin(&stage, &["update"]).await.code(0).says("is as it was");
+    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout("granted it nodetool, shell");
+    plugin(&env, &["info", file]).await.code(0).assert_stdout("takes its node down");
+    plugin(&env, &["update"]).await.code(0).assert_stdout("is as it was");
 
-    let lock = stage.home.path().join(".quorate/plugins.lock");
+    let lock = env.home.path().join(".quorate/plugins.lock");
     let kept = fs::read_to_string(&lock).unwrap();
     fs::write(&lock, kept.replace("version = ", "versoin = ")).unwrap();
-    plugin(&stage, &["list"]).await.code(3).complains("plugins.lock:6");
+    plugin(&env, &["list"]).await.code(3).assert_stderr("plugins.lock:6");
     fs::write(&lock, kept).unwrap();
-    plugin(&stage, &["remove", "bounce"]).await.code(0).says("jobs that began with it go on");
-    plugin(&stage, &["remove", "bounce"]).await.code(3).complains("no plugin bounce");
-    stage.end().await;
+    plugin(&env, &["remove", "bounce"])
+        .await
+        .code(0)
+        .assert_stdout("jobs that began with it go on");
+    plugin(&env, &["remove", "bounce"]).await.code(3).assert_stderr("no plugin bounce");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_job_tells_what_it_ran_and_by_which_capability() {
-    let stage = Stage::new(1, 1, 2).await;
-    let job = stage
-        .job("run", &["--impact", "none", "--", "echo", "a b", "\n\u{1b}[8m"])
+async fn why_lists_actions_with_capabilities() {
+    let env = TestEnv::new(1, 1, 2).await;
+    let job = env
+        .run_job("run", &["--impact", "none", "--", "echo", "a b", "\n\u{1b}[8m"])
         .await
         .code(0)
-        .job();
-    plugin(&stage, &["why", &job])
+        .job_id();
+    plugin(&env, &["why", &job])
         .await
         .code(0)
-        .says("it comes with quorate")
-        .says(r"shell     echo 'a b' $'\n\x1b[8m'  on ");
-    let all = plugin(&stage, &["why", &job, "--output", "json"]).await.code(0).out;
+        .assert_stdout("it comes with quorate")
+        .assert_stdout(r"shell     echo 'a b' $'\n\x1b[8m'  on ");
+    let all = plugin(&env, &["why", &job, "--output", "json"]).await.code(0).out;
     let all: serde_json::Value = serde_json::from_str(&all).unwrap();
     assert_eq!(all["actions"][0]["argv"], serde_json::json!(["echo", "a b", "\n\u{1b}[8m"]));
     assert_eq!(all["actions"][0]["nodes"].as_array().unwrap().len(), 2);
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_installed_command_runs_where_policies_let_it_and_ends_what_it_began() {
-    let stage = Stage::new(1, 1, 2).await;
-    let file = component(&stage, "run");
+async fn installed_command_obeys_policy_and_outlives_removal() {
+    let env = TestEnv::new(1, 1, 2).await;
+    let file = component(&env, "run");
     // With a custom section at its end it has bytes that quorate doesn't bring itself.
     fs::write(&file, [&fs::read(&file).unwrap()[..], b"\0\x02\x01x"].concat()).unwrap();
     let grant = ["--as", "execute", "--grant", "shell,script"];
-    plugin(&stage, &[&["add", text(&file)], &grant[..]].concat()).await.code(0);
-    stage.call(&["--help"]).await.code(0).says("execute");
+    plugin(&env, &[&["add", text(&file)], &grant[..]].concat()).await.code(0);
+    env.run_cli(&["--help"]).await.code(0).assert_stdout("execute");
     let words = ["--impact", "none", "--force", "--stop-after", "1", "--", "echo", "hello"];
 
-    let policy = stage.home.path().join(".quorate/policy.toml");
+    let policy = env.home.path().join(".quorate/policy.toml");
     fs::write(&policy, "[cluster.\"*\"]\ncapabilities = [\"nodetool\"]\n").unwrap();
-    stage
-        .job("execute", &words)
+    env.run_job("execute", &words)
         .await
         .code(3)
-        .complains("execute wants script, which isn't allowed")
-        .complains("`cluster.\"*\".capabilities` in ");
+        .assert_stderr("execute wants script, which isn't allowed")
+        .assert_stderr("`cluster.\"*\".capabilities` in ");
     fs::write(&policy, "capabilites = []\n").unwrap();
-    stage.job("execute", &words).await.code(3).complains("policy.toml:1");
+    env.run_job("execute", &words).await.code(3).assert_stderr("policy.toml:1");
     // What comes with quorate isn't concerned.
-    stage.job("run", &["--impact", "none", "--", "true"]).await.code(0);
+    env.run_job("run", &["--impact", "none", "--", "true"]).await.code(0);
     fs::remove_file(&policy).unwrap();
 
-    let job = stage.job("execute", &words).await.code(4).job();
-    plugin(&stage, &["why", &job]).await.code(0).says("granted it script, shell");
-    plugin(&stage, &["remove", "execute"]).await.code(0);
-    stage.call(&["continue", &job]).await.code(0);
-    plugin(&stage, &["why", &job]).await.code(0).says("granted it script, shell");
-    stage.job("execute", &words).await.code(2).complains("execute");
-    stage.end().await;
+    let job = env.run_job("execute", &words).await.code(4).job_id();
+    plugin(&env, &["why", &job]).await.code(0).assert_stdout("granted it script, shell");
+    plugin(&env, &["remove", "execute"]).await.code(0);
+    env.run_cli(&["continue", &job]).await.code(0);
+    plugin(&env, &["why", &job]).await.code(0).assert_stdout("granted it script, shell");
+    env.run_job("execute", &words).await.code(2).assert_stderr("execute");
+    env.shutdown().await;
 }
 
 /// Puts a blob into an image layout directory, and gives its descriptor.
@@ -144,10 +146,10 @@ fn blob(layout: &Path, kind: &str, bytes: &[u8]) -> serde_json::Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_layout_directory_is_a_source_and_stays_one() {
-    let stage = Stage::new(1, 1, 1).await;
-    let bytes = fs::read(component(&stage, "rack")).unwrap();
-    let layout = stage.home.path().join("layout");
+async fn oci_layout_directory_works_as_source() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let bytes = fs::read(component(&env, "rack")).unwrap();
+    let layout = env.home.path().join("layout");
     fs::create_dir_all(layout.join("blobs/sha256")).unwrap();
     let manifest = serde_json::json!({
         "schemaVersion": 2,
@@ -161,40 +163,40 @@ async fn a_layout_directory_is_a_source_and_stays_one() {
     let index = serde_json::json!({ "schemaVersion": 2, "manifests": [manifest] });
     fs::write(layout.join("index.json"), index.to_string()).unwrap();
     fs::write(layout.join("oci-layout"), r#"{"imageLayoutVersion": "1.0.0"}"#).unwrap();
-    plugin(&stage, &["add", text(&layout), "--as", "racks", "--yes"]).await.code(0);
-    plugin(&stage, &["update", "racks"]).await.code(0).says("is as it was");
-    plugin(&stage, &["add", "oci:???"]).await.code(3).complains("oci:???");
-    stage.end().await;
+    plugin(&env, &["add", text(&layout), "--as", "racks", "--yes"]).await.code(0);
+    plugin(&env, &["update", "racks"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["add", "oci:???"]).await.code(3).assert_stderr("oci:???");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_no_component_is_refused_for_what_it_is() {
-    let stage = Stage::new(1, 1, 1).await;
-    let home = stage.home.path();
+async fn non_components_are_refused_with_reason() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let home = env.home.path();
     let module = home.join("module.wasm");
     fs::write(&module, b"\0asm\x01\0\0\0").unwrap();
-    plugin(&stage, &["add", text(&module)]).await.code(3).complains("a core module");
+    plugin(&env, &["add", text(&module)]).await.code(3).assert_stderr("a core module");
     fs::write(&module, "hello").unwrap();
-    plugin(&stage, &["add", text(&module)]).await.code(3).complains("no WebAssembly component");
-    plugin(&stage, &["add", "/nowhere.wasm"]).await.code(3).complains("/nowhere.wasm");
+    plugin(&env, &["add", text(&module)]).await.code(3).assert_stderr("no WebAssembly component");
+    plugin(&env, &["add", "/nowhere.wasm"]).await.code(3).assert_stderr("/nowhere.wasm");
     let pipe = home.join("pipe.wasm");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    plugin(&stage, &["add", text(&pipe)]).await.code(3).complains("isn't a regular file");
-    plugin(&stage, &["add", text(home)]).await.code(3).complains("several components");
-    stage.end().await;
+    plugin(&env, &["add", text(&pipe)]).await.code(3).assert_stderr("isn't a regular file");
+    plugin(&env, &["add", text(home)]).await.code(3).assert_stderr("several components");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_policy_and_a_signature_decide_before_anything_is_installed() {
-    let stage = Stage::new(1, 1, 1).await;
-    let home = stage.home.path().join(".quorate");
-    let file = component(&stage, "rack");
+async fn policy_and_signature_are_checked_before_install() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let home = env.home.path().join(".quorate");
+    let file = component(&env, "rack");
     let (file, policy) = (text(&file), home.join("policy.toml"));
     let add = ["add", file, "--as", "racks", "--yes"];
     fs::write(&policy, "capabilites = []\n").unwrap();
-    plugin(&stage, &add).await.code(3).complains("policy.toml:1").complains("capabilites");
+    plugin(&env, &add).await.code(3).assert_stderr("policy.toml:1").assert_stderr("capabilites");
     fs::write(&policy, "require-signature = true\nallowed-signers = \"signers\"\n").unwrap();
-    let key = stage.home.path().join("key");
+    let key = env.home.path().join("key");
     let keygen = |words: &[&str]| {
         let status = Command::new("ssh-keygen").args(words).output().unwrap().status;
         assert!(status.success(), "{words:?}");
@@ -202,16 +204,20 @@ async fn a_policy_and_a_signature_decide_before_anything_is_installed() {
     keygen(&["-q", "-t", "ed25519", "-N", "", "-f", text(&key)]);
     let public = fs::read_to_string(key.with_extension("pub")).unwrap();
     fs::write(home.join("signers"), format!("anna@example.com {public}")).unwrap();
-    plugin(&stage, &add).await.code(3).complains("it isn't signed").complains("require-signature");
+    plugin(&env, &add)
+        .await
+        .code(3)
+        .assert_stderr("it isn't signed")
+        .assert_stderr("require-signature");
     keygen(&["-Y", "sign", "-n", "quorate-plugin", "-f", text(&key), file]);
-    plugin(&stage, &add).await.code(0).says("signed by anna@example.com (SHA256:");
-    plugin(&stage, &["info", "racks"]).await.code(0).says("signed by anna@example.com");
+    plugin(&env, &add).await.code(0).assert_stdout("signed by anna@example.com (SHA256:");
+    plugin(&env, &["info", "racks"]).await.code(0).assert_stdout("signed by anna@example.com");
 
     // Whoever isn't trusted any more isn't for what is installed either.
     fs::write(home.join("signers"), "# nobody\n").unwrap();
-    plugin(&stage, &["info", "racks"]).await.code(3).complains("has no key SHA256:");
+    plugin(&env, &["info", "racks"]).await.code(3).assert_stderr("has no key SHA256:");
     fs::set_permissions(&policy, fs::Permissions::from_mode(0o666)).unwrap();
-    plugin(&stage, &["info", "racks"]).await.code(3).complains("chmod go-w");
+    plugin(&env, &["info", "racks"]).await.code(3).assert_stderr("chmod go-w");
     fs::remove_file(&policy).unwrap();
 
     // A component that was changed after it was installed.
@@ -219,11 +225,11 @@ async fn a_policy_and_a_signature_decide_before_anything_is_installed() {
     let installed =
         installed.into_iter().find(|path| path.extension().is_some_and(|e| e == "wasm"));
     fs::write(installed.unwrap(), "changed").unwrap();
-    plugin(&stage, &["info", "racks"])
+    plugin(&env, &["info", "racks"])
         .await
         .code(3)
-        .complains("was changed after it was installed");
-    plugin(&stage, &["update", "racks"]).await.code(0).says("is as it was");
-    plugin(&stage, &["info", "racks"]).await.code(0);
-    stage.end().await;
+        .assert_stderr("was changed after it was installed");
+    plugin(&env, &["update", "racks"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["info", "racks"]).await.code(0);
+    env.shutdown().await;
 }

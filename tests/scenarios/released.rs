@@ -5,8 +5,8 @@ mod outputs;
 #[path = "../golden/samples.rs"]
 mod samples;
 
-use crate::stage::Stage;
-use quorate_sim::{CqlSpec, SimSpec, Version};
+use crate::test_env::TestEnv;
+use quorate_sim::{CqlSpec, SimRelease, SimSpec};
 use rusqlite::Connection;
 use std::{fs, path::Path};
 
@@ -15,9 +15,9 @@ const NETWORK: &str = "192.0.2.";
 const HOME: &str = "/home/ann";
 
 /// The cluster that the samples were recorded on, at other addresses, and an operator's machine.
-struct Recorded(Stage);
+struct SampleEnv(TestEnv);
 
-impl Recorded {
+impl SampleEnv {
     async fn start() -> Self {
         // The seed that `quorate demo --name shop` derives, which decides host ids and tokens.
         let seed = "shop".bytes().fold(0, |seed, byte| seed * 31 + u64::from(byte));
@@ -26,11 +26,11 @@ impl Recorded {
             seed,
             cql: Some(CqlSpec::default()),
             data_directories: 2,
-            ..Stage::installation(Version::V5_0_4)
+            ..TestEnv::installed_spec(SimRelease::V5_0_4)
         };
-        let stage = Stage::with(spec).await;
-        fs::copy(stage.sim.ssh_config(), stage.home.path().join("ssh_config")).unwrap();
-        Self(stage)
+        let env = TestEnv::from_spec(spec).await;
+        fs::copy(env.sim.ssh_config(), env.home.path().join("ssh_config")).unwrap();
+        Self(env)
     }
 
     /// Starts the cluster, with the jobs of a `state.sql`.

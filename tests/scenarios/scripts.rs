@@ -1,9 +1,9 @@
 //! Scripts in the commands directories, those of cstar's documents among them.
 use crate::{
     plugins::{component, plugin},
-    stage::{Said, Stage},
+    test_env::{CliOutput, TestEnv},
 };
-use quorate_sim::{SimSpec, Timings, Version};
+use quorate_sim::{SimRelease, SimSpec, Timings};
 use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt,
@@ -34,128 +34,140 @@ pub fn write(path: &Path, text: &str, mode: u32) {
 }
 
 /// Makes a script a command of the operator's.
-pub fn script(stage: &Stage, name: &str, text: &str) {
-    write(&stage.home.path().join(".cstar/commands").join(name), text, 0o755);
+pub fn install_script(env: &TestEnv, name: &str, text: &str) {
+    write(&env.home.path().join(".cstar/commands").join(name), text, 0o755);
 }
 
 /// A cluster whose operator has the five scripts, and nodes that have what these call.
-async fn with_scripts(nodes: usize) -> Stage {
+async fn with_scripts(nodes: usize) -> TestEnv {
     let mut spec = SimSpec::uniform(1, nodes, 1);
     // One of them calls nodetool as soon as it has started Cassandra.
     spec.timings = Timings { start: Duration::ZERO, ..Timings::fast() };
-    let stage = Stage::with(spec).await;
+    let env = TestEnv::from_spec(spec).await;
     for (name, text) in SCRIPTS {
-        script(&stage, name, text);
+        install_script(&env, name, text);
     }
     for node in 0..nodes {
-        let bin = stage.sim.home(node).with_file_name("bin");
+        let bin = env.sim.home(node).with_file_name("bin");
         for tool in ["apt-get", "puppet", "java"] {
             // Whoever writes to one that doesn't read fails, under `pipefail`.
             let text = format!("#!/bin/sh\necho {tool} \"$@\"\ncat >/dev/null\n");
             write(&bin.join(tool), &text, 0o755);
         }
     }
-    stage
+    env
 }
 
-pub fn printed(stage: &Stage, said: &Said, node: usize) -> String {
-    fs::read_to_string(stage.output(&said.job(), node, "out")).unwrap()
+pub fn node_stdout(env: &TestEnv, output: &CliOutput, node: usize) -> String {
+    fs::read_to_string(env.output_path(&output.job_id(), node, "out")).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn help_shows_scripts_and_what_they_take() {
-    let stage = with_scripts(3).await;
-    let help = stage.call(&["--help"]).await.code(0);
-    help.says("status ").says("Run nodetool status").says("Upgrade Cassandra package to given");
-    let help = stage.call(&["clear-snapshots", "--help"]).await.code(0);
-    help.says("--days <TEXT>")
-        .says("Snapshots older than this many days")
-        .says("[default: 7]")
+async fn help_lists_scripts_and_their_arguments() {
+    let env = with_scripts(3).await;
+    let help = env.run_cli(&["--help"]).await.code(0);
+    help.assert_stdout("status ")
+        .assert_stdout("Run nodetool status")
+        .assert_stdout("Upgrade Cassandra package to given");
+    let help = env.run_cli(&["clear-snapshots", "--help"]).await.code(0);
+    help.assert_stdout("--days <TEXT>")
+        .assert_stdout("Snapshots older than this many days")
+        .assert_stdout("[default: 7]")
         // Its own order, where none is typed.
-        .says("[default: all]")
-        .says("Data centers at the same time (default)");
-    let missing = stage.job("upgrade", &["--snapshot-name", "x"]).await.code(2);
-    missing.complains("--target-version <TEXT>");
-    let completions = stage.call(&["completions", "bash"]).await.code(0);
-    completions.says("--compaction-parameters-json");
-    let plan = stage.words("upgrade", &["--target-version", "5.0.4"]);
+        .assert_stdout("[default: all]")
+        .assert_stdout("Data centers at the same time (default)");
+    let missing = env.run_job("upgrade", &["--snapshot-name", "x"]).await.code(2);
+    missing.assert_stderr("--target-version <TEXT>");
+    let completions = env.run_cli(&["completions", "bash"]).await.code(0);
+    completions.assert_stdout("--compaction-parameters-json");
+    let plan = env.job_args("upgrade", &["--target-version", "5.0.4"]);
     let plan: Vec<&str> = ["plan"].into_iter().chain(plan.iter().map(String::as_str)).collect();
-    stage.call(&plan).await.code(0).says("waves    3, ");
-    stage.end().await;
+    env.run_cli(&plan).await.code(0).assert_stdout("waves    3, ");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_scripts_of_cstars_documents_run_as_they_are() {
-    let stage = with_scripts(3).await;
-    let status = stage.job("status", &[]).await.code(0).says("all 3 nodes done");
+async fn cstar_example_scripts_run_unchanged() {
+    let env = with_scripts(3).await;
+    let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");
     assert!(!status.err.contains("share ranges"), "{}", status.err);
-    assert!(printed(&stage, &status, 2).contains("Datacenter: dc1"));
-    stage.job("clear-snapshots", &["--days", "2"]).await.code(0).says("all 3 nodes done");
+    assert!(node_stdout(&env, &status, 2).contains("Datacenter: dc1"));
+    env.run_job("clear-snapshots", &["--days", "2"])
+        .await
+        .code(0)
+        .assert_stdout("all 3 nodes done");
 
     let branch = "--puppet-branch=it's $(id)";
-    let puppet = stage.job("puppet-upgrade-cassandra", &[branch]).await.code(0);
-    assert_eq!(printed(&stage, &puppet, 1).lines().next(), Some("puppet --branch it's $(id)"));
+    let puppet = env.run_job("puppet-upgrade-cassandra", &[branch]).await.code(0);
+    assert_eq!(node_stdout(&env, &puppet, 1).lines().next(), Some("puppet --branch it's $(id)"));
 
     let json = r#"{"class":"LeveledCompactionStrategy","sstable_size_in_mb":"120"}"#;
     let words =
         ["--keyspace-name", "shop", "--table", "KeyValue", "--jmxterm-jar-location", "/j.jar"];
     let words = [&words[..], &["--compaction-parameters-json", json]].concat();
-    let change = stage.job("change-compaction", &words).await.code(0);
-    let out = printed(&stage, &change, 0);
+    let change = env.run_job("change-compaction", &words).await.code(0);
+    let out = node_stdout(&env, &change, 0);
     assert!(out.starts_with("Switching compaction strategy on shop.KeyValue\n"), "{out}");
     assert!(out.contains("java -jar /j.jar --url -e\n"), "{out}");
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upgrade_by_script_is_guarded_and_ends_with_the_first_node_that_fails() {
-    let stage = with_scripts(3).await;
-    let done = stage.job("upgrade", &["--target-version", "5.0.4"]).await.code(0);
-    done.says("all 3 nodes done");
+async fn upgrade_script_stops_at_first_failure() {
+    let env = with_scripts(3).await;
+    let done = env.run_job("upgrade", &["--target-version", "5.0.4"]).await.code(0);
+    done.assert_stdout("all 3 nodes done");
     // The package that it installs changes nothing here, which it sees once the node is back.
-    let failed = stage.job("upgrade", &["--target-version", "9.9"]).await.code(1);
-    let ran = |node: &usize| stage.output(&failed.job(), *node, "out").exists();
+    let failed = env.run_job("upgrade", &["--target-version", "9.9"]).await.code(1);
+    let ran = |node: &usize| env.output_path(&failed.job_id(), *node, "out").exists();
     let ran: Vec<usize> = (0..3).filter(ran).collect();
     assert_eq!(ran.len(), 1, "{ran:?}");
-    let out = printed(&stage, &failed, ran[0]);
+    let out = node_stdout(&env, &failed, ran[0]);
     assert!(out.contains("apt-get install -y cassandra=9.9"), "{out}");
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_script_that_cant_be_run_is_an_error_for_who_calls_it() {
-    let stage = Stage::new(1, 1, 1).await;
-    script(&stage, "good", "echo good\n");
-    script(&stage, "bad.sh", "#!/bin/sh\n# C* strategi: all\n");
-    script(&stage, "odd", "# C* strategy: everywhere\n");
-    script(&stage, "restart", "id\n");
-    script(&stage, "jobs", "id\n");
-    let open = stage.home.path().join(".cstar/commands/open");
+async fn unusable_script_fails_only_when_called() {
+    let env = TestEnv::new(1, 1, 1).await;
+    install_script(&env, "good", "echo good\n");
+    install_script(&env, "bad.sh", "#!/bin/sh\n# C* strategi: all\n");
+    install_script(&env, "odd", "# C* strategy: everywhere\n");
+    install_script(&env, "restart", "id\n");
+    install_script(&env, "jobs", "id\n");
+    let open = env.home.path().join(".cstar/commands/open");
     write(&open, "id\n", 0o666);
-    stage.job("good", &[]).await.code(0).says("1 node done");
-    let help = stage.call(&["--help"]).await.code(0);
-    help.says("there is no key `strategi`")
-        .says("jobs is the name of a script and of another command");
-    stage.job("bad", &[]).await.code(3).complains("there is no key").complains("/bad.sh:2");
-    stage.job("open", &[]).await.code(3).complains(&format!("chmod go-w {}", open.display()));
-    stage
-        .job("odd", &[])
+    env.run_job("good", &[]).await.code(0).assert_stdout("1 node done");
+    let help = env.run_cli(&["--help"]).await.code(0);
+    help.assert_stdout("there is no key `strategi`")
+        .assert_stdout("jobs is the name of a script and of another command");
+    env.run_job("bad", &[])
+        .await
+        .code(3)
+        .assert_stderr("there is no key")
+        .assert_stderr("/bad.sh:2");
+    env.run_job("open", &[]).await.code(3).assert_stderr(&format!("chmod go-w {}", open.display()));
+    env.run_job("odd", &[])
         .await
         .code(2)
-        .complains("there is no strategy everywhere")
-        .complains("odd");
-    stage.job("restart", &[]).await.code(3).complains("the name of a script").complains("rename");
+        .assert_stderr("there is no strategy everywhere")
+        .assert_stderr("odd");
+    env.run_job("restart", &[])
+        .await
+        .code(3)
+        .assert_stderr("the name of a script")
+        .assert_stderr("rename");
     // What anybody may have put there keeps no command of quorate's from working.
     write(&open.with_file_name("run.md"), "id\n", 0o666);
-    stage.job("run", &["--impact", "none", "--", "true"]).await.code(0);
-    stage.call(&["--help"]).await.code(0).says("run.md: others may write to ");
-    stage.call(&["jobs"]).await.code(0);
-    stage.end().await;
+    env.run_job("run", &["--impact", "none", "--", "true"]).await.code(0);
+    env.run_cli(&["--help"]).await.code(0).assert_stdout("run.md: others may write to ");
+    env.run_cli(&["jobs"]).await.code(0);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_scripts_options_are_its_own_where_quorate_has_the_same() {
-    let stage = Stage::new(1, 1, 1).await;
+async fn script_options_override_quorate_flags() {
+    let env = TestEnv::new(1, 1, 1).await;
     let head: String = [
         ("--force", "FORCE"),
         ("--version", "VERSION"),
@@ -167,34 +179,34 @@ async fn a_scripts_options_are_its_own_where_quorate_has_the_same() {
     })
     .join("\n");
     let text = format!("#!/bin/sh\n{head}\nset -u; echo \"$FORCE|$VERSION|$DAYS|$old|\"\n");
-    script(&stage, "mixed", &text);
+    install_script(&env, "mixed", &text);
     let words = ["--force", "a  b", "--version", "4.1", "-d", "-3"];
-    let said = stage.job("mixed", &words).await.code(0);
-    assert_eq!(printed(&stage, &said, 0), "a  b|4.1|-3||\n");
+    let output = env.run_job("mixed", &words).await.code(0);
+    assert_eq!(node_stdout(&env, &output, 0), "a  b|4.1|-3||\n");
     let words = ["--Old_x", "$HOME", "--all", "--quorate-force"];
-    let said = stage.job("mixed", &words).await.code(0);
-    assert_eq!(printed(&stage, &said, 0), "|||$HOME|\n");
-    stage.end().await;
+    let output = env.run_job("mixed", &words).await.code(0);
+    assert_eq!(node_stdout(&env, &output, 0), "|||$HOME|\n");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_job_goes_on_with_the_script_that_it_began_with() {
-    let stage = Stage::new(1, 2, 1).await;
-    script(&stage, "say", "echo one\n");
-    let job = stage.job("say", &["--stop-after", "1"]).await.code(4).job();
-    script(&stage, "say", "echo two\n");
-    stage.call(&["continue", &job]).await.code(0).says("all 2 nodes done");
-    let out = |node| fs::read_to_string(stage.output(&job, node, "out")).unwrap();
+async fn continue_uses_original_script() {
+    let env = TestEnv::new(1, 2, 1).await;
+    install_script(&env, "say", "echo one\n");
+    let job = env.run_job("say", &["--stop-after", "1"]).await.code(4).job_id();
+    install_script(&env, "say", "echo two\n");
+    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
+    let out = |node| fs::read_to_string(env.output_path(&job, node, "out")).unwrap();
     assert_eq!([out(0), out(1)], ["one\n", "one\n"]);
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_policy_holds_for_scripts_too() {
-    let stage = Stage::new(1, 1, 2).await;
-    script(&stage, "say", "# C* strategy: one\necho one\n");
-    let begun = stage.job("say", &["--stop-after", "1"]).await.code(4).job();
-    let policy = stage.home.path().join(".quorate/policy.toml");
+async fn policy_applies_to_scripts() {
+    let env = TestEnv::new(1, 1, 2).await;
+    install_script(&env, "say", "# C* strategy: one\necho one\n");
+    let begun = env.run_job("say", &["--stop-after", "1"]).await.code(4).job_id();
+    let policy = env.home.path().join(".quorate/policy.toml");
     let cases = [
         ("capabilities = [\"nodetool\"]", "say wants script, which isn't allowed"),
         ("[cluster.\"*\"]\ncapabilities = []", "`cluster.\"*\".capabilities` in "),
@@ -207,60 +219,60 @@ async fn a_policy_holds_for_scripts_too() {
     write(&policy.with_file_name("signers"), "# nobody\n", 0o644);
     for (text, why) in cases {
         write(&policy, text, 0o644);
-        stage.job("say", &[]).await.code(3).complains(why);
-        stage.call(&["continue", &begun]).await.code(3).complains(why);
+        env.run_job("say", &[]).await.code(3).assert_stderr(why);
+        env.run_cli(&["continue", &begun]).await.code(3).assert_stderr(why);
     }
     // What the job began with isn't there any more, and would be made of the script again.
     fs::remove_dir_all(policy.with_file_name("components")).unwrap();
     write(&policy, cases[1].0, 0o644);
-    stage.call(&["continue", &begun]).await.code(3).complains(cases[1].1);
-    stage.job("run", &["--impact", "none", "--", "true"]).await.code(0);
+    env.run_cli(&["continue", &begun]).await.code(3).assert_stderr(cases[1].1);
+    env.run_job("run", &["--impact", "none", "--", "true"]).await.code(0);
     write(&policy, "capabilities = [\"script\"]\nprograms = [\"systemctl\"]\n", 0o644);
-    stage.job("say", &[]).await.code(0);
-    stage.call(&["continue", &begun]).await.code(0);
-    stage.end().await;
+    env.run_job("say", &[]).await.code(0);
+    env.run_cli(&["continue", &begun]).await.code(0);
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_users_command_hides_a_bundled_one_and_gets_none_of_its_trust() {
-    let stage = Stage::installed(Version::V4_1_9).await;
-    let ours = stage.job("flush", &["--stop-after", "1"]).await.code(4).job();
-    stage.job("flush", &["--keyspace", "shop"]).await.code(2).complains("--keyspace-name");
+async fn user_command_shadows_bundled_without_its_trust() {
+    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let ours = env.run_job("flush", &["--stop-after", "1"]).await.code(4).job_id();
+    env.run_job("flush", &["--keyspace", "shop"]).await.code(2).assert_stderr("--keyspace-name");
     // A directory that can't be read may hold a script of this name.
-    let unreadable = stage.home.path().join(".cstar");
+    let unreadable = env.home.path().join(".cstar");
     fs::write(&unreadable, "").unwrap();
-    stage.job("flush", &[]).await.complains("would come before quorate's");
+    env.run_job("flush", &[]).await.assert_stderr("would come before quorate's");
     fs::remove_file(unreadable).unwrap();
-    script(&stage, "flush.sh", "# C* description: Mine\necho mine\n");
-    stage.call(&["--help"]).await.code(0).says("Mine (yours; hides quorate's)");
-    let users = stage.job("flush", &["--stop-after", "1"]).await.code(4).job();
-    let file = component(&stage, "restart");
+    install_script(&env, "flush.sh", "# C* description: Mine\necho mine\n");
+    env.run_cli(&["--help"]).await.code(0).assert_stdout("Mine (yours; hides quorate's)");
+    let users = env.run_job("flush", &["--stop-after", "1"]).await.code(4).job_id();
+    let file = component(&env, "restart");
     let add = ["add", file.to_str().unwrap(), "--as", "status", "--grant", "nodetool,shell"];
-    plugin(&stage, &add).await.code(0).says("hides quorate's own `status`");
+    plugin(&env, &add).await.code(0).assert_stdout("hides quorate's own `status`");
     // A script that can't be run doesn't become the bundled command either.
-    script(&stage, "cleanup", "# C* strategi: all\n");
-    stage.job("cleanup", &[]).await.code(3).complains("there is no key");
+    install_script(&env, "cleanup", "# C* strategi: all\n");
+    env.run_job("cleanup", &[]).await.code(3).assert_stderr("there is no key");
 
-    let policy = stage.home.path().join(".quorate/policy.toml");
+    let policy = env.home.path().join(".quorate/policy.toml");
     write(&policy, "[cluster.\"*\"]\ncapabilities = []", 0o644);
     for name in ["flush", "status"] {
-        stage.job(name, &[]).await.code(3).complains("policy.toml");
+        env.run_job(name, &[]).await.code(3).assert_stderr("policy.toml");
     }
-    stage.call(&["continue", &users]).await.code(3).complains("policy.toml");
+    env.run_cli(&["continue", &users]).await.code(3).assert_stderr("policy.toml");
     fs::remove_dir_all(policy.with_file_name("components")).unwrap();
-    stage.call(&["continue", &users]).await.code(3).complains("policy.toml");
-    stage.call(&["continue", &ours]).await.code(0);
-    assert!((0..3).all(|node| stage.sim.calls_of(node, "flush").len() == 1));
-    stage.end().await;
+    env.run_cli(&["continue", &users]).await.code(3).assert_stderr("policy.toml");
+    env.run_cli(&["continue", &ours]).await.code(0);
+    assert!((0..3).all(|node| env.sim.calls_of(node, "flush").len() == 1));
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn help_compiles_nothing() {
-    let stage = Stage::new(1, 1, 1).await;
-    let cache = stage.home.path().join(".quorate/cache");
+    let env = TestEnv::new(1, 1, 1).await;
+    let cache = env.home.path().join(".quorate/cache");
     fs::remove_dir_all(&cache).unwrap();
-    stage.call(&["--help"]).await.code(0).says("upgradesstables");
-    stage.call(&["restart", "--help"]).await.code(0).says("--service");
+    env.run_cli(&["--help"]).await.code(0).assert_stdout("upgradesstables");
+    env.run_cli(&["restart", "--help"]).await.code(0).assert_stdout("--service");
     assert_eq!(fs::read_dir(cache).map_or(0, Iterator::count), 0);
-    stage.end().await;
+    env.shutdown().await;
 }

@@ -1,22 +1,22 @@
 //! `--sudo`: what it runs on the nodes, and that `continue` remembers it.
-use crate::stage::{Stage, script};
+use crate::test_env::{TestEnv, write_script};
 use std::{fs, path::PathBuf};
 
-impl Stage {
-    /// Puts another `sudo` on a node; gives the file that it may write to.
-    fn sudo(&self, node: usize, text: &str) -> PathBuf {
+impl TestEnv {
+    /// Replaces `sudo` on a node. Returns a file that the replacement may write to.
+    fn replace_sudo(&self, node: usize, text: &str) -> PathBuf {
         let home = self.sim.home(node);
-        script(&home.parent().unwrap().join("bin/sudo"), text);
+        write_script(&home.parent().unwrap().join("bin/sudo"), text);
         home.join("sudo-was-given")
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn everything_runs_under_sudo_and_continue_remembers_it() {
-    let stage = Stage::new(1, 1, 2).await;
+    let env = TestEnv::new(1, 1, 2).await;
     let logs: Vec<_> = (0..2)
         .map(|node| {
-            stage.sudo(
+            env.replace_sudo(
                 node,
                 "echo \"$1 $2 $3 $4 $5\" >>sudo-was-given; while [ \"$1\" != -- ]; do shift; done; shift\n\
                  AS=somebody exec \"$@\"",
@@ -25,8 +25,8 @@ async fn everything_runs_under_sudo_and_continue_remembers_it() {
         .collect();
     let flags = ["--sudo=somebody", "--sudo-args", "-g staff", "--impact", "none"];
     let rest = ["--stop-after", "1", "--command", "echo as $AS"];
-    let said = stage.job("run", &[&flags[..], &rest].concat()).await.code(4);
-    let job = said.job();
+    let output = env.run_job("run", &[&flags[..], &rest].concat()).await.code(4);
+    let job = output.job_id();
     let lines = || {
         let text = |log: &PathBuf| fs::read_to_string(log).unwrap_or_default();
         let lines: Vec<String> = logs
@@ -38,29 +38,34 @@ async fn everything_runs_under_sudo_and_continue_remembers_it() {
     };
     let before = lines();
     assert!(before > 3, "{before} channels went through sudo");
-    stage.call(&["continue", &job]).await.code(0).says("all 2 nodes done");
+    env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 2 nodes done");
     assert!(lines() > before);
     for node in 0..2 {
-        assert_eq!(fs::read_to_string(stage.output(&job, node, "out")).unwrap(), "as somebody\n");
+        assert_eq!(
+            fs::read_to_string(env.output_path(&job, node, "out")).unwrap(),
+            "as somebody\n"
+        );
     }
-    stage.end().await;
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_sudo_that_refuses_ends_it_before_anything_is_touched() {
-    let stage = Stage::new(1, 1, 1).await;
-    stage.sudo(0, "echo 'sudo: a password is required' >&2; exit 1");
+async fn refused_sudo_fails_before_touching_anything() {
+    let env = TestEnv::new(1, 1, 1).await;
+    env.replace_sudo(0, "echo 'sudo: a password is required' >&2; exit 1");
     let run = ["--sudo", "--impact", "none", "--command", "true"];
-    stage
-        .job("run", &run)
+    env.run_job("run", &run)
         .await
         .code(3)
-        .complains("sudo denied: it wants a password of cassandra to become root")
-        .complains("cassandra ALL=(root) NOPASSWD: ALL")
-        .complains("nothing was touched");
+        .assert_stderr("sudo denied: it wants a password of cassandra to become root")
+        .assert_stderr("cassandra ALL=(root) NOPASSWD: ALL")
+        .assert_stderr("nothing was touched");
     let odd = ["--sudo=a'b", "--impact", "none", "--command", "true"];
-    stage.job("run", &odd).await.code(3).complains("can't be passed through every login shell");
+    env.run_job("run", &odd)
+        .await
+        .code(3)
+        .assert_stderr("can't be passed through every login shell");
     let alone = ["--sudo-args", "-g x", "--command", "true"];
-    stage.job("run", &alone).await.code(2).complains("--sudo");
-    stage.end().await;
+    env.run_job("run", &alone).await.code(2).assert_stderr("--sudo");
+    env.shutdown().await;
 }

@@ -1,156 +1,160 @@
 //! Clusters of every version that is read, and nodetools that print what nobody can read.
-use crate::stage::Stage;
-use quorate_sim::{KeyspaceSpec, SimSpec, Timings, Version};
+use crate::test_env::TestEnv;
+use quorate_sim::{KeyspaceSpec, SimRelease, SimSpec, Timings};
 
-fn of(version: Version, racks: usize, nodes: usize) -> SimSpec {
+fn spec_for(version: SimRelease, racks: usize, nodes: usize) -> SimSpec {
     SimSpec { version, timings: Timings::fast(), ..SimSpec::uniform(1, racks, nodes) }
 }
 
 #[tokio::test]
-async fn a_4_0_cluster_is_restarted() {
-    let stage = Stage::with(of(Version::V4_0_17, 3, 2)).await;
-    stage.job("restart", &[]).await.code(0).says("all 6 nodes done");
-    assert!(stage.sim.quorum_losses().is_empty());
-    stage.end().await;
+async fn restarts_4_0_cluster() {
+    let env = TestEnv::from_spec(spec_for(SimRelease::V4_0_17, 3, 2)).await;
+    env.run_job("restart", &[]).await.code(0).assert_stdout("all 6 nodes done");
+    assert!(env.sim.quorum_losses().is_empty());
+    env.shutdown().await;
 }
 
 #[tokio::test]
-async fn the_replication_of_a_3_11_cluster_is_read_off_its_ranges() {
-    let stage = Stage::with(of(Version::V3_11_17, 3, 2)).await;
-    let said = stage.job("restart", &[]).await.code(0);
-    let said =
-        said.says("3.11.17 doesn't tell how keyspaces are replicated, and cqlsh doesn't either");
-    said.says("cqlsh wasn't found").says("all 6 nodes done");
-    assert!(stage.sim.quorum_losses().is_empty());
-    stage.end().await;
+async fn derives_3_11_replication_from_ranges() {
+    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 2)).await;
+    let output = env.run_job("restart", &[]).await.code(0);
+    let output = output.assert_stdout(
+        "3.11.17 doesn't tell how keyspaces are replicated, and cqlsh doesn't either",
+    );
+    output.assert_stdout("cqlsh wasn't found").assert_stdout("all 6 nodes done");
+    assert!(env.sim.quorum_losses().is_empty());
+    env.shutdown().await;
 }
 
 #[tokio::test]
-async fn cqlsh_tells_the_replication_of_a_3_11_cluster() {
-    let mut spec = of(Version::V3_11_17, 3, 1);
+async fn reads_3_11_replication_from_cqlsh() {
+    let mut spec = spec_for(SimRelease::V3_11_17, 3, 1);
     spec.cqlsh = true;
-    let stage = Stage::with(spec).await;
-    let said = stage.job("restart", &[]).await.code(0).says("all 3 nodes done");
-    assert!(!said.out.contains("doesn't tell how"), "{}", said.out);
-    assert!(!said.out.contains("nobody tells"), "{}", said.out);
-    assert!(stage.sim.quorum_losses().is_empty());
-    stage.end().await;
+    let env = TestEnv::from_spec(spec).await;
+    let output = env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    assert!(!output.out.contains("doesn't tell how"), "{}", output.out);
+    assert!(!output.out.contains("nobody tells"), "{}", output.out);
+    assert!(env.sim.quorum_losses().is_empty());
+    env.shutdown().await;
 }
 
-/// With as many nodes as replicas the factor can't be told, until a person says it.
+/// With as many nodes as replicas, the factor is unknown until the operator gives it.
 #[tokio::test]
-async fn a_factor_that_nobody_tells_is_said_with_rf() {
-    let stage = Stage::with(of(Version::V3_11_17, 3, 1)).await;
+async fn rf_flag_supplies_unknown_factor() {
+    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await;
     let open = "shop has 3 replicas in dc1, and nobody tells whether it is configured for more";
-    let config = stage.sim.ssh_config().display().to_string();
-    let seed = stage.sim.seed();
+    let config = env.sim.ssh_config().display().to_string();
+    let seed = env.sim.seed();
     let topology = ["topology", "--seed-host", &seed, "-F", &config];
     let plan = |rest: &[&'static str]| {
         let words = [&["plan", "restart", "--seed-host", &seed, "-F", &config][..], rest].concat();
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         words
     };
-    let said = async |words: Vec<String>| {
-        stage.call(&words.iter().map(String::as_str).collect::<Vec<_>>()).await
+    let output = async |words: Vec<String>| {
+        env.run_cli(&words.iter().map(String::as_str).collect::<Vec<_>>()).await
     };
-    let first = said(plan(&[])).await.code(0).says(open);
+    let first = output(plan(&[])).await.code(0).assert_stdout(open);
     assert!(first.out.contains("--rf shop:dc1=N says it"), "{}", first.out);
-    let told = said(plan(&["--rf", "shop:dc1=3"])).await.code(0);
+    let told = output(plan(&["--rf", "shop:dc1=3"])).await.code(0);
     assert!(!told.out.contains(open), "{}", told.out);
-    stage.call(&topology).await.code(0).says("shop");
-    stage.job("restart", &["--strict"]).await.code(3).complains("nobody tells");
-    stage.job("restart", &["--strict", "--rf", "shop:dc1=3"]).await.code(0);
-    let wrong = stage.job("restart", &["--rf", "shop:dc1=1"]).await.code(3);
+    env.run_cli(&topology).await.code(0).assert_stdout("shop");
+    env.run_job("restart", &["--strict"]).await.code(3).assert_stderr("nobody tells");
+    env.run_job("restart", &["--strict", "--rf", "shop:dc1=3"]).await.code(0);
+    let wrong = env.run_job("restart", &["--rf", "shop:dc1=1"]).await.code(3);
     wrong
-        .complains("--rf shop: nodetool describering shows 3 replicas of a range in dc1")
-        .complains("nothing was touched");
-    stage
-        .job("restart", &["--rf", "nosuch=3"])
+        .assert_stderr("--rf shop: nodetool describering shows 3 replicas of a range in dc1")
+        .assert_stderr("nothing was touched");
+    env.run_job("restart", &["--rf", "nosuch=3"])
         .await
         .code(2)
-        .complains("there is no keyspace nosuch");
-    assert!(stage.sim.quorum_losses().is_empty());
-    stage.end().await;
+        .assert_stderr("there is no keyspace nosuch");
+    assert!(env.sim.quorum_losses().is_empty());
+    env.shutdown().await;
 }
 
 /// `continue` goes by the same.
 #[tokio::test]
-async fn what_was_said_with_rf_is_remembered() {
-    let stage = Stage::with(of(Version::V3_11_17, 3, 1)).await;
+async fn rf_flag_persists_across_continue() {
+    let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await;
     let args = ["--strict", "--rf", "shop:dc1=3", "--stop-after", "1"];
-    let job = stage.job("restart", &args).await.code(4).job();
-    // A new schema makes it read the map anew, with what was said.
+    let job = env.run_job("restart", &args).await.code(4).job_id();
+    // A new schema makes it reload the topology, with the given factor.
     for node in 0..3 {
-        stage.sim.disagree_on_schema(node, true);
+        env.sim.disagree_on_schema(node, true);
     }
-    let said = stage.call(&["continue", &job]).await.code(0);
-    assert!(said.out.contains("schema"), "{}", said.out);
-    assert!(stage.sim.quorum_losses().is_empty());
-    stage.end().await;
+    let output = env.run_cli(&["continue", &job]).await.code(0);
+    assert!(output.out.contains("schema"), "{}", output.out);
+    assert!(env.sim.quorum_losses().is_empty());
+    env.shutdown().await;
 }
 
 #[tokio::test]
-async fn a_contradiction_of_what_the_cluster_tells_is_refused() {
-    let stage = Stage::new(1, 3, 1).await;
-    let said = stage.job("restart", &["--rf", "shop:dc1=2"]).await.code(3);
-    said.complains("--rf shop: the cluster says that it is replicated otherwise")
-        .complains("dc1=3")
-        .complains("correct --rf, or leave it out");
-    stage.end().await;
+async fn rf_contradicting_cluster_is_refused() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let output = env.run_job("restart", &["--rf", "shop:dc1=2"]).await.code(3);
+    output
+        .assert_stderr("--rf shop: the cluster says that it is replicated otherwise")
+        .assert_stderr("dc1=3")
+        .assert_stderr("correct --rf, or leave it out");
+    env.shutdown().await;
 }
 
 /// The seed is the first node: of the old release, or of the new one.
 #[tokio::test]
-async fn mixed_versions_are_read_at_either() {
+async fn mixed_versions_are_read_from_either_seed() {
     for (old, new) in [
-        (Version::V3_11_17, Version::V4_0_17),
-        (Version::V4_0_17, Version::V4_1_9),
-        (Version::V4_0_17, Version::V5_0_4),
+        (SimRelease::V3_11_17, SimRelease::V4_0_17),
+        (SimRelease::V4_0_17, SimRelease::V4_1_9),
+        (SimRelease::V4_0_17, SimRelease::V5_0_4),
     ] {
         for (rest, seed) in [(old, new), (new, old)] {
-            let mut spec = of(rest, 3, 1);
+            let mut spec = spec_for(rest, 3, 1);
             spec.other_versions = vec![(0, seed)];
-            let stage = Stage::with(spec).await;
-            stage.job("restart", &[]).await.code(0).says("all 3 nodes done");
-            assert!(stage.sim.quorum_losses().is_empty(), "{seed} in {rest}");
-            stage.end().await;
+            let env = TestEnv::from_spec(spec).await;
+            env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
+            assert!(env.sim.quorum_losses().is_empty(), "{seed} in {rest}");
+            env.shutdown().await;
         }
     }
 }
 
 #[tokio::test]
-async fn simple_strategy_in_two_data_centers_is_told_from_the_ranges() {
+async fn derives_multi_dc_simple_strategy_from_ranges() {
     let mut spec = SimSpec {
-        version: Version::V3_11_17,
+        version: SimRelease::V3_11_17,
         timings: Timings::fast(),
         ..SimSpec::uniform(2, 3, 1)
     };
     spec.keyspaces.push(KeyspaceSpec::simple("old", 2));
-    let stage = Stage::with(spec).await;
-    let config = stage.sim.ssh_config().display().to_string();
-    let said = stage.call(&["topology", "--seed-host", &stage.sim.seed(), "-F", &config]).await;
-    said.code(0).says("SimpleStrategy {replication_factor=2}").says("dc1=3, dc2=3");
-    stage.end().await;
+    let env = TestEnv::from_spec(spec).await;
+    let config = env.sim.ssh_config().display().to_string();
+    let output = env.run_cli(&["topology", "--seed-host", &env.sim.seed(), "-F", &config]).await;
+    output
+        .code(0)
+        .assert_stdout("SimpleStrategy {replication_factor=2}")
+        .assert_stdout("dc1=3, dc2=3");
+    env.shutdown().await;
 }
 
 /// `--force` has come with 5.0. In the releases before a drain closes clients' connections at once
 /// anyway.
 #[tokio::test]
-async fn clients_connections_are_closed_before_the_drain_of_a_5_0_node() {
-    let mut spec = of(Version::V5_0_4, 3, 1);
-    spec.other_versions = vec![(1, Version::V4_1_9)];
-    let stage = Stage::with(spec).await;
-    stage.job("restart", &[]).await.code(0).says("all 3 nodes done");
+async fn closes_clients_before_draining_5_0_node() {
+    let mut spec = spec_for(SimRelease::V5_0_4, 3, 1);
+    spec.other_versions = vec![(1, SimRelease::V4_1_9)];
+    let env = TestEnv::from_spec(spec).await;
+    env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
     for (node, expected) in [
         (0, vec!["disablebinary --force", "drain"]),
         (1, vec!["drain"]),
         (2, vec!["disablebinary --force", "drain"]),
     ] {
-        let calls = stage.sim.nodetool_arguments(node).into_iter().map(|words| words.join(" "));
+        let calls = env.sim.nodetool_arguments(node).into_iter().map(|words| words.join(" "));
         let told: Vec<_> =
             calls.filter(|words| words.contains("binary") || words == "drain").collect();
         assert_eq!(told, expected, "node {node}");
-        assert!(stage.sim.serves_clients(node));
+        assert!(env.sim.serves_clients(node));
     }
-    stage.end().await;
+    env.shutdown().await;
 }

@@ -1,5 +1,7 @@
-use crate::server::{Server, Watch, action, strings, target};
-use quorate_ports::{ActionEnd, ActionWatch, Exit, FaultKind, Program, Stream, Transport};
+use crate::server::{RecordingWatch, TestSshd, action, strings, target};
+use quorate_ports::{
+    ActionEnd, ActionListener, Exit, OutputStream, Program, Transport, TransportErrorKind,
+};
 use std::{
     fs,
     sync::{
@@ -14,8 +16,8 @@ fn exited(code: i32) -> ActionEnd {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_gets_what_it_is_given_and_gives_what_it_prints() {
-    let server = Server::start();
+async fn action_gets_input_and_returns_output() {
+    let server = TestSshd::start();
     let client = server.ssh();
     let mut action = action(&[
         "sh",
@@ -28,23 +30,23 @@ async fn an_action_gets_what_it_is_given_and_gives_what_it_prints() {
     ]);
     action.env = vec![("TOKEN".into(), "it's\n$x".into())];
     action.stdin = b"first\0second\n".to_vec();
-    let watch = Watch::default();
+    let watch = RecordingWatch::default();
     assert_eq!(client.act(&action, &watch).await.unwrap(), exited(3));
     assert_eq!(
         watch.text(),
         "[a 'b\"][][$HOME][it's\n$x][127.0.0.1][j1][j1/127.0.0.1/main/1/1]first\0second\n"
     );
-    assert_eq!((watch.errors().as_str(), watch.told()), ("oops\n", vec![]));
+    assert_eq!((watch.errors().as_str(), watch.messages()), ("oops\n", vec![]));
 
     // Asked for again: the same answer, and nothing runs.
-    let again = Watch::default();
+    let again = RecordingWatch::default();
     assert_eq!(client.act(&action, &again).await.unwrap(), exited(3));
     assert_eq!(again.text(), watch.text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_script_runs_by_its_shebang_with_its_arguments() {
-    let server = Server::start();
+async fn script_runs_by_shebang_with_arguments() {
+    let server = TestSshd::start();
     let client = server.ssh();
     for (seq, text, interpreter, expected) in [
         (1, "#!/bin/bash\narray=(\"$@\"); echo \"${#array[@]} ${array[1]}\"\n", "", "2 b c\n"),
@@ -56,50 +58,54 @@ async fn a_script_runs_by_its_shebang_with_its_arguments() {
         let args = if interpreter == "cat" { vec![] } else { strings(&["a", "b c"]) };
         action.program =
             Program::Script { text: text.into(), interpreter: interpreter.into(), args };
-        let watch = Watch::default();
+        let watch = RecordingWatch::default();
         assert_eq!(client.act(&action, &watch).await.unwrap(), exited(0), "{}", watch.errors());
         assert_eq!(watch.text(), expected);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_is_ended_at_its_time_limit() {
-    let server = Server::start();
+async fn action_ends_at_its_timeout() {
+    let server = TestSshd::start();
     let client = server.ssh();
     let mut action = action(&["sh", "-c", "trap '' TERM; echo $$; sleep 100; sleep 100"]);
     action.timeout_ms = Some(400);
-    let watch = Watch::default();
-    let begun = Instant::now();
+    let watch = RecordingWatch::default();
+    let started = Instant::now();
     assert_eq!(client.act(&action, &watch).await.unwrap(), ActionEnd::TimedOut { limit_ms: 400 });
-    assert!(begun.elapsed() < Duration::from_secs(15));
+    assert!(started.elapsed() < Duration::from_secs(15));
     let program = format!("/proc/{}", watch.text().trim());
     crate::server::wait_for("the end of the program", || !fs::exists(&program).unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_forgotten_is_gone_but_for_the_claim() {
-    let server = Server::start();
+async fn forget_leaves_only_the_claim() {
+    let server = TestSshd::start();
     let client = server.ssh();
     let action = action(&["sh", "-c", "echo x >>$HOME/count"]);
-    client.act(&action, &Watch::default()).await.unwrap();
+    client.act(&action, &RecordingWatch::default()).await.unwrap();
     let host = target("127.0.0.1");
     for _ in 0..2 {
-        client.ssh.forget(&host, &action.id).await.unwrap();
+        client.ssh.remove_action(&host, &action.id).await.unwrap();
     }
-    let directory = server.node().join(".quorate/actions/j1/127.0.0.1,main,1,1");
+    let directory = server.node_home().join(".quorate/actions/j1/127.0.0.1,main,1,1");
     let left: Vec<_> =
         fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(left, ["run"]);
-    assert!(matches!(client.act(&action, &Watch::default()).await.unwrap(), ActionEnd::Lost(_)));
-    assert_eq!(fs::read_to_string(server.node().join("count")).unwrap(), "x\n");
+    assert!(matches!(
+        client.act(&action, &RecordingWatch::default()).await.unwrap(),
+        ActionEnd::Lost(_)
+    ));
+    assert_eq!(fs::read_to_string(server.node_home().join("count")).unwrap(), "x\n");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_home_that_cannot_be_written_is_a_fault_of_the_node() {
-    let server = Server::start();
-    let client = server.acting_with(|options| options.remote_dir = Some("/proc/none".into()));
-    let error = client.act(&action(&["true"]), &Watch::default()).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Node);
+async fn unwritable_home_is_a_node_fault() {
+    let server = TestSshd::start();
+    let client =
+        server.ssh_with_action_options(|options| options.remote_dir = Some("/proc/none".into()));
+    let error = client.act(&action(&["true"]), &RecordingWatch::default()).await.unwrap_err();
+    assert_eq!(error.kind, TransportErrorKind::Node);
     assert!(
         error.message.contains("/proc/none") && error.hint.contains("--remote-dir"),
         "{error:?}"
@@ -108,53 +114,56 @@ async fn a_home_that_cannot_be_written_is_a_fault_of_the_node() {
 
 /// Can't write for a while.
 #[derive(Default)]
-struct FullDisk {
+struct FullDiskWatch {
     refused: AtomicU64,
-    kept: Watch,
+    inner: RecordingWatch,
 }
 
-impl ActionWatch for FullDisk {
-    fn output(&self, stream: Stream, bytes: &[u8]) -> Result<(), String> {
+impl ActionListener for FullDiskWatch {
+    fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String> {
         match self.refused.fetch_add(1, Ordering::SeqCst) < 3 {
             true => Err("no space left".into()),
-            false => self.kept.output(stream, bytes),
+            false => self.inner.on_output(stream, bytes),
         }
     }
 
-    fn claimed(&self) {}
+    fn on_claimed(&self) {}
 
-    fn connection(&self, text: &str) {
-        self.kept.connection(text);
+    fn on_disconnected(&self, text: &str) {
+        self.inner.on_disconnected(text);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_watch_that_fails_holds_the_action_until_it_can_keep_what_is_printed() {
-    let server = Server::start();
+async fn output_waits_until_watch_can_store_it() {
+    let server = TestSshd::start();
     let client = server.ssh();
     let action = action(&["sh", "-c", "echo x; sleep 0.5; echo y"]);
-    let full = FullDisk::default();
+    let full = FullDiskWatch::default();
     let end = client.act(&action, &full).await.unwrap();
     assert_eq!(end, exited(0));
-    assert_eq!(full.kept.text(), "x\ny\n");
-    let told = full.kept.told();
-    assert!(told[0].contains("can't be kept here: no space left; the action goes on"), "{told:?}");
-    let watch = Watch::default();
+    assert_eq!(full.inner.text(), "x\ny\n");
+    let messages = full.inner.messages();
+    assert!(
+        messages[0].contains("can't be kept here: no space left; the action goes on"),
+        "{messages:?}"
+    );
+    let watch = RecordingWatch::default();
     assert_eq!(client.act(&action, &watch).await.unwrap(), exited(0));
     assert_eq!(watch.text(), "x\ny\n");
 }
 
 /// Checks what `yes` prints and keeps none of it.
 #[derive(Default)]
-struct Pattern {
+struct PatternWatch {
     seen: AtomicU64,
     largest: Mutex<usize>,
 }
 
 const LINE: &[u8] = b"0123456789abcdef\n";
 
-impl ActionWatch for Pattern {
-    fn output(&self, _: Stream, bytes: &[u8]) -> Result<(), String> {
+impl ActionListener for PatternWatch {
+    fn on_output(&self, _: OutputStream, bytes: &[u8]) -> Result<(), String> {
         let from = self.seen.fetch_add(bytes.len() as u64, Ordering::SeqCst) as usize % LINE.len();
         let mut largest = self.largest.lock().unwrap();
         *largest = (*largest).max(bytes.len());
@@ -166,9 +175,9 @@ impl ActionWatch for Pattern {
         }
     }
 
-    fn claimed(&self) {}
+    fn on_claimed(&self) {}
 
-    fn connection(&self, text: &str) {
+    fn on_disconnected(&self, text: &str) {
         panic!("{text}");
     }
 }
@@ -186,18 +195,18 @@ async fn two_hundred_megabytes_flow_in_bounded_memory() {
     if std::env::var_os("QUORATE_TEST_ALONE").is_none() {
         let mut alone = std::process::Command::new(std::env::current_exe().unwrap());
         alone.args(["two_hundred_megabytes_flow", "--nocapture"]).env("QUORATE_TEST_ALONE", "1");
-        let said = alone.output().unwrap();
-        let out = String::from_utf8_lossy(&said.stdout);
-        assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
+        let output = alone.output().unwrap();
+        let out = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         return println!("{}", out.lines().find(|line| line.contains("MB/s")).unwrap());
     }
-    let server = Server::start();
+    let server = TestSshd::start();
     let client = server.ssh();
     let action = action(&["sh", "-c", &format!("yes 0123456789abcdef | head -c {BYTES}")]);
-    let watch = Pattern::default();
-    let begun = Instant::now();
+    let watch = PatternWatch::default();
+    let started = Instant::now();
     assert_eq!(client.act(&action, &watch).await.unwrap(), exited(0));
-    let took = begun.elapsed();
+    let took = started.elapsed();
     assert_eq!(watch.seen.load(Ordering::SeqCst), BYTES);
     println!(
         "{:.0} MB/s, frames up to {} bytes, peak memory {} KiB",

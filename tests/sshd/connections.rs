@@ -1,6 +1,6 @@
-use crate::server::{Server, Watch, action, target, user, wait_for};
+use crate::server::{RecordingWatch, TestSshd, action, target, user, wait_for};
 use quorate_actions::ActionOptions;
-use quorate_ports::{ActionEnd, Exit, FaultKind, Transport};
+use quorate_ports::{ActionEnd, Exit, Transport, TransportErrorKind};
 use quorate_ssh::SshOptions;
 use std::{
     io::{Read, Write},
@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 #[tokio::test(flavor = "multi_thread")]
 async fn many_queries_share_one_connection() {
     // Eight channels at most, however many want one.
-    let server = Server::start_with("MaxSessions 8");
+    let server = TestSshd::start_with("MaxSessions 8");
     let client = Arc::new(server.ssh());
     let queries: Vec<_> = (0..40)
         .map(|n: usize| {
@@ -35,7 +35,7 @@ async fn many_queries_share_one_connection() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn long_actions_leave_room_for_queries() {
-    let server = Server::start();
+    let server = TestSshd::start();
     let client = Arc::new(server.ssh());
     let actions: Vec<_> = (1..=12)
         .map(|seq| {
@@ -44,16 +44,16 @@ async fn long_actions_leave_room_for_queries() {
                 let mut action =
                     action(&["sh", "-c", "while [ ! -f $HOME/go ]; do sleep 0.05; done"]);
                 action.id.seq = seq;
-                client.act(&action, &crate::server::Watch::default()).await.unwrap()
+                client.act(&action, &crate::server::RecordingWatch::default()).await.unwrap()
             })
         })
         .collect();
     wait_for("six actions", || {
-        std::fs::read_dir(server.node().join(".quorate/actions/j1"))
+        std::fs::read_dir(server.node_home().join(".quorate/actions/j1"))
             .is_ok_and(|all| all.count() >= 6)
     });
     assert_eq!(client.query(&["echo", "quick"]).await.unwrap().stdout, b"quick\n");
-    std::fs::write(server.node().join("go"), "").unwrap();
+    std::fs::write(server.node_home().join("go"), "").unwrap();
     for action in actions {
         assert_eq!(action.await.unwrap(), quorate_ports::ActionEnd::Exited(Exit::Code(0)));
     }
@@ -61,8 +61,8 @@ async fn long_actions_leave_room_for_queries() {
 
 /// A shell that waits for the next action has a place among the long channels.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_that_waits_for_its_turn_does_not_wait_for_an_idle_shell() {
-    let server = Server::start();
+async fn queued_action_does_not_wait_for_idle_shell() {
+    let server = TestSshd::start();
     let client = Arc::new(server.ssh());
     let numbered = |seq: u32| {
         let text = "echo >$HOME/began.$0; while [ ! -f $HOME/go.$0 ]; do sleep 0.05; done";
@@ -72,9 +72,9 @@ async fn an_action_that_waits_for_its_turn_does_not_wait_for_an_idle_shell() {
     };
     let start = |seq: u32| {
         let (client, action) = (client.clone(), numbered(seq));
-        tokio::spawn(async move { client.act(&action, &Watch::default()).await.unwrap() })
+        tokio::spawn(async move { client.act(&action, &RecordingWatch::default()).await.unwrap() })
     };
-    let path = |name: &str, seq: u32| server.node().join(format!("{name}.{seq}"));
+    let path = |name: &str, seq: u32| server.node_home().join(format!("{name}.{seq}"));
     let go = |seq: u32| std::fs::write(path("go", seq), "").unwrap();
     let mut first: Vec<_> = (1..=6).map(start).collect();
     wait_for("six actions", || (1..=6).all(|seq| path("began", seq).exists()));
@@ -83,12 +83,12 @@ async fn an_action_that_waits_for_its_turn_does_not_wait_for_an_idle_shell() {
     for seq in 1..=4 {
         go(seq);
         assert_eq!(first.remove(0).await.unwrap(), ActionEnd::Exited(Exit::Code(0)));
-        client.ssh.forget(&target("127.0.0.1"), &numbered(seq).id).await.unwrap();
-        let begun = Instant::now();
+        client.ssh.remove_action(&target("127.0.0.1"), &numbered(seq).id).await.unwrap();
+        let started = Instant::now();
         wait_for("the next", || {
             (7..=10).filter(|other| path("began", *other).exists()).count() as u32 == seq
         });
-        shortest = shortest.min(begun.elapsed());
+        shortest = shortest.min(started.elapsed());
     }
     // An idle shell stays for two seconds.
     assert!(shortest < Duration::from_millis(1500), "{shortest:?}");
@@ -99,42 +99,45 @@ async fn an_action_that_waits_for_its_turn_does_not_wait_for_an_idle_shell() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_opens_one_session_is_asked_again_until_an_idle_shell_has_gone() {
-    let server = Server::start_with("MaxSessions 1");
+async fn single_session_server_is_retried_until_free() {
+    let server = TestSshd::start_with("MaxSessions 1");
     let client = server.ssh();
     let mut action = action(&["true"]);
     for seq in 1..=2 {
         action.id.seq = seq;
-        client.act(&action, &Watch::default()).await.unwrap();
-        client.ssh.forget(&target("127.0.0.1"), &action.id).await.unwrap();
+        client.act(&action, &RecordingWatch::default()).await.unwrap();
+        client.ssh.remove_action(&target("127.0.0.1"), &action.id).await.unwrap();
         assert_eq!(client.query(&["echo", "x"]).await.unwrap().stdout, b"x\n");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refused_port_is_told_after_a_few_tries() {
-    let mut server = Server::start();
+async fn refused_port_fails_after_few_tries() {
+    let mut server = TestSshd::start();
     server.kill();
-    let begun = Instant::now();
+    let started = Instant::now();
     let error = server.ssh().query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Unreachable);
+    assert_eq!(error.kind, TransportErrorKind::Unreachable);
     assert!(
         error.message.contains(&format!("127.0.0.1:{}", server.port))
             && error.hint.contains("sshd"),
         "{error:?}"
     );
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
 
-    let watch = crate::server::Watch::default();
+    let watch = crate::server::RecordingWatch::default();
     let error = server.ssh().act(&action(&["true"]), &watch).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Unreachable);
+    assert_eq!(error.kind, TransportErrorKind::Unreachable);
     let error = server.ssh().query_at("no-such-host.invalid", &["true"]).await.unwrap_err();
-    assert_eq!((error.kind, error.host.as_str()), (FaultKind::Unreachable, "no-such-host.invalid"));
+    assert_eq!(
+        (error.kind, error.host.as_str()),
+        (TransportErrorKind::Unreachable, "no-such-host.invalid")
+    );
 }
 
 /// Accepts connections of its own and hands those from number `from` on to the server.
-async fn dropping(
-    server: &Server,
+async fn dropping_proxy(
+    server: &TestSshd,
     from: usize,
 ) -> (u16, Arc<AtomicUsize>, tokio::task::JoinHandle<()>) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -157,9 +160,9 @@ async fn dropping(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_banner_that_is_dropped_is_tried_again() {
-    let server = Server::start();
-    let (port, count, task) = dropping(&server, 4).await;
+async fn dropped_handshake_is_retried() {
+    let server = TestSshd::start();
+    let (port, count, task) = dropping_proxy(&server, 4).await;
     let client = server.ssh_with(|options| options.port = Some(port));
     assert_eq!(client.query(&["true"]).await.unwrap().exit, Exit::Code(0));
     assert_eq!(count.load(Ordering::SeqCst), 4);
@@ -167,18 +170,18 @@ async fn a_banner_that_is_dropped_is_tried_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_always_drops_is_told() {
-    let server = Server::start();
-    let (port, _, task) = dropping(&server, usize::MAX).await;
+async fn reports_server_that_always_drops() {
+    let server = TestSshd::start();
+    let (port, _, task) = dropping_proxy(&server, usize::MAX).await;
     let error =
         server.ssh_with(|options| options.port = Some(port)).query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Disconnected);
+    assert_eq!(error.kind, TransportErrorKind::Disconnected);
     assert!(error.message.contains("handshake") && error.hint.contains("MaxStartups"), "{error:?}");
     task.abort();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_stops_in_the_handshake_neither_blocks_nor_keeps_a_task() {
+async fn stalled_handshake_times_out_without_leaking() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let server = thread::spawn(move || {
@@ -196,17 +199,17 @@ async fn a_server_that_stops_in_the_handshake_neither_blocks_nor_keeps_a_task() 
     let mut options = SshOptions::new(home.path(), user());
     options.port = Some(port);
     options.config_file = Some(config);
-    let ssh = quorate_actions::Ssh::new(options, ActionOptions::default()).unwrap();
-    let client = crate::server::Client { ssh, notices: Arc::default() };
+    let ssh = quorate_actions::SshTransport::new(options, ActionOptions::default()).unwrap();
+    let client = crate::server::TestClient { ssh, notices: Arc::default() };
     let error = client.query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Unreachable);
+    assert_eq!(error.kind, TransportErrorKind::Unreachable);
     assert!(error.message.contains("within 1 s"), "{error}");
     wait_for("the end of the connections", || server.is_finished());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_connection_outlives_the_transport() {
-    let server = Server::start();
+    let server = TestSshd::start();
     let client = server.ssh();
     client.query(&["true"]).await.unwrap();
     assert!(!server.sessions().is_empty());
@@ -215,22 +218,22 @@ async fn no_connection_outlives_the_transport() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connection_that_died_while_idle_is_made_anew() {
-    let server = Server::start();
+async fn dead_idle_connection_is_replaced() {
+    let server = TestSshd::start();
     let client = server.ssh();
     for _ in 0..3 {
         client.query(&["true"]).await.unwrap();
         server.kill_sessions();
     }
-    let watch = crate::server::Watch::default();
+    let watch = crate::server::RecordingWatch::default();
     client.act(&action(&["echo", "x"]), &watch).await.unwrap();
     assert_eq!(watch.text(), "x\n");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hosts_alias_leads_to_its_name_port_user_and_key() {
-    let server = Server::start();
-    let key = server.client().join("other key");
+async fn alias_resolves_name_port_user_and_key() {
+    let server = TestSshd::start();
+    let key = server.client_home().join("other key");
     crate::server::keygen(&key, &["ed25519"]);
     server.authorize_nobody();
     server.authorize(&key.with_extension("pub"));
@@ -245,6 +248,6 @@ async fn a_hosts_alias_leads_to_its_name_port_user_and_key() {
     });
     assert_eq!(client.query_at("db1", &["true"]).await.unwrap().exit, Exit::Code(0));
     let error = client.query_at("far", &["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Configuration);
+    assert_eq!(error.kind, TransportErrorKind::Configuration);
     assert!(error.message.contains("config:7: knownhostscommand"), "{error}");
 }

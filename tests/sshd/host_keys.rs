@@ -1,5 +1,5 @@
-use crate::server::{Server, keygen};
-use quorate_ports::{Exit, FaultKind};
+use crate::server::{TestSshd, keygen};
+use quorate_ports::{Exit, TransportErrorKind};
 use std::{fs, process::Command};
 
 fn fingerprint(path: &std::path::Path) -> String {
@@ -8,18 +8,18 @@ fn fingerprint(path: &std::path::Path) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unknown_host_is_learnt_once_and_a_changed_key_is_refused_then() {
-    let mut server = Server::start();
+async fn learns_unknown_host_then_refuses_changed_key() {
+    let mut server = TestSshd::start();
     let key = server.path("host_key.pub");
     let first = fingerprint(&key);
     let client = server.ssh();
     client.query(&["true"]).await.unwrap();
-    assert!(client.told().iter().any(|line| line.contains(&first)), "{:?}", client.told());
+    assert!(client.messages().iter().any(|line| line.contains(&first)), "{:?}", client.messages());
     let known = fs::read_to_string(server.known_hosts()).unwrap();
     assert!(known.starts_with(&format!("[127.0.0.1]:{} ssh-ed25519 ", server.port)), "{known}");
     let again = server.ssh();
     again.query(&["true"]).await.unwrap();
-    assert_eq!(again.told(), Vec::<String>::new());
+    assert_eq!(again.messages(), Vec::<String>::new());
 
     server.kill();
     fs::remove_file(server.path("host_key")).unwrap();
@@ -28,7 +28,7 @@ async fn an_unknown_host_is_learnt_once_and_a_changed_key_is_refused_then() {
     assert!(server.listen());
     for client in [server.ssh(), client] {
         let error = client.query(&["true"]).await.unwrap_err();
-        assert_eq!(error.kind, FaultKind::HostKey);
+        assert_eq!(error.kind, TransportErrorKind::HostKey);
         for part in [&format!("{}:1", server.known_hosts().display()), &first, &fingerprint(&key)] {
             assert!(error.message.contains(part.as_str()), "{part}: {error}");
         }
@@ -42,11 +42,11 @@ async fn an_unknown_host_is_learnt_once_and_a_changed_key_is_refused_then() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_strict_policy_refuses_what_it_does_not_know() {
-    let server = Server::start();
+async fn strict_policy_refuses_unknown_host() {
+    let server = TestSshd::start();
     server.configure("StrictHostKeyChecking yes\n");
     let error = server.ssh().query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::HostKey);
+    assert_eq!(error.kind, TransportErrorKind::HostKey);
     assert!(error.message.contains(&fingerprint(&server.path("host_key.pub"))), "{error}");
     assert!(!server.known_hosts().exists());
     assert!(!server.log().contains("Accepted"), "a login was tried at a host that isn't trusted");
@@ -67,8 +67,8 @@ async fn a_strict_policy_refuses_what_it_does_not_know() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_learnt_hashed_is_found_by_openssh() {
-    let server = Server::start();
+async fn openssh_finds_our_hashed_entries() {
+    let server = TestSshd::start();
     server.configure("HashKnownHosts yes\n");
     server.ssh().query(&["true"]).await.unwrap();
     assert!(fs::read_to_string(server.known_hosts()).unwrap().starts_with("|1|"));
@@ -82,9 +82,9 @@ async fn what_is_learnt_hashed_is_found_by_openssh() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_host_with_several_keys_shows_the_one_that_is_known() {
+async fn negotiates_the_known_host_key_type() {
     for kind in [&["rsa", "-b", "3072"][..], &["ecdsa", "-b", "256"], &["ecdsa", "-b", "521"]] {
-        let mut server = Server::start();
+        let mut server = TestSshd::start();
         server.kill();
         let other = server.path("other_key");
         keygen(&other, kind);
@@ -92,7 +92,7 @@ async fn a_host_with_several_keys_shows_the_one_that_is_known() {
         let key: Vec<_> = key.split(' ').take(2).collect();
         fs::write(server.known_hosts(), format!("[127.0.0.1]:{} {}\n", server.port, key.join(" ")))
             .unwrap();
-        server.also(&format!("HostKey {}", other.display()));
+        server.add_config(&format!("HostKey {}", other.display()));
         assert!(server.listen());
         server.configure("StrictHostKeyChecking yes\n");
         assert_eq!(server.ssh().query(&["true"]).await.unwrap().exit, Exit::Code(0), "{kind:?}");
@@ -101,12 +101,12 @@ async fn a_host_with_several_keys_shows_the_one_that_is_known() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revoked_key_is_refused_even_without_checking() {
-    let server = Server::start();
+    let server = TestSshd::start();
     let key = fs::read_to_string(server.path("host_key.pub")).unwrap();
     let key: Vec<_> = key.split(' ').take(2).collect();
     fs::write(server.known_hosts(), format!("@revoked * {}\n", key.join(" "))).unwrap();
     server.configure("StrictHostKeyChecking no\n");
     let error = server.ssh().query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::HostKey);
+    assert_eq!(error.kind, TransportErrorKind::HostKey);
     assert!(error.message.contains("revoked"), "{error}");
 }

@@ -1,11 +1,11 @@
 //! Jump hosts and proxy commands.
-use crate::server::{Agent, Client, Server, Watch, action, user, wait_for};
-use quorate_ports::{ActionEnd, Exit, FaultKind};
+use crate::server::{RecordingWatch, TestAgent, TestClient, TestSshd, action, user, wait_for};
+use quorate_ports::{ActionEnd, Exit, TransportErrorKind};
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
 /// A node behind jump hosts, all of which accept the node's client, and no key but its.
-fn behind(jumps: &[Server], node: &Server, hosts: &str) -> Client {
-    let key = node.client().join(".ssh/id_ed25519.pub");
+fn client_via_jumps(jumps: &[TestSshd], node: &TestSshd, hosts: &str) -> TestClient {
+    let key = node.client_home().join(".ssh/id_ed25519.pub");
     let mut config = String::new();
     let mut names = Vec::new();
     for (at, jump) in jumps.iter().enumerate() {
@@ -23,16 +23,16 @@ fn behind(jumps: &[Server], node: &Server, hosts: &str) -> Client {
     node.ssh_with(|options| options.port = None)
 }
 
-fn logins(server: &Server) -> usize {
+fn logins(server: &TestSshd) -> usize {
     server.log().matches("Accepted publickey").count()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn many_nodes_share_two_jump_hosts_with_one_connection_each() {
+async fn nodes_share_one_connection_per_jump_host() {
     // Sessions aren't what jump hosts are asked for.
-    let mut jumps = [Server::start_with("MaxSessions 1"), Server::start_with("MaxSessions 1")];
-    let node = Server::start_with("MaxStartups 100");
-    let client = Arc::new(behind(&jumps, &node, "n*"));
+    let mut jumps = [TestSshd::start_with("MaxSessions 1"), TestSshd::start_with("MaxSessions 1")];
+    let node = TestSshd::start_with("MaxStartups 100");
+    let client = Arc::new(client_via_jumps(&jumps, &node, "n*"));
     let all = async |round: usize| {
         let queries: Vec<_> = (0..20)
             .map(|n| {
@@ -59,12 +59,12 @@ async fn many_nodes_share_two_jump_hosts_with_one_connection_each() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_agent_that_is_not_forwarded_leads_through_a_jump_host() {
-    let jumps = [Server::start()];
-    let node = Server::start();
-    behind(&jumps, &node, "n1");
-    let agent = Agent::start(&node.client());
-    let key = node.client().join(".ssh/id_ed25519");
+async fn agent_logs_in_through_jump_without_forwarding() {
+    let jumps = [TestSshd::start()];
+    let node = TestSshd::start();
+    client_via_jumps(&jumps, &node, "n1");
+    let agent = TestAgent::start(&node.client_home());
+    let key = node.client_home().join(".ssh/id_ed25519");
     agent.add(&key);
     fs::remove_file(&key).unwrap();
     let client = node.ssh_with(|options| {
@@ -76,32 +76,32 @@ async fn an_agent_that_is_not_forwarded_leads_through_a_jump_host() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn much_flows_both_ways_at_once_through_a_jump_host() {
-    let jumps = [Server::start()];
-    let node = Server::start();
-    let client = behind(&jumps, &node, "127.0.0.1");
+async fn jump_host_carries_bulk_data_both_ways() {
+    let jumps = [TestSshd::start()];
+    let node = TestSshd::start();
+    let client = client_via_jumps(&jumps, &node, "127.0.0.1");
     let mut action = action(&["cat"]);
     action.stdin = (0..1_500_000).flat_map(|n: u32| format!("{n:09}\n").into_bytes()).collect();
-    let watch = Watch::default();
+    let watch = RecordingWatch::default();
     let end = tokio::time::timeout(Duration::from_secs(120), client.act(&action, &watch));
     assert_eq!(end.await.unwrap().unwrap(), ActionEnd::Exited(Exit::Code(0)));
     assert!(watch.text().into_bytes() == action.stdin);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_jump_host_that_breaks_does_not_break_an_action() {
-    let mut jumps = [Server::start()];
-    let node = Server::start();
-    let client = behind(&jumps, &node, "127.0.0.1");
-    let watch = Watch::default();
+async fn action_survives_jump_host_failure() {
+    let mut jumps = [TestSshd::start()];
+    let node = TestSshd::start();
+    let client = client_via_jumps(&jumps, &node, "127.0.0.1");
+    let watch = RecordingWatch::default();
     let command = "echo begun; while [ ! -f $HOME/go ]; do sleep 0.02; done; echo ended";
     let action = action(&["sh", "-c", command]);
     let run = client.act(&action, &watch);
     let breaks = async {
-        watch.has_printed(6).await;
+        watch.wait_for_output(6).await;
         jumps[0].kill();
-        watch.was_told("attaching again").await;
-        fs::write(node.node().join("go"), "").unwrap();
+        watch.wait_for_message("attaching again").await;
+        fs::write(node.node_home().join("go"), "").unwrap();
         assert!(jumps[0].listen());
     };
     let (end, ()) = tokio::join!(run, breaks);
@@ -110,34 +110,34 @@ async fn a_jump_host_that_breaks_does_not_break_an_action() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn faults_behind_and_of_a_jump_host_name_it_and_the_node() {
-    let jumps = [Server::start()];
-    let mut node = Server::start();
-    let client = behind(&jumps, &node, "n1 n2");
+async fn faults_name_jump_host_and_node() {
+    let jumps = [TestSshd::start()];
+    let mut node = TestSshd::start();
+    let client = client_via_jumps(&jumps, &node, "n1 n2");
     node.kill();
     let error = client.query_at("n1", &["true"]).await.unwrap_err();
     let jump = format!("{}@127.0.0.1:{}", user(), jumps[0].port);
-    assert_eq!((error.kind, error.host.as_str()), (FaultKind::Unreachable, "n1"));
+    assert_eq!((error.kind, error.host.as_str()), (TransportErrorKind::Unreachable, "n1"));
     assert!(error.message.contains(&format!("the jump host {jump} can't connect")), "{error}");
     assert!(!error.message.contains("unreachable jump host"), "{error}");
 
     jumps[0].authorize_nobody();
     let client = node.ssh_with(|options| options.port = None);
     let error = client.query_at("n2", &["true"]).await.unwrap_err();
-    assert_eq!((error.kind, error.host.as_str()), (FaultKind::Authentication, "n2"));
+    assert_eq!((error.kind, error.host.as_str()), (TransportErrorKind::Authentication, "n2"));
     assert!(error.message.starts_with(&format!("jump host {jump}: login as")), "{error}");
 
-    let jumps = [Server::start_with("AllowTcpForwarding no")];
-    let error = behind(&jumps, &node, "n1").query_at("n1", &["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Configuration);
+    let jumps = [TestSshd::start_with("AllowTcpForwarding no")];
+    let error = client_via_jumps(&jumps, &node, "n1").query_at("n1", &["true"]).await.unwrap_err();
+    assert_eq!(error.kind, TransportErrorKind::Configuration);
     assert!(error.hint.contains("AllowTcpForwarding"), "{error:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_option_wins_over_the_configuration() {
-    let jumps = [Server::start()];
-    let node = Server::start();
-    behind(&jumps, &node, "n1");
+    let jumps = [TestSshd::start()];
+    let node = TestSshd::start();
+    client_via_jumps(&jumps, &node, "n1");
     let client = node.ssh_with(|options| {
         options.port = None;
         options.jump = Some("none".into());
@@ -153,22 +153,22 @@ async fn the_option_wins_over_the_configuration() {
 
 /// `ssh -W` through a jump host, as people had it before there was `ProxyJump`; what runs writes
 /// its process id down.
-fn command(jump: &Server, node: &Server, pid: &Path) -> String {
+fn proxy_command(jump: &TestSshd, node: &TestSshd, pid: &Path) -> String {
     format!(
         "sh -c 'echo $$ >{}; exec ssh -F none -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -i {}/.ssh/id_ed25519 -p {} -W %h:%p %r@127.0.0.1'",
         pid.display(),
-        node.client().display(),
+        node.client_home().display(),
         jump.port
     )
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_proxy_command_is_the_way_and_ends_with_the_connection() {
-    let jump = Server::start();
-    let node = Server::start();
-    jump.authorize(&node.client().join(".ssh/id_ed25519.pub"));
+async fn proxy_command_connects_and_ends_with_connection() {
+    let jump = TestSshd::start();
+    let node = TestSshd::start();
+    jump.authorize(&node.client_home().join(".ssh/id_ed25519.pub"));
     let pid = node.path("pid");
-    node.configure(&format!("ProxyCommand {}\n", command(&jump, &node, &pid)));
+    node.configure(&format!("ProxyCommand {}\n", proxy_command(&jump, &node, &pid)));
     let client = node.ssh();
     client.query(&["true"]).await.unwrap();
     assert_eq!((logins(&jump), logins(&node)), (1, 1));
@@ -182,11 +182,11 @@ async fn a_proxy_command_is_the_way_and_ends_with_the_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_proxy_command_says_is_in_the_error() {
-    let jump = Server::start();
-    let node = Server::start();
+async fn error_includes_proxy_command_stderr() {
+    let jump = TestSshd::start();
+    let node = TestSshd::start();
     jump.authorize_nobody();
-    node.configure(&format!("ProxyCommand {}\n", command(&jump, &node, &node.path("pid"))));
+    node.configure(&format!("ProxyCommand {}\n", proxy_command(&jump, &node, &node.path("pid"))));
     let error = node.ssh().query(&["true"]).await.unwrap_err();
     assert!(error.message.contains("Permission denied"), "{error}");
     assert!(error.hint.contains("ProxyCommand"), "{error:?}");

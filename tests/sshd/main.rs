@@ -4,15 +4,15 @@
 //! loopback.
 #![allow(clippy::unwrap_used)]
 
+mod action_cost;
 mod actions;
-mod breaks;
 mod certificates;
+mod compatibility;
 mod connections;
-mod distance;
+mod disconnects;
 mod errors;
 mod host_keys;
 mod jumps;
-mod kinds;
 mod logins;
 mod passwords;
 mod preflight;

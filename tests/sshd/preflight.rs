@@ -1,12 +1,12 @@
-//! The look at a node behind a real sshd.
+//! Probing a node behind a real sshd.
 use crate::{
-    errors::shows,
-    server::{Client, Server, Watch, action, target, user, wait_for},
+    errors::assert_error,
+    server::{RecordingWatch, TestClient, TestSshd, action, target, user, wait_for},
 };
-use quorate_actions::{ActionOptions, Sudo};
+use quorate_actions::{ActionOptions, SudoOptions};
 use quorate_ports::{
-    Detaching, FaultKind, NodeHost, NodeKey, Preflight, Probe, ProbeRequest, SharedPlace,
-    TransportError,
+    DetachMethod, NodeHost, NodeKey, Preflight, Probe, ProbeRequest, SharedDir, TransportError,
+    TransportErrorKind,
 };
 use std::{
     fs,
@@ -18,31 +18,37 @@ use std::{
 
 fn request(thorough: bool) -> ProbeRequest {
     let programs = ["sh", "nodetool"].map(String::from).to_vec();
-    let place = SharedPlace { cluster: "c".into(), dir: None };
-    let (look, timeout) = ("look1".into(), Duration::from_secs(30));
-    ProbeRequest { look, programs, place, thorough, timeout }
+    let shared_dir = SharedDir { cluster: "c".into(), dir: None };
+    let (preflight_id, timeout) = ("look1".into(), Duration::from_secs(30));
+    ProbeRequest { preflight_id, programs, shared_dir, thorough, timeout }
 }
 
-async fn probe(client: &Client, thorough: bool) -> Result<Probe, TransportError> {
+async fn probe(client: &TestClient, thorough: bool) -> Result<Probe, TransportError> {
     client.ssh.probe(&target("127.0.0.1"), &request(thorough)).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_whole_look_proves_that_what_is_started_outlives_its_connection() {
-    let server = Server::start();
+async fn thorough_probe_confirms_processes_outlive_connection() {
+    let server = TestSshd::start();
     let client = server.ssh();
-    let told = probe(&client, true).await.unwrap();
-    assert_eq!((told.user, told.outlives, told.sessions), (user(), Some(true), Some(8)));
-    assert_eq!(told.directory, server.node().join(".quorate").display().to_string());
-    assert_eq!((told.detaching, told.unwritable, told.missing), (Detaching::Setsid, None, vec![]));
-    assert_eq!(told.absent, ["nodetool"]);
-    let skew = told.skew.unwrap();
-    assert!(skew.least_ms <= 0 && skew.most_ms >= 0, "one clock: {skew:?}");
-    assert!(skew.most_ms - skew.least_ms < 20_000, "{skew:?}");
+    let facts = probe(&client, true).await.unwrap();
+    assert_eq!(
+        (facts.user, facts.survives_disconnect, facts.max_sessions),
+        (user(), Some(true), Some(8))
+    );
+    assert_eq!(facts.directory, server.node_home().join(".quorate").display().to_string());
+    assert_eq!(
+        (facts.detach_method, facts.write_error, facts.missing_tools),
+        (DetachMethod::Setsid, None, vec![])
+    );
+    assert_eq!(facts.missing_programs, ["nodetool"]);
+    let skew = facts.clock_skew.unwrap();
+    assert!(skew.min_ms <= 0 && skew.max_ms >= 0, "one clock: {skew:?}");
+    assert!(skew.max_ms - skew.min_ms < 20_000, "{skew:?}");
     // Two connections, and the first had ended before the second.
     let log = server.log();
     assert_eq!(log.matches("Accepted publickey").count(), 2, "{log}");
-    let nap = server.node().join(".quorate/probes/127.0.0.1,nap");
+    let nap = server.node_home().join(".quorate/probes/127.0.0.1,nap");
     wait_for("the end of what was left running", || !nap.exists());
     // A brief one keeps its connection.
     probe(&client, false).await.unwrap();
@@ -50,10 +56,10 @@ async fn a_whole_look_proves_that_what_is_started_outlives_its_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_ends_with_its_connection_is_told() {
-    let server = Server::start();
+async fn detects_processes_killed_with_connection() {
+    let server = TestSshd::start();
     let client = server.ssh();
-    let pid = server.node().join(".quorate/probes/127.0.0.1,nap/pid");
+    let pid = server.node_home().join(".quorate/probes/127.0.0.1,nap/pid");
     // As logind does it where KillUserProcesses is set.
     let logind = std::thread::spawn(move || {
         let known = || fs::read_to_string(&pid).unwrap_or_default();
@@ -61,38 +67,39 @@ async fn what_ends_with_its_connection_is_told() {
         let pid = known().split(' ').next().unwrap().to_owned();
         assert!(Command::new("kill").args(["-KILL", &pid]).status().unwrap().success());
     });
-    let told = probe(&client, true).await.unwrap();
+    let facts = probe(&client, true).await.unwrap();
     logind.join().unwrap();
-    assert_eq!(told.outlives, Some(false));
+    assert_eq!(facts.survives_disconnect, Some(false));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn few_sessions_are_counted() {
-    let server = Server::start_with("MaxSessions 3");
-    let told = probe(&server.ssh(), true).await.unwrap();
-    assert_eq!((told.sessions, told.outlives), (Some(3), Some(true)));
+    let server = TestSshd::start_with("MaxSessions 3");
+    let facts = probe(&server.ssh(), true).await.unwrap();
+    assert_eq!((facts.max_sessions, facts.survives_disconnect), (Some(3), Some(true)));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_directory_that_cannot_be_written_is_a_fact_with_its_reason() {
-    let server = Server::start();
-    let client = server.acting_with(|options| options.remote_dir = Some("/proc/none".into()));
-    let told = probe(&client, true).await.unwrap();
-    assert!(told.unwritable.unwrap().contains("/proc/none"));
-    assert_eq!((told.outlives, told.file_system.as_deref()), (None, Some("proc")));
+async fn reports_unwritable_directory_with_reason() {
+    let server = TestSshd::start();
+    let client =
+        server.ssh_with_action_options(|options| options.remote_dir = Some("/proc/none".into()));
+    let facts = probe(&client, true).await.unwrap();
+    assert!(facts.write_error.unwrap().contains("/proc/none"));
+    assert_eq!((facts.survives_disconnect, facts.file_system.as_deref()), (None, Some("proc")));
 
     // No byte fits into any file, as on a full disk.
-    let full = Server::start_with(
+    let full = TestSshd::start_with(
         "ForceCommand ulimit -f 0; trap \"\" XFSZ; eval \"$SSH_ORIGINAL_COMMAND\"",
     );
-    let told = probe(&full.ssh(), false).await.unwrap();
-    assert!(told.unwritable.is_some(), "{told:?}");
+    let facts = probe(&full.ssh(), false).await.unwrap();
+    assert!(facts.write_error.is_some(), "{facts:?}");
 }
 
 /// A tiny file system in memory that ends with the test.
-struct Tiny(PathBuf);
+struct TinyFileSystem(PathBuf);
 
-impl Tiny {
+impl TinyFileSystem {
     fn mount(path: PathBuf) -> Option<Self> {
         fs::create_dir(&path).unwrap();
         let mut mount = Command::new("mount");
@@ -102,7 +109,7 @@ impl Tiny {
     }
 }
 
-impl Drop for Tiny {
+impl Drop for TinyFileSystem {
     fn drop(&mut self) {
         // Nothing is left to do where it can't be.
         let _ = Command::new("umount").arg("-l").arg(&self.0).status();
@@ -111,24 +118,24 @@ impl Drop for Tiny {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_home_without_a_free_block_is_full() {
-    let server = Server::start();
-    let Some(tiny) = Tiny::mount(server.path("tiny")) else {
+    let server = TestSshd::start();
+    let Some(tiny) = TinyFileSystem::mount(server.path("tiny")) else {
         eprintln!("no file system can be mounted here: a full one is not tried");
         return;
     };
     // Writes what fits.
     let _ = fs::write(tiny.0.join("filler"), vec![b'x'; 1 << 20]);
     let directory = tiny.0.display().to_string();
-    let client = server.acting_with(|options| options.remote_dir = Some(directory));
-    let told = probe(&client, false).await.unwrap();
-    assert_eq!(told.free_kib, Some(0), "{told:?}");
-    assert_eq!(told.file_system.as_deref(), Some("tmpfs"));
-    assert!(told.unwritable.is_some(), "{told:?}");
+    let client = server.ssh_with_action_options(|options| options.remote_dir = Some(directory));
+    let facts = probe(&client, false).await.unwrap();
+    assert_eq!(facts.free_kib, Some(0), "{facts:?}");
+    assert_eq!(facts.file_system.as_deref(), Some("tmpfs"));
+    assert!(facts.write_error.is_some(), "{facts:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_with_one_home_see_each_other() {
-    let server = Server::start();
+    let server = TestSshd::start();
     let (client, request) = (server.ssh(), request(false));
     let host = "127.0.0.1".to_owned();
     let nodes =
@@ -140,19 +147,19 @@ async fn nodes_with_one_home_see_each_other() {
         client.ssh.probe(three, &request),
     );
     let seen: usize =
-        [one, two, three].iter().map(|told| told.as_ref().unwrap().sharing.len()).sum();
+        [one, two, three].iter().map(|facts| facts.as_ref().unwrap().directory_peers.len()).sum();
     // Of every two at least one.
     assert!((3..=6).contains(&seen), "{seen}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_account_without_a_shell_and_a_sudo_that_refuses_are_faults() {
-    let server = Server::start_with("ForceCommand echo this account is closed; exit 1");
+async fn missing_shell_and_sudo_denial_are_faults() {
+    let server = TestSshd::start_with("ForceCommand echo this account is closed; exit 1");
     let error = probe(&server.ssh(), true).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Node);
+    assert_eq!(error.kind, TransportErrorKind::Node);
     assert!(error.message.contains("this account is closed"), "{error}");
 
-    let server = Server::start();
+    let server = TestSshd::start();
     let bin = server.path("bin");
     fs::create_dir(&bin).unwrap();
     fs::write(bin.join("sudo"), "#!/bin/sh\necho 'sudo: a password is required' >&2\nexit 1\n")
@@ -160,17 +167,22 @@ async fn an_account_without_a_shell_and_a_sudo_that_refuses_are_faults() {
     assert!(Command::new("chmod").arg("755").arg(bin.join("sudo")).status().unwrap().success());
     let mut server = server;
     server.kill();
-    let home = server.node();
-    server.also(&format!("SetEnv PATH={}:/usr/bin:/bin HOME={}", bin.display(), home.display()));
+    let home = server.node_home();
+    server.add_config(&format!(
+        "SetEnv PATH={}:/usr/bin:/bin HOME={}",
+        bin.display(),
+        home.display()
+    ));
     assert!(server.listen());
-    let client = server.acting_with(|options| options.sudo = Some(Sudo::default()));
+    let client =
+        server.ssh_with_action_options(|options| options.sudo = Some(SudoOptions::default()));
     let error = probe(&client, false).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Sudo, "{error:?}");
+    assert_eq!(error.kind, TransportErrorKind::Sudo, "{error:?}");
     assert!(error.hint.contains("NOPASSWD"), "{error:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_node_lacks_reads_as_expected() {
+async fn node_faults_match_expected_text() {
     let user = user();
     let known = [
         (format!("of {user} "), "of USER "),
@@ -183,7 +195,7 @@ async fn what_a_node_lacks_reads_as_expected() {
     let absent = "ForceCommand PATH=/nowhere; eval \"$SSH_ORIGINAL_COMMAND\"";
     let nothing: fn(&mut ActionOptions) = |_| {};
     let sudo: fn(&mut ActionOptions) = |options| {
-        options.sudo = Some(Sudo { user: Some("cassandra".into()), args: Vec::new() });
+        options.sudo = Some(SudoOptions { user: Some("cassandra".into()), args: Vec::new() });
     };
     let read_only: fn(&mut ActionOptions) =
         |options| options.remote_dir = Some("/proc/none".into());
@@ -193,23 +205,23 @@ async fn what_a_node_lacks_reads_as_expected() {
         ("sudo denied", denied, sudo),
         ("sudo absent", absent, sudo),
     ] {
-        let server = Server::start_with(more);
-        let client = server.acting_with(change);
-        let error = client.act(&action(&["true"]), &Watch::default()).await.unwrap_err();
-        let home = server.node().display().to_string();
+        let server = TestSshd::start_with(more);
+        let client = server.ssh_with_action_options(change);
+        let error = client.act(&action(&["true"]), &RecordingWatch::default()).await.unwrap_err();
+        let home = server.node_home().display().to_string();
         let mut known = known.clone();
         // The shell's own, with the number of a line.
         if name == "full home" {
             known.extend(error.message.rsplit("1,1: ").next().map(|words| (words, "WORDS")));
         }
         known.push((&home, "HOME"));
-        shows(name, &error, &known);
+        assert_error(name, &error, &known);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hundred_nodes_are_looked_at_at_once() {
-    let server = Server::start_with("MaxStartups 300");
+async fn probes_hundred_nodes_concurrently() {
+    let server = TestSshd::start_with("MaxStartups 300");
     // A connection for each name.
     server.configure("Host n*\nHostName 127.0.0.1\n");
     let client = Arc::new(server.ssh());
@@ -218,7 +230,7 @@ async fn a_hundred_nodes_are_looked_at_at_once() {
         .collect();
     let mut took = Vec::new();
     for round in ["a connection and `true`", "a look over it", "`true` over it", "a whole look"] {
-        let begun = Instant::now();
+        let started = Instant::now();
         let mut asked = tokio::task::JoinSet::new();
         for node in nodes.clone() {
             let client = client.clone();
@@ -233,8 +245,8 @@ async fn a_hundred_nodes_are_looked_at_at_once() {
         while let Some(result) = asked.join_next().await {
             result.unwrap().unwrap();
         }
-        took.push(begun.elapsed());
-        println!("100 nodes, {round}: {:.1} s", begun.elapsed().as_secs_f64());
+        took.push(started.elapsed());
+        println!("100 nodes, {round}: {:.1} s", started.elapsed().as_secs_f64());
     }
     assert!(took[1] < Duration::from_secs(60), "{took:?}");
 }

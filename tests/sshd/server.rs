@@ -1,8 +1,8 @@
-//! An sshd of a test's own, and a client for it.
-use quorate_actions::{ActionOptions, Ssh};
+//! Test fixtures: a private sshd, a client for it, and an agent.
+use quorate_actions::{ActionOptions, SshTransport};
 use quorate_ports::{
-    Action, ActionEnd, ActionId, ActionWatch, Answer, JobId, NodeHost, NodeKey, Program, Query,
-    Stream, Transport, TransportError,
+    Action, ActionEnd, ActionId, ActionListener, JobId, NodeHost, NodeKey, OutputStream, Program,
+    Query, QueryOutput, Transport, TransportError,
 };
 use quorate_ssh::SshOptions;
 use std::{
@@ -16,26 +16,26 @@ use std::{
 };
 
 /// A server, and the home directories of both ends.
-pub(crate) struct Server {
+pub(crate) struct TestSshd {
     directory: tempfile::TempDir,
     pub(crate) port: u16,
     listener: Option<Child>,
     config: String,
-    /// What it sees in place of the system's.
-    own: Own,
+    /// The part of the system that it has a private copy of.
+    isolation: Isolation,
 }
 
-/// What a server has for itself.
+/// The part of the system that a server has a private copy of.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Own {
-    Nothing,
+enum Isolation {
+    Off,
     /// Accounts.
     Accounts,
-    /// Numbers of processes: each new one has the next.
-    Numbers,
+    /// Process ids: each new process gets the next one.
+    Pids,
 }
 
-/// The password of [`Server::start_with_password`].
+/// The password of [`TestSshd::start_with_password`].
 pub(crate) const PASSWORD: &str = "open sesame";
 /// As `openssl passwd -6` makes it.
 const HASH: &str = "$6$quorate$VhQAajAcJsEQj5Q6M2YpDjnfYW8euTDG/9QRPsXX1VrgVlGzg9ik39jIBwF4BUltzR1.A6iQvwzYpdmjkkaIR1";
@@ -70,14 +70,14 @@ pub(crate) fn keygen_with(path: &Path, kind: &[&str], passphrase: &str) {
 }
 
 pub(crate) fn wait_for(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
+    let started = Instant::now();
     while !holds() {
-        assert!(begun.elapsed() < Duration::from_secs(30), "{what} did not come about");
+        assert!(started.elapsed() < Duration::from_secs(30), "{what} did not come about");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
-impl Server {
+impl TestSshd {
     /// A server that accepts the key `id_ed25519` of the client's home.
     pub(crate) fn start() -> Self {
         Self::start_with("")
@@ -85,17 +85,17 @@ impl Server {
 
     /// The same with more lines of configuration, which win over the usual ones.
     pub(crate) fn start_with(more: &str) -> Self {
-        Self::start_seeing(more, Own::Nothing)
+        Self::start_isolated(more, Isolation::Off)
     }
 
-    /// A server whose processes, and those of its sessions, have numbers of their own. `None`, and
-    /// a word, where the tests don't run as root.
-    pub(crate) fn start_with_own_numbers() -> Option<Self> {
+    /// Starts a server in its own pid namespace. Prints a message and returns `None` unless the
+    /// tests run as root.
+    pub(crate) fn start_in_pid_namespace() -> Option<Self> {
         if user() != "root" {
             eprintln!("left out: only root can make numbers of processes of its own");
             return None;
         }
-        Some(Self::start_seeing("", Own::Numbers))
+        Some(Self::start_isolated("", Isolation::Pids))
     }
 
     /// A server at which root has a password, without touching the system's: files are mounted over
@@ -107,12 +107,12 @@ impl Server {
             return None;
         }
         let methods = "PasswordAuthentication yes\nKbdInteractiveAuthentication yes\nUsePAM yes";
-        Some(Self::start_seeing(&format!("{more}\n{methods}"), Own::Accounts))
+        Some(Self::start_isolated(&format!("{more}\n{methods}"), Isolation::Accounts))
     }
 
-    fn start_seeing(more: &str, own: Own) -> Self {
+    fn start_isolated(more: &str, isolation: Isolation) -> Self {
         // sshd ignores for its sessions what it was started to ignore.
-        quorate_signals::default_for_children();
+        quorate_signals::restore_defaults_for_children();
         let directory = tempfile::tempdir().unwrap();
         for name in ["node", "client", "client/.ssh"] {
             fs::create_dir(directory.path().join(name)).unwrap();
@@ -123,10 +123,10 @@ impl Server {
              StrictModes no\nUsePAM no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPermitRootLogin yes\n\
              SetEnv HOME={path}/node\nLogLevel VERBOSE\nPrintMotd no\n"
         );
-        let mut server = Self { directory, port: 0, listener: None, config, own };
+        let mut server = Self { directory, port: 0, listener: None, config, isolation };
         keygen(&server.path("host_key"), &["ed25519"]);
-        keygen(&server.client().join(".ssh/id_ed25519"), &["ed25519"]);
-        server.authorize(&server.client().join(".ssh/id_ed25519.pub"));
+        keygen(&server.client_home().join(".ssh/id_ed25519"), &["ed25519"]);
+        server.authorize(&server.client_home().join(".ssh/id_ed25519.pub"));
         // The port is free when it is asked for; somebody else may be quicker.
         for _ in 0..5 {
             server.port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
@@ -138,16 +138,16 @@ impl Server {
     }
 
     /// Adds lines to the server's configuration, for its next start.
-    pub(crate) fn also(&mut self, more: &str) {
+    pub(crate) fn add_config(&mut self, more: &str) {
         self.config = format!("{more}\n{}", self.config);
     }
 
-    /// The same with these lines taken out that were added before.
-    pub(crate) fn instead_of(&mut self, before: &str, more: &str) {
+    /// As [`Self::add_config`], but first removes the lines `before`.
+    pub(crate) fn replace_config(&mut self, before: &str, more: &str) {
         if !before.is_empty() {
             self.config = self.config.replacen(&format!("{before}\n"), "", 1);
         }
-        self.also(more);
+        self.add_config(more);
     }
 
     /// Starts the listener on the server's port.
@@ -163,10 +163,10 @@ impl Server {
             .iter()
             .find(|path| Path::new(path).exists());
         let sshd = sshd.expect("openssh-server is not installed");
-        let mut command = match self.own {
-            Own::Nothing => Command::new(sshd),
-            Own::Accounts => self.with_accounts(sshd),
-            Own::Numbers => {
+        let mut command = match self.isolation {
+            Isolation::Off => Command::new(sshd),
+            Isolation::Accounts => self.with_accounts(sshd),
+            Isolation::Pids => {
                 let mut command = Command::new("unshare");
                 command.args(["--pid", "--fork", "--mount-proc", "--kill-child", sshd]);
                 command
@@ -179,8 +179,8 @@ impl Server {
             .stderr(log)
             .spawn()
             .unwrap();
-        let begun = Instant::now();
-        while begun.elapsed() < Duration::from_secs(20) {
+        let started = Instant::now();
+        while started.elapsed() < Duration::from_secs(20) {
             if child.try_wait().unwrap().is_some() {
                 return false;
             }
@@ -280,12 +280,12 @@ impl Server {
     }
 
     /// The home directory of logins.
-    pub(crate) fn node(&self) -> PathBuf {
+    pub(crate) fn node_home(&self) -> PathBuf {
         self.path("node")
     }
 
     /// The operator's home directory.
-    pub(crate) fn client(&self) -> PathBuf {
+    pub(crate) fn client_home(&self) -> PathBuf {
         self.path("client")
     }
 
@@ -307,36 +307,39 @@ impl Server {
     }
 
     pub(crate) fn known_hosts(&self) -> PathBuf {
-        self.client().join(".ssh/known_hosts")
+        self.client_home().join(".ssh/known_hosts")
     }
 
     /// Writes the operator's `~/.ssh/config`.
     pub(crate) fn configure(&self, text: &str) {
-        fs::write(self.client().join(".ssh/config"), text).unwrap();
+        fs::write(self.client_home().join(".ssh/config"), text).unwrap();
     }
 
     /// A client with this home, port and nothing else.
-    pub(crate) fn ssh(&self) -> Client {
+    pub(crate) fn ssh(&self) -> TestClient {
         self.ssh_with(|_| {})
     }
 
-    /// A client that reaches nodes otherwise than usual.
-    pub(crate) fn ssh_with(&self, change: impl FnOnce(&mut SshOptions)) -> Client {
-        self.both_with(change, |_| {})
+    /// A client with changed SSH options.
+    pub(crate) fn ssh_with(&self, change: impl FnOnce(&mut SshOptions)) -> TestClient {
+        self.ssh_with_options(change, |_| {})
     }
 
-    /// A client whose actions run otherwise than usual.
-    pub(crate) fn acting_with(&self, change: impl FnOnce(&mut ActionOptions)) -> Client {
-        self.both_with(|_| {}, change)
+    /// A client with changed action options.
+    pub(crate) fn ssh_with_action_options(
+        &self,
+        change: impl FnOnce(&mut ActionOptions),
+    ) -> TestClient {
+        self.ssh_with_options(|_| {}, change)
     }
 
-    pub(crate) fn both_with(
+    pub(crate) fn ssh_with_options(
         &self,
         reach: impl FnOnce(&mut SshOptions),
         act: impl FnOnce(&mut ActionOptions),
-    ) -> Client {
+    ) -> TestClient {
         let notices = Arc::new(Mutex::new(Vec::new()));
-        let mut options = SshOptions::new(self.client(), user());
+        let mut options = SshOptions::new(self.client_home(), user());
         options.port = Some(self.port);
         let kept = notices.clone();
         options.notice = Arc::new(move |line| kept.lock().unwrap().push(line.to_owned()));
@@ -344,11 +347,11 @@ impl Server {
         let mut actions =
             ActionOptions { kill_grace: Duration::from_millis(500), ..ActionOptions::default() };
         act(&mut actions);
-        Client { ssh: Ssh::new(options, actions).unwrap(), notices }
+        TestClient { ssh: SshTransport::new(options, actions).unwrap(), notices }
     }
 }
 
-impl Drop for Server {
+impl Drop for TestSshd {
     fn drop(&mut self) {
         self.kill();
         // Supervisors of actions that a failed test left: the directory they work in goes.
@@ -358,14 +361,14 @@ impl Drop for Server {
     }
 }
 
-/// A transport and what it told.
-pub(crate) struct Client {
-    pub(crate) ssh: Ssh,
+/// A transport and the messages that it reported.
+pub(crate) struct TestClient {
+    pub(crate) ssh: SshTransport,
     pub(crate) notices: Arc<Mutex<Vec<String>>>,
 }
 
-impl Client {
-    pub(crate) async fn query(&self, argv: &[&str]) -> Result<Answer, TransportError> {
+impl TestClient {
+    pub(crate) async fn query(&self, argv: &[&str]) -> Result<QueryOutput, TransportError> {
         self.query_at("127.0.0.1", argv).await
     }
 
@@ -373,12 +376,12 @@ impl Client {
         &self,
         host: &str,
         argv: &[&str],
-    ) -> Result<Answer, TransportError> {
+    ) -> Result<QueryOutput, TransportError> {
         let query = Query {
             argv: strings(argv),
             timeout: Duration::from_secs(20),
-            max_output: 1 << 20,
-            private: Vec::new(),
+            max_output_bytes: 1 << 20,
+            private_files: Vec::new(),
         };
         self.ssh.query(&target(host), query).await
     }
@@ -386,12 +389,12 @@ impl Client {
     pub(crate) async fn act(
         &self,
         action: &Action,
-        watch: &dyn ActionWatch,
+        watch: &dyn ActionListener,
     ) -> Result<ActionEnd, TransportError> {
-        self.ssh.ready(&target("127.0.0.1")).await?.act(action, watch).await
+        self.ssh.prepare_action(&target("127.0.0.1")).await?.run_action(action, watch).await
     }
 
-    pub(crate) fn told(&self) -> Vec<String> {
+    pub(crate) fn messages(&self) -> Vec<String> {
         self.notices.lock().unwrap().clone()
     }
 }
@@ -419,37 +422,37 @@ pub(crate) fn action(argv: &[&str]) -> Action {
         stdin: Vec::new(),
         env: Vec::new(),
         timeout_ms: None,
-        private: Vec::new(),
+        private_files: Vec::new(),
         fence: None,
-        known: None,
+        known_actions: None,
     }
 }
 
-/// Keeps everything.
+/// A watch that records all output and messages.
 #[derive(Default)]
-pub(crate) struct Watch {
+pub(crate) struct RecordingWatch {
     pub(crate) out: Mutex<Vec<u8>>,
     pub(crate) err: Mutex<Vec<u8>>,
-    pub(crate) told: Mutex<Vec<String>>,
+    pub(crate) messages: Mutex<Vec<String>>,
 }
 
-impl ActionWatch for Watch {
-    fn output(&self, stream: Stream, bytes: &[u8]) -> Result<(), String> {
+impl ActionListener for RecordingWatch {
+    fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String> {
         match stream {
-            Stream::Stdout => self.out.lock().unwrap().extend_from_slice(bytes),
-            Stream::Stderr => self.err.lock().unwrap().extend_from_slice(bytes),
+            OutputStream::Stdout => self.out.lock().unwrap().extend_from_slice(bytes),
+            OutputStream::Stderr => self.err.lock().unwrap().extend_from_slice(bytes),
         }
         Ok(())
     }
 
-    fn claimed(&self) {}
+    fn on_claimed(&self) {}
 
-    fn connection(&self, text: &str) {
-        self.told.lock().unwrap().push(text.to_owned());
+    fn on_disconnected(&self, text: &str) {
+        self.messages.lock().unwrap().push(text.to_owned());
     }
 }
 
-impl Watch {
+impl RecordingWatch {
     pub(crate) fn text(&self) -> String {
         String::from_utf8(self.out.lock().unwrap().clone()).unwrap()
     }
@@ -458,16 +461,16 @@ impl Watch {
         String::from_utf8(self.err.lock().unwrap().clone()).unwrap()
     }
 
-    pub(crate) fn told(&self) -> Vec<String> {
-        self.told.lock().unwrap().clone()
+    pub(crate) fn messages(&self) -> Vec<String> {
+        self.messages.lock().unwrap().clone()
     }
 
     /// Waits until so many bytes of standard output have come.
-    pub(crate) async fn has_printed(&self, bytes: usize) {
-        let begun = Instant::now();
+    pub(crate) async fn wait_for_output(&self, bytes: usize) {
+        let started = Instant::now();
         while self.out.lock().unwrap().len() < bytes {
             assert!(
-                begun.elapsed() < Duration::from_secs(30),
+                started.elapsed() < Duration::from_secs(30),
                 "only this was printed: {}",
                 self.text()
             );
@@ -475,13 +478,13 @@ impl Watch {
         }
     }
 
-    pub(crate) async fn was_told(&self, part: &str) {
-        let begun = Instant::now();
-        while !self.told().iter().any(|line| line.contains(part)) {
+    pub(crate) async fn wait_for_message(&self, part: &str) {
+        let started = Instant::now();
+        while !self.messages().iter().any(|line| line.contains(part)) {
             assert!(
-                begun.elapsed() < Duration::from_secs(30),
+                started.elapsed() < Duration::from_secs(30),
                 "only this was told: {:?}",
-                self.told()
+                self.messages()
             );
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -489,14 +492,14 @@ impl Watch {
 }
 
 /// An agent that ends with the test.
-pub(crate) struct Agent {
+pub(crate) struct TestAgent {
     pub(crate) socket: PathBuf,
     child: Child,
 }
 
-impl Agent {
+impl TestAgent {
     pub(crate) fn start(directory: &Path) -> Self {
-        quorate_signals::default_for_children();
+        quorate_signals::restore_defaults_for_children();
         let socket = directory.join("agent");
         let child = Command::new("ssh-agent")
             .arg("-D")
@@ -522,7 +525,7 @@ impl Agent {
     }
 }
 
-impl Drop for Agent {
+impl Drop for TestAgent {
     fn drop(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();

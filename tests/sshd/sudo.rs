@@ -1,8 +1,7 @@
-//! Real sudo behind a real sshd: users of the tests' own, made and removed here. Only root can make
-//! them.
-use crate::server::{Client, Server, Watch, action, target, user, wait_for};
-use quorate_actions::Sudo;
-use quorate_ports::{ActionEnd, Exit, FaultKind, Transport};
+//! Real sudo behind a real sshd, with users that these tests create and remove. Needs root.
+use crate::server::{RecordingWatch, TestClient, TestSshd, action, target, user, wait_for};
+use quorate_actions::SudoOptions;
+use quorate_ports::{ActionEnd, Exit, Transport, TransportErrorKind};
 use std::{
     fs,
     os::unix::fs::{MetadataExt, PermissionsExt, chown},
@@ -12,12 +11,12 @@ use std::{
 };
 
 /// A user that logs in, one that sudo becomes, and what sudoers says of them.
-struct Users {
+struct SudoUsers {
     login: String,
     other: String,
     home: PathBuf,
     rule: PathBuf,
-    server: Server,
+    server: TestSshd,
 }
 
 fn run(program: &str, args: &[&str]) {
@@ -25,7 +24,7 @@ fn run(program: &str, args: &[&str]) {
     assert!(output.status.success(), "{program} {args:?}: {output:?}");
 }
 
-impl Users {
+impl SudoUsers {
     /// `None` where the tests aren't root's. `rule` is the rest of the login's line in sudoers.
     fn new(rule: impl FnOnce(&str) -> String) -> Option<Self> {
         static NEXT: AtomicU32 = AtomicU32::new(0);
@@ -36,14 +35,14 @@ impl Users {
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         let name = |role: &str| format!("q{role}{}x{number}", std::process::id());
         let (login, other) = (name("in"), name("as"));
-        let server = Server::start();
+        let server = TestSshd::start();
         // sshd reads authorized_keys as whoever logs in.
-        for open in [server.path(""), server.node()] {
+        for open in [server.path(""), server.node_home()] {
             fs::set_permissions(open, fs::Permissions::from_mode(0o755)).unwrap();
         }
         let home = server.path("other");
         fs::create_dir(&home).unwrap();
-        for (name, home) in [(&login, server.node()), (&other, home.clone())] {
+        for (name, home) in [(&login, server.node_home()), (&other, home.clone())] {
             let home = home.display().to_string();
             // A password that fits none; an account that is locked isn't let in.
             run("useradd", &["-M", "-p", "*", "-s", "/bin/sh", "-d", &home, name]);
@@ -60,14 +59,14 @@ impl Users {
         Some(made)
     }
 
-    fn client(&self, become_it: Option<&str>) -> Client {
-        let sudo = become_it.map(|user| Sudo { user: Some(user.into()), args: Vec::new() });
+    fn client(&self, become_it: Option<&str>) -> TestClient {
+        let sudo = become_it.map(|user| SudoOptions { user: Some(user.into()), args: Vec::new() });
         let user = self.login.clone();
-        self.server.both_with(|ssh| ssh.user = Some(user), |actions| actions.sudo = sudo)
+        self.server.ssh_with_options(|ssh| ssh.user = Some(user), |actions| actions.sudo = sudo)
     }
 }
 
-impl Drop for Users {
+impl Drop for SudoUsers {
     fn drop(&mut self) {
         self.server.kill();
         // Nothing is left to do where one of them was not made.
@@ -79,8 +78,10 @@ impl Drop for Users {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everything_runs_as_the_user_that_sudo_becomes() {
-    let Some(users) = Users::new(|other| format!("ALL=({other}) NOPASSWD: ALL")) else { return };
+async fn everything_runs_as_target_user() {
+    let Some(users) = SudoUsers::new(|other| format!("ALL=({other}) NOPASSWD: ALL")) else {
+        return;
+    };
     let client = users.client(Some(&users.other));
     let who = client.query(&["sh", "-c", "id -un; pwd; echo \"$HOME\""]).await.unwrap();
     let home = users.home.display().to_string();
@@ -91,16 +92,16 @@ async fn everything_runs_as_the_user_that_sudo_becomes() {
 
     let action =
         action(&["sh", "-c", "echo begun; while [ ! -f go ]; do sleep 0.02; done; id -un; exit 6"]);
-    let watch = std::sync::Arc::new(Watch::default());
+    let watch = std::sync::Arc::new(RecordingWatch::default());
     let running = tokio::spawn({
         let (watch, action) = (watch.clone(), action.clone());
         let client = users.client(Some(&users.other));
         async move { client.act(&action, &*watch).await.unwrap() }
     });
-    watch.has_printed(6).await;
+    watch.wait_for_output(6).await;
     // It survives its connection, and is attached to again.
     users.server.kill_sessions();
-    watch.was_told("attached again").await;
+    watch.wait_for_message("attached again").await;
     fs::write(users.home.join("go"), "").unwrap();
     assert_eq!(running.await.unwrap(), ActionEnd::Exited(Exit::Code(6)));
     assert_eq!(watch.text(), format!("begun\n{}\n", users.other));
@@ -108,18 +109,20 @@ async fn everything_runs_as_the_user_that_sudo_becomes() {
     let owner = fs::metadata(&users.home).unwrap().uid();
     assert_ne!(owner, 0);
     assert_eq!(fs::metadata(state.join("status")).unwrap().uid(), owner);
-    assert!(!users.server.node().join(".quorate").exists());
-    client.ssh.forget(&target("127.0.0.1"), &action.id).await.unwrap();
+    assert!(!users.server.node_home().join(".quorate").exists());
+    client.ssh.remove_action(&target("127.0.0.1"), &action.id).await.unwrap();
     assert!(!state.join("status").exists());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_time_limit_ends_what_the_login_itself_could_not() {
-    let Some(users) = Users::new(|other| format!("ALL=({other}) NOPASSWD: ALL")) else { return };
+async fn timeout_kills_target_users_processes() {
+    let Some(users) = SudoUsers::new(|other| format!("ALL=({other}) NOPASSWD: ALL")) else {
+        return;
+    };
     let client = users.client(Some(&users.other));
     let mut action = action(&["sh", "-c", "trap '' TERM; echo $$; sleep 100; sleep 100"]);
     action.timeout_ms = Some(400);
-    let watch = Watch::default();
+    let watch = RecordingWatch::default();
     let end = client.act(&action, &watch).await.unwrap();
     assert_eq!(end, ActionEnd::TimedOut { limit_ms: 400 });
     let program = format!("/proc/{}", watch.text().trim());
@@ -127,18 +130,18 @@ async fn a_time_limit_ends_what_the_login_itself_could_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_sudo_refuses_is_told_with_its_cure_and_nothing_is_lost() {
-    let Some(users) = Users::new(|_| String::new()) else { return };
+async fn sudo_denial_gives_hint_and_loses_nothing() {
+    let Some(users) = SudoUsers::new(|_| String::new()) else { return };
     let (login, other) = (&users.login, &users.other);
     let client = users.client(Some(other));
     let error = client.query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Sudo, "{error:?}");
+    assert_eq!(error.kind, TransportErrorKind::Sudo, "{error:?}");
     let told = format!("sudo denied: it wants a password of {login} to become {other}");
     assert!(error.message.starts_with(&told), "{error}");
     assert!(error.hint.ends_with(&format!("{login} ALL=({other}) NOPASSWD: ALL")), "{error:?}");
     // An action isn't lost either: it's known not to have begun.
-    let error = client.act(&action(&["true"]), &Watch::default()).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Sudo, "{error:?}");
+    let error = client.act(&action(&["true"]), &RecordingWatch::default()).await.unwrap_err();
+    assert_eq!(error.kind, TransportErrorKind::Sudo, "{error:?}");
 
     let allowed = format!("{login} ALL=(nobody) NOPASSWD: ALL\n");
     fs::write(&users.rule, &allowed).unwrap();
@@ -147,7 +150,7 @@ async fn what_sudo_refuses_is_told_with_its_cure_and_nothing_is_lost() {
     assert!(error.message.contains("it knows no user no-such-user"), "{error}");
     // What the rule doesn't hold, although it lets the login become somebody.
     let error = users.client(Some(other)).query(&["true"]).await.unwrap_err();
-    assert_eq!(error.kind, FaultKind::Sudo, "{error:?}");
+    assert_eq!(error.kind, TransportErrorKind::Sudo, "{error:?}");
     let who = users.client(Some("nobody")).query(&["id", "-un"]).await.unwrap();
     assert_eq!(who.stdout, b"nobody\n");
 }

@@ -1,43 +1,42 @@
-//! Errors as a person sees them: what, where, and what to type; and as the code that this process
-//! ends with.
-use quorate_engine::{Detail, Error, Kind};
+//! Renders engine errors as text (`error`, `at`, `hint`) or JSON, and maps them to exit codes.
+use quorate_engine::{Detail, EngineError, EngineErrorKind};
 use quorate_views::{ErrorView, error_json};
 use std::fmt::Write;
 
 /// Exit codes; `docs/commands.md` lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Code {
+pub(crate) enum ExitStatus {
     /// Some node failed.
     NodeFailed = 1,
-    /// The command line can't be understood.
+    /// The command line is invalid.
     Usage = 2,
-    /// It could not start; nothing was touched.
+    /// The job could not start; nothing was touched.
     NotStarted = 3,
     /// Stopped on request with nodes left.
     Stopped = 4,
-    /// It began and can't tell how it ended.
+    /// The job started, and its result is unknown.
     Lost = 5,
 }
 
-/// What this process ends with because of an error.
-pub(crate) fn code(error: &Error) -> Code {
+/// Returns the exit status for an error.
+pub(crate) fn exit_status(error: &EngineError) -> ExitStatus {
     match error.kind {
-        Kind::Usage => Code::Usage,
-        Kind::NotStarted | Kind::Unreadable => Code::NotStarted,
-        Kind::OthersStarted => Code::NodeFailed,
-        Kind::Lost => Code::Lost,
+        EngineErrorKind::Usage => ExitStatus::Usage,
+        EngineErrorKind::NotStarted | EngineErrorKind::Unreadable => ExitStatus::NotStarted,
+        EngineErrorKind::OthersStarted => ExitStatus::NodeFailed,
+        EngineErrorKind::Lost => ExitStatus::Lost,
     }
 }
 
-/// Lines of a hint begin below each other.
+/// Aligns the lines of a hint.
 const INDENT: &str = "\n       ";
 
 /// Starts an entry of a list.
 const ITEM_INDENT: &str = "\n  ";
 
 /// Returns what happened, with each detail on an indented line.
-fn message(error: &Error) -> String {
-    let mut message = error.what.clone();
+fn message(error: &EngineError) -> String {
+    let mut message = error.message.clone();
     for detail in &error.details {
         message.extend(match detail {
             Detail::Cause(text) => [INDENT, text],
@@ -48,7 +47,7 @@ fn message(error: &Error) -> String {
 }
 
 /// Formats an error that does not end the request.
-pub(crate) fn warning(error: &Error) -> String {
+pub(crate) fn warning(error: &EngineError) -> String {
     let mut text = message(error);
     if !error.at.is_empty() {
         let _ = write!(text, "\nat {}", error.at);
@@ -59,14 +58,14 @@ pub(crate) fn warning(error: &Error) -> String {
     text
 }
 
-/// The error for a person.
-pub(crate) fn text(error: &Error) -> String {
+/// Renders an error for the operator.
+pub(crate) fn text(error: &EngineError) -> String {
     let mut text = format!("error: {}", message(error));
     if !error.at.is_empty() {
-        // A string takes everything.
+        // Writing to a string cannot fail.
         let _ = write!(text, "\n   at: {}", error.at.replace('\n', "\\n"));
     }
-    if error.kind == Kind::NotStarted {
+    if error.kind == EngineErrorKind::NotStarted {
         text.push_str(INDENT);
         text.push_str("nothing was touched");
     }
@@ -76,15 +75,15 @@ pub(crate) fn text(error: &Error) -> String {
     text
 }
 
-/// The error as a JSON object on one line.
-pub(crate) fn json(error: &Error, now: u64) -> String {
-    let code = code(error);
+/// Renders an error as a JSON object on one line.
+pub(crate) fn json(error: &EngineError, now: u64) -> String {
+    let code = exit_status(error);
     let view = ErrorView {
         text: &message(error),
         at: &error.at,
         hint: &error.hints.join(INDENT),
         exit_code: code as u8,
-        nothing_touched: matches!(code, Code::Usage | Code::NotStarted),
+        nothing_touched: matches!(code, ExitStatus::Usage | ExitStatus::NotStarted),
     };
     error_json(now, &view).to_string()
 }
@@ -95,12 +94,13 @@ mod tests {
 
     #[test]
     fn indents_causes_items_and_hints() {
-        let error = Error::unreadable("w").causes(["a".into(), "b".into()]).hints(["h", "", "i"]);
+        let error =
+            EngineError::unreadable("w").causes(["a".into(), "b".into()]).hints(["h", "", "i"]);
         assert_eq!(text(&error), "error: w\n       a\n       b\n hint: h\n       i");
         assert_eq!(warning(&error), "w\n       a\n       b\nh\n       i");
         let event: serde_json::Value = serde_json::from_str(&json(&error, 0)).unwrap();
         assert_eq!(event["text"], "w\n       a\n       b");
         assert_eq!(event["hint"], "h\n       i");
-        assert_eq!(text(&Error::unreadable("w:").items(["a".into()])), "error: w:\n  a");
+        assert_eq!(text(&EngineError::unreadable("w:").items(["a".into()])), "error: w:\n  a");
     }
 }

@@ -1,37 +1,39 @@
-//! The code that this process ends with after jobs that ran.
-use crate::error::Code;
-use quorate_engine::{Ended, Launched, NotBegun};
-use quorate_schedule::End;
+//! Computes the exit code of this process from the results of its jobs.
+use crate::error::ExitStatus;
+use quorate_engine::{JobOutcome, LaunchOutcome, NotStartedReason};
+use quorate_schedule::JobEnd;
 
-/// Of one job.
-pub(crate) fn code_of(end: Option<&End>) -> u8 {
+/// Returns the exit code for one job.
+pub(crate) fn job_exit_code(end: Option<&JobEnd>) -> u8 {
     match end {
-        Some(End::Completed) => 0,
-        Some(End::Failed { .. }) => Code::NodeFailed as u8,
-        Some(End::Stopped { .. }) => Code::Stopped as u8,
-        None => Code::Lost as u8,
+        Some(JobEnd::Completed) => 0,
+        Some(JobEnd::Failed { .. }) => ExitStatus::NodeFailed as u8,
+        Some(JobEnd::Stopped { .. }) => ExitStatus::Stopped as u8,
+        None => ExitStatus::Lost as u8,
     }
 }
 
-/// Of several.
-pub(crate) fn code_of_all(ended: &[Ended]) -> u8 {
-    // Of one that another process goes on with nothing is known yet.
-    let here = ended.iter().filter(|job| !job.is_given_away);
-    here.map(|job| code_of(job.end.as_ref())).fold(0, worse)
+/// Returns the most severe exit code of several jobs.
+pub(crate) fn combined_exit_code(ended: &[JobOutcome]) -> u8 {
+    // The result of a job that was handed to another process is not known yet.
+    let local = ended.iter().filter(|job| !job.is_handed_over);
+    local.map(|job| job_exit_code(job.end.as_ref())).fold(0, more_severe)
 }
 
-/// Of a request, some of whose jobs may not have begun.
-pub(crate) fn code_of_request(launched: &Launched) -> u8 {
-    match launched.not_begun {
-        Some(NotBegun::StopAfter | NotBegun::Requested) => Code::Stopped as u8,
-        Some(NotBegun::Failed) | None => code_of_all(&launched.ended),
+/// Returns the exit code for a request, some of whose jobs may not have started.
+pub(crate) fn request_exit_code(launched: &LaunchOutcome) -> u8 {
+    match launched.not_started {
+        Some(NotStartedReason::StopAfter | NotStartedReason::Requested) => {
+            ExitStatus::Stopped as u8
+        }
+        Some(NotStartedReason::Failed) | None => combined_exit_code(&launched.jobs),
     }
 }
 
-/// Which of two exit codes tells more: left in the middle, then failed, then stopped.
-fn worse(one: u8, other: u8) -> u8 {
+/// Returns the more severe of two exit codes. From most to least severe: lost, failed, stopped.
+fn more_severe(one: u8, other: u8) -> u8 {
     let weight = |code: u8| {
-        [0, Code::Stopped as u8, Code::NodeFailed as u8, Code::Lost as u8]
+        [0, ExitStatus::Stopped as u8, ExitStatus::NodeFailed as u8, ExitStatus::Lost as u8]
             .iter()
             .position(|known| *known == code)
     };
@@ -43,11 +45,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_code_of_several_jobs_is_the_one_that_tells_most() {
-        assert_eq!(worse(0, 4), 4);
-        assert_eq!(worse(1, 4), 1);
-        assert_eq!(worse(4, 1), 1);
-        assert_eq!(worse(1, 5), 5);
-        assert_eq!(worse(0, 0), 0);
+    fn most_severe_exit_code_wins() {
+        assert_eq!(more_severe(0, 4), 4);
+        assert_eq!(more_severe(1, 4), 1);
+        assert_eq!(more_severe(4, 1), 1);
+        assert_eq!(more_severe(1, 5), 5);
+        assert_eq!(more_severe(0, 0), 0);
     }
 }

@@ -7,10 +7,10 @@ mod writer;
 
 pub(crate) use writer::HeldLogs;
 
-use crate::{printing, program::COMPILER};
+use crate::{program::COMPILER_VERB, ui::printing};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use filter::VARIABLE;
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use std::{env, sync::OnceLock};
 use tracing_subscriber::{filter::filter_fn, fmt, prelude::*};
 use writer::LogWriter;
@@ -35,9 +35,9 @@ pub(crate) fn with_verbose_flag(verb: Command) -> Command {
 ///
 /// # Errors
 /// `QUORATE_LOG` is invalid.
-pub(crate) fn init(matches: &ArgMatches) -> Result<(), Error> {
+pub(crate) fn init(matches: &ArgMatches) -> Result<(), EngineError> {
     // The parent of a compiler reads its standard error as the reason of a failure.
-    if VERBOSITY.get().is_some() || matches.subcommand_name() == Some(COMPILER) {
+    if VERBOSITY.get().is_some() || matches.subcommand_name() == Some(COMPILER_VERB) {
         return Ok(());
     }
     let verbosity = verbosity(matches);
@@ -53,7 +53,11 @@ pub(crate) fn init(matches: &ArgMatches) -> Result<(), Error> {
         false => targets.would_enable(metadata.target(), metadata.level()),
     });
     let lines = fmt::layer().with_writer(|| LogWriter);
-    tracing_subscriber::registry().with(lines).with(filter).try_init().map_err(Error::not_started)
+    tracing_subscriber::registry()
+        .with(lines)
+        .with(filter)
+        .try_init()
+        .map_err(EngineError::not_started)
 }
 
 /// Returns the flag that makes a child `quorate` log as this process does. The child inherits

@@ -1,35 +1,37 @@
-//! A command's own arguments, from its manifest to the command line.
+//! Builds the clap subcommand of a command from its manifest.
 use crate::args::{
-    CqlArgs, CstarArgs, DetachArgs, HostSpec, JobArgs, LeaseArgs, LimitArgs, NodetoolArgs,
-    NotifyArgs, OrderArgs, ReachArgs, ShowArgs, SshArgs, VariablesArgs, duration,
+    AddressingArgs, CqlArgs, DetachArgs, DisplayArgs, HostArgs, IgnoredCommandArgs, JobArgs,
+    LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs, OrderArgs, SshArgs, VariablesArgs,
+    parse_duration,
 };
 use clap::{Arg, ArgAction, Args, Command};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_schedule::Policy;
 
-/// The subcommand of a command.
+/// Builds a command's subcommand: its own arguments and the flags that all commands have.
 pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let mut command = Command::new(manifest.name.clone()).version(manifest.version.clone());
-    command = ReachArgs::augment_args(HostSpec::augment_args(command));
+    command = AddressingArgs::augment_args(HostArgs::augment_args(command));
     for argument in &manifest.arguments {
-        command = command.arg(arg(argument).help_heading("Command"));
+        command = command.arg(to_clap_arg(argument).help_heading("Command"));
     }
     command = VariablesArgs::augment_args(command);
-    command = LeaseArgs::augment_args(with_its_order(OrderArgs::augment_args(command), manifest));
+    command =
+        LeaseArgs::augment_args(with_order_defaults(OrderArgs::augment_args(command), manifest));
     command = SshArgs::augment_args(command);
     command = NodetoolArgs::augment_args(command);
     command = CqlArgs::augment_args(command);
     command = LimitArgs::augment_args(command);
-    command = CstarArgs::augment_args(command);
+    command = IgnoredCommandArgs::augment_args(command);
     command = DetachArgs::augment_args(JobArgs::augment_args(command));
     command = NotifyArgs::augment_args(command);
-    // The documentation of an argument group would else become the command's own.
-    command = ShowArgs::augment_args(command).about(manifest.summary.clone()).long_about(None);
-    manifest.arguments.iter().fold(command, make_way)
+    // Otherwise the doc comment of an argument group would become the command's description.
+    command = DisplayArgs::augment_args(command).about(manifest.summary.clone()).long_about(None);
+    manifest.arguments.iter().fold(command, rename_conflicting_flag)
 }
 
-/// Says in the help which order counts where none is typed: a command may want one of its own.
-fn with_its_order(command: Command, manifest: &Manifest) -> Command {
+/// Adds the default order to the help text. A command may have defaults of its own.
+fn with_order_defaults(command: Command, manifest: &Manifest) -> Command {
     let usual = Policy::default().strategy;
     let strategy = manifest.strategy.as_deref().unwrap_or(usual.name());
     let flag = |what: &str, is_parallel| match is_parallel {
@@ -49,22 +51,22 @@ fn with_its_order(command: Command, manifest: &Manifest) -> Command {
     })
 }
 
-/// How clap knows a command's own argument. No flag of quorate's is known so.
-pub(crate) fn id(name: &str) -> String {
+/// Returns the clap id of a command's own argument. It never equals the id of a quorate flag.
+pub(crate) fn arg_id(name: &str) -> String {
     format!("command {name}")
 }
 
-/// Leaves a command the name of its argument where quorate has a flag of that name: cstar hasn't,
-/// and a line that was typed there means the same here. quorate's own is `--quorate-NAME` then.
-fn make_way(mut command: Command, argument: &Argument) -> Command {
+/// Gives a command's argument priority over a quorate flag of the same name. cstar has no such
+/// flag, and its command lines must mean the same here. quorate's flag becomes `--quorate-NAME`.
+fn rename_conflicting_flag(mut command: Command, argument: &Argument) -> Command {
     let name = argument.name.as_str();
-    let of = |known: fn(&Arg, &str) -> bool| {
-        let mut own = command.get_arguments().filter(|arg| *arg.get_id() != id(name));
+    let find_id = |known: fn(&Arg, &str) -> bool| {
+        let mut own = command.get_arguments().filter(|arg| *arg.get_id() != arg_id(name));
         own.find(|arg| known(arg, name)).map(|arg| arg.get_id().clone())
     };
-    let long = of(|arg, name| arg.get_long() == Some(name));
-    let alias = of(|arg, name| aliases(arg).contains(&name));
-    let short = of(|arg, name| arg.get_short().is_some_and(|short| name == short.to_string()));
+    let long = find_id(|arg, name| arg.get_long() == Some(name));
+    let alias = find_id(|arg, name| aliases(arg).contains(&name));
+    let short = find_id(|arg, name| arg.get_short().is_some_and(|short| name == short.to_string()));
     if let Some(long) = long {
         command = command.mut_arg(long, |arg| arg.long(format!("quorate-{name}")));
     }
@@ -84,15 +86,15 @@ fn make_way(mut command: Command, argument: &Argument) -> Command {
     }
 }
 
-/// The other names of a flag.
+/// Returns the aliases of a flag.
 fn aliases(arg: &Arg) -> Vec<&str> {
     arg.get_all_aliases().unwrap_or_default()
 }
 
-/// Why a new command's arguments are refused: quorate has a flag of that name, and who writes the
-/// command can still choose another. One that is installed keeps its own, whatever flags a later
-/// quorate has.
-pub(crate) fn clash(manifest: &Manifest) -> Option<String> {
+/// Returns why a new command's arguments are refused: quorate has a flag of the same name, and the
+/// author can still choose another. An installed command keeps its arguments, whatever flags a
+/// later quorate has.
+pub(crate) fn argument_conflict(manifest: &Manifest) -> Option<String> {
     let own = subcommand(&Manifest { arguments: Vec::new(), ..manifest.clone() });
     let taken = |name: &str| {
         ["help", "version", "h", "V"].contains(&name)
@@ -104,11 +106,11 @@ pub(crate) fn clash(manifest: &Manifest) -> Option<String> {
     Some(format!("its argument --{0} is one that every command has", argument.name))
 }
 
-fn arg(argument: &Argument) -> Arg {
-    let mut arg = Arg::new(id(&argument.name))
+fn to_clap_arg(argument: &Argument) -> Arg {
+    let mut arg = Arg::new(arg_id(&argument.name))
         .help(argument.help.clone())
         .required(argument.required)
-        .conflicts_with_all(argument.conflicts.iter().map(|name| id(name)));
+        .conflicts_with_all(argument.conflicts.iter().map(|name| arg_id(name)));
     if !argument.trailing {
         arg = arg.long(argument.name.clone());
     }
@@ -126,7 +128,7 @@ fn arg(argument: &Argument) -> Arg {
         ArgumentKind::Duration => {
             arg = arg
                 .value_name("TIME")
-                .value_parser(|text: &str| duration(text).map(|_| text.to_owned()));
+                .value_parser(|text: &str| parse_duration(text).map(|_| text.to_owned()));
         }
         ArgumentKind::Integer => {
             arg = arg.value_name("N").value_parser(|text: &str| match text.parse::<i64>() {
@@ -148,19 +150,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flag_that_quorate_got_later_leaves_an_installed_command_its_own() {
+    fn installed_command_keeps_argument_named_like_flag() {
         for name in ["force", "node-done-pause-time", "jmx-addlargs"] {
             let text = format!(
                 r#"{{"name": "clear", "version": "1.0.0", "summary": "s", "impact": "none",
                     "arguments": [{{"name": "{name}", "help": "h", "kind": "flag"}}]}}"#
             );
             let manifest: Manifest = serde_json::from_str(&text).unwrap();
-            assert!(clash(&manifest).is_some_and(|why| why.contains(name)));
+            assert!(argument_conflict(&manifest).is_some_and(|why| why.contains(name)));
             let command = subcommand(&manifest);
             command.clone().debug_assert();
             let words = ["clear", "--seed-host", "a", &format!("--{name}")];
             let matches = command.try_get_matches_from(words).unwrap();
-            assert!(matches.get_flag(&id(name)), "{name}");
+            assert!(matches.get_flag(&arg_id(name)), "{name}");
         }
     }
 }

@@ -1,9 +1,9 @@
-//! What this program was called as: its own name, or cstar's.
+//! The name that this program was invoked by: `quorate`, `cstar` or `cstarpar`.
 use std::{ffi::OsString, path::Path, sync::OnceLock};
 
-/// The names that it answers to.
+/// The names that this program can be invoked by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Program {
+pub(crate) enum ProgramName {
     Quorate,
     /// As cstar: the same commands under its name.
     Cstar,
@@ -12,15 +12,15 @@ pub(crate) enum Program {
 }
 
 /// The verb of the process that takes a job over from another one.
-pub(crate) const SUCCESSOR: &str = "successor";
+pub(crate) const SUCCESSOR_VERB: &str = "successor";
 /// The verb of the process that compiles for another one.
-pub(crate) const COMPILER: &str = "compile-component";
+pub(crate) const COMPILER_VERB: &str = "compile-component";
 
-static CALLED: OnceLock<Program> = OnceLock::new();
+static INVOKED_AS: OnceLock<ProgramName> = OnceLock::new();
 
-impl Program {
-    /// From the word that it was called by.
-    pub(crate) fn of(words: &[OsString]) -> Self {
+impl ProgramName {
+    /// Reads the name from the first word of the command line.
+    pub(crate) fn from_args(words: &[OsString]) -> Self {
         let name = words.first().and_then(|word| Path::new(word).file_name());
         match name.and_then(|name| name.to_str()) {
             Some("cstar") => Self::Cstar,
@@ -29,24 +29,25 @@ impl Program {
         }
     }
 
-    /// Remembers it for messages.
+    /// Stores the name for use in messages.
     pub(crate) fn remember(self) {
         // The first call of this process counts.
-        let _ = CALLED.set(self);
+        let _ = INVOKED_AS.set(self);
     }
 
-    /// The command line as it would be typed after the own name: cstarpar knows one command, and
-    /// doesn't name it. What quorate starts itself has the name of its file, and means no program
-    /// on a node.
-    pub(crate) fn spelled_out(self, mut words: Vec<OsString>) -> Vec<OsString> {
-        let is_own = words.get(1).is_some_and(|verb| *verb == SUCCESSOR || *verb == COMPILER);
+    /// Returns the command line in quorate's form: cstarpar has one command and does not name it,
+    /// so `par` is inserted. Internal verbs are left alone: quorate starts them under the name of
+    /// its file, and they do not name a program to run on a node.
+    pub(crate) fn normalize_args(self, mut words: Vec<OsString>) -> Vec<OsString> {
+        let is_own =
+            words.get(1).is_some_and(|verb| *verb == SUCCESSOR_VERB || *verb == COMPILER_VERB);
         if self == Self::Cstarpar && !is_own {
             words.insert(1, crate::par::NAME.into());
         }
         words
     }
 
-    /// The name that help and errors show.
+    /// Returns the name for help and error messages.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Quorate => "quorate",
@@ -56,16 +57,16 @@ impl Program {
     }
 }
 
-/// A message with what it tells to type under the name that this was called by: `quorate show JOB`.
-/// cstarpar has no other commands; there the own name stays.
-pub(crate) fn as_called(text: &str) -> String {
-    match CALLED.get() {
-        Some(Program::Cstar) => renamed(text),
+/// Rewrites suggested commands such as `quorate show JOB` to the name that this program was invoked
+/// by. cstarpar has no other commands, so there the name stays `quorate`.
+pub(crate) fn with_invoked_name(text: &str) -> String {
+    match INVOKED_AS.get() {
+        Some(ProgramName::Cstar) => with_cstar_name(text),
         _ => text.to_owned(),
     }
 }
 
-fn renamed(text: &str) -> String {
+fn with_cstar_name(text: &str) -> String {
     let verbs = [
         "continue",
         "show",
@@ -94,23 +95,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_part_of_the_path_decides() {
-        let of = |word: &str| Program::of(&[word.into()]);
-        assert_eq!(of("/usr/local/bin/cstar"), Program::Cstar);
-        assert_eq!(of("cstarpar"), Program::Cstarpar);
-        assert_eq!(of("./cstar/quorate"), Program::Quorate);
-        assert_eq!(Program::of(&[]), Program::Quorate);
+    fn program_name_comes_from_file_name() {
+        let of = |word: &str| ProgramName::from_args(&[word.into()]);
+        assert_eq!(of("/usr/local/bin/cstar"), ProgramName::Cstar);
+        assert_eq!(of("cstarpar"), ProgramName::Cstarpar);
+        assert_eq!(of("./cstar/quorate"), ProgramName::Quorate);
+        assert_eq!(ProgramName::from_args(&[]), ProgramName::Quorate);
         let words = |text: &str| text.split(' ').map(OsString::from).collect::<Vec<_>>();
-        let of = |text: &str| Program::of(&words(text)).spelled_out(words(text));
+        let of = |text: &str| ProgramName::from_args(&words(text)).normalize_args(words(text));
         assert_eq!(of("/bin/cstarpar --host a x"), words("/bin/cstarpar par --host a x"));
         assert_eq!(of("quorate par x"), words("quorate par x"));
         assert_eq!(of("cstarpar successor k1"), words("cstarpar successor k1"));
     }
 
     #[test]
-    fn what_to_type_next_bears_the_name_that_was_typed() {
+    fn suggested_commands_use_invoked_name() {
         let text = "go on with `quorate continue k1` (quorate show k1); quorate: reading";
         let called = "go on with `cstar continue k1` (cstar show k1); quorate: reading";
-        assert_eq!(renamed(text), called);
+        assert_eq!(with_cstar_name(text), called);
     }
 }

@@ -1,10 +1,11 @@
 //! The verbs, flags and exit codes of released versions, as `tests/golden` lists them.
 use crate::{
-    args::Cli, commands::Commands, error, exit_code::code_of, program::Program, with_commands,
+    args::Cli, commands::CommandCatalog, error, exit_code::job_exit_code, program::ProgramName,
+    with_commands,
 };
 use clap::{Arg, ArgAction, Command, CommandFactory};
-use quorate_engine::{Error, bundled_manifests};
-use quorate_schedule::End;
+use quorate_engine::{EngineError, bundled_manifests};
+use quorate_schedule::JobEnd;
 use std::{fs, path::Path};
 
 /// Returns the lines of this sample of all releases, without comments and empty lines.
@@ -61,12 +62,13 @@ fn check(verb: &Command, line: &str) -> Result<(), String> {
 
 #[test]
 fn released_verbs_and_flags_still_exist() {
-    let commands = Commands { known: bundled_manifests().unwrap(), unusable: Vec::new() };
-    let programs = [Program::Quorate, Program::Cstar, Program::Cstarpar].map(|program| {
-        let mut tree = with_commands(Cli::command(), program, &commands);
-        tree.build();
-        tree
-    });
+    let commands = CommandCatalog { manifests: bundled_manifests().unwrap(), unusable: Vec::new() };
+    let programs =
+        [ProgramName::Quorate, ProgramName::Cstar, ProgramName::Cstarpar].map(|program| {
+            let mut tree = with_commands(Cli::command(), program, &commands);
+            tree.build();
+            tree
+        });
     let find = |path: &str| {
         let mut words = path.split(' ');
         let name = words.next().unwrap();
@@ -103,19 +105,21 @@ fn released_verbs_and_flags_still_exist() {
 
 #[test]
 fn released_exit_codes_keep_their_meaning() {
-    let of_error = |error: Error| error::code(&error) as u8;
+    let of_error = |error: EngineError| error::exit_status(&error) as u8;
     for line in golden_lines("exit-codes.txt") {
         let (code, meaning) = line.split_once(' ').unwrap();
         let today = match meaning {
-            "job completed" => code_of(Some(&End::Completed)),
-            "job failed" => code_of(Some(&End::Failed { failed: 1, left: 0 })),
-            "job stopped" => code_of(Some(&End::Stopped { left: 1 })),
-            "job left running" => code_of(None),
-            "usage error" => of_error(Error::usage("")),
-            "could not start" => of_error(Error::not_started("")),
-            "could not read" => of_error(Error::unreadable("")),
-            "later cluster could not start" => of_error(Error::not_started("").others_started()),
-            "journal lost" => of_error(Error::lost("")),
+            "job completed" => job_exit_code(Some(&JobEnd::Completed)),
+            "job failed" => job_exit_code(Some(&JobEnd::Failed { failed: 1, left: 0 })),
+            "job stopped" => job_exit_code(Some(&JobEnd::Stopped { left: 1 })),
+            "job left running" => job_exit_code(None),
+            "usage error" => of_error(EngineError::usage("")),
+            "could not start" => of_error(EngineError::not_started("")),
+            "could not read" => of_error(EngineError::unreadable("")),
+            "later cluster could not start" => {
+                of_error(EngineError::not_started("").others_started())
+            }
+            "journal lost" => of_error(EngineError::lost("")),
             other => panic!("unknown meaning: {other}"),
         };
         assert_eq!(today.to_string(), code, "{meaning}");

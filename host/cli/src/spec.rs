@@ -1,39 +1,45 @@
-//! From the command line to a specification. Passwords that stood on it go another way.
+//! Converts parsed flags into a `Spec`. Passwords from the command line are returned separately.
 use crate::{
     args::{
-        CallArgs, CqlArgs, HostSpec, JobArgs, KeepArgs, LeaseArgs, LimitArgs, NodetoolArgs,
-        NotifyArgs, OrderArgs, PasswordArgs, ReachArgs, SshArgs, SurveyArgs, VariablesArgs,
+        AddressingArgs, CqlArgs, HostArgs, JobArgs, KeepArgs, LeaseArgs, LimitArgs, NodetoolArgs,
+        NodetoolCallArgs, NotifyArgs, OrderArgs, PasswordArgs, SshArgs, SurveyArgs, VariablesArgs,
     },
+    client::Passwords,
     plugin_args,
-    terminal::Passwords,
 };
 use clap::{ArgMatches, FromArgMatches, parser::ValueSource};
 use quorate_contract::{ArgumentKind, Manifest};
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use quorate_ports::Secret;
 use quorate_spec::{
-    Given, Guarded, JmxPassword, Limits, Login, Nodetool, Order, PasswordFrom, Place, Reach, Spec,
-    Sudo, Targets,
+    Addressing, ArgumentValue, ExecutionSite, GuaranteeSettings, JmxPassword, LimitSettings,
+    LoginSettings, NodetoolSettings, OrderSettings, PasswordSource, Spec, SudoSettings, Targets,
 };
 
-/// What a person gave for a job of this command.
-pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, Passwords), Error> {
-    fn of<T: FromArgMatches>(matches: &ArgMatches) -> Result<T, Error> {
-        T::from_arg_matches(matches).map_err(Error::usage)
+/// Builds the spec and passwords for a job of this command.
+pub(crate) fn from_matches(
+    manifest: &Manifest,
+    matches: &ArgMatches,
+) -> Result<(Spec, Passwords), EngineError> {
+    fn parse_group<T: FromArgMatches>(matches: &ArgMatches) -> Result<T, EngineError> {
+        T::from_arg_matches(matches).map_err(EngineError::usage)
     }
-    let order = of::<OrderArgs>(matches)?.spelled_out();
-    let ssh: SshArgs = of(matches)?;
-    let nodetool: NodetoolArgs = of(matches)?;
-    let job: JobArgs = of(matches)?;
-    let limits: LimitArgs = of(matches)?;
+    let order = parse_group::<OrderArgs>(matches)?.expand_shorthand();
+    let ssh: SshArgs = parse_group(matches)?;
+    let nodetool: NodetoolArgs = parse_group(matches)?;
+    let job: JobArgs = parse_group(matches)?;
+    let limits: LimitArgs = parse_group(matches)?;
     let passwords = passwords(&ssh.password, &nodetool.call);
-    let mut spec = Spec::new(manifest.name.clone(), targets(of(matches)?));
+    let mut spec = Spec::new(manifest.name.clone(), targets(parse_group(matches)?));
     spec.targets.data_centers.clone_from(&order.dc_filter);
-    spec.reach = reach(of(matches)?);
+    spec.addressing = reach(parse_group(matches)?);
     spec.login = login(ssh);
-    spec.nodetool = Nodetool { timeout_ms: nodetool.nodetool_timeout, ..call(&nodetool.call) };
-    spec.cql = of::<CqlArgs>(matches)?.into();
-    spec.guarantee = Guarded {
+    spec.nodetool = NodetoolSettings {
+        timeout_ms: nodetool.nodetool_timeout,
+        ..nodetool_options(&nodetool.call)
+    };
+    spec.cql = parse_group::<CqlArgs>(matches)?.into();
+    spec.guarantee = GuaranteeSettings {
         max_out: order.guarantee.max_out.unwrap_or_default(),
         allow_topology_change: order.guarantee.allow_topology_change,
         strict: order.guarantee.strict,
@@ -41,16 +47,16 @@ pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, P
     };
     spec.impact = order.impact.map(Into::into);
     spec.gates.clone_from(&order.gate);
-    spec.no_gates.clone_from(&order.no_gate);
-    spec.limits = Limits {
+    spec.disabled_gates.clone_from(&order.no_gate);
+    spec.limits = LimitSettings {
         timeout_ms: order.timeout,
         stable_ms: order.stable,
         round_pause_ms: order.round_pause,
         plugin: limits.plugin_limit,
     };
     spec.force = order.force;
-    spec.lease = of::<LeaseArgs>(matches)?.into();
-    spec.order = Order {
+    spec.lease = parse_group::<LeaseArgs>(matches)?.into();
+    spec.order = OrderSettings {
         dcs_in_parallel: (order.dc_parallel || order.dc_serial).then_some(order.dc_parallel),
         clusters_in_parallel: (order.cluster_parallel || order.cluster_serial)
             .then_some(order.cluster_parallel),
@@ -65,48 +71,48 @@ pub(crate) fn read(manifest: &Manifest, matches: &ArgMatches) -> Result<(Spec, P
         ignore_down_nodes: order.ignore_down_nodes,
         allow_long_down: order.allow_long_down,
     };
-    spec.hosts_variables = of::<VariablesArgs>(matches)?.hosts_variables;
+    spec.hosts_variables = parse_group::<VariablesArgs>(matches)?.hosts_variables;
     spec.job = job.enforced_job_id;
     spec.output_directory = job.output_directory;
-    spec.notify = spec.notify.changed(of::<NotifyArgs>(matches)?.into());
-    own_arguments(&mut spec, manifest, matches);
+    spec.notify = spec.notify.with_changes(parse_group::<NotifyArgs>(matches)?.into());
+    read_command_arguments(&mut spec, manifest, matches);
     Ok((spec, passwords))
 }
 
-/// What was given for the command's own arguments.
-fn own_arguments(spec: &mut Spec, manifest: &Manifest, matches: &ArgMatches) {
+/// Copies the given values of the command's own arguments into `spec`.
+fn read_command_arguments(spec: &mut Spec, manifest: &Manifest, matches: &ArgMatches) {
     for argument in &manifest.arguments {
-        let id = plugin_args::id(&argument.name);
+        let id = plugin_args::arg_id(&argument.name);
         if matches.value_source(&id) != Some(ValueSource::CommandLine) {
             continue;
         }
         if argument.kind == ArgumentKind::Flag {
-            spec.arguments.insert(argument.name.clone(), Given::Flag(true));
+            spec.arguments.insert(argument.name.clone(), ArgumentValue::Flag(true));
             continue;
         }
         let texts = matches.get_many::<String>(&id).into_iter().flatten().cloned();
         match argument.trailing {
             true => spec.words = texts.collect(),
-            false => {
-                drop(spec.arguments.insert(argument.name.clone(), Given::Texts(texts.collect())))
-            }
+            false => drop(
+                spec.arguments.insert(argument.name.clone(), ArgumentValue::Texts(texts.collect())),
+            ),
         }
     }
 }
 
-/// What a person gave to look at clusters.
-pub(crate) fn survey(args: &SurveyArgs) -> (Spec, Passwords) {
+/// Builds the spec and passwords for a verb that only inspects clusters.
+pub(crate) fn for_survey(args: &SurveyArgs) -> (Spec, Passwords) {
     let mut spec = Spec::new("", targets(args.hosts.clone()));
-    spec.reach = reach(args.reach.clone());
+    spec.addressing = reach(args.reach.clone());
     spec.guarantee = guarded(&args.kept);
     spec.login = login(args.ssh.clone());
     spec.cql = args.cql.clone().into();
     let NodetoolArgs { nodetool_timeout: timeout_ms, call: given } = &args.nodetool;
-    spec.nodetool = Nodetool { timeout_ms: *timeout_ms, ..call(given) };
+    spec.nodetool = NodetoolSettings { timeout_ms: *timeout_ms, ..nodetool_options(given) };
     (spec, passwords(&args.ssh.password, given))
 }
 
-fn targets(hosts: HostSpec) -> Targets {
+fn targets(hosts: HostArgs) -> Targets {
     Targets {
         seeds: hosts.seed_host,
         hosts: hosts.host,
@@ -117,84 +123,86 @@ fn targets(hosts: HostSpec) -> Targets {
     }
 }
 
-fn reach(reach: ReachArgs) -> Reach {
-    Reach { host_map: reach.host_map, resolve_hostnames: reach.resolve_hostnames }
+fn reach(reach: AddressingArgs) -> Addressing {
+    Addressing { host_map: reach.host_map, resolve_hostnames: reach.resolve_hostnames }
 }
 
-fn guarded(kept: &KeepArgs) -> Guarded {
-    Guarded {
-        keep: kept.keep.clone(),
-        keyspaces: kept.keyspace.clone(),
-        replications: kept.rf.clone(),
-        accept_outage: kept.accept_outage.clone(),
-        ..Guarded::default()
+fn guarded(args: &KeepArgs) -> GuaranteeSettings {
+    GuaranteeSettings {
+        keep: args.keep.clone(),
+        keyspaces: args.keyspace.clone(),
+        replications: args.rf.clone(),
+        accept_outage: args.accept_outage.clone(),
+        ..GuaranteeSettings::default()
     }
 }
 
 /// Combines `--sudo` and `--sudo-args`.
-pub(crate) fn sudo(user: Option<Option<String>>, words: Option<&str>) -> Option<Sudo> {
+pub(crate) fn sudo(user: Option<Option<String>>, words: Option<&str>) -> Option<SudoSettings> {
     let args = words.into_iter().flat_map(str::split_whitespace).map(str::to_owned).collect();
-    user.map(|user| Sudo { user, args })
+    user.map(|user| SudoSettings { user, args })
 }
 
-fn login(ssh: SshArgs) -> Login {
-    Login {
+fn login(ssh: SshArgs) -> LoginSettings {
+    LoginSettings {
         config: ssh.ssh_config,
         user: ssh.ssh_username,
         identity_files: ssh.ssh_identity_file,
         jump: ssh.ssh_jump,
-        password: password(&ssh.password),
-        handshakes: ssh.ssh_handshakes,
+        password: password_source(&ssh.password),
+        max_handshakes: ssh.ssh_handshakes,
         remote_dir: ssh.remote_dir,
         lease_dir: ssh.lease_dir,
         sudo: sudo(ssh.sudo, ssh.sudo_args.as_deref()),
     }
 }
 
-/// Where the password to log in with comes from; one that stood on the command line is asked for
-/// like any other.
-pub(crate) fn password(args: &PasswordArgs) -> Option<PasswordFrom> {
+/// Returns the source of the SSH password. A password on the command line is requested from the
+/// client like any other.
+pub(crate) fn password_source(args: &PasswordArgs) -> Option<PasswordSource> {
     match &args.ssh_password_file {
-        Some(path) => Some(PasswordFrom::File(path.clone())),
+        Some(path) => Some(PasswordSource::File(path.clone())),
         None => {
-            (args.ask_ssh_password || args.ssh_password.is_some()).then_some(PasswordFrom::Asked)
+            (args.ask_ssh_password || args.ssh_password.is_some()).then_some(PasswordSource::Prompt)
         }
     }
 }
 
-/// How nodetool is called, but for its time limit.
-pub(crate) fn call(args: &CallArgs) -> Nodetool {
+/// Returns how nodetool is called, except for its timeout.
+pub(crate) fn nodetool_options(args: &NodetoolCallArgs) -> NodetoolSettings {
     let in_file = args.jmx_password_file.clone().map(JmxPassword::File);
     let on_nodes = || args.jmx_passwordfile.clone().map(JmxPassword::OnNodes);
-    let given = || args.jmx_password.as_ref().map(|_| JmxPassword::Asked);
-    Nodetool {
+    let given = || args.jmx_password.as_ref().map(|_| JmxPassword::Prompt);
+    NodetoolSettings {
         command: args.nodetool.clone(),
         port: args.jmx_port,
         user: args.jmx_username.clone(),
         password: in_file.or_else(on_nodes).or_else(given),
         args: args.jmx_args.clone(),
-        ..Nodetool::default()
+        ..NodetoolSettings::default()
     }
 }
 
-/// The passwords that stood on the command line.
-pub(crate) fn passwords(ssh: &PasswordArgs, call: &CallArgs) -> Passwords {
+/// Returns the passwords that were given on the command line.
+pub(crate) fn passwords(ssh: &PasswordArgs, call: &NodetoolCallArgs) -> Passwords {
     let ssh = ssh.ssh_password.as_ref().map(|text| Secret::new(text.as_bytes()));
     Passwords { ssh, jmx: call.jmx_password.clone() }
 }
 
-/// Has the command run on this machine, once for each node.
+/// Makes the command run on this machine, once for each node.
 ///
 /// # Errors
-/// The directory that it would start in can't be named.
-pub(crate) fn here(spec: &mut Spec, nodetool: bool) -> Result<(), Error> {
+/// The current directory is unknown or not UTF-8.
+pub(crate) fn run_locally(spec: &mut Spec, nodetool: bool) -> Result<(), EngineError> {
     let directory = std::env::current_dir().map_err(|error| {
-        Error::usage(format!("the directory that commands would start in can't be named: {error}"))
+        EngineError::usage(format!(
+            "the directory that commands would start in can't be named: {error}"
+        ))
     })?;
     let directory = directory.into_os_string().into_string().map_err(|path| {
-        Error::usage(format!("commands can't start in {}: it isn't UTF-8", path.display()))
+        EngineError::usage(format!("commands can't start in {}: it isn't UTF-8", path.display()))
     })?;
-    spec.place = Place::Here { directory, nodetool };
+    spec.site = ExecutionSite::Local { directory, nodetool };
     Ok(())
 }
 
@@ -205,9 +213,9 @@ mod tests {
     use quorate_contract::{Argument, Impact};
     use std::collections::BTreeSet;
 
-    /// Flags that a specification has nothing of: how things are shown, what cstar has and means
-    /// nothing here, other names of flags that it has, passwords, and what is so without them.
-    const OTHERS: [&str; 19] = [
+    /// Flags that a spec does not hold: display options, ignored cstar flags, aliases, passwords
+    /// and defaults.
+    const FLAGS_NOT_IN_SPEC: [&str; 19] = [
         "verbose",
         "plain",
         "detach",
@@ -274,9 +282,9 @@ mod tests {
         let matches = command
             .try_get_matches_from(words)
             .unwrap_or_else(|error| panic!("{words:?}: {error}"));
-        let (mut spec, _) = read(&manifest(), &matches).unwrap();
+        let (mut spec, _) = from_matches(&manifest(), &matches).unwrap();
         if words[0] == par::NAME {
-            par::here(&mut spec, &matches).unwrap();
+            par::apply_par_args(&mut spec, &matches).unwrap();
         }
         let is_given =
             |id: &&clap::Id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine);
@@ -285,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn every_flag_comes_back_as_it_was_typed() {
+    fn every_flag_round_trips_through_spec() {
         let lines = [
             "run --seed-host a,b --host c --host-file /hosts --inventory /inv --inventory-group db --dc-filter dc1 \
              --host-map /map -r --hosts-variables /vars --command 'nodetool version' --tag x --tag=-y --quick",
@@ -316,8 +324,8 @@ mod tests {
             let words = shlex::split(line).unwrap();
             let (spec, given) = parsed(&words);
             let (again, _) = parsed(&spec.to_words());
-            assert_eq!(again, spec, "{}", spec.to_line());
-            let typed = shlex::split(&spec.to_line()).unwrap();
+            assert_eq!(again, spec, "{}", spec.to_command_line());
+            let typed = shlex::split(&spec.to_command_line()).unwrap();
             assert_eq!(typed[1..], spec.to_words());
             let json = serde_json::to_string(&spec).unwrap();
             assert_eq!(serde_json::from_str::<Spec>(&json).unwrap(), spec, "{json}");
@@ -325,13 +333,14 @@ mod tests {
         }
         let command = plugin_args::subcommand(&manifest());
         let known = command.get_arguments().map(|arg| arg.get_id().to_string());
-        let missing: Vec<String> =
-            known.filter(|id| !all.contains(id) && !OTHERS.contains(&id.as_str())).collect();
+        let missing: Vec<String> = known
+            .filter(|id| !all.contains(id) && !FLAGS_NOT_IN_SPEC.contains(&id.as_str()))
+            .collect();
         assert_eq!(missing, [""; 0], "a flag that no line here has");
     }
 
     #[test]
-    fn a_line_without_flags_is_as_a_specification_that_says_nothing_more() {
+    fn line_without_flags_gives_default_spec() {
         let (spec, _) = parsed(&["run".into(), "--seed-host".into(), "a".into()]);
         let targets = Targets { seeds: vec!["a".into()], ..Targets::default() };
         assert_eq!(spec, Spec::new("run", targets));

@@ -1,26 +1,25 @@
-//! What went wrong, for whoever asked.
+//! The engine's error type: a kind, a message, a location and hints.
 use quorate_journal::FoldError;
 use quorate_ports::{ClusterError, CommandError, StoreError, TransportError};
-use quorate_spec::Contradiction;
+use quorate_spec::SpecError;
 use std::{fmt, sync::Arc};
 
-/// How far it came, and what that means for whoever asked.
+/// How far a request came before it failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// What was asked for makes no sense.
+pub enum EngineErrorKind {
+    /// The request is invalid.
     Usage,
-    /// A job, or the way to it, was given up before anything was done.
+    /// A job, or the access to its nodes, failed before anything was done.
     NotStarted,
-    /// Something that only looks couldn't.
+    /// A read-only operation failed.
     Unreadable,
-    /// A job was given up before anything was done, and others of the same request were started
-    /// before it.
+    /// A job failed before anything was done, but earlier jobs of the same request were started.
     OthersStarted,
-    /// A job began, and can't tell how it ended.
+    /// A job started, and its outcome is unknown.
     Lost,
 }
 
-/// A line that belongs to [`Error::what`].
+/// A line that belongs to [`Error::message`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Detail {
     /// One of several causes, as a sentence.
@@ -36,60 +35,60 @@ impl fmt::Display for Detail {
     }
 }
 
-/// An error with everything that helps.
+/// An error of the engine, with its location and hints.
 #[derive(Clone, Debug)]
-pub struct Error {
-    /// How far it came.
-    pub kind: Kind,
-    /// What happened.
-    pub what: String,
+pub struct EngineError {
+    /// How far the request came.
+    pub kind: EngineErrorKind,
+    /// The description of the failure.
+    pub message: String,
     /// The lines that follow `what`.
     pub details: Vec<Detail>,
-    /// Where: a host, a job, a file; empty where that tells nothing.
+    /// The host, job or file concerned; empty if none is useful.
     pub at: String,
-    /// What to do about it, line by line.
+    /// Possible fixes, one per line.
     pub hints: Vec<String>,
     source: Option<Arc<dyn std::error::Error + Send + Sync>>,
 }
 
-impl Error {
-    fn new(kind: Kind, what: impl fmt::Display) -> Self {
-        let (what, at) = (what.to_string(), String::new());
-        Self { kind, what, details: Vec::new(), at, hints: Vec::new(), source: None }
+impl EngineError {
+    fn new(kind: EngineErrorKind, message: impl fmt::Display) -> Self {
+        let (message, at) = (message.to_string(), String::new());
+        Self { kind, message, details: Vec::new(), at, hints: Vec::new(), source: None }
     }
 
-    /// What was asked for makes no sense.
+    /// Creates an error for an invalid request.
     pub fn usage(what: impl fmt::Display) -> Self {
-        Self::new(Kind::Usage, what)
+        Self::new(EngineErrorKind::Usage, what)
     }
 
-    /// A job, or the way to it, that was given up before anything was done.
+    /// Creates an error for a job that failed before anything was done.
     pub fn not_started(what: impl fmt::Display) -> Self {
-        Self::new(Kind::NotStarted, what)
+        Self::new(EngineErrorKind::NotStarted, what)
     }
 
-    /// Something that only looks couldn't.
+    /// Creates an error for a failed read-only operation.
     pub fn unreadable(what: impl fmt::Display) -> Self {
-        Self::new(Kind::Unreadable, what)
+        Self::new(EngineErrorKind::Unreadable, what)
     }
 
-    /// A job began, and can't tell how it ended.
+    /// Creates an error for a started job whose outcome is unknown.
     pub fn lost(what: impl fmt::Display) -> Self {
-        Self::new(Kind::Lost, what)
+        Self::new(EngineErrorKind::Lost, what)
     }
 
-    /// The same where other jobs of the request were started before.
+    /// Marks that earlier jobs of the request were started.
     pub fn others_started(self) -> Self {
-        Self { kind: Kind::OthersStarted, ..self }
+        Self { kind: EngineErrorKind::OthersStarted, ..self }
     }
 
-    /// Where it happened.
+    /// Sets the location.
     pub fn at(mut self, at: impl fmt::Display) -> Self {
         self.at = at.to_string();
         self
     }
 
-    /// What to do about it. Says nothing where it is empty.
+    /// Adds a hint, unless it is empty.
     pub fn hint(self, hint: impl fmt::Display) -> Self {
         self.hints([hint])
     }
@@ -115,20 +114,20 @@ impl Error {
 
     /// Returns `what` and the details on one line.
     pub(crate) fn summary(&self) -> String {
-        self.details.iter().fold(self.what.clone(), |line, detail| format!("{line}; {detail}"))
+        self.details.iter().fold(self.message.clone(), |line, detail| format!("{line}; {detail}"))
     }
 
-    /// What it comes from.
-    pub fn because(mut self, source: impl std::error::Error + Send + Sync + 'static) -> Self {
+    /// Sets the underlying error.
+    pub fn with_source(mut self, source: impl std::error::Error + Send + Sync + 'static) -> Self {
         self.source = Some(Arc::new(source));
         self
     }
 }
 
-/// What happened, where, and what helps, each on a line of its own.
-impl fmt::Display for Error {
+/// The message, the location and each hint on a line of its own.
+impl fmt::Display for EngineError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.what)?;
+        f.write_str(&self.message)?;
         self.details.iter().try_for_each(|detail| write!(f, "\n{detail}"))?;
         if !self.at.is_empty() {
             write!(f, "\nat {}", self.at)?;
@@ -137,21 +136,21 @@ impl fmt::Display for Error {
     }
 }
 
-impl std::error::Error for Error {
+impl std::error::Error for EngineError {
     fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
         self.source.as_ref().map(|source| &**source as &(dyn std::error::Error + 'static))
     }
 }
 
 /// A fault of the store before anything was done.
-impl From<StoreError> for Error {
+impl From<StoreError> for EngineError {
     fn from(error: StoreError) -> Self {
         let hint = match &error {
             StoreError::NoSuchJob(_) => "`quorate jobs` lists them",
             StoreError::Busy { .. } => "one process runs a job at a time",
             StoreError::Exists(_) => "`quorate cleanup-jobs` removes old ones",
             StoreError::Removing(_) => "`quorate cleanup-jobs` ends a removal that was cut short",
-            StoreError::Deposed(_) => "`quorate jobs` shows where it is",
+            StoreError::OwnershipLost(_) => "`quorate jobs` shows where it is",
             StoreError::Unavailable { .. } => {
                 "another process holds the database, or there is no room: it is there again afterwards"
             }
@@ -159,40 +158,40 @@ impl From<StoreError> for Error {
             | StoreError::OutputsTaken { .. }
             | StoreError::Storage { .. } => "",
         };
-        Self::unreadable(&error).hint(hint).because(error)
+        Self::unreadable(&error).hint(hint).with_source(error)
     }
 }
 
-/// A fault on the way to a node, before anything was done.
-impl From<TransportError> for Error {
+/// A failure to reach a node, before anything was done.
+impl From<TransportError> for EngineError {
     fn from(error: TransportError) -> Self {
-        Self::not_started(&error.message).at(&error.host).hint(&error.hint).because(error)
+        Self::not_started(&error.message).at(&error.host).hint(&error.hint).with_source(error)
     }
 }
 
 /// A cluster that can't be read, before anything was done.
-impl From<ClusterError> for Error {
+impl From<ClusterError> for EngineError {
     fn from(error: ClusterError) -> Self {
-        Self::not_started(&error).hint(&error.hint).because(error)
+        Self::not_started(&error).hint(&error.hint).with_source(error)
     }
 }
 
 /// A component that can't be used, before anything was done.
-impl From<CommandError> for Error {
+impl From<CommandError> for EngineError {
     fn from(error: CommandError) -> Self {
-        Self::not_started(&error).because(error)
+        Self::not_started(&error).with_source(error)
     }
 }
 
 /// A journal that can't be read.
-impl From<FoldError> for Error {
+impl From<FoldError> for EngineError {
     fn from(error: FoldError) -> Self {
-        Self::unreadable(&error).because(error)
+        Self::unreadable(&error).with_source(error)
     }
 }
 
-impl From<Contradiction> for Error {
-    fn from(Contradiction { what, hint }: Contradiction) -> Self {
-        Self::usage(what).hint(hint)
+impl From<SpecError> for EngineError {
+    fn from(SpecError { message, hint }: SpecError) -> Self {
+        Self::usage(message).hint(hint)
     }
 }

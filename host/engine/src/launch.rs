@@ -1,324 +1,349 @@
-//! From a specification to its jobs: one for each cluster, one after the other or side by side.
+//! The path of a new job, from a spec to its end. A request has one job per cluster; the jobs run
+//! serially or in parallel.
+//!
+//! - `prepare` reads the clusters and decides on each job.
+//! - `preflight` checks the lease and the nodes.
+//! - [`ClusterLauncher::create_job`] journals the job.
+//! - `execute` runs it.
 use crate::{
-    Ended, Error, Kind, NotBegun, Session,
-    edges::Way,
-    notices,
-    preflight::Ground,
-    prepare::{Launch, Prepared, is_taken, prepare, prepare_from},
-    run::{Begun, Run},
+    EngineError, EngineErrorKind, JobOutcome, NotStartedReason, Session,
+    access::adapters::ClusterAccess,
+    execute::{
+        executor::{JobExecutor, LockedJob},
+        notices,
+    },
+    preflight::PreflightContext,
+    prepare::build_jobs::{
+        LaunchRequest, PreparedJob, id_taken_error, prepare_jobs, prepare_jobs_from,
+    },
 };
-use quorate_journal::{JobView, Record, Stamped};
+use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ports::{Nonce, StoreError};
 use quorate_ring::{HostId, Topology};
-use quorate_runner::TakeUp;
-use quorate_schedule::End;
+use quorate_runner::RecoveryPlan;
+use quorate_schedule::JobEnd;
 use quorate_spec::Spec;
-use quorate_store::{JobLock, no_outputs, place_outputs};
+use quorate_store::{JobLock, ensure_no_outputs, redirect_outputs};
 use std::collections::BTreeSet;
 
-/// What became of a request.
+/// The outcome of a launch.
 #[derive(Clone, Debug, Default)]
-pub struct Launched {
-    /// Its jobs that ran, in order.
-    pub ended: Vec<Ended>,
-    /// Why others weren't begun, if there are any.
-    pub not_begun: Option<NotBegun>,
+pub struct LaunchOutcome {
+    /// The jobs that ran, in order.
+    pub jobs: Vec<JobOutcome>,
+    /// The reason why the remaining jobs were not started, if there are any.
+    pub not_started: Option<NotStartedReason>,
 }
 
 impl Session {
-    /// Starts the jobs that a specification asks for, one for each cluster, and stays until they
-    /// are over.
+    /// Starts one job per cluster for `spec`, and waits until the jobs are finished.
     ///
     /// # Errors
-    /// What makes no sense, or can't be read, or refuses the job. [`crate::Kind`] says whether
-    /// anything was touched.
-    pub async fn launch(&self, spec: Spec) -> Result<Launched, Error> {
-        let session = self.anew();
-        let launched = session.launch_once(spec).await;
-        session.last_notices(launched.iter().flat_map(|all| &all.ended)).await;
-        launched
+    /// The spec is invalid, something cannot be read, or a job is refused.
+    /// [`crate::EngineErrorKind`] says whether anything was changed.
+    pub async fn launch(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
+        let session = self.for_next_request();
+        let outcome = session.prepare_and_execute(spec).await;
+        session.flush_notices(outcome.iter().flat_map(|all| &all.jobs)).await;
+        outcome
     }
 
-    async fn launch_once(&self, spec: Spec) -> Result<Launched, Error> {
-        let launch = Launch::new(self, spec).await?;
-        launch.id_is_free(self)?;
-        notices::check(&launch.spec.notify)?;
-        let way = launch.way(self)?;
-        let mut prepared = prepare(&launch, self, &way).await?;
-        let side_by_side = launch.clusters_in_parallel() && prepared.len() > 1;
-        if side_by_side {
-            fits_side_by_side(&launch, prepared.len())?;
+    async fn prepare_and_execute(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
+        let request = LaunchRequest::new(self, spec).await?;
+        request.check_id_is_free(self)?;
+        notices::check_receivers(&request.spec.notify)?;
+        let access = request.open_access(self)?;
+        let mut prepared = prepare_jobs(&request, self, &access).await?;
+        let in_parallel = request.clusters_in_parallel() && prepared.len() > 1;
+        if in_parallel {
+            check_parallel_limits(&request, prepared.len())?;
         }
         for job in &mut prepared {
-            look_before(&launch, self, &way, job).await?;
+            run_preflight(&request, self, &access, job).await?;
         }
-        strict_or_consents(&launch, self, &prepared).await?;
-        let turns = Turns { launch: &launch, session: self, way: &way };
-        match side_by_side {
-            true => turns.side_by_side(prepared).await,
-            false => turns.in_turn(prepared).await,
+        confirm_outages(&request, self, &prepared).await?;
+        let launcher = ClusterLauncher { request: &request, session: self, access: &access };
+        match in_parallel {
+            true => launcher.execute_in_parallel(prepared).await,
+            false => launcher.execute_serially(prepared).await,
         }
     }
 }
 
-/// Refuses limits that can't be shared out to clusters in parallel: `--stop-after`, and a `-j`
-/// below their number.
-fn fits_side_by_side(launch: &Launch, clusters: usize) -> Result<(), Error> {
-    if launch.spec.order.stop_after.is_some() {
+/// Refuses limits that cannot be divided among parallel clusters: `--stop-after`, and a `-j` below
+/// the number of clusters.
+fn check_parallel_limits(request: &LaunchRequest, clusters: usize) -> Result<(), EngineError> {
+    if request.spec.order.stop_after.is_some() {
         let what = "--stop-after counts nodes over clusters in turn, not in parallel";
-        return Err(Error::usage(what).hint("leave --cluster-parallel out"));
+        return Err(EngineError::usage(what).hint("leave --cluster-parallel out"));
     }
-    match launch.spec.order.max_concurrency {
-        Some(most) if (most as usize) < clusters => {
-            let what = format!("-j {most} can't be shared out to {clusters} clusters in parallel");
-            Err(Error::usage(what)
+    match request.spec.order.max_concurrency {
+        Some(max_concurrency) if (max_concurrency as usize) < clusters => {
+            let what = format!(
+                "-j {max_concurrency} can't be shared out to {clusters} clusters in parallel"
+            );
+            Err(EngineError::usage(what)
                 .hint("--cluster-serial runs them one after the other; or allow more nodes"))
         }
         _ => Ok(()),
     }
 }
 
-/// Refuses the job where another has the lease on the cluster, or a node can't take it. Lesser
-/// troubles become warnings.
-async fn look_before(
-    launch: &Launch,
+/// Refuses the job if another job has the cluster's lease, or a node cannot take it. Lesser issues
+/// become warnings.
+async fn run_preflight(
+    request: &LaunchRequest,
     session: &Session,
-    Way { logins, cluster, .. }: &Way,
-    prepared: &mut Prepared,
-) -> Result<(), Error> {
+    ClusterAccess { logins, cluster, .. }: &ClusterAccess,
+    prepared: &mut PreparedJob,
+) -> Result<(), EngineError> {
     let created = &prepared.created;
     let (topology, hosts) = (&created.topology, created.hosts.as_slice());
-    let ground = Ground {
+    let context = PreflightContext {
         caller: &session.caller,
-        transport: logins,
+        logins,
         cluster,
         topology,
         hosts,
-        lease_dir: launch.spec.login.lease_dir.clone(),
+        lease_dir: request.spec.login.lease_dir.clone(),
         down: None,
     };
-    let (terms, targets) = (launch.lease_terms(), created.targets.clone());
-    // A job that isn't there yet has no lease.
+    let (terms, targets) = (request.lease_settings(), created.targets.clone());
+    // A job that is not created yet has no lease.
     let own = created.nonce.unwrap_or(Nonce(0));
-    let (victims, told) = tokio::join!(
-        terms.look(session, logins, (created, own), &[], topology, hosts),
-        ground.before_job(created, &created.policy, targets)
+    let (preempted, warnings) = tokio::join!(
+        terms.check_holders(session, logins, (created, own), &[], topology, hosts),
+        context.check_new_job(created, &created.policy, targets)
     );
-    session.caller.heritage.learn_lease(&terms.wish);
-    prepared.victims = match victims {
+    session.caller.handover.set_lease(&terms.options);
+    prepared.preempted = match preempted {
         Err(_) if terms.can_wait(session, &prepared.created.policy) => Vec::new(),
-        victims => victims?,
+        preempted => preempted?,
     };
-    prepared.warnings.extend(told?);
+    prepared.warnings.extend(warnings?);
     Ok(())
 }
 
-/// Where no order keeps the guarantee: refuses, if that is wished; else the client has to consent.
-async fn strict_or_consents(
-    launch: &Launch,
+/// Handles jobs whose guarantee no order of nodes can keep: refuses them with `--strict`, and
+/// otherwise asks the client to confirm.
+async fn confirm_outages(
+    request: &LaunchRequest,
     session: &Session,
-    prepared: &[Prepared],
-) -> Result<(), Error> {
-    if !prepared.iter().any(|job| job.costly) {
+    prepared: &[PreparedJob],
+) -> Result<(), EngineError> {
+    if !prepared.iter().any(|job| job.causes_outage) {
         return Ok(());
     }
-    let costly = prepared.iter().filter(|job| job.costly);
+    let costly = prepared.iter().filter(|job| job.causes_outage);
     let warnings: Vec<String> = costly.flat_map(|job| &job.warnings).cloned().collect();
-    if launch.spec.guarantee.strict {
-        return Err(Error::not_started(format!("--strict: {}", warnings.join("; ")))
+    if request.spec.guarantee.strict {
+        return Err(EngineError::not_started(format!("--strict: {}", warnings.join("; ")))
             .hint("raise the replication, lower --keep, or name the keyspace in --accept-outage"));
     }
-    match session.caller.consents(&warnings).await {
+    match session.caller.confirm_outage(&warnings).await {
         true => Ok(()),
-        false => Err(Error::not_started("ended on request")),
+        false => Err(EngineError::not_started("ended on request")),
     }
 }
 
-/// How many more nodes of a cluster may describe it when its turn comes.
-const OTHER_SEEDS: usize = 3;
+/// The number of further nodes that may serve as seeds when a cluster is read again.
+const MAX_FALLBACK_SEEDS: usize = 3;
 
-/// What the jobs of one run have in common.
-struct Turns<'a> {
-    launch: &'a Launch,
+/// Creates and executes the prepared jobs of one request.
+struct ClusterLauncher<'a> {
+    request: &'a LaunchRequest,
     session: &'a Session,
-    way: &'a Way,
+    access: &'a ClusterAccess,
 }
 
-impl Turns<'_> {
-    /// One cluster after the other. The first that doesn't end well is the last.
-    async fn in_turn(&self, prepared: Vec<Prepared>) -> Result<Launched, Error> {
+impl ClusterLauncher<'_> {
+    /// Executes one cluster after the other, and stops after the first job that does not complete.
+    async fn execute_serially(
+        &self,
+        prepared: Vec<PreparedJob>,
+    ) -> Result<LaunchOutcome, EngineError> {
         let client = &self.session.caller;
         let names = prepared.iter().map(|job| job.created.topology.cluster.to_string());
         let names: Vec<String> = names.collect();
-        let mut left = self.launch.spec.order.stop_after;
-        let mut all = Launched::default();
+        let mut left = self.request.spec.order.stop_after;
+        let mut all = LaunchOutcome::default();
         let mut rest = None;
-        for (turn, job) in prepared.into_iter().enumerate() {
-            let ended = match self.one_turn(turn, job, left).await {
+        for (index, job) in prepared.into_iter().enumerate() {
+            let ended = match self.execute_one(index, job, left).await {
                 Ok(Some(ended)) => ended,
                 Ok(None) => {
-                    rest = Some((turn, NotBegun::Requested));
+                    rest = Some((index, NotStartedReason::Requested));
                     break;
                 }
-                Err(error) if turn == 0 || error.kind == Kind::Lost => return Err(error),
+                Err(error) if index == 0 || error.kind == EngineErrorKind::Lost => {
+                    return Err(error);
+                }
                 Err(error) => {
-                    client.not_begun(&names[turn..], NotBegun::Failed);
+                    client.on_not_started(&names[index..], NotStartedReason::Failed);
                     return Err(error.others_started());
                 }
             };
-            left = left
-                .map(|left| left.saturating_sub(ended.iter().map(|e| e.view.job.starts()).sum()));
-            let is_well = ended.iter().all(|job| job.end == Some(End::Completed));
-            let is_stopped = |job: &Ended| matches!(job.end, Some(End::Stopped { .. }));
-            let may_go_on = is_well || ended.iter().all(is_stopped);
-            all.ended.extend(ended);
-            let is_left = all.ended.iter().any(|job| job.is_given_away);
+            left = left.map(|left| {
+                left.saturating_sub(ended.iter().map(|e| e.view.job.start_count()).sum())
+            });
+            let all_completed = ended.iter().all(|job| job.end == Some(JobEnd::Completed));
+            let is_stopped = |job: &JobOutcome| matches!(job.end, Some(JobEnd::Stopped { .. }));
+            let may_continue = all_completed || ended.iter().all(is_stopped);
+            all.jobs.extend(ended);
+            let is_detached = all.jobs.iter().any(|job| job.is_handed_over);
             let why = match () {
-                () if is_left => NotBegun::Requested,
-                () if may_go_on && client.was_stopped() => NotBegun::Requested,
-                () if may_go_on && left == Some(0) => NotBegun::StopAfter,
-                () if is_well => continue,
-                () => NotBegun::Failed,
+                () if is_detached => NotStartedReason::Requested,
+                () if may_continue && client.stop_was_requested() => NotStartedReason::Requested,
+                () if may_continue && left == Some(0) => NotStartedReason::StopAfter,
+                () if all_completed => continue,
+                () => NotStartedReason::Failed,
             };
-            rest = Some((turn + 1, why));
+            rest = Some((index + 1, why));
             break;
         }
         if let Some((from, why)) = rest
             && from < names.len()
         {
-            client.not_begun(&names[from..], why);
-            all.not_begun = Some(why);
+            client.on_not_started(&names[from..], why);
+            all.not_started = Some(why);
         }
         Ok(all)
     }
 
-    /// Runs the job of one cluster; none where it was asked to stop before.
-    async fn one_turn(
+    /// Executes the job of one cluster. Returns `None` if the operator asked to stop before it
+    /// started.
+    async fn execute_one(
         &self,
-        turn: usize,
-        mut job: Prepared,
+        index: usize,
+        mut job: PreparedJob,
         left: Option<u32>,
-    ) -> Result<Option<Vec<Ended>>, Error> {
-        if turn > 0 {
+    ) -> Result<Option<Vec<JobOutcome>>, EngineError> {
+        if index > 0 {
             job = tokio::select! {
-                anew = self.anew(job) => anew?,
-                () = self.session.caller.stopped() => return Ok(None),
+                refreshed = self.prepare_again(job) => refreshed?,
+                () = self.session.caller.wait_for_stop() => return Ok(None),
             };
         }
-        let begun = self.begin(job).await?;
-        self.run(left).drive_on(vec![begun]).await.map(Some)
+        let locked = self.create_job(job).await?;
+        self.executor(left).execute(vec![locked]).await.map(Some)
     }
 
-    /// All clusters at the same time.
-    async fn side_by_side(&self, prepared: Vec<Prepared>) -> Result<Launched, Error> {
+    /// Executes all clusters at the same time.
+    async fn execute_in_parallel(
+        &self,
+        prepared: Vec<PreparedJob>,
+    ) -> Result<LaunchOutcome, EngineError> {
         let clusters = prepared.len() as u32;
-        let mut begun = Vec::new();
-        for (place, mut job) in prepared.into_iter().enumerate() {
-            if let Some(most) = self.launch.spec.order.max_concurrency {
-                let more = u32::from((place as u32) < most % clusters);
-                job.created.policy.max_concurrency = Some(most / clusters + more);
+        let mut locked = Vec::new();
+        for (index, mut job) in prepared.into_iter().enumerate() {
+            if let Some(max_concurrency) = self.request.spec.order.max_concurrency {
+                let more = u32::from((index as u32) < max_concurrency % clusters);
+                job.created.policy.max_concurrency = Some(max_concurrency / clusters + more);
             }
-            begun.push(self.begin(job).await.map_err(|error| {
-                // They are written down, and nothing of them has run.
-                let jobs = begun.iter().map(|begun: &Begun| &begun.view.created.job);
+            locked.push(self.create_job(job).await.map_err(|error| {
+                // The earlier jobs are journalled, and have not run.
+                let jobs = locked.iter().map(|locked: &LockedJob| &locked.view.definition.job);
                 jobs.fold(error, |error, job| error.hint(format!("quorate continue {job}")))
             })?);
         }
-        let ended = self.run(None).drive_on(begun).await?;
-        Ok(Launched { ended, not_begun: None })
+        let ended = self.executor(None).execute(locked).await?;
+        Ok(LaunchOutcome { jobs: ended, not_started: None })
     }
 
-    /// The same job from what its ring is now: the clusters before it may have taken hours.
-    async fn anew(&self, old: Prepared) -> Result<Prepared, Error> {
-        // Another node of it describes it where the one from before no longer does.
+    /// Prepares a job again from the current topology, because the clusters before it may have
+    /// taken hours.
+    async fn prepare_again(&self, old: PreparedJob) -> Result<PreparedJob, EngineError> {
+        // Other nodes serve as seeds if the original one no longer answers.
         let others = old.created.hosts.iter().map(|host| &host.host);
-        let others = others.filter(|host| **host != old.seed).take(OTHER_SEEDS).cloned();
+        let others = others.filter(|host| **host != old.seed).take(MAX_FALLBACK_SEEDS).cloned();
         let seeds: Vec<String> = std::iter::once(old.seed.clone()).chain(others).collect();
-        let again = prepare_from(self.launch, self.session, self.way, &seeds, &old.named).await?;
+        let again =
+            prepare_jobs_from(self.request, self.session, self.access, &seeds, &old.named_hosts)
+                .await?;
         let mut again = again.into_iter();
         match (again.next(), again.next()) {
-            (Some(mut new), None) if same(&old.created.topology, &new.created.topology) => {
-                look_before(self.launch, self.session, self.way, &mut new).await?;
-                if new.costly && !old.costly {
-                    strict_or_consents(self.launch, self.session, std::slice::from_ref(&new))
-                        .await?;
+            (Some(mut new), None)
+                if is_same_cluster(&old.created.topology, &new.created.topology) =>
+            {
+                run_preflight(self.request, self.session, self.access, &mut new).await?;
+                if new.causes_outage && !old.causes_outage {
+                    confirm_outages(self.request, self.session, std::slice::from_ref(&new)).await?;
                 }
                 Ok(new)
             }
-            _ => {
-                Err(Error::not_started("the ring isn't the one that was read before").at(&old.seed))
-            }
+            _ => Err(EngineError::not_started("the ring isn't the one that was read before")
+                .at(&old.seed)),
         }
     }
 
-    /// Writes a job down.
-    async fn begin(&self, prepared: Prepared) -> Result<Begun, Error> {
-        let Prepared { mut created, warnings, strategy, variables, victims, .. } = prepared;
-        // Another process may have made a job of this id since it was looked for; what it has is
-        // left alone.
+    /// Locks a job, pins its components, and journals its first records.
+    async fn create_job(&self, prepared: PreparedJob) -> Result<LockedJob, EngineError> {
+        let PreparedJob { mut created, warnings, strategy, variables, preempted, .. } = prepared;
+        // Another process may have created a job with this id since the check; leave that job
+        // alone.
         let lock = loop {
             let held = JobLock::take(&self.session.home, &created.job);
             let is_known = held.is_ok() && self.session.store.contains(&created.job)?;
             match held {
                 Ok(lock) if !is_known => break lock,
-                Ok(_) | Err(StoreError::Busy { .. }) if self.launch.spec.job.is_none() => {
+                Ok(_) | Err(StoreError::Busy { .. }) if self.request.spec.job.is_none() => {
                     created.job = self.session.unused_job_id()?;
                 }
-                Ok(_) => return Err(is_taken(&created.job)),
+                Ok(_) => return Err(id_taken_error(&created.job)),
                 Err(error) => {
                     let hint = "one process runs a job at a time";
-                    return Err(Error::not_started(error).hint(hint));
+                    return Err(EngineError::not_started(error).hint(hint));
                 }
             }
         };
-        no_outputs(&self.session.home, &created.job).map_err(|error| {
+        ensure_no_outputs(&self.session.home, &created.job).map_err(|error| {
             let hint = "it has no journal any more: remove them, or choose another id";
-            Error::not_started(error).hint(hint)
+            EngineError::not_started(error).hint(hint)
         })?;
-        if let Some(dir) = &self.launch.spec.output_directory {
+        if let Some(dir) = &self.request.spec.output_directory {
             let nodes = created.targets.iter().map(|id| &created.hosts[id.index()].key);
-            place_outputs(&self.session.home, &created.job, dir, nodes).map_err(|error| {
+            redirect_outputs(&self.session.home, &created.job, dir, nodes).map_err(|error| {
                 let hint = match &error {
                     StoreError::OutputsTaken { .. } => "name a directory without them",
                     _ => "name a directory that you can write to",
                 };
-                Error::not_started(format!("--output-directory: {error}")).hint(hint)
+                EngineError::not_started(format!("--output-directory: {error}")).hint(hint)
             })?;
         }
         let granted = self.session.components.pin(&created)?;
         let at = self.session.clock.now();
-        let stamp = |record| Stamped { at, record };
+        let stamp = |record| JournalEntry { at, record };
         let mut records = vec![stamp(Record::Created(Box::new(created.clone())))];
         let granted = granted.into_iter().map(|granted| Record::Granted(Box::new(granted)));
         records.extend(granted.map(stamp));
         records.extend(warnings.into_iter().map(|text| stamp(Record::Warning { text })));
         self.session.append(&created.job, &records).await.map_err(|error| match error {
-            StoreError::Exists(job) => is_taken(&job),
+            StoreError::Exists(job) => id_taken_error(&job),
             other => other.into(),
         })?;
         let view = JobView::fold(&records)?;
         for record in &records {
-            self.session.caller.recorded(&view, record);
+            self.session.caller.on_record(&view, record);
         }
-        Ok(Begun { view, strategy, variables, lock, victims })
+        Ok(LockedJob { view, strategy, variables, lock, preempted })
     }
 
-    fn run(&self, stop_after: Option<u32>) -> Run<'_> {
-        Run {
+    fn executor(&self, stop_after: Option<u32>) -> JobExecutor<'_> {
+        JobExecutor {
             session: self.session,
-            logins: self.way.logins.clone(),
-            transport: self.way.transport.clone(),
-            command: self.launch.command.clone(),
-            take_up: TakeUp { stop_after, ..TakeUp::default() },
-            cluster: self.way.cluster.clone(),
-            terms: self.launch.lease_terms(),
-            uploads: self.launch.uploads.clone(),
+            logins: self.access.logins.clone(),
+            transport: self.access.transport.clone(),
+            command: self.request.command.clone(),
+            recovery: RecoveryPlan { stop_after, ..RecoveryPlan::default() },
+            cluster: self.access.cluster.clone(),
+            lease_settings: self.request.lease_settings(),
+            uploads: self.request.uploads.clone(),
         }
     }
 }
 
-/// Whether two looks are at one cluster: nodes come and go, all at once they don't.
-fn same(before: &Topology, now: &Topology) -> bool {
+/// Returns `true` if both topologies are of one cluster: nodes come and go, but not all at once.
+fn is_same_cluster(before: &Topology, now: &Topology) -> bool {
     let ids = |topology: &Topology| -> BTreeSet<HostId> {
         topology.nodes.iter().filter_map(|node| node.host_id.clone()).collect()
     };

@@ -1,91 +1,56 @@
-//! From a [`Spec`](quorate_spec::Spec) to jobs: reading the clusters, deciding, looking at nodes,
-//! running, going on.
+//! Turns a [`Spec`](quorate_spec::Spec) into jobs, and runs, continues and controls them.
 //!
-//! A [`Session`] works for a [`Client`], which is told, asked and shown everything. No command
-//! line, no terminal and no HTTP belongs here, nor anything that one process has once: several
-//! sessions run side by side.
+//! Start with `launch`: it takes a new job through `prepare`, `preflight` and `execute`. `recover`
+//! brings an existing job back to `execute`.
+//!
+//! A [`Session`] works for a [`Client`], which receives all output and answers all questions. This
+//! crate has no command line, terminal, HTTP or process-wide state, so several sessions can run
+//! concurrently.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod addresses;
-mod arguments;
-mod asks;
-mod bundled;
-mod cleanup_jobs;
-mod client;
-mod clock;
-mod clusters;
-mod components;
-mod continue_;
-mod cql;
-mod descriptors;
-mod edges;
+mod access;
+mod control;
 mod error;
-mod export;
-mod gates;
-mod heritage;
-mod host_map;
-mod instruct;
-mod inventory;
-mod json_members;
+mod execute;
+mod hosts;
+mod inspect;
 mod launch;
-mod lease;
-mod moved_nodes;
-mod named_file;
-mod names;
-mod news;
-mod nodetool_call;
-mod notices;
-mod operator;
-mod passwords;
-mod plan;
-mod plugin_limits;
 mod plugins;
-mod policy;
 mod preflight;
 mod prepare;
-mod rehearsal;
-mod remembered;
-mod run;
-mod scripts;
+mod recover;
 mod session;
-mod stages;
-mod survey;
-mod targets;
-mod tellers;
-mod tunables;
-mod uploads;
-mod variables;
-mod wanted;
-mod watch;
-mod windows;
 
-pub use bundled::{bundled_manifests, is_reserved};
-pub use cleanup_jobs::{Cleanup, Removed};
-pub use client::{Caller, Client, Events, Keeper, NotBegun, Showing};
-pub use clock::SystemClock;
-pub use components::{Components, name_is_taken};
-pub use continue_::Continue;
-pub use error::{Detail, Error, Kind};
-pub use export::{Export, Transferred};
-pub use heritage::Heritage;
-pub use instruct::Heard;
-pub use launch::Launched;
-pub use operator::operator;
-pub use plan::Planned;
-pub use plugins::{Actor, Offer, Plugin, Plugins, Usable};
-pub use quorate_wasm::{Compiler, compile};
-pub use rehearsal::{Rehearsal, Rehearsed, Said};
-pub use run::Ended;
-pub use scripts::wrap;
+pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
+pub use control::export::{ExportRequest, TransferredJob};
+pub use control::instruct::InstructionDelivery;
+pub use error::{Detail, EngineError, EngineErrorKind};
+pub use execute::executor::JobOutcome;
+pub use inspect::plan::JobPreview;
+pub use inspect::survey::{ClusterSurvey, DoctorReport, HealthReport};
+pub use launch::LaunchOutcome;
+pub use plugins::bundled::{bundled_manifests, is_reserved};
+pub use plugins::components::{ComponentLoader, script_name_conflict};
+pub use plugins::dry_run::{DryRun, DryRunEvent, DryRunResult};
+pub use plugins::scripts::wrap_script;
+pub use plugins::{
+    AllowedPlugin, InstalledPlugin, PluginCandidate, PluginManager, SandboxedComponent,
+};
+pub use quorate_wasm::{CompilerProcess, compile_stdin};
+pub use recover::continue_job::ContinueRequest;
 pub use session::Session;
-pub use survey::{Examined, HealthReport, Survey};
-pub use wanted::Wanted;
+pub use session::client::{Caller, Client, JobDisplay, JobEvents, JobOwner, NotStartedReason};
+pub use session::clock::SystemClock;
+pub use session::handover::HandoverState;
+pub use session::operator::current_operator;
+pub use session::secret_request::SecretRequest;
 
 pub use quorate_actions::{check_lease_dir, check_remote_dir};
 pub use quorate_catalog::plugins::{
-    Described, Entry, Growth, NAMESPACE, Name, Side, Version, growth,
+    LockEntry, PermissionDiff, PluginManifest, PluginName, PluginRevision, SIGNATURE_NAMESPACE,
+    Version, diff_permissions,
 };
 pub use quorate_contract::Impact;
-pub use quorate_runner::{Discovered, Live, Stop};
-pub use quorate_ssh::check_jump;
+pub use quorate_runner::{Discovery, RunnerEvent, StopRequest};
+pub use quorate_ssh::check_jump_hosts;
 pub use quorate_wasm::Capability;

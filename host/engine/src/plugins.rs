@@ -1,182 +1,218 @@
-//! What is installed for this user: looked at, installed, replaced, removed, and used.
-mod actor;
-mod begun_with;
-mod called;
-mod offer;
+//! Commands and strategies: plugins, scripts and bundled components. This file installs, updates
+//! and removes a user's plugins; `components` loads all kinds for jobs.
+mod alias;
+mod allowed;
+pub(crate) mod bundled;
+mod candidate;
+pub(crate) mod components;
+pub(crate) mod dry_run;
+mod job_permissions;
+pub(crate) mod limits;
+mod sandboxed;
+pub(crate) mod scripts;
 mod source;
-mod usable;
 
-pub use actor::Actor;
-pub(crate) use begun_with::look_at_plugins;
-pub(crate) use called::Called;
-pub use offer::Offer;
-pub use usable::Usable;
-pub(crate) use usable::script_is_allowed;
+pub(crate) use alias::AliasedComponent;
+pub use allowed::AllowedPlugin;
+pub(crate) use allowed::check_script_allowed;
+pub use candidate::PluginCandidate;
+pub(crate) use job_permissions::check_job_plugins;
+pub use sandboxed::SandboxedComponent;
 
-use crate::{Error, bundled::is_reserved, operator, plugin_limits::plugin_limits};
-use quorate_catalog::plugins::{
-    Asked, Described, Entry, Installed, Listed, Name, New, PluginError, Policies, Signature,
-    Version,
+use crate::{
+    EngineError,
+    plugins::{bundled::is_reserved, limits::parse_plugin_limits},
+    session::operator::current_operator,
 };
-use quorate_catalog::scripts::Scripts;
+use allowed::denied_error;
+use quorate_catalog::plugins::{
+    ListedPlugin, LockEntry, NewPlugin, PermissionRequest, PluginError, PluginManifest, PluginName,
+    PluginPolicies, PluginStore, Signature, Version,
+};
+use quorate_catalog::scripts::ScriptDirectories;
 use quorate_ports::{Clock, ComponentKind};
-use quorate_registry::{Access, Reference, push};
+use quorate_registry::{OciReference, RegistryAccess, push};
 use quorate_store::Home;
 use quorate_views::timestamp;
-use quorate_wasm::{Compiler, Engine, EngineOptions, Limits};
+use quorate_wasm::{CompilerProcess, GuestLimits, WasmEngine, WasmEngineOptions};
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
     sync::Arc,
 };
-use usable::refused;
 
-/// The plugins of a home directory.
+/// The manager of the plugins in one home directory.
 #[derive(Clone)]
-pub struct Plugins {
+pub struct PluginManager {
     home: PathBuf,
     cache: PathBuf,
-    installed: Installed,
+    store: PluginStore,
     clock: Arc<dyn Clock>,
-    /// Nobody trusts a component before it is installed.
-    compiler: Compiler,
-    limits: Limits,
+    /// A component is untrusted before it is installed, so a separate process compiles it.
+    compiler: CompilerProcess,
+    limits: GuestLimits,
 }
 
 /// An installed plugin.
 #[derive(Clone, Debug)]
-pub struct Plugin {
-    /// How it is called here.
-    pub name: Name,
-    /// What `plugins.lock` says of it.
-    pub entry: Entry,
-    /// What it says of itself; else why it can't be used.
-    pub described: Result<Described, Error>,
+pub struct InstalledPlugin {
+    /// Its local name.
+    pub name: PluginName,
+    /// Its entry in `plugins.lock`.
+    pub entry: LockEntry,
+    /// Its manifest, or the reason why it is unusable.
+    pub manifest: Result<PluginManifest, EngineError>,
 }
 
-impl Plugin {
-    /// Those of a home directory, by name.
-    pub(crate) fn list(home: &Path) -> Result<Vec<Self>, Error> {
-        let listed = Installed::new(home).list()?.into_iter();
-        let plugin = |Listed { name, entry, described }| {
-            let described = described.map_err(Error::from);
-            Self { name, entry, described }
+impl InstalledPlugin {
+    /// Lists the plugins of a home directory, by name.
+    pub(crate) fn list(home: &Path) -> Result<Vec<Self>, EngineError> {
+        let listed = PluginStore::new(home).list()?.into_iter();
+        let plugin = |ListedPlugin { name, entry, manifest }| {
+            let manifest = manifest.map_err(EngineError::from);
+            Self { name, entry, manifest }
         };
         Ok(listed.map(plugin).collect())
     }
 }
 
-impl Plugins {
-    /// Those of this home directory.
-    pub fn new(home: &Home, clock: Arc<dyn Clock>, compiler: Compiler) -> Self {
-        let (root, cache, limits) = (home.root().to_owned(), home.cache(), Limits::default());
-        Self { installed: Installed::new(&root), home: root, cache, clock, compiler, limits }
+impl PluginManager {
+    /// Creates the manager for `home`.
+    pub fn new(home: &Home, clock: Arc<dyn Clock>, compiler: CompilerProcess) -> Self {
+        let (root, cache, limits) = (home.root().to_owned(), home.cache(), GuestLimits::default());
+        Self { store: PluginStore::new(&root), home: root, cache, clock, compiler, limits }
     }
 
-    /// The same with limits for the components that are looked at, as `NAME=VALUE`.
+    /// Returns a manager that runs components with these limits, given as `NAME=VALUE`.
     ///
     /// # Errors
-    /// One of them is none.
-    pub fn within(&self, limits: &[String]) -> Result<Self, Error> {
-        Ok(Self { limits: plugin_limits(limits)?, ..self.clone() })
+    /// An assignment is not a valid limit.
+    pub fn with_limits(&self, limits: &[String]) -> Result<Self, EngineError> {
+        Ok(Self { limits: parse_plugin_limits(limits)?, ..self.clone() })
     }
 
-    /// What is installed, by name. Runs no component, and reads none.
+    /// Lists the installed plugins by name. Neither reads nor runs a component.
     ///
     /// # Errors
-    /// What is kept of plugins can't be read.
-    pub fn list(&self) -> Result<Vec<Plugin>, Error> {
-        Plugin::list(&self.home)
+    /// The plugin store cannot be read.
+    pub fn list(&self) -> Result<Vec<InstalledPlugin>, EngineError> {
+        InstalledPlugin::list(&self.home)
     }
 
-    /// The plugin of this name.
+    /// Returns the plugin with this name.
     ///
     /// # Errors
-    /// There is none, or what is kept of plugins can't be read.
-    pub fn get(&self, name: &str) -> Result<Plugin, Error> {
+    /// There is none, or the plugin store cannot be read.
+    pub fn get(&self, name: &str) -> Result<InstalledPlugin, EngineError> {
         let plugin = self.list()?.into_iter().find(|plugin| *plugin.name == *name);
-        plugin.ok_or_else(|| Installed::missing(name).into())
+        plugin.ok_or_else(|| PluginStore::not_installed_error(name).into())
     }
 
-    /// A plugin for use; none where nothing of this name and kind is installed.
+    /// Reads a plugin for use; `None` if none of this name and kind is installed.
     ///
     /// # Errors
-    /// It was changed, wasn't granted what it wants, or a policy doesn't allow it.
-    pub fn usable(&self, name: &str, kind: ComponentKind) -> Result<Option<Usable>, Error> {
-        Usable::find(&self.home, name, kind)
-    }
-
-    /// Takes a component from a file, a directory that holds one, a registry (`oci:REFERENCE`) or
-    /// an image layout directory, and looks at it. None of its code is compiled or run. `signature`
-    /// is a file; without it `FILE.sig` counts, where that is there.
-    ///
-    /// # Errors
-    /// It can't be read, is no component, wants what this host doesn't offer, or doesn't fit its
-    /// signature.
-    pub fn look(&self, source: &str, signature: Option<&Path>) -> Result<Offer, Error> {
-        Offer::read(&Policies::read(&self.home)?, source, signature, None, self.clock.now())
-    }
-
-    /// Takes an installed component from its source again, or another in its place.
-    ///
-    /// # Errors
-    /// As [`Plugins::look`].
-    pub fn look_again(
+    /// The plugin was modified or lacks a grant, or a policy forbids it.
+    pub fn load_allowed(
         &self,
-        installed: &Entry,
+        name: &str,
+        kind: ComponentKind,
+    ) -> Result<Option<AllowedPlugin>, EngineError> {
+        AllowedPlugin::find(&self.home, name, kind)
+    }
+
+    /// Fetches and inspects a component from a file, a directory that holds one, a registry
+    /// (`oci:REFERENCE`) or an image layout directory. Neither compiles nor runs it. `signature` is
+    /// a file; the default is `FILE.sig`, if it exists.
+    ///
+    /// # Errors
+    /// The source is unreadable or no component, imports something that this host lacks, or does
+    /// not match its signature.
+    pub fn fetch(
+        &self,
         source: &str,
         signature: Option<&Path>,
-    ) -> Result<Offer, Error> {
-        let (policies, now) = (Policies::read(&self.home)?, self.clock.now());
-        Offer::read(&policies, source, signature, Some(installed), now)
+    ) -> Result<PluginCandidate, EngineError> {
+        PluginCandidate::fetch(
+            &PluginPolicies::read(&self.home)?,
+            source,
+            signature,
+            None,
+            self.clock.now(),
+        )
     }
 
-    /// Has a component say what it is, in a sandbox that gives it nothing: the first of its code
-    /// that runs.
+    /// Fetches an installed component again, or another one to replace it.
     ///
     /// # Errors
-    /// A policy doesn't allow what it wants, it can't be compiled, or says what makes no sense.
-    pub async fn describe(&self, offer: &Offer) -> Result<Described, Error> {
-        Ok(match self.actor(offer).await? {
-            Actor::Command(command) => Described::Command(command.manifest().clone()),
-            Actor::Strategy(strategy) => Described::Strategy(strategy.manifest().clone()),
+    /// As [`PluginManager::fetch`].
+    pub fn fetch_update(
+        &self,
+        installed: &LockEntry,
+        source: &str,
+        signature: Option<&Path>,
+    ) -> Result<PluginCandidate, EngineError> {
+        let (policies, now) = (PluginPolicies::read(&self.home)?, self.clock.now());
+        PluginCandidate::fetch(&policies, source, signature, Some(installed), now)
+    }
+
+    /// Asks a component for its manifest, in a sandbox without capabilities. This is the first of
+    /// its code that runs.
+    ///
+    /// # Errors
+    /// A policy forbids its capabilities, it does not compile, or its manifest is invalid.
+    pub async fn read_manifest(
+        &self,
+        candidate: &PluginCandidate,
+    ) -> Result<PluginManifest, EngineError> {
+        Ok(match self.load_sandboxed(candidate).await? {
+            SandboxedComponent::Command(command) => {
+                PluginManifest::Command(command.manifest().clone())
+            }
+            SandboxedComponent::Strategy(strategy) => {
+                PluginManifest::Strategy(strategy.manifest().clone())
+            }
         })
     }
 
-    /// What compiles a component that isn't installed, where a policy lets any of its code run.
-    fn engine(&self, offer: &Offer) -> Result<Engine, Error> {
-        let capabilities = offer.capabilities();
-        let asked = Asked {
-            name: &offer.source,
-            own_name: &offer.source,
+    /// Creates the engine for a component that is not installed, if the policies let any of its
+    /// code run.
+    fn wasm_engine_for(&self, candidate: &PluginCandidate) -> Result<WasmEngine, EngineError> {
+        let capabilities = candidate.capabilities();
+        let request = PermissionRequest {
+            name: &candidate.source,
+            own_name: &candidate.source,
             capabilities: &capabilities,
             programs: &BTreeSet::new(),
             variables: &BTreeSet::new(),
             program_arguments: &BTreeSet::new(),
-            signature: offer.signature.as_ref(),
-            at: offer.at,
+            signature: candidate.signature.as_ref(),
+            installed_at: candidate.installed_at,
         };
-        let policies = Policies::read(&self.home)?;
-        policies.decide_outside(&asked).map_err(|denied| refused(&denied))?;
-        let options = EngineOptions {
+        let policies = PluginPolicies::read(&self.home)?;
+        policies.authorize_before_running(&request).map_err(|denied| denied_error(&denied))?;
+        let options = WasmEngineOptions {
             cache_dir: Some(self.cache.clone()),
             limits: self.limits,
             compiler: Some(self.compiler.clone()),
         };
-        Engine::new(options).map_err(Error::not_started)
+        WasmEngine::new(options).map_err(EngineError::not_started)
     }
 
-    /// Whether a new plugin may be called so.
+    /// Checks that a new plugin may have this name.
     ///
     /// # Errors
-    /// What has that name.
-    pub fn is_free(&self, name: &Name, kind: ComponentKind) -> Result<(), Error> {
-        let taken = |by: &str| Err(Error::usage(format!("{name} is the name of {by}")));
+    /// Says what already has the name.
+    pub fn check_name_is_free(
+        &self,
+        name: &PluginName,
+        kind: ComponentKind,
+    ) -> Result<(), EngineError> {
+        let taken = |by: &str| Err(EngineError::usage(format!("{name} is the name of {by}")));
         if is_reserved(name, kind) {
             return taken(&format!("a {kind} that comes with quorate"));
         }
         if kind == ComponentKind::Command {
-            let scripts = Scripts::new(&self.home, std::env::home_dir().as_deref());
+            let scripts = ScriptDirectories::new(&self.home, std::env::home_dir().as_deref());
             if let Some(script) = scripts.find(name) {
                 return taken(&format!("the script {}", script.path.display()));
             }
@@ -187,128 +223,131 @@ impl Plugins {
         }
     }
 
-    /// What `plugins.lock` would say of a component that is granted all that it wants. `called` is
-    /// its name here, where that isn't its own.
+    /// Builds the `plugins.lock` entry that grants a component all that it requests. `alias` is its
+    /// local name, if that differs from its own.
     ///
     /// # Errors
-    /// Its name or version can't be used, or a policy doesn't allow it on any cluster.
-    pub fn entry(
+    /// Its name or version is invalid, or a policy forbids it on every cluster.
+    pub fn build_lock_entry(
         &self,
-        offer: &Offer,
-        described: &Described,
-        called: Option<&str>,
-    ) -> Result<(Name, Entry), Error> {
-        let version = Version::parse(described.version()).map_err(|error| {
-            let what = format!("its version {} can't be used: {error}", described.version());
-            Error::unreadable(what).at(&offer.source)
+        candidate: &PluginCandidate,
+        manifest: &PluginManifest,
+        alias: Option<&str>,
+    ) -> Result<(PluginName, LockEntry), EngineError> {
+        let version = Version::parse(manifest.version()).map_err(|error| {
+            let what = format!("its version {} can't be used: {error}", manifest.version());
+            EngineError::unreadable(what).at(&candidate.source)
         })?;
-        let own_name = Name::try_from(described.name().to_owned()).map_err(Error::unreadable)?;
-        let name = match called {
-            Some(called) => Name::try_from(called.to_owned()).map_err(Error::usage)?,
+        let own_name =
+            PluginName::try_from(manifest.name().to_owned()).map_err(EngineError::unreadable)?;
+        let name = match alias {
+            Some(alias) => PluginName::try_from(alias.to_owned()).map_err(EngineError::usage)?,
             None => own_name.clone(),
         };
-        let entry = Entry {
-            kind: offer.kind,
+        let entry = LockEntry {
+            kind: candidate.kind,
             version,
             own_name: Some(own_name).filter(|own| *own != name),
-            source: offer.source.clone(),
-            sha256: offer.sha256.clone(),
-            capabilities: offer.capabilities(),
-            programs: described.programs().iter().cloned().collect(),
-            variables: described.variables(),
-            program_arguments: described.program_arguments(),
-            signer: offer.signer.as_ref().ok().cloned(),
-            by: operator(),
-            at: offer.at,
+            source: candidate.source.clone(),
+            sha256: candidate.sha256.clone(),
+            capabilities: candidate.capabilities(),
+            programs: manifest.programs().iter().cloned().collect(),
+            variables: manifest.variables(),
+            program_arguments: manifest.program_arguments(),
+            signer: candidate.signer.as_ref().ok().cloned(),
+            by: current_operator(),
+            at: candidate.installed_at,
         };
-        let asked = Asked {
+        let request = PermissionRequest {
             name: &name,
-            own_name: described.name(),
+            own_name: manifest.name(),
             capabilities: &entry.capabilities,
             programs: &entry.programs,
             variables: &entry.variables,
             program_arguments: &entry.program_arguments,
-            signature: offer.signature.as_ref(),
-            at: entry.at,
+            signature: candidate.signature.as_ref(),
+            installed_at: entry.at,
         };
-        Policies::read(&self.home)?.decide(&asked, None).map_err(|denied| refused(&denied))?;
+        PluginPolicies::read(&self.home)?
+            .authorize(&request, None)
+            .map_err(|denied| denied_error(&denied))?;
         Ok((name, entry))
     }
 
-    /// Installs a component that somebody agreed to.
+    /// Installs a component that the operator approved.
     ///
     /// # Errors
-    /// Its name is taken by another plugin, or it can't be written.
+    /// Another plugin has its name, or it cannot be written.
     pub fn add(
         &self,
-        (name, entry): (&Name, &Entry),
-        offer: &Offer,
-        described: &Described,
-    ) -> Result<(), Error> {
-        Ok(self.installed.add(self.new_one((name, entry), offer, described))?)
+        (name, entry): (&PluginName, &LockEntry),
+        candidate: &PluginCandidate,
+        manifest: &PluginManifest,
+    ) -> Result<(), EngineError> {
+        Ok(self.store.add(self.new_plugin((name, entry), candidate, manifest))?)
     }
 
-    /// Puts a component that somebody agreed to in the place of the old one.
+    /// Replaces an installed component by one that the operator approved.
     ///
     /// # Errors
-    /// `plugins.lock` says something else of that one by now, or something can't be written.
+    /// The old entry in `plugins.lock` has changed meanwhile, or a file cannot be written.
     pub fn replace(
         &self,
-        old: &Entry,
-        (name, entry): (&Name, &Entry),
-        offer: &Offer,
-        described: &Described,
-    ) -> Result<(), Error> {
-        Ok(self.installed.replace(old, self.new_one((name, entry), offer, described))?)
+        old: &LockEntry,
+        (name, entry): (&PluginName, &LockEntry),
+        candidate: &PluginCandidate,
+        manifest: &PluginManifest,
+    ) -> Result<(), EngineError> {
+        Ok(self.store.replace(old, self.new_plugin((name, entry), candidate, manifest))?)
     }
 
-    /// Puts a component into a registry, and says where it can be had: with its digest, so that it
-    /// stays the same.
+    /// Pushes a component to a registry. Returns its reference, pinned to the digest.
     ///
     /// # Errors
-    /// It is no component, `to` names no place for one, or the registry refuses it.
-    pub fn push(&self, file: &str, to: &str) -> Result<String, Error> {
-        let offer = self.look(file, None)?;
-        let place: Reference = to.parse()?;
+    /// The file is no component, `to` is no valid reference, or the registry refuses it.
+    pub fn push(&self, file: &str, to: &str) -> Result<String, EngineError> {
+        let candidate = self.fetch(file, None)?;
+        let reference: OciReference = to.parse()?;
         let created = timestamp(self.clock.now());
-        let digest = push(&offer.bytes, &place, &created, &Access::default())?;
-        Ok(place.pinned(&digest).to_string())
+        let digest = push(&candidate.bytes, &reference, &created, &RegistryAccess::default())?;
+        Ok(reference.pinned(&digest).to_string())
     }
 
-    /// Removes a plugin, and says what it was. Its jobs go on with components of their own.
+    /// Removes a plugin and returns its entry. Existing jobs continue with their pinned copies.
     ///
     /// # Errors
-    /// There is none of this name, or something can't be written.
-    pub fn remove(&self, name: &str) -> Result<Entry, Error> {
-        Ok(self.installed.remove(name)?)
+    /// No plugin has this name, or a file cannot be written.
+    pub fn remove(&self, name: &str) -> Result<LockEntry, EngineError> {
+        Ok(self.store.remove(name)?)
     }
 
-    /// Whether the component of an entry is on this machine.
-    pub fn is_here(&self, entry: &Entry) -> bool {
-        self.installed.has(&entry.sha256)
+    /// Returns `true` if the entry's component is on this machine.
+    pub fn has_component(&self, entry: &LockEntry) -> bool {
+        self.store.has_component(&entry.sha256)
     }
 
-    /// The signature of an installed component, whoever made it.
-    pub fn signature_of(&self, entry: &Entry) -> Option<Signature> {
-        self.installed.signature_of(&entry.sha256)
+    /// Returns the signature of an installed component, whoever made it.
+    pub fn signature_of(&self, entry: &LockEntry) -> Option<Signature> {
+        self.store.signature_of(&entry.sha256)
     }
 
-    fn new_one<'a>(
+    fn new_plugin<'a>(
         &self,
-        (name, entry): (&'a Name, &'a Entry),
-        offer: &'a Offer,
-        described: &'a Described,
-    ) -> New<'a> {
-        // That of nobody who is known takes no other's place.
-        let is_kept = offer.signer.is_err() && self.installed.signature_of(&offer.sha256).is_some();
-        let signature = offer.signature_text.as_deref().filter(|_| !is_kept);
-        New { name, entry, described, bytes: &offer.bytes, signature }
+        (name, entry): (&'a PluginName, &'a LockEntry),
+        candidate: &'a PluginCandidate,
+        manifest: &'a PluginManifest,
+    ) -> NewPlugin<'a> {
+        // An unknown signer's signature does not replace a stored one.
+        let keeps_stored_signature =
+            candidate.signer.is_err() && self.store.signature_of(&candidate.sha256).is_some();
+        let signature = candidate.signature_text.as_deref().filter(|_| !keeps_stored_signature);
+        NewPlugin { name, entry, manifest, bytes: &candidate.bytes, signature }
     }
 }
 
-/// What is kept of plugins, or decides on them, can't be used.
-impl From<PluginError> for Error {
+/// A failure of the plugin store or of a policy file.
+impl From<PluginError> for EngineError {
     fn from(error: PluginError) -> Self {
-        Self::not_started(&error.what).at(&error.at).hints(&error.hints).because(error)
+        Self::not_started(&error.message).at(&error.at).hints(&error.hints).with_source(error)
     }
 }

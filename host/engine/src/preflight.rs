@@ -1,14 +1,23 @@
-//! The look at the nodes before a job: what would break it refuses it, the rest is told.
+//! Step 2 of a job, after `prepare` and before `execute`: checks its nodes. An issue that would
+//! break the job refuses it; the others become warnings.
 mod downtime;
+pub(crate) mod lease;
 mod long_down;
+pub(crate) mod open_files;
 
-use crate::{Caller, Error, descriptors::ready_for, lease::shared_place, remembered::spec_of};
-use quorate_journal::{Created, NodeHost, Place};
-use quorate_ports::{Cluster, Logins, NodeKey};
+use crate::{
+    Caller, EngineError,
+    access::stored_spec::stored_spec,
+    preflight::{lease::shared_directory, open_files::prepare_connections},
+};
+use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
+use quorate_ports::{Cluster, LoginTransport, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
-use quorate_runner::{Looking, look};
-use quorate_schedule::{Impact, Look, Policy, ServiceIssueKind, Trouble, troubles};
-use quorate_views::trouble_line;
+use quorate_runner::{PreflightOptions, run_preflight};
+use quorate_schedule::{
+    Impact, Policy, PreflightIssue, PreflightReport, ServiceIssueKind, preflight_issues,
+};
+use quorate_views::issue_line;
 use std::{
     collections::BTreeSet,
     hash::{BuildHasher, Hasher, RandomState},
@@ -16,20 +25,20 @@ use std::{
     time::Duration,
 };
 
-/// A shell that is asked for a few facts has answered by then, or hangs.
-const BRIEF: Duration = Duration::from_secs(60);
+/// The time that a node's shell has to answer a probe; after that it counts as hanging.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The command that reboots the machines of its nodes.
-const REBOOT: &str = "reboot";
+const REBOOT_COMMAND: &str = "reboot";
 
-/// What identifies this machine since its last start, where it has such a thing.
-fn own_boot() -> Option<String> {
+/// Returns this machine's boot id, if it has one.
+fn local_boot_id() -> Option<String> {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(boot.trim().to_owned()).filter(|boot| !boot.is_empty())
 }
 
 /// The checks that depend on what is left of a job.
-pub(crate) struct Checks {
+pub(crate) struct PreflightChecks {
     /// A stage is left that takes nodes down, and so may stop and start them.
     pub(crate) restarts: bool,
     /// `--allow-long-down`.
@@ -40,35 +49,35 @@ pub(crate) struct Checks {
 
 /// Returns `true` if the job has a service command and `--impact` is below `down`. That flag
 /// changes the scheduling, but the command still starts nodes.
-pub(crate) fn hides_restarts(created: &Created) -> Result<bool, Error> {
-    let impact = spec_of(created)?.and_then(|spec| spec.impact);
+pub(crate) fn hides_restarts(created: &JobDefinition) -> Result<bool, EngineError> {
+    let impact = stored_spec(created)?.and_then(|spec| spec.impact);
     let service = created.command.arguments.get("service").and_then(|value| value.as_str());
     Ok(impact.is_some_and(|impact| impact != Impact::Down)
         && service.is_some_and(|service| service.contains("{verb}")))
 }
 
 /// Returns `true` if the job was started with `--allow-long-down`.
-pub(crate) fn allows_long_down(created: &Created) -> Result<bool, Error> {
-    Ok(spec_of(created)?.is_some_and(|spec| spec.order.allow_long_down))
+pub(crate) fn allows_long_down(created: &JobDefinition) -> Result<bool, EngineError> {
+    Ok(stored_spec(created)?.is_some_and(|spec| spec.order.allow_long_down))
 }
 
-/// Where the look happens.
+/// The cluster and the adapters that a preflight works with.
 #[derive(Clone)]
-pub(crate) struct Ground<'a> {
+pub(crate) struct PreflightContext<'a> {
     pub(crate) caller: &'a Caller,
-    pub(crate) transport: &'a Arc<dyn Logins>,
+    pub(crate) logins: &'a Arc<dyn LoginTransport>,
     pub(crate) cluster: &'a Arc<dyn Cluster>,
     pub(crate) topology: &'a Topology,
-    /// How each node is called and reached.
+    /// The key and the SSH destination of each node.
     pub(crate) hosts: &'a [NodeHost],
     /// `--lease-dir`.
     pub(crate) lease_dir: Option<String>,
-    /// The nodes that are down, where that was seen since the ring was read.
+    /// The nodes that are down, if that was observed after the topology was read.
     pub(crate) down: Option<BTreeSet<NodeId>>,
 }
 
-impl Ground<'_> {
-    /// What each node is called.
+impl PreflightContext<'_> {
+    /// Returns the key of each node.
     pub(crate) fn keys(&self) -> Vec<NodeKey> {
         self.hosts.iter().map(|host| host.key.clone()).collect()
     }
@@ -81,58 +90,58 @@ impl Ground<'_> {
         self.topology.ids().filter(down).collect()
     }
 
-    /// Looks at these nodes.
+    /// Probes the shells of these nodes.
     ///
     /// # Errors
-    /// This process may not hold so many connections.
-    pub(crate) async fn look(
+    /// This process may not open enough files for the connections.
+    pub(crate) async fn probe_nodes(
         &self,
         nodes: &BTreeSet<NodeId>,
         thorough: bool,
         service: Option<&str>,
-    ) -> Result<Look, Error> {
+    ) -> Result<PreflightReport, EngineError> {
         let hosts = nodes.iter().map(|id| self.hosts[id.index()].host.clone()).collect();
-        ready_for(self.caller, &**self.transport, hosts).await?;
+        prepare_connections(self.caller, &**self.logins, hosts).await?;
         let target = |id: &NodeId| (*id, self.hosts[id.index()].clone());
-        let looking = Looking {
+        let options = PreflightOptions {
             name: format!("{:016x}", RandomState::new().build_hasher().finish()),
             thorough,
             cluster: self.cluster.clone(),
-            place: shared_place(self.topology, self.lease_dir.as_deref()),
+            shared_dir: shared_directory(self.topology, self.lease_dir.as_deref()),
             service: service.map(str::to_owned),
-            timeout: BRIEF,
+            timeout: PROBE_TIMEOUT,
         };
         let targets = nodes.iter().map(target).collect();
-        let nodes = look(self.transport.clone(), targets, looking).await;
-        Ok(Look { nodes, down: self.down(), job: None, own_boot: None })
+        let nodes = run_preflight(self.logins.clone(), targets, options).await;
+        Ok(PreflightReport { nodes, down: self.down(), job: None, local_boot_id: None })
     }
 
     /// Checks the targets of a new job. Returns warnings.
     ///
     /// # Errors
     /// Some of them can't take the job: each is named, with the fix.
-    pub(crate) async fn before_job(
+    pub(crate) async fn check_new_job(
         &self,
-        created: &Created,
+        created: &JobDefinition,
         policy: &Policy,
         nodes: BTreeSet<NodeId>,
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, EngineError> {
         let restarts = policy.impact == Impact::Down;
         let allow_long_down = allows_long_down(created)?;
-        let checks = Checks { restarts, allow_long_down, never_skipped: BTreeSet::new() };
-        self.check(created, nodes, checks).await
+        let checks = PreflightChecks { restarts, allow_long_down, never_skipped: BTreeSet::new() };
+        self.check_nodes(created, nodes, checks).await
     }
 
     /// Checks the nodes that a job will still touch. Returns warnings.
     ///
     /// # Errors
     /// Some of them can't take the job: each is named, with the fix.
-    pub(crate) async fn check(
+    pub(crate) async fn check_nodes(
         &self,
-        created: &Created,
+        created: &JobDefinition,
         mut nodes: BTreeSet<NodeId>,
-        Checks { restarts, allow_long_down, never_skipped }: Checks,
-    ) -> Result<Vec<String>, Error> {
+        PreflightChecks { restarts, allow_long_down, never_skipped }: PreflightChecks,
+    ) -> Result<Vec<String>, EngineError> {
         if created.policy.ignore_down_nodes {
             let down = self.down();
             nodes.retain(|node| !down.contains(node));
@@ -140,12 +149,13 @@ impl Ground<'_> {
         let mut warnings = Vec::new();
         let service = created.command.arguments.get("service").and_then(|value| value.as_str());
         let mut service = service.filter(|_| restarts);
-        if let Some(name) = created.variables.iter().find(|name| Looking::affects_service(name))
+        if let Some(name) =
+            created.variables.iter().find(|name| PreflightOptions::affects_service(name))
             && service.take().is_some()
         {
             warnings.push(format!("--service is not checked, since --hosts-variables sets {name}"));
         }
-        warnings.extend(self.probe(created, &nodes, service).await?);
+        warnings.extend(self.check_shells(created, &nodes, service).await?);
         if restarts || hides_restarts(created)? {
             nodes.extend(never_skipped);
             warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);
@@ -154,69 +164,81 @@ impl Ground<'_> {
     }
 
     /// Probes the nodes' shells, if the job may hurt them.
-    async fn probe(
+    async fn check_shells(
         &self,
-        created: &Created,
+        created: &JobDefinition,
         nodes: &BTreeSet<NodeId>,
         service: Option<&str>,
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, EngineError> {
         let policy = &created.policy;
-        // What runs here needs nothing on the nodes but what looks at them.
-        if !policy.observes() || !policy.needs_lease() || created.place != Place::Node {
+        // A local command needs nothing on the nodes except what observes them.
+        if !policy.observes()
+            || !policy.needs_lease()
+            || created.execution_site != ExecutionSite::Node
+        {
             return Ok(Vec::new());
         }
         if nodes.len() > 1 {
-            self.caller.tell(&format!("looking at {} nodes", nodes.len()));
+            self.caller.report(&format!("looking at {} nodes", nodes.len()));
         }
-        let mut look = Look {
+        let mut report = PreflightReport {
             job: Some(created.job.0.clone()),
-            own_boot: if created.command.name == REBOOT { own_boot() } else { None },
-            ..self.look(nodes, false, service).await?
+            local_boot_id: if created.command.name == REBOOT_COMMAND {
+                local_boot_id()
+            } else {
+                None
+            },
+            ..self.probe_nodes(nodes, false, service).await?
         };
         // A half-installed node may lack its unit until the job has put it back. It is down, so
         // nothing is drained there.
-        for checked in look.nodes.iter_mut().filter(|checked| look.down.contains(&checked.node)) {
-            let issues = checked.probe.iter_mut().flat_map(|probe| &mut probe.service);
+        for checked in report.nodes.iter_mut().filter(|checked| report.down.contains(&checked.node))
+        {
+            let issues = checked.probe.iter_mut().flat_map(|probe| &mut probe.service_issues);
             for issue in issues.filter(|issue| issue.kind == ServiceIssueKind::Missing) {
                 issue.kind = ServiceIssueKind::Unchecked;
             }
         }
-        let found = troubles(&look);
+        let found = preflight_issues(&report);
         let keys = self.keys();
-        let (breaking, bearable): (Vec<Trouble>, Vec<Trouble>) =
-            found.into_iter().partition(|trouble| trouble.breaks);
-        if breaking.is_empty() {
-            let told =
-                |trouble: &Trouble| format!("{}; {}", trouble_line(trouble, &keys), trouble.cure);
-            return Ok(bearable.iter().map(told).collect());
+        let (blocking, minor): (Vec<PreflightIssue>, Vec<PreflightIssue>) =
+            found.into_iter().partition(|trouble| trouble.is_fatal);
+        if blocking.is_empty() {
+            let warning = |trouble: &PreflightIssue| {
+                format!("{}; {}", issue_line(trouble, &keys), trouble.hint)
+            };
+            return Ok(minor.iter().map(warning).collect());
         }
-        Err(refusal(&breaking, &keys, nodes.len()))
+        Err(preflight_error(&blocking, &keys, nodes.len()))
     }
 }
 
-fn refusal(breaking: &[Trouble], keys: &[NodeKey], all: usize) -> Error {
-    let nodes: BTreeSet<NodeId> =
-        breaking.iter().flat_map(|trouble| &trouble.nodes).copied().collect();
-    let what = match all {
+fn preflight_error(
+    blocking: &[PreflightIssue],
+    keys: &[NodeKey],
+    node_count: usize,
+) -> EngineError {
+    let nodes: BTreeSet<NodeId> = blocking.iter().flat_map(|issue| &issue.nodes).copied().collect();
+    let what = match node_count {
         1 => "the node can't take the job".to_owned(),
-        _ => format!("{} of {all} nodes can't take the job", nodes.len()),
+        _ => format!("{} of {node_count} nodes can't take the job", nodes.len()),
     };
-    let causes = breaking.iter().map(|trouble| trouble_line(trouble, keys));
-    let mut cures: Vec<&str> = Vec::new();
-    for trouble in breaking {
-        if !trouble.cure.is_empty() && !cures.contains(&trouble.cure.as_str()) {
-            cures.push(&trouble.cure);
+    let causes = blocking.iter().map(|issue| issue_line(issue, keys));
+    let mut hints: Vec<&str> = Vec::new();
+    for issue in blocking {
+        if !issue.hint.is_empty() && !hints.contains(&issue.hint.as_str()) {
+            hints.push(&issue.hint);
         }
     }
-    cures.push("quorate doctor looks at everything; a new job with --host leaves nodes out");
-    Error::not_started(what).causes(causes).hints(cures)
+    hints.push("quorate doctor looks at everything; a new job with --host leaves nodes out");
+    EngineError::not_started(what).causes(causes).hints(hints)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_fixtures::{Cluster, created};
-    use quorate_journal::Asked;
+    use quorate_fixtures::{ClusterFixture, created_record};
+    use quorate_journal::StoredSpec;
     use quorate_spec::{Spec, Targets};
 
     #[test]
@@ -228,9 +250,10 @@ mod tests {
             (Some(Impact::Load), None, false),
             (None, service, false),
         ] {
-            let mut job = created(Cluster::new("dc1 r1 3").topology(), Policy::default());
+            let mut job =
+                created_record(ClusterFixture::new("dc1 r1 3").topology(), Policy::default());
             let spec = Spec { impact, ..Spec::new("restart", Targets::default()) };
-            job.spec = Some(Asked::Known(Box::new(spec)));
+            job.spec = Some(StoredSpec::Known(Box::new(spec)));
             job.command.arguments.extend(service.map(|line| ("service".into(), line.into())));
             assert_eq!(hides_restarts(&job).unwrap(), expected, "{impact:?} {service:?}");
         }

@@ -1,6 +1,16 @@
-//! A client's work with an engine: the home directory, the journals, the components.
-use crate::{Caller, Client, Components, Error, Heritage, tellers::Tellers};
-use quorate_journal::{JobView, Stamped};
+//! [`Session`], the engine's entry point: a home directory with its journals and components, opened
+//! for one client.
+pub(crate) mod client;
+pub(crate) mod clock;
+pub(crate) mod handover;
+pub(crate) mod input_files;
+pub(crate) mod operator;
+pub(crate) mod secret_request;
+
+use crate::{
+    Caller, Client, ComponentLoader, EngineError, HandoverState, execute::notifiers::Notifiers,
+};
+use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{Clock, JobId, Store, StoreError};
 use quorate_store::{Home, SqliteStore, new_job_id};
 use std::{
@@ -8,84 +18,97 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long a journal that can't be written is tried again before its job runs.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The time for which a failed append is retried before a job runs.
+const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between two tries.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// The home directory and what lies in it, opened for a client. Clones share all but the client.
+/// A home directory, opened for a client. Clones share everything except the client.
 #[derive(Clone)]
 pub struct Session {
-    /// Where everything is kept.
+    /// The home directory.
     pub home: Home,
     /// The journals.
     pub store: Arc<SqliteStore>,
-    /// The time.
+    /// The clock.
     pub clock: Arc<dyn Clock>,
-    /// Commands and strategies.
-    pub components: Components,
-    /// Whom this works for.
+    /// The loader of commands and strategies.
+    pub components: ComponentLoader,
+    /// The client that this session works for.
     pub caller: Caller,
-    /// Those who tell of the jobs of this request.
-    pub(crate) tellers: Tellers,
-    /// When the newest job was made, so that no two have one id.
-    newest: Arc<Mutex<u64>>,
+    /// The notifiers of this request's jobs.
+    pub(crate) notifiers: Notifiers,
+    /// The time in the newest job id, so that no two jobs get the same id.
+    last_job_time: Arc<Mutex<u64>>,
 }
 
 impl Session {
-    /// Opens what lies in a home directory.
+    /// Opens a home directory.
     ///
     /// # Errors
-    /// The journals can't be opened.
-    pub fn open(home: Home, clock: Arc<dyn Clock>, client: Arc<dyn Client>) -> Result<Self, Error> {
+    /// The journals cannot be opened.
+    pub fn open(
+        home: Home,
+        clock: Arc<dyn Clock>,
+        client: Arc<dyn Client>,
+    ) -> Result<Self, EngineError> {
         let store = Arc::new(SqliteStore::open(&home)?);
-        let components = Components::new(&home);
-        let (caller, newest) = (Caller::new(client), Arc::default());
-        let tellers = Tellers::default();
-        Ok(Self { home, store, clock, components, caller, tellers, newest })
+        let components = ComponentLoader::new(&home);
+        let (caller, last_job_time) = (Caller::new(client), Arc::default());
+        let notifiers = Notifiers::default();
+        Ok(Self { home, store, clock, components, caller, notifiers, last_job_time })
     }
 
-    /// The same for another client.
-    pub fn of(&self, client: Arc<dyn Client>) -> Self {
+    /// Returns the same session for another client.
+    pub fn with_client(&self, client: Arc<dyn Client>) -> Self {
         Self { caller: Caller::new(client), ..self.clone() }
     }
 
-    /// For the client's next request.
-    pub(crate) fn anew(&self) -> Self {
-        Self { caller: self.caller.anew(), tellers: Tellers::default(), ..self.clone() }
+    /// Returns the session for the client's next request, without cached files, secrets or
+    /// notifiers.
+    pub(crate) fn for_next_request(&self) -> Self {
+        Self {
+            caller: self.caller.for_next_request(),
+            notifiers: Notifiers::default(),
+            ..self.clone()
+        }
     }
 
-    /// For a client that takes over what another process runs.
-    pub(crate) fn heir(&self, heritage: Heritage) -> Self {
-        Self { caller: self.caller.heir(heritage), ..self.clone() }
+    /// Returns the session for taking over jobs from another process.
+    pub(crate) fn with_handover(&self, handover: HandoverState) -> Self {
+        Self { caller: self.caller.with_handover(handover), ..self.clone() }
     }
 
-    /// Appends to a job that isn't driven yet. A database that another process holds is waited for,
-    /// but not for long.
-    pub(crate) async fn append(&self, job: &JobId, records: &[Stamped]) -> Result<(), StoreError> {
-        let began = Instant::now();
+    /// Appends records to a job that has no runner yet. Retries for a short time while another
+    /// process holds the database.
+    pub(crate) async fn append(
+        &self,
+        job: &JobId,
+        records: &[JournalEntry],
+    ) -> Result<(), StoreError> {
+        let started = Instant::now();
         loop {
             match self.store.append(job, records.to_vec()).await {
-                Err(StoreError::Unavailable { .. }) if began.elapsed() < PATIENCE => {
-                    tokio::time::sleep(PAUSE).await;
+                Err(StoreError::Unavailable { .. }) if started.elapsed() < APPEND_TIMEOUT => {
+                    tokio::time::sleep(RETRY_PAUSE).await;
                 }
                 written => return written,
             }
         }
     }
 
-    /// A job as its journal tells it.
+    /// Folds a job's journal into a view.
     ///
     /// # Errors
-    /// There is none, or it can't be read.
-    pub fn view(&self, job: &JobId) -> Result<JobView, Error> {
+    /// The job does not exist, or cannot be read.
+    pub fn view(&self, job: &JobId) -> Result<JobView, EngineError> {
         let records = self.store.read(job)?;
-        JobView::fold(&records).map_err(|error| Error::from(error).at(job))
+        JobView::fold(&records).map_err(|error| EngineError::from(error).at(job))
     }
 
-    /// An id that no job has yet; several jobs may begin in one millisecond.
-    pub(crate) fn unused_job_id(&self) -> Result<JobId, Error> {
-        let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+    /// Returns an id that no job has; several jobs may start in one millisecond.
+    pub(crate) fn unused_job_id(&self) -> Result<JobId, EngineError> {
+        let mut newest = self.last_job_time.lock().unwrap_or_else(PoisonError::into_inner);
         let known = self.store.jobs()?;
         let mut at = self.clock.now().max(*newest + 1);
         while known.contains(&new_job_id(at)) {

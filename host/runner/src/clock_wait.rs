@@ -1,58 +1,60 @@
-//! Waiting by the clock. A timer stands still while this machine sleeps, and the clock goes on.
+//! Waits that follow the job's clock. Timers stop while this machine is suspended, but the clock
+//! keeps running.
 use quorate_ports::Clock;
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
-/// How often the clock is looked at.
-const GLANCE: Duration = Duration::from_secs(1);
+/// How often the clock is read.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How far clock and timers may part by rounding.
+/// How far the clock and the timers may differ by rounding.
 const ROUNDING_MS: u64 = 1_000;
 
-/// Returns when the clock says so, or soon after the machine has woken if it slept then.
-pub(crate) async fn until(clock: &dyn Clock, at: u64) {
+/// Waits until the clock reaches `at`. If the machine is suspended at that time, returns soon after
+/// it resumes.
+pub(crate) async fn sleep_until_ms(clock: &dyn Clock, at: u64) {
     loop {
         match at.saturating_sub(clock.now()) {
             0 => return,
-            left => sleep(GLANCE.min(Duration::from_millis(left))).await,
+            left => sleep(POLL_INTERVAL.min(Duration::from_millis(left))).await,
         }
     }
 }
 
-/// Tells when this machine has slept.
-pub(crate) struct Naps {
+/// Detects that this machine was suspended, by comparing the clock with the timers.
+pub(crate) struct SuspendDetector {
     clock: Arc<dyn Clock>,
-    timers: Instant,
-    /// What the clock said when the timers began, and all that was slept since.
-    apart: u64,
+    started: Instant,
+    /// The clock's time at `started`, plus all suspensions reported since.
+    clock_offset_ms: u64,
 }
 
-impl Naps {
+impl SuspendDetector {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        Self { timers: Instant::now(), apart: clock.now(), clock }
+        Self { started: Instant::now(), clock_offset_ms: clock.now(), clock }
     }
 
-    fn ms(&self) -> u64 {
-        let awake = self.timers.elapsed().as_millis() as u64;
-        self.clock.now().saturating_sub(awake).saturating_sub(self.apart)
+    fn suspended_ms(&self) -> u64 {
+        let awake = self.started.elapsed().as_millis() as u64;
+        self.clock.now().saturating_sub(awake).saturating_sub(self.clock_offset_ms)
     }
 
-    /// How long it has slept since this was last told, if it has.
-    pub(crate) fn take(&mut self) -> Option<u64> {
-        let slept = self.ms();
+    /// Returns how long the machine was suspended since the last report, or `None` if it was not.
+    pub(crate) fn take_suspended_ms(&mut self) -> Option<u64> {
+        let slept = self.suspended_ms();
         (slept > ROUNDING_MS).then(|| {
-            self.apart += slept;
+            self.clock_offset_ms += slept;
             slept
         })
     }
 
-    /// Returns when the clock says so, if ever, and when the machine has slept.
-    pub(crate) async fn until(&self, at: Option<u64>) {
-        while self.ms() <= ROUNDING_MS {
+    /// Waits until the clock reaches `at`, if given, or until a suspension is detected.
+    pub(crate) async fn sleep_until_or_resume(&self, at: Option<u64>) {
+        while self.suspended_ms() <= ROUNDING_MS {
             let left = at.map(|at| Duration::from_millis(at.saturating_sub(self.clock.now())));
             match left {
                 Some(Duration::ZERO) => return,
-                left => sleep(left.unwrap_or(GLANCE).min(GLANCE)).await,
+                left => sleep(left.unwrap_or(POLL_INTERVAL).min(POLL_INTERVAL)).await,
             }
         }
     }

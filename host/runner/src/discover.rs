@@ -1,34 +1,36 @@
-//! Reading the ring from one node.
-use crate::whereabouts::Whereabouts;
+//! Discovery, the first step of a job: reads the cluster's topology from a seed, and cross-checks
+//! it with other nodes.
+use crate::locate::locator::NodeLocator;
 use quorate_ports::{
-    Cluster, ClusterError, ClusterFault, ClusterMap, CqlNode, GivenReplications, NodeHost,
+    Cluster, ClusterError, ClusterErrorKind, CqlNode, DiscoveredTopology, NodeHost,
+    ReplicationOverrides,
 };
 use quorate_ring::{NodeId, Topology};
 use std::{sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout};
 
-/// How long another node's tables are waited for.
-const COMPARING: Duration = Duration::from_secs(10);
+/// How long to wait for another node's system tables.
+const CROSS_CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The cluster and who described it.
+/// A cluster's topology, and the seed that it was read from.
 #[derive(Clone, Debug)]
-pub struct Discovered {
+pub struct Discovery {
     /// The cluster.
     pub topology: Topology,
     /// The seed that answered.
     pub seed: NodeHost,
-    /// Seeds that were tried before and why they didn't answer.
-    pub passed_over: Vec<String>,
-    /// What a person should know of how it was read.
+    /// The seeds that were tried before, each with its error.
+    pub skipped_seeds: Vec<String>,
+    /// Remarks for the operator on how the topology was read.
     pub notes: Vec<String>,
     /// The tokens are those of the seed's system tables: see [`cross_check`].
     pub from_tables: bool,
 }
 
-/// A cluster that can't be read. Nothing was touched.
+/// The reason why a cluster cannot be read. No node was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DiscoverError {
-    /// No seed answered; one line each, and the first one's cure.
+    /// No seed answered. Holds one error per seed; the hint is that of the first.
     #[error("no seed host answered: {}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     NoSeed(Vec<ClusterError>),
     /// A seed was reached and what it answered can't be used.
@@ -37,7 +39,7 @@ pub enum DiscoverError {
 }
 
 impl DiscoverError {
-    /// What to do about it; empty where the message says it all.
+    /// Returns the hint; empty if the message is enough.
     pub fn hint(&self) -> String {
         let error = match self {
             Self::NoSeed(errors) => errors.first(),
@@ -47,31 +49,33 @@ impl DiscoverError {
     }
 }
 
-/// Reads the cluster from the first seed that answers, versions before 4.0 with what was `given`. A
-/// seed that can't be reached, or where what asks it doesn't run, is passed over; one that answers
-/// what can't be understood ends the search, because another might be misread in the same way.
+/// Reads the cluster from the first seed that answers. `given` supplies replications for versions
+/// before 4.0.
+///
+/// A seed is skipped if it is unreachable or the program that queries it does not run. An answer
+/// that cannot be parsed ends the search, because another seed might be misread in the same way.
 ///
 /// # Errors
-/// What can't be read, and where.
+/// No seed answers, or an answer is unusable.
 pub async fn discover(
     cluster: &dyn Cluster,
     seeds: &[NodeHost],
-    given: &GivenReplications,
-) -> Result<Discovered, DiscoverError> {
+    given: &ReplicationOverrides,
+) -> Result<Discovery, DiscoverError> {
     let mut failures = Vec::new();
     for seed in seeds {
         match read_topology(cluster, seed, given).await {
-            Ok(ClusterMap { topology, notes, from_tables }) => {
-                let passed_over = failures.iter().map(ToString::to_string).collect();
-                return Ok(Discovered {
+            Ok(DiscoveredTopology { topology, notes, from_tables }) => {
+                let skipped_seeds = failures.iter().map(ToString::to_string).collect();
+                return Ok(Discovery {
                     topology,
                     seed: seed.clone(),
-                    passed_over,
+                    skipped_seeds,
                     notes,
                     from_tables,
                 });
             }
-            Err(error) if error.fault == ClusterFault::Unusable => {
+            Err(error) if error.kind == ClusterErrorKind::Unusable => {
                 return Err(DiscoverError::Unusable(error));
             }
             Err(error) => failures.push(error),
@@ -84,82 +88,84 @@ pub async fn discover(
 async fn read_topology(
     cluster: &dyn Cluster,
     seed: &NodeHost,
-    given: &GivenReplications,
-) -> Result<ClusterMap, ClusterError> {
+    given: &ReplicationOverrides,
+) -> Result<DiscoveredTopology, ClusterError> {
     let started = Instant::now();
-    let map = cluster.map(seed, given).await;
+    let map = cluster.read_topology(seed, given).await;
     let (seed, ms) = (&seed.host, started.elapsed().as_millis());
     match &map {
-        Ok(ClusterMap { topology, from_tables, .. }) => {
+        Ok(DiscoveredTopology { topology, from_tables, .. }) => {
             let (cluster, nodes) = (&topology.cluster, topology.nodes.len());
             tracing::info!(%seed, %cluster, nodes, cql = from_tables, ms, "topology read");
         }
-        Err(error) => tracing::warn!(%seed, fault = ?error.fault, ms, "topology read failed"),
+        Err(error) => tracing::warn!(%seed, fault = ?error.kind, ms, "topology read failed"),
     }
     map
 }
 
-/// Holds a map from one node's tables against the tables of two `others`. Where their tokens
-/// differ, or neither answers, nodetool reads the map: it shows the ring by which Cassandra routes.
+/// Compares a topology read from one node's system tables with the tables of two `others`. If their
+/// tokens differ, or neither answers, reads the topology again with nodetool, which shows the ring
+/// that Cassandra routes by.
 ///
 /// # Errors
-/// nodetool can't read the map.
+/// nodetool cannot read the topology.
 pub async fn cross_check(
     cluster: &dyn Cluster,
-    found: &mut Discovered,
+    discovery: &mut Discovery,
     others: &[CqlNode],
-    given: &GivenReplications,
+    given: &ReplicationOverrides,
 ) -> Result<(), ClusterError> {
-    let wanted = found.from_tables && found.topology.nodes.len() > 1;
+    let wanted = discovery.from_tables && discovery.topology.nodes.len() > 1;
     let Some(cql) = cluster.cql().filter(|_| wanted) else { return Ok(()) };
-    let topology = &found.topology;
-    let ask = |place: usize| async move {
-        let node = others.get(place)?;
-        let told = async { cql.connect(node).await?.differences(topology).await };
-        timeout(COMPARING, told).await.ok()?.ok()
+    let topology = &discovery.topology;
+    let ask = |index: usize| async move {
+        let node = others.get(index)?;
+        let differences = async { cql.connect(node).await?.differences(topology).await };
+        timeout(CROSS_CHECK_TIMEOUT, differences).await.ok()?.ok()
     };
     let (one, other) = tokio::join!(ask(0), ask(1));
-    let told: Vec<_> = one.into_iter().chain(other).collect();
-    found.notes.extend(told.iter().filter_map(|told| told.ghosts.clone()));
-    let why = match told.iter().find_map(|told| told.tokens.as_ref()) {
-        Some(differ) => format!("{differ}, as {} tells it", found.seed.host),
-        None if told.is_empty() => {
-            format!("no other node confirmed the tables of {}", found.seed.host)
+    let differences: Vec<_> = one.into_iter().chain(other).collect();
+    discovery.notes.extend(differences.iter().filter_map(|differences| differences.ghosts.clone()));
+    let why = match differences.iter().find_map(|differences| differences.tokens.as_ref()) {
+        Some(differ) => format!("{differ}, as {} tells it", discovery.seed.host),
+        None if differences.is_empty() => {
+            format!("no other node confirmed the tables of {}", discovery.seed.host)
         }
         None => return Ok(()),
     };
-    let map = cluster.map_by_nodetool(&found.seed, given).await?;
-    (found.topology, found.from_tables) = (map.topology, false);
-    found.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
-    found.notes.extend(map.notes);
+    let map = cluster.read_topology_by_nodetool(&discovery.seed, given).await?;
+    (discovery.topology, discovery.from_tables) = (map.topology, false);
+    discovery.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
+    discovery.notes.extend(map.notes);
     Ok(())
 }
 
-/// Reads the cluster anew from the first of these nodes that answers, whatever keeps the others.
+/// Reads the cluster again from the first of these nodes that answers. Any error leads to the next
+/// node.
 ///
 /// # Errors
-/// In words: what the last of them said.
-pub(crate) async fn read_anew(
+/// The text of the last node's error.
+pub(crate) async fn rediscover(
     cluster: &dyn Cluster,
-    whereabouts: &Arc<Whereabouts>,
+    locator: &Arc<NodeLocator>,
     nodes: &[NodeId],
-    given: &GivenReplications,
-) -> Result<Discovered, String> {
+    given: &ReplicationOverrides,
+) -> Result<Discovery, String> {
     let mut why = "no node is left to ask".to_owned();
     for node in nodes {
         let read = async {
-            let seed = whereabouts.reach(*node).await?;
-            let ClusterMap { topology, notes, from_tables } =
+            let seed = locator.locate(*node).await?;
+            let DiscoveredTopology { topology, notes, from_tables } =
                 read_topology(cluster, &seed, given).await?;
-            let mut found =
-                Discovered { topology, seed, passed_over: Vec::new(), notes, from_tables };
+            let mut discovery =
+                Discovery { topology, seed, skipped_seeds: Vec::new(), notes, from_tables };
             let others: Vec<CqlNode> =
-                nodes.iter().filter(|id| *id != node).map(|id| whereabouts.port_of(*id)).collect();
-            cross_check(cluster, &mut found, &others, given).await.map(|()| found)
+                nodes.iter().filter(|id| *id != node).map(|id| locator.cql_node(*id)).collect();
+            cross_check(cluster, &mut discovery, &others, given).await.map(|()| discovery)
         };
         match read.await {
-            Ok(found) => return Ok(found),
-            Err(error) => why = error.whole(),
+            Ok(discovery) => return Ok(discovery),
+            Err(error) => why = error.with_hint_text(),
         }
     }
     Err(why)

@@ -1,34 +1,41 @@
-//! The loop: one task owns the job, everything else reports to it.
-mod beside;
+//! The main loop of a job. One task, the `Driver`, owns the [`Job`] state machine: it feeds in
+//! events, journals the transitions and executes the effects. All other tasks send it messages.
+//!
+//! Each start effect begins a node's run in `node_runs`.
+mod background;
 mod instructions;
 mod lease;
+mod node_runs;
 mod other_jobs;
-mod runs;
+pub(crate) mod strategy;
 mod wall_clock;
 
 use crate::{
-    Live,
-    clock_wait::Naps,
-    host_calls::{Forgets, HandedOn, Note},
-    journal::Journal,
-    kept_outputs::Kept,
-    lookout::Lookout,
-    ranges::Ranges,
-    readings::Readings,
-    rounds::{Rounds, log_round},
-    stop::{Stop, left},
-    take_up::TakeUp,
-    uploads::Uploads,
-    whereabouts::Whereabouts,
+    RunnerEvent,
+    action_io::{run_outputs::RunOutputs, uploads::Uploads},
+    clock_wait::SuspendDetector,
+    host_calls::{CleanupTasks, DriverMessage, UnsettledActions, token_ranges::PrimaryRanges},
+    journal::RunnerJournal,
+    locate::locator::NodeLocator,
+    observe::{
+        claim_readings::ClaimReadings,
+        liveness_monitor::LivenessMonitor,
+        rounds::{RoundRunner, log_round},
+    },
+    recovery::RecoveryPlan,
+    stop::{StopRequest, wait_for_detach},
 };
-use quorate_journal::{ActionView, Created, JobView, Nonce, PastAction, Record, RunStart, Stamped};
+use quorate_journal::{
+    ActionView, JobDefinition, JobView, JournalEntry, Nonce, PastAction, Record, RunStart,
+};
 use quorate_ports::{
-    Clock, Cluster, CommandHost, Control, Outcome, Outputs, Store, StoreError, StrategyHost,
-    Transport,
+    Clock, Cluster, CommandHost, InstructionSource, Outcome, Outputs, Store, StoreError,
+    StrategyHost, Transport,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    Effect, End, Event, Instructed, Job, NodeRun, Phase, Reason, Round, Transition,
+    Effect, HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, NodePhase, NodeRun, Round,
+    Transition,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -43,28 +50,28 @@ use tokio::{
     task::{AbortHandle, JoinSet},
 };
 
-pub use lease::Leased;
-pub use other_jobs::Fences;
+pub use lease::LeaseConfig;
+pub use other_jobs::FenceConfig;
 
 /// How long the end of a job waits for the removal of outputs on nodes.
-const TIDY: Duration = Duration::from_secs(10);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Everything that a running job needs from the world.
+/// The ports and inputs that a running job needs.
 #[derive(Clone)]
-pub struct Deps {
+pub struct RunnerDeps {
     /// Reaches nodes.
     pub transport: Arc<dyn Transport>,
-    /// Keeps the journal.
+    /// Stores the journal.
     pub store: Arc<dyn Store>,
-    /// Where people leave instructions for the job.
-    pub control: Arc<dyn Control>,
+    /// The source of operators' instructions for the job.
+    pub control: Arc<dyn InstructionSource>,
     /// Who runs this process, as `USER@HOST`.
     pub operator: String,
-    /// Keeps outputs.
+    /// Stores outputs.
     pub outputs: Arc<dyn Outputs>,
     /// The command.
     pub command: Arc<dyn CommandHost>,
-    /// The strategy's component, where the job has one.
+    /// The strategy's component, if the job has one.
     pub strategy: Option<Arc<dyn StrategyHost>>,
     /// The time.
     pub clock: Arc<dyn Clock>,
@@ -75,27 +82,27 @@ pub struct Deps {
     pub variables: BTreeMap<NodeId, Vec<(String, String)>>,
     /// The operator's files that the command may put on nodes.
     pub uploads: Uploads,
-    /// How other jobs see this one; none: it takes no node down, or runs here.
-    pub leased: Option<Leased>,
+    /// The lease that the job needs; `None` if it takes no node down, or runs locally.
+    pub lease_config: Option<LeaseConfig>,
 }
 
-/// A round under way.
-struct UnderWay {
-    began: u64,
-    /// The nodes that it asks about themselves.
+/// A round in progress.
+struct ActiveRound {
+    started_at: u64,
+    /// The nodes that the round asks about themselves.
     subjects: BTreeSet<NodeId>,
-    made: oneshot::Receiver<Made>,
+    result: oneshot::Receiver<RoundResult>,
 }
 
-/// What became of a round.
-type Made = Result<Option<Round>, String>;
+/// The result of a round; `Ok(None)` if it was cut short.
+type RoundResult = Result<Option<Round>, String>;
 
-/// A node may begin to wait for its confirmation while a round is under way that doesn't ask it.
-/// That round is hurried to its end once it is this old, and no sooner: nodes that come back one
-/// after the other would else cut each other's rounds short.
-const UNASKED_MS: u64 = 10_000;
+/// A node may start to wait for its confirmation during a round that does not ask it. That round is
+/// hurried once it is this old, and no sooner: otherwise nodes that come back one after the other
+/// would cut each other's rounds short.
+const HURRY_AFTER_MS: u64 = 10_000;
 
-/// Why a job couldn't go on. What is journalled stays true.
+/// The reason why a job cannot continue. The journal stays valid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunnerError {
     /// The journal can't be written: nothing further may be done.
@@ -103,20 +110,20 @@ pub enum RunnerError {
     Store(#[from] StoreError),
 }
 
-/// Runs a job until it is over or a person stops it. `view` is folded from its records, of which
-/// there is at least its creation. `None`: it was left while nodes ran.
+/// Runs a job until it ends or the operator stops it. `view` is the fold of its records so far.
+/// Returns `None` if the runner detached while nodes were running.
 ///
 /// # Errors
-/// The journal can't be written.
+/// The journal cannot be written.
 pub async fn drive(
-    deps: Deps,
+    deps: RunnerDeps,
     view: JobView,
-    take_up: TakeUp,
-    live: mpsc::UnboundedSender<Live>,
-    stop: watch::Receiver<Stop>,
-) -> Result<Option<End>, RunnerError> {
-    let fences = deps.leased.as_ref().map(Fences::beside);
-    drive_with_fences(deps, fences, view, take_up, live, stop).await
+    recovery: RecoveryPlan,
+    events: mpsc::UnboundedSender<RunnerEvent>,
+    stop: watch::Receiver<StopRequest>,
+) -> Result<Option<JobEnd>, RunnerError> {
+    let fences = deps.lease_config.as_ref().map(FenceConfig::from_lease);
+    drive_with_fences(deps, fences, view, recovery, events, stop).await
 }
 
 /// Like [`drive`], for a job that may look for actions of other jobs without having a lease.
@@ -124,66 +131,79 @@ pub async fn drive(
 /// # Errors
 /// The journal can't be written.
 pub async fn drive_with_fences(
-    deps: Deps,
-    fences: Option<Fences>,
+    deps: RunnerDeps,
+    fences: Option<FenceConfig>,
     view: JobView,
-    take_up: TakeUp,
-    live: mpsc::UnboundedSender<Live>,
-    stop: watch::Receiver<Stop>,
-) -> Result<Option<End>, RunnerError> {
-    let JobView { created, roster, job, blobs, unsettled, diverged, mark, .. } = view;
-    let (notes, inbox) = mpsc::unbounded_channel();
+    recovery: RecoveryPlan,
+    events: mpsc::UnboundedSender<RunnerEvent>,
+    stop: watch::Receiver<StopRequest>,
+) -> Result<Option<JobEnd>, RunnerError> {
+    let JobView { definition, roster, job, blobs, unsettled, diverged, copy_nonce, .. } = view;
+    let (messages, inbox) = mpsc::unbounded_channel();
     let (store, clock) = (deps.store.clone(), deps.clock.clone());
-    let broken = {
-        let notes = notes.clone();
-        move |error| drop(notes.send(Note::Broken(error)))
+    let on_failure = {
+        let messages = messages.clone();
+        move |error| drop(messages.send(DriverMessage::JournalFailed(error)))
     };
-    let journal =
-        Journal::new(created.job.clone(), store, clock, live, stop.clone(), blobs, broken);
-    let whereabouts = Arc::new(Whereabouts::new(deps.cluster.clone(), journal.clone(), roster));
-    let lookout = Lookout::new(deps.cluster.clone(), whereabouts.clone(), deps.clock.clone());
-    let rounds = Arc::new(Rounds::new(
+    let journal = RunnerJournal::new(
+        definition.job.clone(),
+        store,
+        clock,
+        events,
+        stop.clone(),
+        blobs,
+        on_failure,
+    );
+    let locator = Arc::new(NodeLocator::new(deps.cluster.clone(), journal.clone(), roster));
+    let liveness_monitor =
+        LivenessMonitor::new(deps.cluster.clone(), locator.clone(), deps.clock.clone());
+    let rounds = Arc::new(RoundRunner::new(
         deps.cluster.clone(),
         job.topology().clone(),
-        whereabouts.clone(),
+        locator.clone(),
         deps.clock.clone(),
-        lookout.signs.clone(),
+        liveness_monitor.state.clone(),
     ));
-    let naps = Naps::new(deps.clock.clone());
+    let suspend_detector = SuspendDetector::new(deps.clock.clone());
     let driver = Driver {
         deps,
-        created,
-        mark,
-        ranges: Arc::new(Ranges::new(job.topology().clone())),
+        definition,
+        copy_nonce,
+        ranges: Arc::new(PrimaryRanges::new(job.topology().clone())),
         readings: None,
         job,
         journal,
-        whereabouts,
+        locator,
         rounds,
-        lookout,
-        notes,
+        liveness_monitor,
+        messages,
         inbox,
         round: None,
-        naps,
+        suspend_detector,
         runs: JoinSet::new(),
         handles: BTreeMap::new(),
-        ending: BTreeMap::new(),
-        waiters: BTreeMap::new(),
+        cancelled_runs: BTreeMap::new(),
+        health_waiters: BTreeMap::new(),
         suspects: watch::Sender::default(),
         must_ask: watch::Sender::default(),
         is_idle: watch::Sender::default(),
-        checks: other_jobs::Checks::new(fences),
-        slept: Arc::default(),
-        going_on: BTreeMap::new(),
-        begun: BTreeMap::new(),
-        handed_on: unsettled.into_iter().map(|(node, views)| (node, handed_on(views))).collect(),
-        shown: Vec::new(),
-        forgets: Forgets::default(),
+        other_job_checks: other_jobs::OtherJobChecks::new(fences),
+        suspend_count: Arc::default(),
+        grant_waiters: BTreeMap::new(),
+        pending_starts: BTreeMap::new(),
+        unsettled: unsettled
+            .into_iter()
+            .map(|(node, views)| (node, unsettled_actions(views)))
+            .collect(),
+        published_holds: Vec::new(),
+        cleanup_tasks: CleanupTasks::default(),
         stop: stop.clone(),
     };
-    match driver.run(take_up, &diverged).await {
-        // Left while nothing could be written down.
-        Err(RunnerError::Store(StoreError::Unavailable { .. })) if *stop.borrow() == Stop::Now => {
+    match driver.run(recovery, &diverged).await {
+        // The runner was told to detach while the journal was unavailable.
+        Err(RunnerError::Store(StoreError::Unavailable { .. }))
+            if *stop.borrow() == StopRequest::Detach =>
+        {
             Ok(None)
         }
         end => end,
@@ -191,188 +211,197 @@ pub async fn drive_with_fences(
 }
 
 struct Driver {
-    deps: Deps,
-    created: Created,
-    /// That of the job's copy.
-    mark: Option<Nonce>,
+    deps: RunnerDeps,
+    definition: JobDefinition,
+    /// Identifies this copy of an exported job. Part of every action digest.
+    copy_nonce: Option<Nonce>,
     job: Job,
-    ranges: Arc<Ranges>,
-    /// Once a run of a stage with claims has begun.
-    readings: Option<Arc<Readings>>,
-    journal: Journal,
-    whereabouts: Arc<Whereabouts>,
-    rounds: Arc<Rounds>,
-    lookout: Lookout,
-    notes: mpsc::UnboundedSender<Note>,
-    inbox: mpsc::UnboundedReceiver<Note>,
-    /// At most one.
-    round: Option<UnderWay>,
-    naps: Naps,
+    ranges: Arc<PrimaryRanges>,
+    /// Set once a run of a stage with claims has started.
+    readings: Option<Arc<ClaimReadings>>,
+    journal: RunnerJournal,
+    locator: Arc<NodeLocator>,
+    rounds: Arc<RoundRunner>,
+    liveness_monitor: LivenessMonitor,
+    messages: mpsc::UnboundedSender<DriverMessage>,
+    inbox: mpsc::UnboundedReceiver<DriverMessage>,
+    /// The round in progress, if any.
+    round: Option<ActiveRound>,
+    suspend_detector: SuspendDetector,
     runs: JoinSet<()>,
-    handles: BTreeMap<NodeId, (AbortHandle, Arc<Kept>)>,
-    /// Runs whose nodes' time is over, at their last word.
-    ending: BTreeMap<NodeId, AbortHandle>,
-    waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
-    /// Who is under suspicion; runs hear only of new suspects.
+    handles: BTreeMap<NodeId, (AbortHandle, Arc<RunOutputs>)>,
+    /// Runs whose time limit has passed, and that may still journal the end of their action.
+    cancelled_runs: BTreeMap<NodeId, AbortHandle>,
+    health_waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
+    /// The suspected nodes. Runs are woken only for new suspects.
     suspects: watch::Sender<Vec<NodeId>>,
-    /// [`Job::must_ask`], for the runs.
+    /// [`Job::needs_readmission`], for the runs.
     must_ask: watch::Sender<BTreeSet<NodeId>>,
     /// [`Job::is_idle`], for the task that holds the lease.
     is_idle: watch::Sender<bool>,
-    checks: other_jobs::Checks,
-    /// How often this machine has slept since the job was taken up.
-    slept: Arc<AtomicU32>,
-    /// Runs that wait for a claim, or were interrupted and wait until they may go on.
-    going_on: BTreeMap<NodeId, oneshot::Sender<()>>,
-    /// What the runs begin with that are about to be started.
-    begun: BTreeMap<NodeId, RunStart>,
-    /// What one run on a node leaves to the next.
-    handed_on: BTreeMap<NodeId, Arc<HandedOn>>,
-    shown: Vec<(NodeId, Reason)>,
-    forgets: Forgets,
-    stop: watch::Receiver<Stop>,
+    other_job_checks: other_jobs::OtherJobChecks,
+    /// How often this machine was suspended since the runner started.
+    suspend_count: Arc<AtomicU32>,
+    /// Runs that wait for a claim, or for readmission after an interruption.
+    grant_waiters: BTreeMap<NodeId, oneshot::Sender<()>>,
+    /// The journalled start values of runs that are about to start.
+    pending_starts: BTreeMap<NodeId, RunStart>,
+    /// Per node, the actions that one run leaves to the next.
+    unsettled: BTreeMap<NodeId, Arc<UnsettledActions>>,
+    published_holds: Vec<(NodeId, HoldReason)>,
+    cleanup_tasks: CleanupTasks,
+    stop: watch::Receiver<StopRequest>,
 }
 
 /// What woke the loop.
-enum Woken {
-    Note(Note),
+enum Wakeup {
+    Message(DriverMessage),
     Round(Result<Round, String>),
-    Stop(Stop),
-    Time,
+    Stop(StopRequest),
+    Tick,
 }
 
 impl Driver {
     async fn run(
         mut self,
-        take_up: TakeUp,
+        recovery: RecoveryPlan,
         diverged: &BTreeSet<NodeId>,
-    ) -> Result<Option<End>, RunnerError> {
-        let TakeUp { stop_after, same_run, again, cut_off } = take_up;
+    ) -> Result<Option<JobEnd>, RunnerError> {
+        let RecoveryPlan { stop_after, same_run, retry_nodes: retry, interrupted } = recovery;
         self.read_wall_clock();
-        if self.deps.leased.is_some() {
-            self.job.needs_lease();
+        if self.deps.lease_config.is_some() {
+            self.job.require_lease();
         }
-        self.job.handle(Event::TakeUp { stop_after, same_run, again }, self.now());
-        let lease = self.take_lease();
+        self.job.handle(JobEvent::RunnerStarted { stop_after, same_run, retry }, self.now());
+        let lease = self.start_lease_task();
         let lost = |(id, run): &(&NodeId, &NodeRun)| match run.phase {
-            Phase::Failed => self.may_still_run(**id) || diverged.contains(id),
-            Phase::Waiting => self.may_still_run(**id),
-            Phase::Running | Phase::Confirming | Phase::Done | Phase::Skipped => false,
+            NodePhase::Failed => self.may_still_run(**id) || diverged.contains(id),
+            NodePhase::Waiting => self.may_still_run(**id),
+            NodePhase::Running | NodePhase::Confirming | NodePhase::Done | NodePhase::Skipped => {
+                false
+            }
         };
         let lost: Vec<NodeId> = self.job.nodes().iter().filter(lost).map(|(id, _)| *id).collect();
-        lost.into_iter().for_each(|node| self.stays_out(node));
-        let killed = self.job.cancelled().is_some_and(Instructed::kills);
-        for (node, history) in cut_off {
+        lost.into_iter().for_each(|node| self.keep_out(node));
+        let killed = self.job.cancelled().is_some_and(IssuedInstruction::kills);
+        for (node, history) in interrupted {
             if !killed {
-                self.repeat(node, history);
+                self.replay_run(node, history);
             }
         }
-        self.listen();
+        self.listen_for_instructions();
         loop {
-            if let Some(end) = self.carry_out().await? {
-                // Runs that wait for a claim are repeated up to there by `continue`.
-                for node in self.job.in_phase(Phase::Running).collect::<Vec<_>>() {
-                    self.abandon(node);
+            if let Some(end) = self.execute_effects().await? {
+                // Runs that wait for a claim are replayed up to that point by `continue`.
+                for node in self.job.in_phase(NodePhase::Running).collect::<Vec<_>>() {
+                    self.abort_run(node);
                 }
-                self.last_words().await;
+                self.join_runs().await;
                 self.journal.flush().await;
-                self.give_lease_back(lease).await;
-                self.tidy_up().await;
+                self.release_lease(lease).await;
+                self.wait_for_cleanup().await;
                 return Ok(Some(end));
             }
-            let woken = self.woken().await;
+            let wakeup = self.next_wakeup().await;
             self.read_wall_clock();
-            if let Some(slept) = self.naps.take() {
-                // What was asked before may be answered now, and would look new.
+            if let Some(suspended_ms) = self.suspend_detector.take_suspended_ms() {
+                // Answers to queries from before the suspension would look fresh.
                 self.round = None;
-                self.slept.fetch_add(1, Ordering::Relaxed);
-                self.job.handle(Event::Slept(slept), self.now());
-                if matches!(woken, Woken::Round(_)) {
+                self.suspend_count.fetch_add(1, Ordering::Relaxed);
+                self.job.handle(JobEvent::Slept(suspended_ms), self.now());
+                if matches!(wakeup, Wakeup::Round(_)) {
                     continue;
                 }
             }
-            // No start is decided while a sign waits to be heard.
-            self.job.hear(&self.lookout.signs.borrow_and_update());
-            let event = match woken {
-                Woken::Note(Note::Event(event)) => {
-                    if let Event::PutBack(node) | Event::Fenced(node, _) = event {
-                        self.abandon(node);
+            // Apply all pending liveness signals before any start is decided.
+            self.job.update_liveness(&self.liveness_monitor.state.borrow_and_update());
+            let event = match wakeup {
+                Wakeup::Message(DriverMessage::Event(event)) => {
+                    if let JobEvent::Requeued(node) | JobEvent::Fenced(node, _) = event {
+                        self.abort_run(node);
                     }
-                    self.follow_lease(&event);
+                    self.track_lease_state(&event);
                     event
                 }
-                Woken::Note(Note::OtherActions(check, nodes)) => self.other_actions(check, nodes),
-                // A person had the node run again before its last attempt was over.
-                Woken::Note(Note::Ended { node, attempt, .. })
+                Wakeup::Message(DriverMessage::OtherActions(check, nodes)) => {
+                    self.other_actions_event(check, nodes)
+                }
+                // The operator retried the node before its previous attempt had ended.
+                Wakeup::Message(DriverMessage::RunEnded { node, attempt, .. })
                     if self.job.nodes().get(&node).is_none_or(|run| run.attempt != attempt) =>
                 {
-                    Event::Tick
+                    JobEvent::Tick
                 }
-                Woken::Note(Note::Ended { node, outcome, unknown, .. }) => {
-                    // First: the end may be the job's.
+                Wakeup::Message(DriverMessage::RunEnded { node, outcome, unknown, .. }) => {
+                    // Report the loss first, because the node's end may end the job.
                     if unknown {
-                        self.job.handle(Event::Lost(node), self.now());
+                        self.job.handle(JobEvent::Lost(node), self.now());
                     }
-                    Event::Ended(node, outcome)
+                    JobEvent::Ended(node, outcome)
                 }
-                Woken::Note(Note::GoOn(node, waiter)) => {
+                Wakeup::Message(DriverMessage::Readmit(node, waiter)) => {
                     if self.handles.contains_key(&node) {
-                        self.going_on.insert(node, waiter);
+                        self.grant_waiters.insert(node, waiter);
                     }
-                    Event::AsksToGoOn(node)
+                    JobEvent::ReadmitRequested(node)
                 }
-                Woken::Note(Note::Claims(node, replicas, waiter))
+                Wakeup::Message(DriverMessage::ClaimReplicas(node, replicas, waiter))
                     if self.handles.contains_key(&node) =>
                 {
-                    self.going_on.insert(node, waiter);
-                    Event::Claims(node, replicas)
+                    self.grant_waiters.insert(node, waiter);
+                    JobEvent::ClaimRequested(node, replicas)
                 }
-                Woken::Note(Note::Claims(..)) => Event::Tick,
-                Woken::Note(Note::Tunables(asker)) => {
-                    let _ = asker.send(self.job.tuned().clone());
-                    Event::Tick
+                Wakeup::Message(DriverMessage::ClaimReplicas(..)) => JobEvent::Tick,
+                Wakeup::Message(DriverMessage::QueryTunables(reply)) => {
+                    let _ = reply.send(self.job.tunables().clone());
+                    JobEvent::Tick
                 }
-                Woken::Note(Note::CutShort(node, code, message)) => {
-                    self.abandon(node);
-                    // What its command did is known as far as that. It isn't known what is missing.
-                    self.job.handle(Event::Lost(node), self.now());
-                    Event::Ended(node, Outcome::Failed { code: code.into(), message })
+                Wakeup::Message(DriverMessage::AbortRun(node, code, message)) => {
+                    self.abort_run(node);
+                    // The command's effects are known only up to this point.
+                    self.job.handle(JobEvent::Lost(node), self.now());
+                    JobEvent::Ended(node, Outcome::Failed { code: code.into(), message })
                 }
-                Woken::Note(Note::Healthy(node, waiter)) => {
-                    // A run whose time is over is told so at once: its waiter is dropped.
+                Wakeup::Message(DriverMessage::WaitHealthy(node, waiter)) => {
+                    // For a run that has timed out, the waiter is dropped, which fails the wait at
+                    // once.
                     if self.handles.contains_key(&node) {
-                        self.waiters.insert(node, waiter);
+                        self.health_waiters.insert(node, waiter);
                     }
-                    Event::WaitHealthy(node)
+                    JobEvent::WaitHealthy(node)
                 }
-                Woken::Note(Note::WhichGate(node, asker)) => {
+                Wakeup::Message(DriverMessage::QueryFailedGate(node, reply)) => {
                     // The run may have ended meanwhile.
                     let _ =
-                        asker.send(self.job.nodes().get(&node).and_then(|run| run.gate.clone()));
-                    Event::Tick
+                        reply.send(self.job.nodes().get(&node).and_then(|run| run.gate.clone()));
+                    JobEvent::Tick
                 }
-                Woken::Note(Note::Broken(error)) => return Err(error.into()),
-                Woken::Round(Ok(round)) => Event::Observed(round),
-                Woken::Round(Err(why)) => Event::RoundFailed(why),
-                Woken::Stop(Stop::Starting) if !self.is_told_to_stop() => self.stop_by_signal(),
-                Woken::Stop(Stop::No | Stop::Starting) | Woken::Time => Event::Tick,
-                Woken::Stop(Stop::Now) => return Ok(None),
+                Wakeup::Message(DriverMessage::JournalFailed(error)) => return Err(error.into()),
+                Wakeup::Round(Ok(round)) => JobEvent::RoundObserved(round),
+                Wakeup::Round(Err(why)) => JobEvent::RoundFailed(why),
+                Wakeup::Stop(StopRequest::StopStarting) if !self.is_stop_requested() => {
+                    self.signal_stop_event()
+                }
+                Wakeup::Stop(StopRequest::Continue | StopRequest::StopStarting) | Wakeup::Tick => {
+                    JobEvent::Tick
+                }
+                Wakeup::Stop(StopRequest::Detach) => return Ok(None),
             };
-            let waits_again = self.waits_again(&event).await;
+            let requeued = self.prepare_requeue(&event).await;
             self.job.handle(event, self.now());
-            if let Some(node) = waits_again.filter(|node| self.may_still_run(*node)) {
-                self.stays_out(node);
+            if let Some(node) = requeued.filter(|node| self.may_still_run(*node)) {
+                self.keep_out(node);
             }
         }
     }
 
-    /// Runs that were cancelled write down how their actions ended. Whoever leaves doesn't wait for
-    /// it: where outputs can't be kept here, that may take long.
-    async fn last_words(&mut self) {
+    /// Waits until cancelled runs have journalled how their actions ended. Returns early on a
+    /// detach, because this may take long if outputs cannot be stored.
+    async fn join_runs(&mut self) {
         let runs = &mut self.runs;
         tokio::select! {
             () = async { while runs.join_next().await.is_some() {} } => {}
-            () = left(self.stop.clone()) => {}
+            () = wait_for_detach(self.stop.clone()) => {}
         }
     }
 
@@ -380,95 +409,98 @@ impl Driver {
         self.deps.clock.now()
     }
 
-    /// Waits for the removals on nodes, but not for long: what stays behind does no harm.
-    async fn tidy_up(&self) {
-        let mut forgets =
-            std::mem::take(&mut *self.forgets.lock().unwrap_or_else(PoisonError::into_inner));
-        let all = async { while forgets.join_next().await.is_some() {} };
-        let _ = tokio::time::timeout(TIDY, all).await;
+    /// Waits briefly for the removals on nodes. Files that stay behind do no harm.
+    async fn wait_for_cleanup(&self) {
+        let mut tasks =
+            std::mem::take(&mut *self.cleanup_tasks.lock().unwrap_or_else(PoisonError::into_inner));
+        let all = async { while tasks.join_next().await.is_some() {} };
+        let _ = tokio::time::timeout(CLEANUP_TIMEOUT, all).await;
     }
 
-    /// Waits for whatever comes first. A round that is due is begun on the way.
-    async fn woken(&mut self) -> Woken {
+    /// Starts a round if one is due, then waits for the next thing to handle.
+    async fn next_wakeup(&mut self) -> Wakeup {
         let mut deadline = self.next_deadline();
-        let mut begun = None;
+        let mut new_round = None;
         if self.round.is_none()
-            && let Some(at) = self.job.next_round(self.now())
+            && let Some(at) = self.job.next_round_at(self.now())
         {
             if at <= self.now() {
-                let (done, made) = oneshot::channel();
-                let (began, request) = (self.now(), self.job.round(self.now()));
+                let (done, result) = oneshot::channel();
+                let (started_at, request) = (self.now(), self.job.begin_round(self.now()));
                 let subjects = request.subjects.iter().copied().collect();
-                self.round = Some(UnderWay { began, subjects, made });
-                begun = Some((done, self.rounds.clone().make(request)));
+                self.round = Some(ActiveRound { started_at, subjects, result });
+                new_round = Some((done, self.rounds.clone().run_round(request)));
             } else {
                 deadline = Some(earlier(deadline, at));
             }
         }
-        let starts = |reason: &Reason| matches!(reason, Reason::NoFreshRound);
+        let starts = |reason: &HoldReason| matches!(reason, HoldReason::NoFreshRound);
         let mut hurry = self.job.holds().values().any(starts);
-        if let Some(UnderWay { began, subjects, .. }) = &self.round
+        if let Some(ActiveRound { started_at, subjects, .. }) = &self.round
             && self.job.watched().any(|node| !subjects.contains(&node))
         {
-            match began + UNASKED_MS {
+            match started_at + HURRY_AFTER_MS {
                 at if at <= self.now() => hurry = true,
                 at => deadline = Some(earlier(deadline, at)),
             }
         }
         self.rounds.hurry.send_replace(hurry);
-        if let Some((mut done, made)) = begun {
+        if let Some((mut done, result)) = new_round {
             tokio::spawn(async move {
                 tokio::select! {
-                    made = made => drop(done.send(made)),
-                    // Nobody wants it any more: what it asks is given up, too.
+                    result = result => drop(done.send(result)),
+                    // The result is no longer wanted, so the round's queries are dropped too.
                     () = done.closed() => {}
                 }
             });
         }
         tokio::select! {
-            Some(note) = self.inbox.recv() => Woken::Note(note),
-            round = wait_for(&mut self.round) => {
+            Some(message) = self.inbox.recv() => Wakeup::Message(message),
+            round = round_result(&mut self.round) => {
                 self.round = None;
                 log_round(&round);
-                // One that was cut short says nothing; the next one begins.
-                round.transpose().map_or(Woken::Time, Woken::Round)
+                // A round that was cut short has no result; the next one starts.
+                round.transpose().map_or(Wakeup::Tick, Wakeup::Round)
             }
             Some(joined) = self.runs.join_next() => match joined {
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-                _ => Woken::Time,
+                _ => Wakeup::Tick,
             },
-            Ok(()) = self.stop.changed() => Woken::Stop(*self.stop.borrow_and_update()),
-            Ok(()) = self.lookout.signs.changed() => Woken::Time,
-            () = self.naps.until(deadline) => Woken::Time,
+            Ok(()) = self.stop.changed() => Wakeup::Stop(*self.stop.borrow_and_update()),
+            Ok(()) = self.liveness_monitor.state.changed() => Wakeup::Tick,
+            () = self.suspend_detector.sleep_until_or_resume(deadline) => Wakeup::Tick,
         }
     }
 
-    /// Carries out what the job asks for, in order; what is to be recorded is on disk before what
-    /// follows it happens.
-    async fn carry_out(&mut self) -> Result<Option<End>, RunnerError> {
+    /// Executes the job's effects in order. Each record is on disk before any effect that follows
+    /// it. Returns the job's end once it is reached.
+    async fn execute_effects(&mut self) -> Result<Option<JobEnd>, RunnerError> {
         let mut records = Vec::new();
-        let mut over = None;
-        let decided = self.now();
-        // Before anything is waited for: runs and the lease go on beside this loop.
-        self.must_ask.send_replace(self.job.must_ask().clone());
+        let mut job_end = None;
+        let decided_at = self.now();
+        // Publish before any await: runs and the lease task work concurrently with this loop.
+        self.must_ask.send_replace(self.job.needs_readmission().clone());
         self.publish_idleness();
         self.check_other_jobs();
-        // Before any start: a node that goes is no reporter any more.
+        // This precedes any start, so that a node about to go down stops being a reporter.
         if self.deps.cluster.cql().is_some()
-            && let Some(request) = self.job.lookout()
+            && let Some(request) = self.job.monitor_request()
         {
-            self.lookout.follow(&request);
+            self.liveness_monitor.reconfigure(&request);
         }
         while let Some(effect) = self.job.poll() {
             if let Effect::Record(transition) = effect {
                 let at = self.now();
-                if matches!(transition, Transition::Mapped(_) | Transition::Remapped(_)) {
-                    self.remap();
+                if matches!(
+                    transition,
+                    Transition::TopologyRead(_) | Transition::TopologyChanged(_)
+                ) {
+                    self.apply_new_topology();
                 }
                 if let Transition::Confirmed { node } = transition {
-                    self.leave(node);
+                    self.remove_fence(node);
                 }
-                if let Transition::StageBegun { nodes } = &transition {
+                if let Transition::StageStarted { nodes } = &transition {
                     self.begin_stage(nodes).await;
                 }
                 if let Transition::Suspected { nodes } = &transition {
@@ -477,89 +509,90 @@ impl Driver {
                         nodes.keys().any(|node| !before.contains(node))
                     });
                 }
-                let run = self.begins(&transition, at);
-                records.push(Stamped { at, record: Record::Step(transition) });
-                records.extend(run.map(|record| Stamped { at, record }));
+                let run = self.run_record(&transition, at);
+                records.push(JournalEntry { at, record: Record::Step(transition) });
+                records.extend(run.map(|record| JournalEntry { at, record }));
                 continue;
             }
             self.flush(&mut records).await?;
             match effect {
                 Effect::Record(_) => {}
-                Effect::Start { node, .. } if self.too_late(decided) => {
+                Effect::Start { node, .. } if self.is_decision_stale(decided_at) => {
                     // The loop itself holds the other end.
-                    let _ = self.notes.send(Note::Event(Event::PutBack(node)));
+                    let _ = self.messages.send(DriverMessage::Event(JobEvent::Requeued(node)));
                 }
-                Effect::Start { node, attempt } => self.start(node, attempt),
+                Effect::Start { node, attempt } => self.start_run(node, attempt),
                 Effect::Healthy(node) => {
-                    if let Some(waiter) = self.waiters.remove(&node) {
+                    if let Some(waiter) = self.health_waiters.remove(&node) {
                         // The run may have given up waiting.
                         let _ = waiter.send(());
                     }
                 }
-                Effect::GoOn(node) | Effect::Granted(node) => {
-                    if let Some(waiter) = self.going_on.remove(&node) {
+                Effect::Readmit(node) | Effect::GrantClaim(node) => {
+                    if let Some(waiter) = self.grant_waiters.remove(&node) {
                         // The run may have ended meanwhile.
                         let _ = waiter.send(());
                     }
                 }
-                Effect::Cancel(node) => self.cancel(node),
-                Effect::Kill(node) => self.kill(node),
+                Effect::Cancel(node) => self.cancel_run(node),
+                Effect::Kill(node) => self.kill_run(node),
                 Effect::GiveUp(node) => {
-                    self.abandon(node);
+                    self.abort_run(node);
                 }
-                Effect::ReadMap(nodes) => self.read_map(&nodes),
-                Effect::Propose => self.propose(),
-                Effect::Over(end) => over = Some(end),
+                Effect::ReadTopology(nodes) => self.read_topology(&nodes),
+                Effect::Propose => self.request_proposal(),
+                Effect::Finished(end) => job_end = Some(end),
             }
         }
         self.flush(&mut records).await?;
-        self.show_holds();
-        Ok(over)
+        self.publish_holds();
+        Ok(job_end)
     }
 
-    /// Nothing of the stage before may reach into the one that begins on these nodes.
+    /// Resets all state of the previous stage before a new one starts on these nodes.
     async fn begin_stage(&mut self, nodes: &BTreeSet<NodeId>) {
         (self.round, self.readings) = (None, None);
         for node in nodes {
-            self.silence(*node).await;
+            self.finish_previous_run(*node).await;
         }
-        // A fence that is being taken down would take the new one along.
-        if self.job.policy().observes() && self.deps.leased.is_some() {
-            self.tidy_up().await;
+        // A pending removal of an old fence would remove the new one too.
+        if self.job.policy().observes() && self.deps.lease_config.is_some() {
+            self.wait_for_cleanup().await;
         }
     }
 
-    /// Whether writing a start down took so long that the round which allowed it is old by now.
-    fn too_late(&self, decided: u64) -> bool {
-        let most = runs::most_age(self.job.policy());
-        most.is_some_and(|most| self.now().saturating_sub(decided) > most)
+    /// Returns `true` if journalling a start took so long that the round which allowed it is too
+    /// old.
+    fn is_decision_stale(&self, decided_at: u64) -> bool {
+        let max_age_ms = node_runs::max_round_age_ms(self.job.policy());
+        max_age_ms.is_some_and(|max_age_ms| self.now().saturating_sub(decided_at) > max_age_ms)
     }
 
-    async fn flush(&self, records: &mut Vec<Stamped>) -> Result<(), StoreError> {
+    async fn flush(&self, records: &mut Vec<JournalEntry>) -> Result<(), StoreError> {
         if records.is_empty() {
             return Ok(());
         }
         self.journal.append(std::mem::take(records)).await
     }
 
-    fn show_holds(&mut self) {
+    fn publish_holds(&mut self) {
         let holds: Vec<_> = self.job.holds().iter().map(|(id, r)| (*id, r.clone())).collect();
-        if holds != self.shown {
-            self.shown.clone_from(&holds);
+        if holds != self.published_holds {
+            self.published_holds.clone_from(&holds);
             // Nobody may be watching.
-            let _ = self.journal.live.send(Live::Holds(holds));
+            let _ = self.journal.events.send(RunnerEvent::Holds(holds));
         }
     }
 
-    /// The nodes' names and addresses follow a new map.
-    fn remap(&mut self) {
+    /// Updates node hosts, ranges and rounds for a new topology.
+    fn apply_new_topology(&mut self) {
         let topology = self.job.topology().clone();
-        self.whereabouts.follow(topology.clone());
-        self.ranges = Arc::new(Ranges::new(topology.clone()));
-        let (cluster, whereabouts) = (self.deps.cluster.clone(), self.whereabouts.clone());
-        let (clock, signs) = (self.deps.clock.clone(), self.lookout.signs.clone());
-        self.rounds = Arc::new(Rounds::new(cluster, topology, whereabouts, clock, signs));
-        // It is of the old map: its nodes may be others.
+        self.locator.update_topology(topology.clone());
+        self.ranges = Arc::new(PrimaryRanges::new(topology.clone()));
+        let (cluster, locator) = (self.deps.cluster.clone(), self.locator.clone());
+        let (clock, signs) = (self.deps.clock.clone(), self.liveness_monitor.state.clone());
+        self.rounds = Arc::new(RoundRunner::new(cluster, topology, locator, clock, signs));
+        // The round in progress uses the old topology, whose nodes may differ.
         self.round = None;
     }
 }
@@ -568,24 +601,25 @@ fn earlier(deadline: Option<u64>, at: u64) -> u64 {
     deadline.map_or(at, |deadline| deadline.min(at))
 }
 
-async fn wait_for(round: &mut Option<UnderWay>) -> Made {
+async fn round_result(round: &mut Option<ActiveRound>) -> RoundResult {
     match round {
-        Some(UnderWay { made, .. }) => {
-            made.await.unwrap_or_else(|_| Err("the round was given up".into()))
+        Some(ActiveRound { result, .. }) => {
+            result.await.unwrap_or_else(|_| Err("the round was given up".into()))
         }
         None => std::future::pending().await,
     }
 }
 
-/// Actions as another process goes on with them, or ends them.
-fn handed_on(views: Vec<ActionView>) -> Arc<HandedOn> {
+/// Converts a node's unsettled actions from the journal, so that this process can reattach to them
+/// or terminate them.
+fn unsettled_actions(views: Vec<ActionView>) -> Arc<UnsettledActions> {
     let past = |view: ActionView| PastAction {
         id: view.id,
         digest: view.digest,
         boot: view.boot,
-        outputs: [0; 2],
+        output_lengths: [0; 2],
         claimed: view.claimed,
         close: view.close,
     };
-    Arc::new(HandedOn::new(views.into_iter().map(past).collect()))
+    Arc::new(UnsettledActions::new(views.into_iter().map(past).collect()))
 }

@@ -16,62 +16,65 @@
 //! | `link` | messages to the driver, and its news for the run |
 mod access;
 mod actions;
+mod admission;
 mod builder;
 mod call_log;
 mod claims;
 mod conditions;
-mod copies;
 mod digest;
-mod endings;
 pub(crate) mod files;
-mod handed_on;
+mod job_copies;
 mod link;
 mod outage;
 mod program;
 mod reboot;
 mod settings;
 mod state;
-mod way;
+mod terminate;
+pub(crate) mod token_ranges;
+mod unsettled_actions;
 
 pub(crate) use access::NodeAccess;
-pub(crate) use actions::{Forgets, LAST_WORD};
+pub(crate) use actions::{CleanupTasks, EXIT_GRACE};
 pub(crate) use builder::ActionBuilder;
 pub(crate) use call_log::log;
-pub(crate) use handed_on::HandedOn;
-pub(crate) use link::{DriverLink, Note};
-pub(crate) use settings::RunSettings;
+pub(crate) use link::{DriverLink, DriverMessage};
+pub(crate) use settings::NodeRunConfig;
 pub(crate) use state::RunState;
+pub(crate) use unsettled_actions::UnsettledActions;
 
 use crate::{
-    clock_wait::until, journal::Journal, ranges::Ranges, readings::Readings, uploads::Uploads,
+    action_io::uploads::Uploads, clock_wait::sleep_until_ms,
+    host_calls::token_ranges::PrimaryRanges, journal::RunnerJournal,
+    observe::claim_readings::ClaimReadings,
 };
 use actions::ActionRunner;
+use admission::AdmissionControl;
 use call_log::CallLog;
 use claims::ReplicaClaims;
 use conditions::ConditionWaiter;
-use endings::ActionTerminator;
 use outage::OutageHold;
 use quorate_contract::{Condition, NodeFacts, WaitResult};
-use quorate_journal::{Answer, JobCall, LogLevel, Record, Request};
-use quorate_ports::{ActionOutcome, BoxFuture, CallError, HostCalls, Part, Work};
+use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
+use quorate_ports::{ActionOutcome, ActionRequest, BoxFuture, CallError, HostCalls, ProgressCount};
 use quorate_ring::NodeId;
 use serde_json::Value;
 use std::sync::Arc;
-use way::AdmissionControl;
+use terminate::ActionTerminator;
 
-/// A sleep of so many milliseconds is on disk before it begins: whoever repeats the run sleeps the
-/// rest.
+/// A sleep of at least this length is on disk before it starts, so that a replay sleeps only the
+/// remainder.
 const LONG_SLEEP_MS: u64 = 1_000;
 
 /// The resources of the job that outlive a run.
 pub(crate) struct JobResources {
-    pub(crate) journal: Journal,
-    pub(crate) ranges: Arc<Ranges>,
+    pub(crate) journal: RunnerJournal,
+    pub(crate) ranges: Arc<PrimaryRanges>,
     /// Present in a stage with claims.
-    pub(crate) readings: Option<Arc<Readings>>,
+    pub(crate) readings: Option<Arc<ClaimReadings>>,
     pub(crate) uploads: Uploads,
-    pub(crate) forgets: Forgets,
-    pub(crate) handed_on: Arc<HandedOn>,
+    pub(crate) forgets: CleanupTasks,
+    pub(crate) handed_on: Arc<UnsettledActions>,
 }
 
 /// The live calls of one run. Dropping it ends the run's claim on replicas.
@@ -85,16 +88,16 @@ pub(crate) struct NodeCalls {
     conditions: ConditionWaiter,
 }
 
-fn other(code: &str, message: String) -> CallError {
+fn call_error(code: &str, message: String) -> CallError {
     CallError::Other { code: code.into(), message }
 }
 
-fn stopped() -> CallError {
-    other("stopped", "the job, or the time of its node, is over".into())
+fn stopped_error() -> CallError {
+    call_error("stopped", "the job, or the time of its node, is over".into())
 }
 
 /// Returns the value. After an error the job has ended, so this waits until the run is cancelled.
-async fn or_end<T>(value: Result<T, CallError>) -> T {
+async fn unwrap_or_park<T>(value: Result<T, CallError>) -> T {
     match value {
         Ok(value) => value,
         Err(_) => std::future::pending().await,
@@ -105,7 +108,7 @@ impl NodeCalls {
     pub(crate) fn new(
         access: NodeAccess,
         link: DriverLink,
-        settings: RunSettings,
+        settings: NodeRunConfig,
         builder: ActionBuilder,
         job: JobResources,
     ) -> Self {
@@ -171,15 +174,15 @@ impl NodeCalls {
         self.actions.terminator.kill(self.actions.admission.settings.observes).await
     }
 
-    /// Sleeps until this moment, in milliseconds since 1970, and no longer than so many.
-    pub(crate) async fn sleep_rest(&self, end: u64, most: u64) {
+    /// Sleeps until `end`, in milliseconds since 1970, but for `max_ms` at most.
+    pub(crate) async fn sleep_remaining(&self, end: u64, max_ms: u64) {
         let clock = &*self.access.clock;
-        until(clock, end.min(clock.now().saturating_add(most))).await;
+        sleep_until_ms(clock, end.min(clock.now().saturating_add(max_ms))).await;
     }
 }
 
 impl HostCalls for NodeCalls {
-    fn act(&self, work: Work) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+    fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
         Box::pin(self.actions.run(work, Vec::new(), None))
     }
 
@@ -191,7 +194,10 @@ impl HostCalls for NodeCalls {
         Box::pin(async move {
             let result = self.conditions.wait(&condition, timeout_ms).await;
             self.log
-                .tell(Request::Wait { condition, timeout_ms }, Answer::Wait(result.clone()))
+                .buffer_answer(
+                    CallRequest::Wait { condition, timeout_ms },
+                    CallAnswer::Wait(result.clone()),
+                )
                 .await?;
             result
         })
@@ -201,10 +207,12 @@ impl HostCalls for NodeCalls {
         Box::pin(async move {
             let targets = self.access.whereabouts.targets();
             let result = match targets.iter().position(|target| target.key.0 == node) {
-                Some(place) => self.conditions.read_facts(NodeId(place as u32)).await,
+                Some(index) => self.conditions.read_facts(NodeId(index as u32)).await,
                 None => Err(CallError::Invalid(format!("{node} isn't a node of this cluster"))),
             };
-            self.log.tell(Request::Refresh(node), Answer::Refresh(result.clone())).await?;
+            self.log
+                .buffer_answer(CallRequest::Refresh(node), CallAnswer::Refresh(result.clone()))
+                .await?;
             result
         })
     }
@@ -214,53 +222,59 @@ impl HostCalls for NodeCalls {
             (self.actions.builder.cluster_name.clone(), self.access.whereabouts.facts().to_vec());
         Box::pin(async move {
             let result = Ok(quorate_contract::Topology { cluster, nodes });
-            self.log.tell(Request::Topology, Answer::Topology(result.clone())).await?;
+            self.log
+                .buffer_answer(CallRequest::Topology, CallAnswer::Topology(result.clone()))
+                .await?;
             result
         })
     }
 
-    fn ask_job(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
+    fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
         Box::pin(self.claims.answer_job_call(call))
     }
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let end = self.access.clock.now().saturating_add(duration_ms);
-            let mut told = self.log.tell(Request::Sleep(duration_ms), Answer::Sleep(end)).await;
+            let mut told = self
+                .log
+                .buffer_answer(CallRequest::Sleep(duration_ms), CallAnswer::Sleep(end))
+                .await;
             if told.is_ok() && duration_ms >= LONG_SLEEP_MS {
                 told = self.log.write(Vec::new()).await;
             }
-            or_end(told).await;
-            self.sleep_rest(end, duration_ms).await;
+            unwrap_or_park(told).await;
+            self.sleep_remaining(end, duration_ms).await;
         })
     }
 
     fn now(&self) -> BoxFuture<'_, u64> {
         Box::pin(async {
             let now = self.access.clock.now();
-            or_end(self.log.tell(Request::Now, Answer::Now(now)).await).await;
+            unwrap_or_park(self.log.buffer_answer(CallRequest::Now, CallAnswer::Now(now)).await)
+                .await;
             now
         })
     }
 
-    fn refused(&self, _call: &str) -> Option<CallError> {
+    fn recorded_refusal(&self, _call: &str) -> Option<CallError> {
         None
     }
 
-    fn refuse(&self, call: &str, why: CallError) -> BoxFuture<'_, Result<(), CallError>> {
-        let request = Request::Refused(call.to_owned());
-        Box::pin(self.log.tell(request, Answer::Refused(why)))
+    fn record_refusal(&self, call: &str, why: CallError) -> BoxFuture<'_, Result<(), CallError>> {
+        let request = CallRequest::Refused(call.to_owned());
+        Box::pin(self.log.buffer_answer(request, CallAnswer::Refused(why)))
     }
 
     fn log(&self, level: LogLevel, text: String) {
         self.log.message(level, text);
     }
 
-    fn progress(&self, text: String, part: Option<Part>) {
-        self.log.journal.write_later(Record::Progress { node: self.access.node, text, part });
+    fn progress(&self, text: String, count: Option<ProgressCount>) {
+        self.log.journal.write_later(Record::Progress { node: self.access.node, text, count });
     }
 
-    fn is_repeating(&self) -> bool {
+    fn is_replaying(&self) -> bool {
         false
     }
 }

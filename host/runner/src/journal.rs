@@ -1,7 +1,8 @@
-//! Writing things down, and telling those who watch once they are written.
-use crate::stop::{Stop, left};
-use quorate_journal::{Blob, Noted, Record, RecordError, Stamped};
-use quorate_ports::{Clock, JobId, Store, StoreError, Stream};
+//! Appends the records of the running job to the store, and publishes each to live watchers once it
+//! is on disk.
+use crate::stop::{StopRequest, wait_for_detach};
+use quorate_journal::{Blob, JournalEntry, Record, RecordError, RecordValue};
+use quorate_ports::{Clock, JobId, OutputStream, Store, StoreError};
 use quorate_ring::NodeId;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -18,77 +19,79 @@ use tokio::sync::{
     oneshot, watch,
 };
 
-/// What those who watch a running job are told.
+/// An event for the live watchers of a running job.
 #[derive(Clone, Debug)]
-pub enum Live {
+pub enum RunnerEvent {
     /// A record that is now on disk.
-    Record(Stamped),
-    /// What a node printed, as it came. Of a large piece only the end is passed on; all is on disk.
+    Record(JournalEntry),
+    /// A chunk of a node's output. Of a large chunk only the end is passed on; all of it is on
+    /// disk.
     Output {
         /// The node.
         node: NodeId,
         /// Which stream.
-        stream: Stream,
+        stream: OutputStream,
         /// Bytes left out before these.
         skipped: usize,
         /// The bytes.
         bytes: Vec<u8>,
     },
-    /// Why waiting nodes wait, where that changed: not journalled for every node.
-    Holds(Vec<(NodeId, quorate_schedule::Reason)>),
-    /// Why the journal can't be written now: nothing starts until it can. None: it can again.
-    JournalWaits(Option<String>),
+    /// The reason why each waiting node waits, sent when it changes. Not every node's reason is
+    /// journalled.
+    Holds(Vec<(NodeId, quorate_schedule::HoldReason)>),
+    /// The reason why the journal cannot be written now; nothing starts until it can. `None` means
+    /// that it can be written again.
+    JournalStalled(Option<String>),
 }
 
-/// How long it is until a journal that can't be written is tried again.
-const AGAIN: Duration = Duration::from_secs(1);
+/// The pause before a write to an unavailable journal is retried.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// The journal of the job that runs.
 #[derive(Clone)]
-pub(crate) struct Journal {
+pub(crate) struct RunnerJournal {
     pub(crate) job: JobId,
     store: Arc<dyn Store>,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) live: UnboundedSender<Live>,
-    later: UnboundedSender<Later>,
-    waiting: Arc<Waiting>,
-    blobs: Blobs,
-    stop: watch::Receiver<Stop>,
+    pub(crate) events: UnboundedSender<RunnerEvent>,
+    deferred: UnboundedSender<DeferredWrite>,
+    stall: Arc<StallState>,
+    blobs: StoredBlobs,
+    stop: watch::Receiver<StopRequest>,
 }
 
 /// Digests of the long values that are on disk.
-type Blobs = Arc<Mutex<BTreeSet<String>>>;
+type StoredBlobs = Arc<Mutex<BTreeSet<String>>>;
 
-/// The journal can't be written for a reason that passes.
+/// The state of a journal that is temporarily unavailable.
 #[derive(Default)]
-struct Waiting {
+struct StallState {
     /// How many writers wait until it can.
     writers: AtomicUsize,
-    /// Those who watch were told so, and not yet that it is over.
-    told: AtomicBool,
+    /// Watchers were told of the stall, and not yet of its end.
+    is_reported: AtomicBool,
 }
 
-enum Later {
-    Record(Stamped),
+enum DeferredWrite {
+    Record(JournalEntry),
     Flush(oneshot::Sender<()>),
 }
 
-impl Journal {
-    /// A journal, and the task that writes what nobody waits for. An error there goes to `broken`.
-    /// Where the job is left by [`Stop::Now`], nobody waits any longer for a journal that can't be
-    /// written.
+impl RunnerJournal {
+    /// Creates the journal, and spawns the task for deferred writes, whose errors go to
+    /// `on_failure`. After a detach, writers stop waiting for an unavailable journal.
     pub(crate) fn new(
         job: JobId,
         store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
-        live: UnboundedSender<Live>,
-        stop: watch::Receiver<Stop>,
+        events: UnboundedSender<RunnerEvent>,
+        stop: watch::Receiver<StopRequest>,
         blobs: BTreeSet<String>,
-        broken: impl Fn(StoreError) + Send + 'static,
+        on_failure: impl Fn(StoreError) + Send + 'static,
     ) -> Self {
-        let (later, mut inbox) = mpsc::unbounded_channel();
-        let (waiting, blobs) = (Arc::default(), Arc::new(Mutex::new(blobs)));
-        let journal = Self { job, store, clock, live, later, waiting, blobs, stop };
+        let (deferred, mut inbox) = mpsc::unbounded_channel();
+        let (stall, blobs) = (Arc::default(), Arc::new(Mutex::new(blobs)));
+        let journal = Self { job, store, clock, events, deferred, stall, blobs, stop };
         let own = journal.writer();
         tokio::spawn(async move {
             let mut batch = Vec::new();
@@ -96,17 +99,17 @@ impl Journal {
                 let (mut records, mut flushes) = (Vec::new(), Vec::new());
                 for item in batch.drain(..) {
                     match item {
-                        Later::Record(record) => records.push(record),
-                        Later::Flush(done) => flushes.push(done),
+                        DeferredWrite::Record(record) => records.push(record),
+                        DeferredWrite::Flush(done) => flushes.push(done),
                     }
                 }
                 if !records.is_empty()
                     && let Err(error) = own.append(records).await
                 {
-                    broken(error);
+                    on_failure(error);
                 }
                 for done in flushes {
-                    // Whoever waited may be gone.
+                    // The waiter may be gone.
                     let _ = done.send(());
                 }
             }
@@ -114,127 +117,130 @@ impl Journal {
         journal
     }
 
-    /// Writes records down; when it returns they are on disk.
+    /// Journals records. They are on disk when this returns.
     pub(crate) async fn write(&self, records: Vec<Record>) -> Result<(), StoreError> {
         let at = self.clock.now();
-        self.append(records.into_iter().map(|record| Stamped { at, record }).collect()).await
+        self.append(records.into_iter().map(|record| JournalEntry { at, record }).collect()).await
     }
 
-    /// Writes records that have their times already. Where the journal can't be written for a
-    /// reason that passes, this waits until it can.
-    pub(crate) async fn append(&self, records: Vec<Stamped>) -> Result<(), StoreError> {
+    /// Journals entries that already have their times. Waits while the journal is temporarily
+    /// unavailable.
+    pub(crate) async fn append(&self, records: Vec<JournalEntry>) -> Result<(), StoreError> {
         self.writer().append(records).await
     }
 
-    /// Takes a value for a record. Where it is long and not on disk yet, a record that has to come
-    /// before goes to `records`.
-    pub(crate) fn note<T: Serialize>(
+    /// Wraps a value for a record. If the value is long and not on disk yet, appends its blob to
+    /// `records`.
+    pub(crate) fn record_value<T: Serialize>(
         &self,
         value: T,
         records: &mut Vec<Record>,
-    ) -> Result<Noted<T>, RecordError> {
-        let (noted, blob) = Noted::new(value, |text| format!("{:x}", Sha256::digest(text)))?;
+    ) -> Result<RecordValue<T>, RecordError> {
+        let (wrapped, blob) =
+            RecordValue::new(value, |text| format!("{:x}", Sha256::digest(text)))?;
         let blobs = self.blobs.lock().unwrap_or_else(PoisonError::into_inner);
         records.extend(blob.filter(|blob| !blobs.contains(&blob.digest)).map(Record::Blob));
-        Ok(noted)
+        Ok(wrapped)
     }
 
-    fn writer(&self) -> Writer {
-        Writer {
+    fn writer(&self) -> JournalWriter {
+        JournalWriter {
             blobs: self.blobs.clone(),
             job: self.job.clone(),
             store: self.store.clone(),
-            live: self.live.clone(),
-            waiting: self.waiting.clone(),
+            events: self.events.clone(),
+            stall: self.stall.clone(),
             stop: self.stop.clone(),
         }
     }
 
-    /// Journals what nobody waits for, in the order of the calls.
+    /// Queues a record without waiting for it. Queued records keep their order.
     pub(crate) fn write_later(&self, record: Record) {
         // The task ends with the runtime only.
-        let _ = self.later.send(Later::Record(Stamped { at: self.clock.now(), record }));
+        let _ = self
+            .deferred
+            .send(DeferredWrite::Record(JournalEntry { at: self.clock.now(), record }));
     }
 
-    /// Waits until everything of [`Journal::write_later`] is on disk.
+    /// Waits until all records of [`RunnerJournal::write_later`] are on disk.
     pub(crate) async fn flush(&self) {
         let (done, flushed) = oneshot::channel();
-        if self.later.send(Later::Flush(done)).is_ok() {
+        if self.deferred.send(DeferredWrite::Flush(done)).is_ok() {
             // The task ends with the runtime only.
             let _ = flushed.await;
         }
     }
 }
 
-/// What appending needs. It doesn't keep the inbox of [`Journal::write_later`] open.
-struct Writer {
+/// The parts needed for appending. Unlike [`RunnerJournal`], it does not keep the queue of deferred
+/// writes open.
+struct JournalWriter {
     job: JobId,
     store: Arc<dyn Store>,
-    live: UnboundedSender<Live>,
-    waiting: Arc<Waiting>,
-    blobs: Blobs,
-    stop: watch::Receiver<Stop>,
+    events: UnboundedSender<RunnerEvent>,
+    stall: Arc<StallState>,
+    blobs: StoredBlobs,
+    stop: watch::Receiver<StopRequest>,
 }
 
-impl Writer {
-    async fn append(&self, records: Vec<Stamped>) -> Result<(), StoreError> {
+impl JournalWriter {
+    async fn append(&self, records: Vec<JournalEntry>) -> Result<(), StoreError> {
         tracing::trace!(job = %self.job, records = records.len(), "writing to the journal");
-        let mut waits = None;
+        let mut stall_guard = None;
         loop {
             match self.store.append(&self.job, records.clone()).await {
                 Ok(()) => break,
                 Err(error @ StoreError::Unavailable { .. }) => {
                     tracing::warn!(job = %self.job, %error, "journal write failed; retrying");
-                    waits.get_or_insert_with(|| Waits::begin(self, error.to_string()));
+                    stall_guard.get_or_insert_with(|| StallGuard::begin(self, error.to_string()));
                     tokio::select! {
-                        () = tokio::time::sleep(AGAIN) => {}
-                        () = left(self.stop.clone()) => return Err(error),
+                        () = tokio::time::sleep(RETRY_PAUSE) => {}
+                        () = wait_for_detach(self.stop.clone()) => return Err(error),
                     }
                 }
                 Err(error) => return Err(error),
             }
         }
-        drop(waits);
-        self.is_written();
+        drop(stall_guard);
+        self.report_recovery();
         for record in records {
             if let Record::Blob(Blob { digest, .. }) = &record.record {
                 self.blobs.lock().unwrap_or_else(PoisonError::into_inner).insert(digest.clone());
             }
             // Nobody may be watching.
-            let _ = self.live.send(Live::Record(record));
+            let _ = self.events.send(RunnerEvent::Record(record));
         }
         Ok(())
     }
 }
 
-impl Writer {
-    /// Says that the journal can be written again, where the contrary was said and nobody waits any
-    /// more.
-    fn is_written(&self) {
-        let Waiting { writers, told } = &*self.waiting;
-        if writers.load(Ordering::Acquire) == 0 && told.swap(false, Ordering::AcqRel) {
+impl JournalWriter {
+    /// Reports the end of a reported stall, once no writer waits any more.
+    fn report_recovery(&self) {
+        let StallState { writers, is_reported } = &*self.stall;
+        if writers.load(Ordering::Acquire) == 0 && is_reported.swap(false, Ordering::AcqRel) {
             // Nobody may be watching.
-            let _ = self.live.send(Live::JournalWaits(None));
+            let _ = self.events.send(RunnerEvent::JournalStalled(None));
         }
     }
 }
 
-/// One writer waits until the journal can be written, or gives up. The first of them says so.
-struct Waits<'a>(&'a Writer);
+/// Counts one writer as waiting for the journal, until dropped. The first one reports the stall.
+struct StallGuard<'a>(&'a JournalWriter);
 
-impl<'a> Waits<'a> {
-    fn begin(writer: &'a Writer, why: String) -> Self {
-        writer.waiting.writers.fetch_add(1, Ordering::AcqRel);
-        if !writer.waiting.told.swap(true, Ordering::AcqRel) {
+impl<'a> StallGuard<'a> {
+    fn begin(writer: &'a JournalWriter, why: String) -> Self {
+        writer.stall.writers.fetch_add(1, Ordering::AcqRel);
+        if !writer.stall.is_reported.swap(true, Ordering::AcqRel) {
             // Nobody may be watching.
-            let _ = writer.live.send(Live::JournalWaits(Some(why)));
+            let _ = writer.events.send(RunnerEvent::JournalStalled(Some(why)));
         }
         Self(writer)
     }
 }
 
-impl Drop for Waits<'_> {
+impl Drop for StallGuard<'_> {
     fn drop(&mut self) {
-        self.0.waiting.writers.fetch_sub(1, Ordering::AcqRel);
+        self.0.stall.writers.fetch_sub(1, Ordering::AcqRel);
     }
 }

@@ -1,78 +1,80 @@
-//! A look at all nodes at the same time, before anything is done to them.
+//! The preflight: probes all targets concurrently before anything is done to them, and returns the
+//! facts per node.
+pub(crate) mod lease_holders;
 pub(crate) mod service;
 
 use quorate_ports::{
-    Cluster, ClusterFault, FaultKind, Logins, NodeHost, ProbeRequest, SharedPlace, TransportError,
+    Cluster, ClusterErrorKind, LoginTransport, NodeHost, ProbeRequest, SharedDir, TransportError,
+    TransportErrorKind,
 };
 use quorate_ring::NodeId;
-use quorate_schedule::{Checked, NoVersion, Unreached, UnreachedKind};
+use quorate_schedule::{NodePreflight, ProbeFailure, ProbeFailureKind, VersionFailure};
 use std::{sync::Arc, time::Duration};
 use tokio::task::JoinSet;
 
-/// What is looked for.
+/// The options of a preflight.
 #[derive(Clone)]
-pub struct Looking {
-    /// A word that no other look has.
+pub struct PreflightOptions {
+    /// A name that is unique to this preflight.
     pub name: String,
-    /// Everything that can be found out: Cassandra is asked, and the connections are made anew to
-    /// see what outlives them.
+    /// Check everything possible: query Cassandra, and reconnect to see what outlives a connection.
     pub thorough: bool,
     /// Asks Cassandra.
     pub cluster: Arc<dyn Cluster>,
-    /// Where jobs of all accounts are to see each other.
-    pub place: SharedPlace,
+    /// The directory on the nodes through which jobs of all accounts see each other.
+    pub shared_dir: SharedDir,
     /// The value of `--service`, if it is to be checked.
     pub service: Option<String>,
     /// After this long a node counts as silent.
     pub timeout: Duration,
 }
 
-impl Looking {
+impl PreflightOptions {
     /// Returns `true` if a node's variable of this name changes what `--service` runs or reaches.
     /// The check runs without those variables, so it proves nothing then.
     pub fn affects_service(variable: &str) -> bool {
-        service::VARIABLES.contains(&variable)
+        service::SENSITIVE_VARIABLES.contains(&variable)
     }
 }
 
-/// Looks at these nodes, all at once; the transport bounds how many connect at a time. In the order
-/// of the nodes.
-pub async fn look(
-    prober: Arc<dyn Logins>,
+/// Probes these nodes concurrently; the transport limits how many connect at a time. Returns the
+/// results in node order.
+pub async fn run_preflight(
+    prober: Arc<dyn LoginTransport>,
     targets: Vec<(NodeId, NodeHost)>,
-    looking: Looking,
-) -> Vec<Checked> {
+    options: PreflightOptions,
+) -> Vec<NodePreflight> {
     let request = Arc::new(ProbeRequest {
-        look: looking.name.clone(),
-        programs: vec![looking.cluster.program().to_owned()],
-        place: looking.place.clone(),
-        thorough: looking.thorough,
-        timeout: looking.timeout,
+        preflight_id: options.name.clone(),
+        programs: vec![options.cluster.program().to_owned()],
+        shared_dir: options.shared_dir.clone(),
+        thorough: options.thorough,
+        timeout: options.timeout,
     });
-    let mut asked = JoinSet::new();
+    let mut probes = JoinSet::new();
     for (node, target) in targets {
-        let (prober, request, looking) = (prober.clone(), request.clone(), looking.clone());
-        asked.spawn(async move {
+        let (prober, request, options) = (prober.clone(), request.clone(), options.clone());
+        probes.spawn(async move {
             let mut probe = prober.probe(&target, &request).await;
             if let Ok(probe) = &mut probe
-                && let Some(query) = looking.service.as_deref().and_then(service::query)
+                && let Some(query) = options.service.as_deref().and_then(service::query)
             {
-                probe.service = match prober.query(&target, query).await {
-                    Ok(answer) => service::issues(&answer),
-                    Err(error) => vec![service::unchecked(&unreached(&error).message)],
+                probe.service_issues = match prober.query(&target, query).await {
+                    Ok(answer) => service::parse_issues(&answer),
+                    Err(error) => vec![service::unchecked_issue(&classify_error(&error).message)],
                 };
             }
             let version = match &probe {
-                Ok(probe) if looking.thorough && probe.absent.is_empty() => {
-                    Some(version(&*looking.cluster, &target).await)
+                Ok(probe) if options.thorough && probe.missing_programs.is_empty() => {
+                    Some(read_version(&*options.cluster, &target).await)
                 }
                 _ => None,
             };
-            Checked { node, probe: probe.map_err(|error| unreached(&error)), version }
+            NodePreflight { node, probe: probe.map_err(|error| classify_error(&error)), version }
         });
     }
     let mut nodes = Vec::new();
-    while let Some(joined) = asked.join_next().await {
+    while let Some(joined) = probes.join_next().await {
         match joined {
             Ok(checked) => nodes.push(checked),
             Err(panic) => std::panic::resume_unwind(panic.into_panic()),
@@ -82,34 +84,37 @@ pub async fn look(
     nodes
 }
 
-async fn version(cluster: &dyn Cluster, target: &NodeHost) -> Result<String, NoVersion> {
+async fn read_version(cluster: &dyn Cluster, target: &NodeHost) -> Result<String, VersionFailure> {
     let answer = cluster.version(target).await;
     answer.map_err(|error| {
         let prefix = format!("{}: ", target.host);
         let message = error.to_string();
         let message = message.strip_prefix(&prefix).unwrap_or(&message).to_owned();
-        // Where it isn't asked in vain, a node that is down says so.
-        let in_vain = matches!(error.fault, ClusterFault::Unreached | ClusterFault::Refused);
-        let expected = in_vain || error.may_pass();
-        NoVersion { message, hint: error.hint, expected_of_down: expected }
+        // Expected of a node that is down: it is not reached, or its error is transient.
+        let not_reached =
+            matches!(error.kind, ClusterErrorKind::Unreachable | ClusterErrorKind::Refused);
+        let expected = not_reached || error.is_transient();
+        VersionFailure { message, hint: error.hint, expected_if_down: expected }
     })
 }
 
-/// Without the node's own address at the beginning, which would make the same fault of two nodes
-/// two.
-fn unreached(error: &TransportError) -> Unreached {
+/// Classifies a transport error. Strips the node's own address from the message, so that the same
+/// fault on two nodes reads the same.
+fn classify_error(error: &TransportError) -> ProbeFailure {
     let kind = match error.kind {
-        FaultKind::Unreachable | FaultKind::Disconnected | FaultKind::TimedOut => {
-            UnreachedKind::NoAnswer
+        TransportErrorKind::Unreachable
+        | TransportErrorKind::Disconnected
+        | TransportErrorKind::TimedOut => ProbeFailureKind::NoAnswer,
+        TransportErrorKind::HostKey | TransportErrorKind::Authentication => {
+            ProbeFailureKind::NoLogin
         }
-        FaultKind::HostKey | FaultKind::Authentication => UnreachedKind::NoLogin,
-        FaultKind::Sudo => UnreachedKind::SudoDenied,
-        FaultKind::Node => UnreachedKind::NoShell,
-        FaultKind::TooMuchOutput
-        | FaultKind::Configuration
-        | FaultKind::Foreign
-        | FaultKind::Fenced
-        | FaultKind::Local => UnreachedKind::Ours,
+        TransportErrorKind::Sudo => ProbeFailureKind::SudoDenied,
+        TransportErrorKind::Node => ProbeFailureKind::NoShell,
+        TransportErrorKind::TooMuchOutput
+        | TransportErrorKind::Configuration
+        | TransportErrorKind::Foreign
+        | TransportErrorKind::Fenced
+        | TransportErrorKind::Local => ProbeFailureKind::Local,
     };
     let message = error.message.strip_prefix(&format!("{}:", error.host));
     let message = match message.and_then(|rest| rest.split_once(": ")) {
@@ -118,7 +123,7 @@ fn unreached(error: &TransportError) -> Unreached {
         }
         _ => error.message.clone(),
     };
-    Unreached { kind, message, hint: error.hint.clone() }
+    ProbeFailure { kind, message, hint: error.hint.clone() }
 }
 
 #[cfg(test)]
@@ -126,10 +131,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_fault_of_two_nodes_reads_the_same() {
+    fn same_fault_on_two_nodes_has_same_message() {
         let of = |host: &str, message: &str| {
             let (host, message, hint) = (host.into(), message.into(), String::new());
-            unreached(&TransportError { host, kind: FaultKind::Unreachable, message, hint }).message
+            classify_error(&TransportError {
+                host,
+                kind: TransportErrorKind::Unreachable,
+                message,
+                hint,
+            })
+            .message
         };
         assert_eq!(of("10.0.0.1", "10.0.0.1:22: refused"), "port 22: refused");
         assert_eq!(of("10.0.0.1", "10.0.0.2:22: refused"), "10.0.0.2:22: refused");

@@ -1,95 +1,103 @@
-//! A run that was cut off, repeated: the component begins anew and is told what it was told before,
-//! until it asks for something that hasn't been answered yet. From there on the run goes on.
+//! The entry point of a run's host calls. After an interruption, the component starts again and
+//! gets the journalled answers, until it makes a call that has none. That call and all later ones
+//! go to `NodeCalls`.
 mod files;
 
-use crate::{host_calls::NodeCalls, kept_outputs::Kept, uploads::Payload};
+use crate::{
+    action_io::{run_outputs::RunOutputs, uploads::Payload},
+    host_calls::NodeCalls,
+};
 use quorate_contract::{Condition, NodeFacts, Topology, WaitResult};
-use quorate_journal::{Answer, History, JobCall, PastCall, Request};
+use quorate_journal::{CallAnswer, CallRequest, JobCall, PastCall, RunHistory};
 use quorate_ports::{
-    ActionOutcome, BoxFuture, CallError, FileAnswer, FileCall, HostCalls, LogLevel, Part, Work,
+    ActionOutcome, ActionRequest, BoxFuture, CallError, FileCall, FileResponse, HostCalls,
+    LogLevel, ProgressCount,
 };
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, PoisonError},
 };
 
-/// The calls of a run: first those that were made before, then new ones. A run that begins has none
-/// of the former.
+/// Answers a run's host calls: first from the journal, then live. A new run has no journalled
+/// calls.
 pub(crate) struct Replay {
-    live: NodeCalls,
+    calls: NodeCalls,
     past: Mutex<VecDeque<PastCall>>,
-    /// It began when refusals weren't written down yet.
+    /// The run started before refusals were journalled.
     lacks_refusals: bool,
 }
 
 impl Replay {
-    /// A run that begins.
-    pub(crate) fn new(live: NodeCalls) -> Self {
-        Self { live, past: Mutex::default(), lacks_refusals: false }
+    /// Creates the handler for a new run.
+    pub(crate) fn new(calls: NodeCalls) -> Self {
+        Self { calls, past: Mutex::default(), lacks_refusals: false }
     }
 
-    /// A run that was cut off.
-    pub(crate) fn of(live: NodeCalls, history: History) -> Self {
-        live.state.resume(&history.calls);
-        let lacks_refusals = history.start.told.is_none();
-        Self { live, past: Mutex::new(history.calls.into()), lacks_refusals }
+    /// Creates the handler for an interrupted run.
+    pub(crate) fn from_history(calls: NodeCalls, history: RunHistory) -> Self {
+        calls.state.resume(&history.calls);
+        let lacks_refusals = history.start.settings.is_none();
+        Self { calls, past: Mutex::new(history.calls.into()), lacks_refusals }
     }
 
-    /// Whether it isn't known what the command did, or what an earlier attempt still does.
-    pub(crate) fn is_unknown(&self) -> bool {
-        let live = &self.live;
-        live.state.has_lost_calls() || live.actions.handed_on.has_unended()
+    /// Returns `true` if the effect of the command is unknown, or an earlier attempt may still run.
+    pub(crate) fn has_unknown_effects(&self) -> bool {
+        let live = &self.calls;
+        live.state.has_lost_calls() || live.actions.handed_on.has_leftover()
     }
 
-    /// The node's outputs here.
-    pub(crate) fn kept(&self) -> Arc<Kept> {
-        self.live.access.kept.clone()
+    /// Returns the node's stored outputs.
+    pub(crate) fn outputs(&self) -> Arc<RunOutputs> {
+        self.calls.access.kept.clone()
     }
 
-    /// The run is over. Whether it left something out that it had asked before.
+    /// Ends the run. A replay that left out a journalled call diverges here.
     pub(crate) async fn finish(&self) {
-        if let Some(call) = self.next() {
-            self.live.log.diverged(self.live.log.next_call(), &call.request, None).await;
+        if let Some(call) = self.pop_past_call() {
+            self.calls.log.abort_diverged(self.calls.log.next_call(), &call.request, None).await;
         }
-        self.live.actions.end_earlier().await;
-        self.live.log.finish();
+        self.calls.actions.terminate_earlier_attempts().await;
+        self.calls.log.finish();
     }
 
-    /// Runs an action, goes on with it, or tells how it ended before the run was cut off.
-    async fn perform(
+    /// Runs an action, reattaches to it, or returns its journalled result.
+    async fn run_or_replay_action(
         &self,
-        work: Work,
+        work: ActionRequest,
         payload: Option<Payload>,
     ) -> Result<ActionOutcome, CallError> {
         let kind = work.kind.clone();
-        let end = match self.recall(&Request::Act(work.clone())).await {
-            Some(PastCall { answer: Some(Answer::Act(answer)), .. }) => answer,
-            Some(PastCall { tries, .. }) => self.live.actions.run(work, tries, payload).await,
-            None => self.live.actions.run(work, Vec::new(), payload).await,
+        let end = match self.recall(&CallRequest::Act(work.clone())).await {
+            Some(PastCall { answer: Some(CallAnswer::Act(answer)), .. }) => answer,
+            Some(PastCall { tries, .. }) => self.calls.actions.run(work, tries, payload).await,
+            None => self.calls.actions.run(work, Vec::new(), payload).await,
         };
-        self.live.state.acted(&kind, &end);
+        self.calls.state.note_action(&kind, &end);
         end
     }
 
-    fn next(&self) -> Option<PastCall> {
+    fn pop_past_call(&self) -> Option<PastCall> {
         self.past.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
     }
 
-    /// What became of this call before the run was cut off; none: it is new. A run that asks for
-    /// something else doesn't come back from here.
-    async fn recall(&self, request: &Request) -> Option<PastCall> {
-        let call = self.next()?;
+    /// Returns the journalled call that corresponds to `request`, or `None` if the call is new.
+    /// Never returns if the journal holds a different call.
+    async fn recall(&self, request: &CallRequest) -> Option<PastCall> {
+        let call = self.pop_past_call()?;
         if call.request != *request {
-            self.live.log.diverged(self.live.log.next_call(), &call.request, Some(request)).await;
+            self.calls
+                .log
+                .abort_diverged(self.calls.log.next_call(), &call.request, Some(request))
+                .await;
         }
         if call.answer.is_some() {
-            self.live.log.next_call();
+            self.calls.log.next_call();
         }
         Some(call)
     }
 }
 
-/// A call's answer of the kind that it has to be.
+/// Returns the journalled answer to a request, if there is one of the given kind.
 macro_rules! recalled {
     ($self:ident, $request:expr, $kind:path) => {
         match $self.recall(&$request).await.and_then(|call| call.answer) {
@@ -100,12 +108,12 @@ macro_rules! recalled {
 }
 
 impl HostCalls for Replay {
-    fn act(&self, work: Work) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
-        Box::pin(self.perform(work, None))
+    fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        Box::pin(self.run_or_replay_action(work, None))
     }
 
-    fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileAnswer, CallError>> {
-        Box::pin(self.file(call))
+    fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
+        Box::pin(self.file_call(call))
     }
 
     fn wait(
@@ -114,102 +122,103 @@ impl HostCalls for Replay {
         timeout_ms: Option<u64>,
     ) -> BoxFuture<'_, Result<WaitResult, CallError>> {
         Box::pin(async move {
-            let request = Request::Wait { condition: condition.clone(), timeout_ms };
-            let end = match recalled!(self, request, Answer::Wait) {
+            let request = CallRequest::Wait { condition: condition.clone(), timeout_ms };
+            let end = match recalled!(self, request, CallAnswer::Wait) {
                 Some(answer) => answer,
-                None => self.live.wait(condition.clone(), timeout_ms).await,
+                None => self.calls.wait(condition.clone(), timeout_ms).await,
             };
-            self.live.state.waited(&condition, end.is_ok());
+            self.calls.state.note_wait(&condition, end.is_ok());
             end
         })
     }
 
     fn refresh(&self, node: String) -> BoxFuture<'_, Result<NodeFacts, CallError>> {
         Box::pin(async move {
-            match recalled!(self, Request::Refresh(node.clone()), Answer::Refresh) {
+            match recalled!(self, CallRequest::Refresh(node.clone()), CallAnswer::Refresh) {
                 Some(answer) => answer,
-                None => self.live.refresh(node).await,
+                None => self.calls.refresh(node).await,
             }
         })
     }
 
     fn topology(&self) -> BoxFuture<'_, Result<Topology, CallError>> {
         Box::pin(async {
-            match recalled!(self, Request::Topology, Answer::Topology) {
+            match recalled!(self, CallRequest::Topology, CallAnswer::Topology) {
                 Some(answer) => answer,
-                None => self.live.topology().await,
+                None => self.calls.topology().await,
             }
         })
     }
 
-    fn ask_job(&self, call: JobCall) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
+    fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
         Box::pin(async move {
-            match recalled!(self, Request::Job(call.clone()), Answer::Job) {
+            match recalled!(self, CallRequest::Job(call.clone()), CallAnswer::Job) {
                 Some(answer) => answer,
-                None => self.live.ask_job(call).await,
+                None => self.calls.job_call(call).await,
             }
         })
     }
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            match recalled!(self, Request::Sleep(duration_ms), Answer::Sleep) {
-                // It is over where something else was asked since.
-                Some(_) if self.is_repeating() => {}
-                Some(end) => self.live.sleep_rest(end, duration_ms).await,
-                None => self.live.sleep(duration_ms).await,
+            match recalled!(self, CallRequest::Sleep(duration_ms), CallAnswer::Sleep) {
+                // A later call is journalled, so the sleep is over.
+                Some(_) if self.is_replaying() => {}
+                Some(end) => self.calls.sleep_remaining(end, duration_ms).await,
+                None => self.calls.sleep(duration_ms).await,
             }
         })
     }
 
     fn now(&self) -> BoxFuture<'_, u64> {
         Box::pin(async {
-            match recalled!(self, Request::Now, Answer::Now) {
+            match recalled!(self, CallRequest::Now, CallAnswer::Now) {
                 Some(now) => now,
-                None => self.live.now().await,
+                None => self.calls.now().await,
             }
         })
     }
 
-    fn refused(&self, call: &str) -> Option<CallError> {
+    fn recorded_refusal(&self, call: &str) -> Option<CallError> {
         let mut past = self.past.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_it = |past: &mut PastCall| matches!(&past.request, Request::Refused(refused) if refused == call);
+        let is_it = |past: &mut PastCall| matches!(&past.request, CallRequest::Refused(refused) if refused == call);
         match past.pop_front_if(is_it)?.answer {
-            Some(Answer::Refused(why)) => {
-                self.live.log.next_call();
+            Some(CallAnswer::Refused(why)) => {
+                self.calls.log.next_call();
                 Some(why)
             }
-            // Each is written down with its answer.
+            // A refusal is always journalled with its answer.
             _ => None,
         }
     }
 
-    fn refuse(&self, call: &str, why: CallError) -> BoxFuture<'_, Result<(), CallError>> {
+    fn record_refusal(&self, call: &str, why: CallError) -> BoxFuture<'_, Result<(), CallError>> {
         let call = call.to_owned();
         Box::pin(async move {
-            if self.lacks_refusals && self.is_repeating() {
+            if self.lacks_refusals && self.is_replaying() {
                 return Ok(());
             }
-            // What was refused before was answered by that: a run that did anything else diverges.
-            self.recall(&Request::Refused(call.clone())).await;
-            self.live.refuse(&call, why).await
+            // `refused` has replayed any journalled refusal, so a journalled call here is a
+            // divergence.
+            self.recall(&CallRequest::Refused(call.clone())).await;
+            self.calls.record_refusal(&call, why).await
         })
     }
 
-    /// What was logged before isn't logged again.
+    /// Skips lines during the replay, since they are journalled already.
     fn log(&self, level: LogLevel, text: String) {
-        if !self.is_repeating() {
-            self.live.log(level, text);
+        if !self.is_replaying() {
+            self.calls.log(level, text);
         }
     }
 
-    fn progress(&self, text: String, part: Option<Part>) {
-        if !self.is_repeating() {
-            self.live.progress(text, part);
+    fn progress(&self, text: String, part: Option<ProgressCount>) {
+        if !self.is_replaying() {
+            self.calls.progress(text, part);
         }
     }
 
-    fn is_repeating(&self) -> bool {
+    fn is_replaying(&self) -> bool {
         !self.past.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
     }
 }

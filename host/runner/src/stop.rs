@@ -1,22 +1,22 @@
-//! What a person asks of a running job.
+//! The operator's request to stop a running job, or to detach from it.
 use tokio::sync::watch;
 
-/// What a person asks of a running job.
+/// The operator's request to a running job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Stop {
-    /// Nothing.
+pub enum StopRequest {
+    /// Keep running.
     #[default]
-    No,
+    Continue,
     /// Start no further node; wait for those that run.
-    Starting,
-    /// Leave at once; what runs on nodes goes on there.
-    Now,
+    StopStarting,
+    /// Detach at once. Actions that run on nodes continue there.
+    Detach,
 }
 
-/// Waits until the job is left.
-pub(crate) async fn left(mut stop: watch::Receiver<Stop>) {
-    if stop.wait_for(|stop| *stop == Stop::Now).await.is_err() {
-        // Nobody can ask for it any more.
+/// Waits until the operator asks the runner to detach.
+pub(crate) async fn wait_for_detach(mut stop: watch::Receiver<StopRequest>) {
+    if stop.wait_for(|stop| *stop == StopRequest::Detach).await.is_err() {
+        // The sender is gone, so no request can come.
         std::future::pending().await
     }
 }

@@ -1,20 +1,20 @@
-//! The state of every node over simulated time: data in (orders, the time), happenings out. No I/O
-//! and no clock in here.
+//! State machine of all nodes over simulated time. It takes commands and the time, and records
+//! events. It does no I/O and reads no clock.
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::chores::{Chores, POOLS};
-use crate::happening::Happening;
-use crate::heart::Heart;
-use crate::judge::Judge;
-use crate::members::Member;
-use crate::repairs::Repair;
+use crate::background_work::{BackgroundWork, POOLS};
+use crate::event::SimEvent;
+use crate::heartbeat::HeartbeatCounter;
+use crate::judge::QuorumJudge;
+use crate::members::SimMember;
+use crate::repairs::RepairRecord;
 use crate::spec::{FreshView, Timings};
 
-/// Where the process of a node stands.
+/// The phase of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub enum ProcessPhase {
     /// It doesn't run.
     Down,
     /// Launched, not yet up.
@@ -29,12 +29,12 @@ pub enum Phase {
     Stopping,
 }
 
-/// One entry of the history: when (since the start of the simulation), which node, what.
-pub type Entry = (Duration, usize, Happening);
+/// One entry of the history: time since the start of the simulation, node, and event.
+pub type HistoryEntry = (Duration, usize, SimEvent);
 
-/// What one node shows of another.
+/// One node as another sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct PeerView {
     pub(crate) node: usize,
     pub(crate) up: bool,
 }
@@ -42,7 +42,7 @@ pub(crate) struct Seen {
 /// The changing part of one node.
 #[derive(Debug)]
 pub(crate) struct NodeState {
-    pub(crate) phase: Phase,
+    pub(crate) phase: ProcessPhase,
     /// When the phase began.
     since: Duration,
     /// When it ends by itself.
@@ -66,55 +66,55 @@ pub(crate) struct NodeState {
     // Faults and settings.
     pub(crate) never_comes_back: bool,
     /// The newest process can't run with its installation.
-    pub(crate) doomed: bool,
-    pub(crate) start_takes: Option<Duration>,
+    pub(crate) launch_fails: bool,
+    pub(crate) start_duration: Option<Duration>,
     pub(crate) native_off: bool,
     /// By `nodetool disablebinary`: until `enablebinary`, or the process's end.
     pub(crate) binary_disabled: bool,
-    pub(crate) other_schema: bool,
+    pub(crate) schema_disagrees: bool,
     /// Its data directory is empty, or isn't mounted: a process that starts begins as a new node.
     pub(crate) data_is_missing: bool,
     /// Its service counts as started, and no process runs: to start it does nothing.
     pub(crate) service_has_exited: bool,
-    /// The process began so.
-    pub(crate) began_anew: bool,
+    /// The process started with an empty data directory.
+    pub(crate) started_empty: bool,
     pub(crate) pending_compactions: usize,
     pub(crate) compaction_throughput: u64,
-    pub(crate) chores: Chores,
-    pub(crate) heart: Heart,
+    pub(crate) background: BackgroundWork,
+    pub(crate) heartbeat: HeartbeatCounter,
     /// The nodes that this node's `nodetool status` shows as up or down, whatever is true.
     pub(crate) misreported: BTreeMap<usize, bool>,
 }
 
 /// All nodes.
 #[derive(Debug)]
-pub(crate) struct Cluster {
-    members: Arc<[Member]>,
+pub(crate) struct ClusterState {
+    members: Arc<[SimMember]>,
     timings: Timings,
     fresh_view: FreshView,
     /// Unix time at the start of the simulation.
     epoch_s: u64,
     nodes: Vec<NodeState>,
-    judge: Judge,
-    history: Vec<Entry>,
-    pub(crate) repairs: Vec<Repair>,
+    judge: QuorumJudge,
+    history: Vec<HistoryEntry>,
+    pub(crate) repairs: Vec<RepairRecord>,
 }
 
-impl Cluster {
+impl ClusterState {
     /// Every node is up and has been for a day or so.
     pub(crate) fn new(
-        members: Arc<[Member]>,
+        members: Arc<[SimMember]>,
         timings: Timings,
         fresh_view: FreshView,
         epoch_s: u64,
-        judge: Judge,
+        judge: QuorumJudge,
     ) -> Self {
         let nodes = (0..members.len() as u64)
             .map(|number| {
                 let uptime_s = 86_400 - number * 37 % 3600;
                 let generation = epoch_s.saturating_sub(uptime_s);
                 NodeState {
-                    phase: Phase::Up,
+                    phase: ProcessPhase::Up,
                     since: Duration::ZERO,
                     until: None,
                     generation,
@@ -129,18 +129,18 @@ impl Cluster {
                     serving_at: None,
                     fresh_until: None,
                     never_comes_back: false,
-                    doomed: false,
-                    start_takes: None,
+                    launch_fails: false,
+                    start_duration: None,
                     native_off: false,
                     binary_disabled: false,
-                    other_schema: false,
+                    schema_disagrees: false,
                     data_is_missing: false,
                     service_has_exited: false,
-                    began_anew: false,
+                    started_empty: false,
                     pending_compactions: 0,
                     compaction_throughput: 64,
-                    chores: Chores::default(),
-                    heart: Heart::new(generation, Duration::from_secs(uptime_s)),
+                    background: BackgroundWork::default(),
+                    heartbeat: HeartbeatCounter::new(generation, Duration::from_secs(uptime_s)),
                     misreported: BTreeMap::new(),
                 }
             })
@@ -168,7 +168,7 @@ impl Cluster {
     /// The host id that a node's newest process has.
     pub(crate) fn host_id(&self, node: usize) -> String {
         let own = &self.members[node].host_id;
-        match self.nodes[node].began_anew {
+        match self.nodes[node].started_empty {
             // Its first half is another one.
             true => format!("00000000-0000-4000{}", &own[18..]),
             false => own.clone(),
@@ -184,24 +184,24 @@ impl Cluster {
         own.map(|(_, number)| format!("Repair#{number}")).chain(POOLS.map(str::to_owned)).collect()
     }
 
-    pub(crate) fn history(&self) -> &[Entry] {
+    pub(crate) fn history(&self) -> &[HistoryEntry] {
         &self.history
     }
 
-    pub(crate) const fn judge(&self) -> &Judge {
+    pub(crate) const fn judge(&self) -> &QuorumJudge {
         &self.judge
     }
 
-    pub(crate) fn note(&mut self, at: Duration, node: usize, what: Happening) {
-        self.history.push((at, node, what));
+    pub(crate) fn record_event(&mut self, at: Duration, node: usize, event: SimEvent) {
+        self.history.push((at, node, event));
     }
 
-    /// When something happens by itself next.
+    /// Returns the time of the next scheduled change.
     pub(crate) fn next_deadline(&self) -> Option<Duration> {
         self.nodes.iter().filter_map(NodeState::next_deadline).min()
     }
 
-    /// Lets everything happen that is due at `now`, each at its own time.
+    /// Applies all changes that are due at `now`, each at its own time.
     pub(crate) fn advance(&mut self, now: Duration) {
         loop {
             let next = self
@@ -211,81 +211,83 @@ impl Cluster {
                 .filter_map(|(node, state)| Some((state.next_deadline()?, node)))
                 .min();
             match next {
-                Some((at, node)) if at <= now => self.due(at, node),
+                Some((at, node)) if at <= now => self.fire_deadline(at, node),
                 _ => return,
             }
         }
     }
 
-    fn due(&mut self, at: Duration, node: usize) {
+    fn fire_deadline(&mut self, at: Duration, node: usize) {
         let state = &mut self.nodes[node];
         let due = |deadline: &mut Option<Duration>| {
             deadline.take_if(|deadline| *deadline <= at).is_some()
         };
         if due(&mut state.until) {
-            self.phase_over(at, node);
+            self.finish_phase(at, node);
         } else if due(&mut state.seen_down_at) {
             state.seen_up = false;
-            self.note(at, node, Happening::SeenDown);
+            self.record_event(at, node, SimEvent::SeenDown);
         } else if due(&mut state.seen_up_at) {
             state.seen_up = true;
             state.live = true;
-            self.judge.turned(at, node, true);
-            self.note(at, node, Happening::SeenUp);
+            self.judge.set_live(at, node, true);
+            self.record_event(at, node, SimEvent::SeenUp);
         } else if due(&mut state.serving_at) {
             state.serving = true;
-            self.note(at, node, Happening::Serving);
+            self.record_event(at, node, SimEvent::Serving);
         } else if due(&mut state.fresh_until) {
-            self.note(at, node, Happening::ViewComplete);
+            self.record_event(at, node, SimEvent::ViewComplete);
         }
     }
 
-    fn phase_over(&mut self, at: Duration, node: usize) {
+    fn finish_phase(&mut self, at: Duration, node: usize) {
         let timings = self.timings;
         let state = &mut self.nodes[node];
-        let (phase, what) = match state.phase {
-            Phase::Draining => (Phase::Drained, Happening::Drained),
-            Phase::Stopping => (Phase::Down, Happening::Stopped),
-            Phase::Starting if state.never_comes_back || state.doomed => {
-                (Phase::Down, Happening::StartFailed)
+        let (phase, event) = match state.phase {
+            ProcessPhase::Draining => (ProcessPhase::Drained, SimEvent::Drained),
+            ProcessPhase::Stopping => (ProcessPhase::Down, SimEvent::Stopped),
+            ProcessPhase::Starting if state.never_comes_back || state.launch_fails => {
+                (ProcessPhase::Down, SimEvent::StartFailed)
             }
-            Phase::Starting => {
+            ProcessPhase::Starting => {
                 state.seen_down_at = None;
                 state.announced = false;
-                state.heart.begin(at, state.generation);
+                state.heartbeat.restart(at, state.generation);
                 state.seen_up_at = Some(at + timings.gossip_up);
                 state.serving_at = Some(at + timings.gossip_up + timings.native_after_up);
                 state.fresh_until = Some(at + timings.fresh_view);
-                (Phase::Up, Happening::Up)
+                (ProcessPhase::Up, SimEvent::Up)
             }
-            steady @ (Phase::Down | Phase::Up | Phase::Drained) => (steady, Happening::Up),
+            steady @ (ProcessPhase::Down | ProcessPhase::Up | ProcessPhase::Drained) => {
+                (steady, SimEvent::Up)
+            }
         };
         state.phase = phase;
         state.since = at;
-        self.note(at, node, what);
+        self.record_event(at, node, event);
     }
 
-    fn enter(
+    fn enter_phase(
         &mut self,
         at: Duration,
         node: usize,
-        phase: Phase,
-        takes: Option<Duration>,
-        what: Happening,
+        phase: ProcessPhase,
+        duration: Option<Duration>,
+        event: SimEvent,
     ) {
         let state = &mut self.nodes[node];
         state.phase = phase;
         state.since = at;
-        state.until = takes.map(|takes| at + takes);
-        self.note(at, node, what);
+        state.until = duration.map(|duration| at + duration);
+        self.record_event(at, node, event);
     }
 
-    /// It no longer answers anybody; its peers notice after `lag`, or earlier where they were about
+    /// Takes the node out of service. Its peers notice after `lag`, or earlier if they were about
     /// to.
     fn leave_service(&mut self, at: Duration, node: usize, lag: Duration) {
         let state = &mut self.nodes[node];
         state.live = false;
-        state.heart.stop(at);
+        state.heartbeat.stop(at);
         state.serving = false;
         state.serving_at = None;
         state.seen_up_at = None;
@@ -295,98 +297,102 @@ impl Cluster {
             state.seen_down_at =
                 Some(state.seen_down_at.map_or(noticed, |earlier| earlier.min(noticed)));
         }
-        self.judge.turned(at, node, false);
+        self.judge.set_live(at, node, false);
     }
 
     /// Begins a drain; `false` where nothing runs that could be drained.
     pub(crate) fn drain(&mut self, at: Duration, node: usize) -> bool {
         match self.nodes[node].phase {
-            Phase::Up => {
+            ProcessPhase::Up => {
                 self.nodes[node].announced = true;
                 self.leave_service(at, node, self.timings.announced_down);
-                self.enter(
+                self.enter_phase(
                     at,
                     node,
-                    Phase::Draining,
+                    ProcessPhase::Draining,
                     Some(self.timings.drain),
-                    Happening::DrainStarted,
+                    SimEvent::DrainStarted,
                 );
                 true
             }
-            Phase::Draining | Phase::Drained => true,
-            Phase::Down | Phase::Starting | Phase::Stopping => false,
+            ProcessPhase::Draining | ProcessPhase::Drained => true,
+            ProcessPhase::Down | ProcessPhase::Starting | ProcessPhase::Stopping => false,
         }
     }
 
     /// Begins a stop; nothing to do where the process doesn't run.
     pub(crate) fn stop(&mut self, at: Duration, node: usize) {
         match self.nodes[node].phase {
-            Phase::Up | Phase::Draining | Phase::Drained | Phase::Starting => {
+            ProcessPhase::Up
+            | ProcessPhase::Draining
+            | ProcessPhase::Drained
+            | ProcessPhase::Starting => {
                 self.nodes[node].announced = true;
                 self.leave_service(at, node, self.timings.announced_down);
-                self.enter(
+                self.enter_phase(
                     at,
                     node,
-                    Phase::Stopping,
+                    ProcessPhase::Stopping,
                     Some(self.timings.stop),
-                    Happening::StopStarted,
+                    SimEvent::StopStarted,
                 );
             }
-            Phase::Down | Phase::Stopping => {}
+            ProcessPhase::Down | ProcessPhase::Stopping => {}
         }
     }
 
     /// Launches the process where none runs.
     pub(crate) fn start(&mut self, at: Duration, node: usize) {
-        if self.nodes[node].phase != Phase::Down {
+        if self.nodes[node].phase != ProcessPhase::Down {
             return;
         }
         let state = &mut self.nodes[node];
         state.generation = (self.epoch_s + at.as_secs()).max(state.generation + 1);
         state.launched = at;
         state.binary_disabled = false;
-        state.began_anew = state.data_is_missing;
+        state.started_empty = state.data_is_missing;
         state.uptime_before = Duration::ZERO;
-        let takes = state.start_takes.unwrap_or(self.timings.start);
-        self.enter(at, node, Phase::Starting, Some(takes), Happening::StartStarted);
+        let duration = state.start_duration.unwrap_or(self.timings.start);
+        self.enter_phase(at, node, ProcessPhase::Starting, Some(duration), SimEvent::Launched);
     }
 
     /// The process dies at once, and nobody is told.
     pub(crate) fn kill(&mut self, at: Duration, node: usize) {
-        if self.nodes[node].phase == Phase::Down {
+        if self.nodes[node].phase == ProcessPhase::Down {
             return;
         }
         self.leave_service(at, node, self.timings.gossip_down);
-        self.enter(at, node, Phase::Down, None, Happening::Killed);
+        self.enter_phase(at, node, ProcessPhase::Down, None, SimEvent::Killed);
     }
 
-    /// What `observer` shows, in the order of the nodes; itself is always there.
-    pub(crate) fn view(&self, observer: usize) -> Vec<Seen> {
+    /// Returns the nodes that `observer` shows, in order. It always shows itself.
+    pub(crate) fn view(&self, observer: usize) -> Vec<PeerView> {
         let fresh = self.nodes[observer].fresh_until.is_some();
         let own_dc = &self.members[observer].dc;
         let seen = |(node, state): (usize, &NodeState)| {
             let up = node == observer || state.seen_up;
             if fresh && self.members[node].dc != *own_dc {
-                return (self.fresh_view == FreshView::Down).then_some(Seen { node, up: false });
+                return (self.fresh_view == FreshView::Down)
+                    .then_some(PeerView { node, up: false });
             }
-            Some(Seen { node, up })
+            Some(PeerView { node, up })
         };
         self.nodes.iter().enumerate().filter_map(seen).collect()
     }
 
     /// Whether `observer` has heard of `node`: a fresh observer knows only its own data center.
-    pub(crate) fn has_met(&self, observer: usize, node: usize) -> bool {
+    pub(crate) fn knows_node(&self, observer: usize, node: usize) -> bool {
         self.nodes[observer].fresh_until.is_none()
             || self.members[node].dc == self.members[observer].dc
     }
 
     /// Whether `node` is up in the view of `observer`.
     pub(crate) fn sees_up(&self, observer: usize, node: usize) -> bool {
-        node == observer || (self.nodes[node].seen_up && self.has_met(observer, node))
+        node == observer || (self.nodes[node].seen_up && self.knows_node(observer, node))
     }
 
     /// Whether a message from another node would be answered now.
-    pub(crate) fn answers(&self, node: usize) -> bool {
+    pub(crate) fn is_live(&self, node: usize) -> bool {
         self.nodes[node].live
     }
 }
@@ -409,7 +415,7 @@ impl NodeState {
     pub(crate) fn active_tasks(&self, pool: &str) -> usize {
         match pool {
             "CompactionExecutor" => usize::from(self.pending_compactions > 0),
-            "ValidationExecutor" => usize::from(self.chores.repairing),
+            "ValidationExecutor" => usize::from(self.background.repairing),
             _ => 0,
         }
     }
@@ -422,11 +428,11 @@ impl NodeState {
     /// The management port of a starting node opens some time before the node can answer.
     pub(crate) fn management_port_open(&self, now: Duration) -> bool {
         match self.phase {
-            Phase::Down | Phase::Stopping => false,
-            Phase::Starting => {
+            ProcessPhase::Down | ProcessPhase::Stopping => false,
+            ProcessPhase::Starting => {
                 self.until.is_some_and(|until| (now - self.since) * 4 >= until - self.since)
             }
-            Phase::Up | Phase::Draining | Phase::Drained => true,
+            ProcessPhase::Up | ProcessPhase::Draining | ProcessPhase::Drained => true,
         }
     }
 }
@@ -444,24 +450,24 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    fn cluster(spec: &SimSpec) -> Cluster {
-        let members: Arc<[Member]> =
+    fn cluster(spec: &SimSpec) -> ClusterState {
+        let members: Arc<[SimMember]> =
             members(spec, &vec![Ipv4Addr::LOCALHOST; spec.node_count()]).into();
         let held: Vec<_> =
             spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-        let judge = Judge::new(&members, &spec.keyspaces, &held);
-        Cluster::new(members, Timings::fast(), spec.fresh_view, 1_800_000_000, judge)
+        let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
+        ClusterState::new(members, Timings::fast(), spec.fresh_view, 1_800_000_000, judge)
     }
 
-    fn what(cluster: &Cluster) -> Vec<(u128, Happening)> {
-        cluster.history().iter().map(|(at, _, what)| (at.as_millis(), *what)).collect()
+    fn timeline(cluster: &ClusterState) -> Vec<(u128, SimEvent)> {
+        cluster.history().iter().map(|(at, _, event)| (at.as_millis(), *event)).collect()
     }
 
     #[test]
-    fn a_graceful_restart_passes_through_every_phase_at_its_time() {
-        use Happening::{
-            DrainStarted, Drained, SeenDown, SeenUp, Serving, StartStarted, StopStarted, Stopped,
-            Up, ViewComplete,
+    fn graceful_restart_passes_every_phase_on_time() {
+        use SimEvent::{
+            DrainStarted, Drained, Launched, SeenDown, SeenUp, Serving, StopStarted, Stopped, Up,
+            ViewComplete,
         };
         let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
         let before = cluster.node(0).generation;
@@ -477,13 +483,13 @@ mod tests {
             (20, Drained),
             (20, StopStarted),
             (40, Stopped),
-            (40, StartStarted),
+            (40, Launched),
             (80, Up),
             (110, SeenUp),
             (130, Serving),
             (140, ViewComplete),
         ];
-        assert_eq!(what(&cluster), expected);
+        assert_eq!(timeline(&cluster), expected);
         assert!(cluster.node(0).generation > before);
         assert_eq!(cluster.node(0).uptime_s(ms(3040)), 3);
         assert!(cluster.judge().losses().is_empty());
@@ -491,31 +497,31 @@ mod tests {
     }
 
     #[test]
-    fn peers_show_a_killed_node_as_up_until_they_notice() {
+    fn killed_node_looks_up_until_noticed() {
         let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
         cluster.kill(ms(0), 0);
         cluster.advance(ms(199));
         assert!(cluster.view(1)[0].up);
-        assert!(!cluster.answers(0));
+        assert!(!cluster.is_live(0));
         cluster.advance(ms(200));
         assert!(!cluster.view(1)[0].up);
     }
 
     #[test]
-    fn a_node_that_is_back_before_its_death_was_noticed_never_looked_down() {
+    fn quick_restart_never_looks_down() {
         let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
         cluster.kill(ms(0), 0);
         cluster.start(ms(1), 0);
         cluster.advance(ms(60));
         assert!(cluster.view(1)[0].up);
-        assert!(!cluster.answers(0), "up in gossip, but not answering its peers yet");
+        assert!(!cluster.is_live(0), "up in gossip, but not answering its peers yet");
         cluster.advance(ms(1000));
-        assert!(cluster.answers(0));
-        assert!(!what(&cluster).iter().any(|(_, what)| *what == Happening::SeenDown));
+        assert!(cluster.is_live(0));
+        assert!(!timeline(&cluster).iter().any(|(_, event)| *event == SimEvent::SeenDown));
     }
 
     #[test]
-    fn killed_twice_it_is_noticed_at_the_first_time() {
+    fn second_kill_does_not_delay_detection() {
         let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
         cluster.kill(ms(0), 0);
         cluster.start(ms(100), 0);
@@ -527,7 +533,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fresh_node_knows_its_own_data_center_only() {
+    fn fresh_node_sees_only_its_data_center() {
         let mut spec = SimSpec::uniform(2, 3, 1);
         for (fresh_view, shown) in [(FreshView::Absent, 3), (FreshView::Down, 6)] {
             spec.fresh_view = fresh_view;
@@ -551,12 +557,12 @@ mod tests {
         cluster.advance(ms(20));
         cluster.start(ms(20), 0);
         cluster.advance(ms(1000));
-        assert_eq!(cluster.node(0).phase, Phase::Down);
-        assert_eq!(what(&cluster).last(), Some(&(60, Happening::StartFailed)));
+        assert_eq!(cluster.node(0).phase, ProcessPhase::Down);
+        assert_eq!(timeline(&cluster).last(), Some(&(60, SimEvent::StartFailed)));
     }
 
     #[test]
-    fn two_racks_out_at_once_are_a_loss_even_while_gossip_says_up() {
+    fn two_racks_out_lose_quorum_despite_gossip() {
         let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
         cluster.stop(ms(0), 0);
         cluster.advance(ms(20));
@@ -564,7 +570,7 @@ mod tests {
         // Up in its own view at 60, in the peers' at 90: a second node that leaves in between is
         // too early.
         cluster.advance(ms(80));
-        assert_eq!(cluster.node(0).phase, Phase::Up);
+        assert_eq!(cluster.node(0).phase, ProcessPhase::Up);
         cluster.stop(ms(80), 1);
         assert_eq!(cluster.judge().losses().len(), 1);
         assert_eq!(cluster.judge().max_down("dc1"), 2);

@@ -2,25 +2,29 @@
 //! transport is open.
 use std::fmt::Write as _;
 
-use crate::reply::Reply;
-use crate::spec::Replication;
+use crate::reply::ToolReply;
+use crate::spec::SimReplication;
 use crate::world::World;
 
 /// Runs `cqlsh ARGV` on `node`. Without a host it asks 127.0.0.1, where no node listens.
-pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> Reply {
+pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {
     let own = world.members[node].address.to_string();
     let statement = argv.iter().skip_while(|word| *word != "-e").nth(1);
-    let open = world.with(|cluster, _| cluster.node(node).serves_clients());
+    let open = world.with_cluster(|cluster, _| cluster.node(node).serves_clients());
     if !open || !argv.contains(&own) {
         let text = "Connection error: ('Unable to connect to any servers', {'127.0.0.1:9042': ConnectionRefusedError(111, \"Tried connecting to [('127.0.0.1', 9042)]. Last error: Connection refused\")})\n";
-        return Reply::of(1, "", text);
+        return ToolReply::new(1, "", text);
     }
     let expected = "PAGING OFF; SELECT host_id, schema_version FROM system.local; SELECT keyspace_name, replication FROM system_schema.keyspaces";
     if statement.map(String::as_str) != Some(expected) {
-        return Reply::of(2, "", "<stdin>:1:SyntaxException: this cqlsh knows one statement\n");
+        return ToolReply::new(
+            2,
+            "",
+            "<stdin>:1:SyntaxException: this cqlsh knows one statement\n",
+        );
     }
-    let schema =
-        world.with(|cluster, _| world.schema_version(node, cluster.node(node).other_schema));
+    let schema = world
+        .with_cluster(|cluster, _| world.schema_version(node, cluster.node(node).schema_disagrees));
     let mut out = String::from("Disabled Query paging.\n");
     table(
         &mut out,
@@ -34,17 +38,17 @@ pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> Reply {
         .map(|keyspace| (keyspace.name.clone(), map(&keyspace.replication)))
         .collect();
     table(&mut out, ["keyspace_name", "replication"], &rows);
-    Reply::out(out)
+    ToolReply::out(out)
 }
 
-fn map(replication: &Replication) -> String {
+fn map(replication: &SimReplication) -> String {
     let (class, options) = match replication {
-        Replication::NetworkTopology(per_dc) => (
+        SimReplication::NetworkTopology(per_dc) => (
             "NetworkTopologyStrategy",
             per_dc.iter().map(|(dc, rf)| format!(", '{dc}': '{rf}'")).collect(),
         ),
-        Replication::Simple(rf) => ("SimpleStrategy", format!(", 'replication_factor': '{rf}'")),
-        Replication::Local => ("LocalStrategy", String::new()),
+        SimReplication::Simple(rf) => ("SimpleStrategy", format!(", 'replication_factor': '{rf}'")),
+        SimReplication::Local => ("LocalStrategy", String::new()),
     };
     format!("{{'class': 'org.apache.cassandra.locator.{class}'{options}}}")
 }

@@ -1,6 +1,6 @@
-//! What can go wrong with a simulation itself.
+//! Errors of the simulation itself.
 
-/// Why a simulation can't start or go on.
+/// Failure to start or run a simulation.
 #[derive(Debug, thiserror::Error)]
 pub enum SimError {
     /// The spec contradicts itself.

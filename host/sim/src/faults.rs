@@ -1,9 +1,9 @@
-//! What can be done to a running simulation: orders to nodes, and faults.
+//! Controls of a running simulation: commands to nodes, and fault injection.
 use std::time::Duration;
 
-use crate::access::new_key;
-use crate::happening::Happening;
-use crate::machine::{self, Reboot};
+use crate::client_files::new_key;
+use crate::event::SimEvent;
+use crate::machine::{self, RebootBehavior};
 use crate::nodetool::NodetoolFault;
 use crate::sim::Sim;
 use crate::{SimError, scripts};
@@ -11,49 +11,49 @@ use crate::{SimError, scripts};
 impl Sim {
     /// Kills a node's process: its peers notice after [`crate::Timings::gossip_down`].
     pub fn kill(&self, node: usize) {
-        self.world.with(|cluster, now| cluster.kill(now, node));
+        self.world.with_cluster(|cluster, now| cluster.kill(now, node));
     }
 
     /// Begins to stop a node's process.
     pub fn stop_node(&self, node: usize) {
-        self.world.with(|cluster, now| cluster.stop(now, node));
+        self.world.with_cluster(|cluster, now| cluster.stop(now, node));
     }
 
     /// Launches a node's process, if none runs.
     pub fn start_node(&self, node: usize) {
-        self.world.with(|cluster, now| self.world.launch(cluster, now, node));
+        self.world.with_cluster(|cluster, now| self.world.launch(cluster, now, node));
     }
 
     /// From now on every start of this node ends with its process dying (or, with `false`, no
     /// longer does).
     pub fn never_comes_back(&self, node: usize, never: bool) {
-        self.world.with(|cluster, _| cluster.node_mut(node).never_comes_back = never);
+        self.world.with_cluster(|cluster, _| cluster.node_mut(node).never_comes_back = never);
     }
 
     /// Starts of this node take this long instead of [`crate::Timings::start`].
     pub fn slow_start(&self, node: usize, takes: Option<Duration>) {
-        self.world.with(|cluster, _| cluster.node_mut(node).start_takes = takes);
+        self.world.with_cluster(|cluster, _| cluster.node_mut(node).start_duration = takes);
     }
 
     /// Closes (or opens again) a node's native transport; the node stays up.
     pub fn native_transport_off(&self, node: usize, off: bool) {
-        self.world.with(|cluster, _| cluster.node_mut(node).native_off = off);
+        self.world.with_cluster(|cluster, _| cluster.node_mut(node).native_off = off);
     }
 
     /// Gives a node a schema version of its own (or takes it back).
     pub fn disagree_on_schema(&self, node: usize, disagrees: bool) {
-        self.world.with(|cluster, _| cluster.node_mut(node).other_schema = disagrees);
+        self.world.with_cluster(|cluster, _| cluster.node_mut(node).schema_disagrees = disagrees);
     }
 
     /// What `compactionstats` of a node shows as pending.
     pub fn pending_compactions(&self, node: usize, pending: usize) {
-        self.world.with(|cluster, _| cluster.node_mut(node).pending_compactions = pending);
+        self.world.with_cluster(|cluster, _| cluster.node_mut(node).pending_compactions = pending);
     }
 
     /// Has `holder` keep this many files of hints for `target`; 0 takes the hints away.
     pub fn pending_hints(&self, holder: usize, target: usize, files: usize) {
-        self.world.with(|cluster, _| {
-            let hints = &mut cluster.node_mut(holder).chores.hints;
+        self.world.with_cluster(|cluster, _| {
+            let hints = &mut cluster.node_mut(holder).background.hints;
             match files {
                 0 => hints.remove(&target),
                 _ => hints.insert(target, files),
@@ -63,19 +63,21 @@ impl Sim {
 
     /// Gives a node an active task in its `ValidationExecutor`, or ends the task.
     pub fn repairing(&self, node: usize, repairing: bool) {
-        self.world.with(|cluster, _| cluster.node_mut(node).chores.repairing = repairing);
+        self.world
+            .with_cluster(|cluster, _| cluster.node_mut(node).background.repairing = repairing);
     }
 
     /// Gives a node a stream for an operation such as "Repair" or "Rebuild", or ends the stream.
     pub fn streaming(&self, node: usize, operation: Option<&str>) {
         let operation = operation.map(str::to_owned);
-        self.world.with(|cluster, _| cluster.node_mut(node).chores.streaming = operation);
+        self.world
+            .with_cluster(|cluster, _| cluster.node_mut(node).background.streaming = operation);
     }
 
     /// Has `nodetool status` of `observer` show `node` as up or down, whatever is true. `None` ends
     /// the lie.
     pub fn misreport(&self, observer: usize, node: usize, up: Option<bool>) {
-        self.world.with(|cluster, _| {
+        self.world.with_cluster(|cluster, _| {
             let lies = &mut cluster.node_mut(observer).misreported;
             match up {
                 Some(up) => lies.insert(node, up),
@@ -95,7 +97,7 @@ impl Sim {
     ) -> Result<(), SimError> {
         let missing = fault == Some(NodetoolFault::MissingFromPath);
         let was_missing =
-            self.world.with_desk(node, |desk| std::mem::replace(&mut desk.fault, fault))
+            self.world.with_access(node, |desk| std::mem::replace(&mut desk.fault, fault))
                 == Some(NodetoolFault::MissingFromPath);
         if missing && !was_missing {
             let program = scripts::bin(&self.world.root, node).join("nodetool");
@@ -115,18 +117,18 @@ impl Sim {
             .expect("the simulation can't write its own files");
     }
 
-    /// Says how a node's machine reboots from now on.
-    pub fn reboots(&self, node: usize, how: Reboot) {
-        self.world.reboots.change(node, how);
+    /// Sets how a node's machine reboots from now on.
+    pub fn set_reboot_behavior(&self, node: usize, how: RebootBehavior) {
+        self.world.reboots.set_behavior(node, how);
     }
 
     /// Reboots a node's machine, as `systemctl reboot` on it does.
     pub fn reboot(&self, node: usize) {
-        self.world.reboots.ask(node);
+        self.world.reboots.request(node);
     }
 
-    /// Has a node be the machine that the simulation runs on.
-    pub fn is_this_machine(&self, node: usize) {
+    /// Gives a node the boot id of the machine that runs the simulation.
+    pub fn share_local_boot_id(&self, node: usize) {
         let boot_id = "sys/kernel/random/boot_id";
         let own = scripts::proc(&self.world.root, node).join(boot_id);
         let copied = std::fs::copy(std::path::Path::new("/proc").join(boot_id), own);
@@ -135,16 +137,16 @@ impl Sim {
 
     /// Mounts a node's data where it is missing or empty; what runs there already goes on without.
     pub fn mount_data(&self, node: usize) {
-        self.world.with(|cluster, _| cluster.node_mut(node).data_is_missing = false);
+        self.world.with_cluster(|cluster, _| cluster.node_mut(node).data_is_missing = false);
         let files = scripts::proc(&self.world.root, node);
-        machine::mounts(&files, true).expect("the simulation can't write its own files");
+        machine::write_mounts(&files, true).expect("the simulation can't write its own files");
     }
 
     /// Takes a node's SSH server away: connections are cut, new ones refused. Its Cassandra is not
     /// touched.
     pub async fn sshd_down(&self, node: usize) {
         if self.sshds[node].down().await {
-            self.note(node, Happening::SshDown);
+            self.record_event(node, SimEvent::SshDown);
         }
     }
 
@@ -154,16 +156,15 @@ impl Sim {
     /// Where somebody else has taken the address meanwhile.
     pub async fn sshd_up(&self, node: usize) -> Result<(), SimError> {
         if self.sshds[node].up().await? {
-            self.note(node, Happening::SshUp);
+            self.record_event(node, SimEvent::SshUp);
         }
         Ok(())
     }
 
-    /// Cuts a node's SSH connections in the middle of whatever they do; new ones are accepted.
-    /// Tells how many there were.
+    /// Cuts a node's SSH connections at once and returns their number. New ones are accepted.
     pub fn drop_connections(&self, node: usize) -> usize {
         let dropped = self.sshds[node].drop_connections();
-        self.note(node, Happening::ConnectionsDropped);
+        self.record_event(node, SimEvent::ConnectionsDropped);
         dropped
     }
 
@@ -173,7 +174,7 @@ impl Sim {
     /// Where no key can be made.
     pub fn change_host_key(&self, node: usize) -> Result<(), SimError> {
         self.sshds[node].change_host_key(new_key("")?);
-        self.note(node, Happening::HostKeyChanged);
+        self.record_event(node, SimEvent::HostKeyChanged);
         Ok(())
     }
 
@@ -184,10 +185,11 @@ impl Sim {
     pub fn trust_all(&self) -> Result<(), SimError> {
         let keys: Vec<_> =
             self.sshds.iter().map(|sshd| (sshd.address(), sshd.host_key())).collect();
-        self.access.trust(self.door.port, keys.iter().map(|(address, key)| (*address, key)))
+        self.client_files
+            .write_known_hosts(self.shared.port, keys.iter().map(|(address, key)| (*address, key)))
     }
 
-    fn note(&self, node: usize, what: Happening) {
-        self.world.with(|cluster, now| cluster.note(now, node, what));
+    fn record_event(&self, node: usize, what: SimEvent) {
+        self.world.with_cluster(|cluster, now| cluster.record_event(now, node, what));
     }
 }

@@ -1,19 +1,19 @@
-//! Calls of a node's programs that last until a test lets them go.
+//! Blocks calls of a node's programs until a test releases them.
 use tokio::sync::{oneshot, watch};
 
 #[derive(Default)]
-pub(crate) struct Holds(watch::Sender<Held>);
+pub(crate) struct CallHolds(watch::Sender<HeldCalls>);
 
 #[derive(Default)]
-pub(crate) struct Held {
+pub(crate) struct HeldCalls {
     pub(crate) commands: Vec<String>,
     /// A call goes on when its sender is dropped.
     pub(crate) calls: Vec<oneshot::Sender<()>>,
 }
 
-impl Holds {
+impl CallHolds {
     /// Returns at once unless the command is held.
-    pub(crate) async fn pass(&self, command: &str) {
+    pub(crate) async fn wait_if_held(&self, command: &str) {
         let (sender, dropped) = oneshot::channel();
         self.change(move |held| {
             if held.commands.iter().any(|name| name == command) {
@@ -23,7 +23,7 @@ impl Holds {
         let _ = dropped.await;
     }
 
-    pub(crate) fn change(&self, act: impl FnOnce(&mut Held)) {
+    pub(crate) fn change(&self, act: impl FnOnce(&mut HeldCalls)) {
         self.0.send_modify(act);
     }
 
@@ -32,7 +32,7 @@ impl Holds {
     }
 
     /// The receiver wakes at every call, whether or not the call is held.
-    pub(crate) fn changes(&self) -> watch::Receiver<Held> {
+    pub(crate) fn changes(&self) -> watch::Receiver<HeldCalls> {
         self.0.subscribe()
     }
 

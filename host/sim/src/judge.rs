@@ -1,18 +1,17 @@
-//! Judges from outside whether a cluster ever lost a quorum. It knows the truth about every node
-//! and nothing of the product.
+//! Independent check of whether the cluster ever lost a quorum. It sees the true state of every
+//! node and uses nothing of the product.
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use quorate_oracle::{Demand, HeldRange, Level, demands};
+use quorate_oracle::{ConsistencyLevel, Demand, HeldRange, demands};
 
-use crate::members::Member;
+use crate::members::SimMember;
 use crate::placement::{oracle_members, oracle_replication};
 use crate::spec::KeyspaceSpec;
 
-/// A quorum that the nodes of one place (a data center, or the whole cluster) that hold one range
-/// have together.
+/// The quorum of one range's replicas in one data center, or in the whole cluster.
 #[derive(Debug)]
-struct Quorum {
+struct WatchedQuorum {
     keyspace: String,
     demand: Demand,
     lost: bool,
@@ -20,18 +19,18 @@ struct Quorum {
 
 /// Watches the quorum of every replica set of the guarded keyspaces.
 #[derive(Debug)]
-pub(crate) struct Judge {
-    quorums: Vec<Quorum>,
+pub(crate) struct QuorumJudge {
+    quorums: Vec<WatchedQuorum>,
     names: Vec<(String, String)>,
     live: Vec<bool>,
     losses: Vec<String>,
     max_down: BTreeMap<String, usize>,
 }
 
-impl Judge {
+impl QuorumJudge {
     /// `held` has the ranges of `keyspaces` in the same order. Everybody is live at first.
     pub(crate) fn new(
-        members: &[Member],
+        members: &[SimMember],
         keyspaces: &[KeyspaceSpec],
         held: &[Vec<HeldRange>],
     ) -> Self {
@@ -43,13 +42,13 @@ impl Judge {
             // Ranges with the same holders stand and fall together.
             let mut known = BTreeSet::new();
             let replication = oracle_replication(&keyspace.replication);
-            for demand in demands(&nodes, ranges, &replication, Level::LocalQuorum) {
+            for demand in demands(&nodes, ranges, &replication, ConsistencyLevel::LocalQuorum) {
                 // Too few nodes even when all are up: no order of restarts can help or harm it.
-                if demand.members.len() >= demand.need
+                if demand.members.len() >= demand.required
                     && known.insert((demand.dc.clone(), demand.members.clone()))
                 {
                     let keyspace = keyspace.name.clone();
-                    quorums.push(Quorum { keyspace, demand, lost: false });
+                    quorums.push(WatchedQuorum { keyspace, demand, lost: false });
                 }
             }
         }
@@ -65,8 +64,9 @@ impl Judge {
         }
     }
 
-    /// A node began or ceased to be a live replica at `at` (since the start of the simulation).
-    pub(crate) fn turned(&mut self, at: Duration, node: usize, live: bool) {
+    /// Records that a node became or ceased to be a live replica at `at`, counted from the start of
+    /// the simulation.
+    pub(crate) fn set_live(&mut self, at: Duration, node: usize, live: bool) {
         if self.live[node] == live {
             return;
         }
@@ -78,11 +78,11 @@ impl Judge {
             .zip(&self.live)
             .filter(|((_, other), live)| *other == dc && !**live)
             .count();
-        let most = self.max_down.entry(dc).or_default();
-        *most = (*most).max(down);
-        for Quorum { keyspace, demand, lost } in &mut self.quorums {
+        let max = self.max_down.entry(dc).or_default();
+        *max = (*max).max(down);
+        for WatchedQuorum { keyspace, demand, lost } in &mut self.quorums {
             let alive = demand.members.iter().filter(|member| self.live[**member]).count();
-            let is_lost = alive < demand.need;
+            let is_lost = alive < demand.required;
             if is_lost && !*lost {
                 let out: Vec<&str> = demand
                     .members
@@ -97,7 +97,7 @@ impl Judge {
                     demand.end,
                     demand.factor,
                     demand.dc.as_deref().unwrap_or("all data centers"),
-                    demand.need,
+                    demand.required,
                     out.join(", ")
                 ));
             }
@@ -123,22 +123,22 @@ mod tests {
     use crate::placement::place;
     use crate::spec::SimSpec;
 
-    fn judge(spec: &SimSpec) -> Judge {
+    fn judge(spec: &SimSpec) -> QuorumJudge {
         let addresses = vec![Ipv4Addr::LOCALHOST; spec.node_count()];
         let members = members(spec, &addresses);
         let held: Vec<_> =
             spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-        Judge::new(&members, &spec.keyspaces, &held)
+        QuorumJudge::new(&members, &spec.keyspaces, &held)
     }
 
     #[test]
-    fn a_whole_rack_may_be_out_but_not_a_node_of_a_second_one() {
+    fn one_rack_may_be_out_but_not_two() {
         let mut judge = judge(&SimSpec::uniform(1, 3, 2));
-        judge.turned(Duration::ZERO, 0, false);
-        judge.turned(Duration::ZERO, 1, false);
+        judge.set_live(Duration::ZERO, 0, false);
+        judge.set_live(Duration::ZERO, 1, false);
         assert!(judge.losses().is_empty());
         assert_eq!(judge.max_down("dc1"), 2);
-        judge.turned(Duration::from_millis(1500), 2, false);
+        judge.set_live(Duration::from_millis(1500), 2, false);
         assert!(!judge.losses().is_empty());
         assert!(judge.losses()[0].starts_with("at 1.500 s: range ("), "{:?}", judge.losses());
         assert!(
@@ -150,35 +150,35 @@ mod tests {
     #[test]
     fn data_centers_are_judged_apart() {
         let mut judge = judge(&SimSpec::uniform(2, 3, 1));
-        judge.turned(Duration::ZERO, 0, false);
-        judge.turned(Duration::ZERO, 3, false);
+        judge.set_live(Duration::ZERO, 0, false);
+        judge.set_live(Duration::ZERO, 3, false);
         assert!(judge.losses().is_empty());
         assert_eq!((judge.max_down("dc1"), judge.max_down("dc2")), (1, 1));
     }
 
     #[test]
-    fn one_loss_is_told_once_until_it_is_healed() {
+    fn loss_is_reported_once_until_healed() {
         let mut spec = SimSpec::uniform(1, 1, 3);
         spec.vnodes = 1;
         let mut judge = judge(&spec);
         for node in 0..3 {
-            judge.turned(Duration::ZERO, node, false);
+            judge.set_live(Duration::ZERO, node, false);
         }
         assert_eq!(judge.losses().len(), 1);
         for node in 0..3 {
-            judge.turned(Duration::ZERO, node, true);
+            judge.set_live(Duration::ZERO, node, true);
         }
-        judge.turned(Duration::ZERO, 1, false);
-        judge.turned(Duration::ZERO, 2, false);
+        judge.set_live(Duration::ZERO, 1, false);
+        judge.set_live(Duration::ZERO, 2, false);
         assert_eq!(judge.losses().len(), 2);
     }
 
     #[test]
-    fn a_keyspace_of_a_data_center_that_is_gone_is_no_loss() {
+    fn removed_data_center_causes_no_loss() {
         let mut spec = SimSpec::uniform(1, 3, 1);
         spec.keyspaces = vec![KeyspaceSpec::network_topology("old", &[("dc1", 3), ("gone", 3)])];
         let mut judge = judge(&spec);
-        judge.turned(Duration::ZERO, 0, false);
+        judge.set_live(Duration::ZERO, 0, false);
         assert!(judge.losses().is_empty());
     }
 }

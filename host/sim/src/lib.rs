@@ -1,31 +1,30 @@
-//! A simulated Cassandra cluster in this process, for `quorate demo` and for tests: an SSH server
-//! per node on a loopback address of its own, real shells behind them, and a nodetool, `service`
-//! and `systemctl` that print what real ones print, over a model of what restarts and deaths look
-//! like to the node itself and to its peers. Faults come on demand, and a judge that knows the
-//! truth records every quorum that was lost.
+//! An in-process simulated Cassandra cluster for `quorate demo` and for tests. Each node has an SSH
+//! server on its own loopback address, with real shells behind it. Its nodetool, `service` and
+//! `systemctl` print what real ones print, from a model of how restarts and crashes look to the
+//! node and to its peers. Faults are injected on demand, and a judge records every lost quorum.
 //!
-//! Of the project it depends on the oracle alone, and places and judges by it: a bug of the product
-//! must not be able to hide here as well.
+//! Replica placement and the judge use only the oracle, so that a bug of the product cannot hide
+//! here as well.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod access;
 mod addresses;
-mod chores;
+mod background_work;
+mod client_files;
 mod cluster;
 mod cql;
 mod cqlsh;
 mod disk;
 mod error;
+mod event;
 mod faults;
-mod happening;
-mod heart;
+mod heartbeat;
 mod holds;
 mod judge;
 mod machine;
 mod members;
 mod nodetool;
 mod placement;
-mod procedures;
+mod procedure_controls;
 mod processes;
 mod random;
 mod reboot;
@@ -40,16 +39,16 @@ mod sshd;
 mod sstablescrub;
 mod world;
 
-pub use cluster::{Entry, Phase};
-pub use cql::{CqlEvent, CqlFault};
-pub use disk::Disk;
+pub use cluster::{HistoryEntry, ProcessPhase};
+pub use cql::{CqlEvent, CqlPortFault};
+pub use disk::NodeDisk;
 pub use error::SimError;
-pub use happening::Happening;
-pub use machine::{Data, Reboot};
+pub use event::SimEvent;
+pub use machine::{DataMount, RebootBehavior};
 pub use nodetool::NodetoolFault;
-pub use repairs::Repair;
+pub use repairs::RepairRecord;
 pub use sim::{Sim, SimNode};
 pub use spec::{
-    CqlSpec, CqlTls, DcSpec, FreshView, KeyspaceSpec, RackSpec, Replication, SimSpec, Timings,
-    Version,
+    CqlSpec, CqlTls, DcSpec, FreshView, KeyspaceSpec, RackSpec, SimRelease, SimReplication,
+    SimSpec, Timings,
 };

@@ -1,12 +1,12 @@
-//! The nodes of a cluster as they were made: what never changes while it runs.
+//! The fixed properties of the simulated nodes.
 use std::net::Ipv4Addr;
 
-use crate::random::Random;
+use crate::random::SeededRng;
 use crate::spec::SimSpec;
 
 /// One node.
 #[derive(Clone, Debug)]
-pub(crate) struct Member {
+pub(crate) struct SimMember {
     pub(crate) address: Ipv4Addr,
     pub(crate) dc: String,
     pub(crate) rack: String,
@@ -16,7 +16,7 @@ pub(crate) struct Member {
     pub(crate) load_bytes: u64,
 }
 
-impl Member {
+impl SimMember {
     /// The size of its data as nodetool prints it: at most two decimals.
     pub(crate) fn load(&self) -> String {
         let hundredths = (self.load_bytes * 100 + 512) / 1024;
@@ -30,8 +30,8 @@ impl Member {
 }
 
 /// The nodes of `spec` on `addresses` (as many as it has nodes), in the order of the spec.
-pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<Member> {
-    let mut random = Random::new(spec.seed);
+pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<SimMember> {
+    let mut random = SeededRng::new(spec.seed);
     let mut taken = std::collections::HashSet::new();
     let places = spec.data_centers.iter().flat_map(|dc| {
         dc.racks.iter().flat_map(move |rack| {
@@ -50,7 +50,7 @@ pub(crate) fn members(spec: &SimSpec, addresses: &[Ipv4Addr]) -> Vec<Member> {
                 }
             }
             tokens.sort_unstable();
-            Member {
+            SimMember {
                 address: *address,
                 dc: dc.to_owned(),
                 rack: rack.to_owned(),

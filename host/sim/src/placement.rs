@@ -1,36 +1,36 @@
 //! Which nodes hold which range: the oracle's placement of this cluster. It shares no code with the
 //! product's own, so that a bug can't hide in both.
-use quorate_oracle::{Factor, HeldRange, Mode};
+use quorate_oracle::{HeldRange, MemberMode, OracleFactor};
 
-use crate::members::Member;
-use crate::spec::Replication;
+use crate::members::SimMember;
+use crate::spec::SimReplication;
 
 /// The nodes as the oracle wants them; here nobody joins or leaves.
-pub(crate) fn oracle_members(members: &[Member]) -> Vec<quorate_oracle::Member> {
-    let member = |member: &Member| quorate_oracle::Member {
+pub(crate) fn oracle_members(members: &[SimMember]) -> Vec<quorate_oracle::Member> {
+    let member = |member: &SimMember| quorate_oracle::Member {
         dc: member.dc.clone(),
         rack: member.rack.clone(),
         tokens: member.tokens.clone(),
-        mode: Mode::Normal,
+        mode: MemberMode::Normal,
     };
     members.iter().map(member).collect()
 }
 
 /// A replication as the oracle wants it.
-pub(crate) fn oracle_replication(replication: &Replication) -> quorate_oracle::Replication {
-    let factor = |all: usize| Factor { all, transient: 0 };
+pub(crate) fn oracle_replication(replication: &SimReplication) -> quorate_oracle::Replication {
+    let factor = |all: usize| OracleFactor { all, transient: 0 };
     match replication {
-        Replication::NetworkTopology(per_dc) => quorate_oracle::Replication::NetworkTopology(
+        SimReplication::NetworkTopology(per_dc) => quorate_oracle::Replication::NetworkTopology(
             per_dc.iter().map(|(dc, rf)| (dc.clone(), factor(*rf))).collect(),
         ),
-        Replication::Simple(rf) => quorate_oracle::Replication::Simple(factor(*rf)),
-        Replication::Local => quorate_oracle::Replication::Local,
+        SimReplication::Simple(rf) => quorate_oracle::Replication::Simple(factor(*rf)),
+        SimReplication::Local => quorate_oracle::Replication::Local,
     }
 }
 
 /// Every range of the ring with its replicas; empty for `LocalStrategy`, which has none.
-pub(crate) fn place(members: &[Member], replication: &Replication) -> Vec<HeldRange> {
-    quorate_oracle::place(&oracle_members(members), &oracle_replication(replication))
+pub(crate) fn place(members: &[SimMember], replication: &SimReplication) -> Vec<HeldRange> {
+    quorate_oracle::place_replicas(&oracle_members(members), &oracle_replication(replication))
 }
 
 /// A range's part of the whole ring.
@@ -41,7 +41,7 @@ pub(crate) fn fraction(range: &HeldRange) -> f64 {
 }
 
 /// All tokens with their owners, ascending.
-pub(crate) fn ring(members: &[Member]) -> Vec<(i64, usize)> {
+pub(crate) fn ring(members: &[SimMember]) -> Vec<(i64, usize)> {
     let mut ring: Vec<(i64, usize)> = members
         .iter()
         .enumerate()

@@ -20,12 +20,12 @@ pub(crate) const PROC: &str = "QUORATE_TEST_PROC";
 
 /// The process ids of the simulation in `root`. Processes that have ended but weren't collected yet
 /// aren't among them.
-pub(crate) fn of(root: &Path) -> Vec<u32> {
-    marked(MARKER, root, root)
+pub(crate) fn list(root: &Path) -> Vec<u32> {
+    find_marked(MARKER, root, root)
 }
 
-/// Those that have this variable, or work inside of `place`.
-fn marked(variable: &str, value: &Path, place: &Path) -> Vec<u32> {
+/// Returns the processes that have this variable or whose working directory is inside `place`.
+fn find_marked(variable: &str, value: &Path, place: &Path) -> Vec<u32> {
     let mut marker = format!("{variable}=").into_bytes();
     marker.extend_from_slice(value.as_os_str().as_bytes());
     let own = std::process::id();
@@ -48,17 +48,17 @@ fn marked(variable: &str, value: &Path, place: &Path) -> Vec<u32> {
 
 /// Kills them all, and those that they start meanwhile. Returns those that are still there after
 /// two seconds.
-pub(crate) fn end_all(root: &Path) -> Vec<u32> {
-    end(|| of(root))
+pub(crate) fn kill_all(root: &Path) -> Vec<u32> {
+    kill_until_gone(|| list(root))
 }
 
-/// The same with those of one node.
-pub(crate) fn end_node(root: &Path, node: usize) -> Vec<u32> {
+/// Like [`kill_all`], for the processes of one node.
+pub(crate) fn kill_node(root: &Path, node: usize) -> Vec<u32> {
     let files = scripts::proc(root, node);
-    end(|| marked(PROC, &files, &scripts::home(root, node)))
+    kill_until_gone(|| find_marked(PROC, &files, &scripts::home(root, node)))
 }
 
-fn end(all: impl Fn() -> Vec<u32>) -> Vec<u32> {
+fn kill_until_gone(all: impl Fn() -> Vec<u32>) -> Vec<u32> {
     for _ in 0..ROUNDS {
         let pids = all();
         if pids.is_empty() {

@@ -2,9 +2,9 @@
 //! their own source.
 
 /// The SplitMix64 generator (Steele, Lea and Flood, 2014).
-pub(crate) struct Random(u64);
+pub(crate) struct SeededRng(u64);
 
-impl Random {
+impl SeededRng {
     pub(crate) const fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -51,9 +51,9 @@ mod tests {
 
     #[test]
     fn the_same_seed_gives_the_same_ids() {
-        let id = Random::new(7).uuid(4);
-        assert_eq!(id, Random::new(7).uuid(4));
-        assert_ne!(id, Random::new(8).uuid(4));
+        let id = SeededRng::new(7).uuid(4);
+        assert_eq!(id, SeededRng::new(7).uuid(4));
+        assert_ne!(id, SeededRng::new(8).uuid(4));
         assert_eq!(id.len(), 36);
         assert_eq!(&id[14..15], "4");
     }
@@ -61,7 +61,7 @@ mod tests {
     #[test]
     fn shuffling_keeps_every_item() {
         let mut items: Vec<u32> = (0..50).collect();
-        Random::new(3).shuffle(&mut items);
+        SeededRng::new(3).shuffle(&mut items);
         assert_ne!(items, (0..50).collect::<Vec<u32>>());
         items.sort_unstable();
         assert_eq!(items, (0..50).collect::<Vec<u32>>());

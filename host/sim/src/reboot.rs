@@ -1,5 +1,5 @@
-//! Machines that start anew: everything that runs on a node is gone, its SSH server refuses for a
-//! time, and then it is in another boot.
+//! Simulates reboots: all processes of a node die, its SSH server is down for a while, and the
+//! machine returns with a new boot id.
 use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,24 +7,24 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::happening::Happening;
-use crate::machine::{self, Data};
+use crate::event::SimEvent;
+use crate::machine::{self, DataMount};
 use crate::sshd::Sshd;
 use crate::world::World;
 use crate::{processes, scripts};
 
-/// Between the end of the command that asked for it and the machine's.
-const GOODBYE: Duration = Duration::from_millis(300);
+/// Time between the end of the reboot command and the shutdown.
+const SHUTDOWN_DELAY: Duration = Duration::from_millis(300);
 
-/// Carries out what is asked for, until it is ended.
+/// Handles reboot requests until the task is aborted.
 pub(crate) async fn serve(
     world: Arc<World>,
     sshds: Vec<Arc<Sshd>>,
-    mut orders: UnboundedReceiver<usize>,
+    mut requests: UnboundedReceiver<usize>,
 ) {
     let mut tasks = JoinSet::new();
     let mut newest: Vec<Option<AbortHandle>> = vec![None; sshds.len()];
-    while let Some(node) = orders.recv().await {
+    while let Some(node) = requests.recv().await {
         // One that goes down again while it starts.
         if let Some(earlier) = newest[node].take() {
             earlier.abort();
@@ -35,42 +35,45 @@ pub(crate) async fn serve(
 }
 
 async fn reboot(world: Arc<World>, sshd: Arc<Sshd>, node: usize) {
-    let how = world.reboots.of(node);
-    if !how.takes_command {
-        tokio::time::sleep(GOODBYE).await;
+    let behavior = world.reboots.behavior(node);
+    if !behavior.kills_command {
+        tokio::time::sleep(SHUTDOWN_DELAY).await;
     }
     sshd.down().await;
     let root = world.root.clone();
-    let ended = tokio::task::spawn_blocking(move || processes::end_node(&root, node)).await;
+    let ended = tokio::task::spawn_blocking(move || processes::kill_node(&root, node)).await;
     assert_eq!(ended.ok(), Some(Vec::new()), "processes outlive their machine");
-    world.with(|cluster, now| {
+    world.with_cluster(|cluster, now| {
         cluster.kill(now, node);
-        cluster.note(now, node, Happening::MachineDown);
-        cluster.node_mut(node).data_is_missing = how.data != Data::There;
+        cluster.record_event(now, node, SimEvent::MachineDown);
+        cluster.node_mut(node).data_is_missing = behavior.data != DataMount::Ready;
         cluster.node_mut(node).service_has_exited = false;
     });
     let files = scripts::proc(&world.root, node);
-    let renewed = machine::boots(&files, !matches!(how.data, Data::After(_)));
+    let renewed = machine::write_new_boot(&files, !matches!(behavior.data, DataMount::After(_)));
     renewed.expect("the simulation can't write its own files");
-    if !how.keeps_home {
+    if !behavior.keeps_home {
         let home = scripts::home(&world.root, node);
         let cleared = fs::remove_dir_all(&home).and_then(|()| fs::create_dir(&home));
         cleared.expect("the simulation can't remove its own files");
     }
-    let Some(away) = how.away else { return };
+    let Some(away) = behavior.downtime else { return };
     tokio::time::sleep(away).await;
     sshd.up().await.expect("somebody else has taken the node's address");
-    world.with(|cluster, now| {
-        cluster.note(now, node, Happening::MachineUp);
-        if how.starts_cassandra && how.ends_without_data && how.data != Data::There {
+    world.with_cluster(|cluster, now| {
+        cluster.record_event(now, node, SimEvent::MachineUp);
+        if behavior.starts_cassandra
+            && behavior.exits_without_data
+            && behavior.data != DataMount::Ready
+        {
             cluster.node_mut(node).service_has_exited = true;
-        } else if how.starts_cassandra {
+        } else if behavior.starts_cassandra {
             world.launch(cluster, now, node);
         }
     });
-    if let Data::After(later) = how.data {
+    if let DataMount::After(later) = behavior.data {
         tokio::time::sleep(later).await;
-        world.with(|cluster, _| cluster.node_mut(node).data_is_missing = false);
-        machine::mounts(&files, true).expect("the simulation can't write its own files");
+        world.with_cluster(|cluster, _| cluster.node_mut(node).data_is_missing = false);
+        machine::write_mounts(&files, true).expect("the simulation can't write its own files");
     }
 }

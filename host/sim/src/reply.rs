@@ -1,30 +1,30 @@
-//! What a made-up tool answers.
+//! The result of a simulated tool.
 
-/// What a tool prints and how it ends.
+/// A tool's exit status and output.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Reply {
+pub(crate) struct ToolReply {
     pub(crate) code: u8,
     pub(crate) out: Vec<u8>,
     pub(crate) err: Vec<u8>,
 }
 
-impl Reply {
-    pub(crate) fn of(code: u8, out: impl Into<String>, err: impl Into<String>) -> Self {
+impl ToolReply {
+    pub(crate) fn new(code: u8, out: impl Into<String>, err: impl Into<String>) -> Self {
         Self { code, out: out.into().into_bytes(), err: err.into().into_bytes() }
     }
 
     pub(crate) fn out(out: impl Into<String>) -> Self {
-        Self::of(0, out, "")
+        Self::new(0, out, "")
     }
 
     /// What nodetool makes of an exception in the server.
-    pub(crate) fn thrown(why: &str) -> Self {
-        Self::of(2, "", format!("error: {why}\n-- StackTrace --\njava.io.IOException: {why}\n\n"))
+    pub(crate) fn exception(why: &str) -> Self {
+        Self::new(2, "", format!("error: {why}\n-- StackTrace --\njava.io.IOException: {why}\n\n"))
     }
 }
 
-impl From<std::io::Error> for Reply {
+impl From<std::io::Error> for ToolReply {
     fn from(error: std::io::Error) -> Self {
-        Self::thrown(&error.to_string())
+        Self::exception(&error.to_string())
     }
 }

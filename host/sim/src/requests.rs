@@ -25,9 +25,9 @@ pub(crate) fn calls_folder(root: &Path) -> PathBuf {
 }
 
 /// The open end of the request FIFO.
-pub(crate) struct Requests(pipe::Receiver);
+pub(crate) struct RequestFifo(pipe::Receiver);
 
-impl Requests {
+impl RequestFifo {
     /// Makes the FIFO and opens it; it never sees an end, because it is open for writing here too.
     pub(crate) async fn open(root: &Path) -> Result<Self, SimError> {
         let path = request_fifo(root);

@@ -109,7 +109,7 @@ pub(crate) fn install(root: &Path, node: usize, cqlsh: bool) -> std::io::Result<
     if cqlsh {
         install_tool(root, node, "cqlsh")?;
     }
-    machine::boots(&proc(root, node), true)?;
+    machine::write_new_boot(&proc(root, node), true)?;
     // The machine runs systemd, and `service` is its own and no wrapper.
     fs::create_dir_all(proc(root, node).join("run/systemd/system"))?;
     std::os::unix::fs::symlink(&bin, proc(root, node).join("sbin"))?;

@@ -1,15 +1,16 @@
-//! `service cassandra …` and `systemctl … cassandra`: as Debian's init script and systemd answer.
-use crate::cluster::Phase;
-use crate::reply::Reply;
+//! Simulates `service cassandra …` and `systemctl … cassandra` with the responses of Debian's init
+//! script and systemd.
+use crate::cluster::ProcessPhase;
+use crate::reply::ToolReply;
 use crate::world::World;
 
 /// Runs `service ARGV` on `node`; ends when the order is carried out, which for a start is the
 /// launch.
-pub(crate) async fn service(world: &World, node: usize, argv: &[String]) -> Reply {
+pub(crate) async fn service(world: &World, node: usize, argv: &[String]) -> ToolReply {
     let (name, action) = match argv {
         [name, action, ..] => (name.as_str(), action.as_str()),
         _ => {
-            return Reply::of(
+            return ToolReply::new(
                 1,
                 "",
                 "Usage: service < option > | --status-all | [ service_name [ command | --full-restart ] ]\n",
@@ -17,9 +18,9 @@ pub(crate) async fn service(world: &World, node: usize, argv: &[String]) -> Repl
         }
     };
     if name != "cassandra" {
-        return Reply::of(1, "", format!("{name}: unrecognized service\n"));
+        return ToolReply::new(1, "", format!("{name}: unrecognized service\n"));
     }
-    world.holds.pass(action).await;
+    world.holds.wait_if_held(action).await;
     match action {
         "start" => start(world, node).await,
         "stop" => stop(world, node).await,
@@ -27,11 +28,11 @@ pub(crate) async fn service(world: &World, node: usize, argv: &[String]) -> Repl
             stop(world, node).await;
             start(world, node).await
         }
-        "status" if phase(world, node) == Phase::Down => {
-            Reply::of(3, " * Cassandra is not running\n", "")
+        "status" if phase(world, node) == ProcessPhase::Down => {
+            ToolReply::new(3, " * Cassandra is not running\n", "")
         }
-        "status" => Reply::out(" * Cassandra is running\n"),
-        _ => Reply::of(
+        "status" => ToolReply::out(" * Cassandra is running\n"),
+        _ => ToolReply::new(
             3,
             "",
             "Usage: /etc/init.d/cassandra {start|stop|restart|force-reload|status}\n",
@@ -40,7 +41,7 @@ pub(crate) async fn service(world: &World, node: usize, argv: &[String]) -> Repl
 }
 
 /// Runs `systemctl ARGV` on `node`.
-pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> Reply {
+pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> ToolReply {
     let words: Vec<&str> =
         argv.iter().map(String::as_str).filter(|word| !word.starts_with('-')).collect();
     if words.first() == Some(&"show") {
@@ -49,21 +50,21 @@ pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> Re
     let quiet = argv.iter().any(|word| word == "-q" || word == "--quiet");
     let (action, unit) = match words.as_slice() {
         [action, unit] => (*action, unit.trim_end_matches(".service")),
-        ["daemon-reload"] => return Reply::out(""),
+        ["daemon-reload"] => return ToolReply::out(""),
         ["reboot"] => {
-            world.reboots.ask(node);
-            if world.reboots.of(node).takes_command {
+            world.reboots.request(node);
+            if world.reboots.behavior(node).kills_command {
                 std::future::pending::<()>().await;
             }
-            return Reply::out("");
+            return ToolReply::out("");
         }
-        _ => return Reply::of(1, "", "Too few or too many arguments.\n"),
+        _ => return ToolReply::new(1, "", "Too few or too many arguments.\n"),
     };
     if unit != "cassandra" {
         return match action {
-            "is-active" => Reply::of(4, if quiet { "" } else { "inactive\n" }, ""),
-            "status" => Reply::of(4, "", format!("Unit {unit}.service could not be found.\n")),
-            _ => Reply::of(
+            "is-active" => ToolReply::new(4, if quiet { "" } else { "inactive\n" }, ""),
+            "status" => ToolReply::new(4, "", format!("Unit {unit}.service could not be found.\n")),
+            _ => ToolReply::new(
                 5,
                 "",
                 format!("Failed to {action} {unit}.service: Unit {unit}.service not found.\n"),
@@ -79,54 +80,61 @@ pub(crate) async fn systemctl(world: &World, node: usize, argv: &[String]) -> Re
         }
         "is-active" | "status" => {
             let (state, code) = match phase(world, node) {
-                Phase::Down => ("inactive", 3),
-                Phase::Stopping => ("deactivating", 3),
-                Phase::Starting | Phase::Up | Phase::Draining | Phase::Drained => ("active", 0),
+                ProcessPhase::Down => ("inactive", 3),
+                ProcessPhase::Stopping => ("deactivating", 3),
+                ProcessPhase::Starting
+                | ProcessPhase::Up
+                | ProcessPhase::Draining
+                | ProcessPhase::Drained => ("active", 0),
             };
             match action {
-                "status" => Reply::of(
+                "status" => ToolReply::new(
                     code,
                     format!("cassandra.service - Cassandra\n     Active: {state}\n"),
                     "",
                 ),
-                _ => Reply::of(code, if quiet { String::new() } else { format!("{state}\n") }, ""),
+                _ => ToolReply::new(
+                    code,
+                    if quiet { String::new() } else { format!("{state}\n") },
+                    "",
+                ),
             }
         }
-        _ => Reply::of(1, "", format!("Unknown command verb '{action}'.\n")),
+        _ => ToolReply::new(1, "", format!("Unknown command verb '{action}'.\n")),
     }
 }
 
 /// Answers `systemctl show` with the two properties that say whether a unit exists and runs.
-fn show(world: &World, node: usize, unit: &str) -> Reply {
+fn show(world: &World, node: usize, unit: &str) -> ToolReply {
     let (load, active) = match (unit.trim_end_matches(".service"), phase(world, node)) {
-        ("cassandra", Phase::Down) => ("loaded", "inactive"),
-        ("cassandra", Phase::Stopping) => ("loaded", "deactivating"),
+        ("cassandra", ProcessPhase::Down) => ("loaded", "inactive"),
+        ("cassandra", ProcessPhase::Stopping) => ("loaded", "deactivating"),
         ("cassandra", _) => ("loaded", "active"),
         _ => ("not-found", "inactive"),
     };
-    Reply::out(format!("LoadState={load}\nActiveState={active}\n"))
+    ToolReply::out(format!("LoadState={load}\nActiveState={active}\n"))
 }
 
-fn phase(world: &World, node: usize) -> Phase {
-    world.with(|cluster, _| cluster.node(node).phase)
+fn phase(world: &World, node: usize) -> ProcessPhase {
+    world.with_cluster(|cluster, _| cluster.node(node).phase)
 }
 
-async fn stop(world: &World, node: usize) -> Reply {
-    world.with(|cluster, now| {
+async fn stop(world: &World, node: usize) -> ToolReply {
+    world.with_cluster(|cluster, now| {
         cluster.node_mut(node).service_has_exited = false;
         cluster.stop(now, node);
     });
-    world.phase_after(node, Phase::Stopping).await;
-    Reply::out("")
+    world.phase_after(node, ProcessPhase::Stopping).await;
+    ToolReply::out("")
 }
 
-async fn start(world: &World, node: usize) -> Reply {
+async fn start(world: &World, node: usize) -> ToolReply {
     // A process that is just stopping has to be gone first, or the launch would be taken for done.
-    world.phase_after(node, Phase::Stopping).await;
-    world.with(|cluster, now| {
+    world.phase_after(node, ProcessPhase::Stopping).await;
+    world.with_cluster(|cluster, now| {
         if !cluster.node(node).service_has_exited {
             world.launch(cluster, now, node);
         }
     });
-    Reply::out("")
+    ToolReply::out("")
 }

@@ -8,17 +8,17 @@ use tempfile::TempDir;
 use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 
-use crate::access::{Access, new_key};
-use crate::cluster::{Cluster, Entry, Phase};
-use crate::disk::Disk;
-use crate::judge::Judge;
-use crate::machine::Reboots;
-use crate::members::{Member, members};
+use crate::client_files::{ClientFiles, new_key};
+use crate::cluster::{ClusterState, HistoryEntry, ProcessPhase};
+use crate::disk::NodeDisk;
+use crate::judge::QuorumJudge;
+use crate::machine::RebootControl;
+use crate::members::{SimMember, members};
 use crate::placement::place;
 use crate::reboot;
-use crate::requests::Requests;
+use crate::requests::RequestFifo;
 use crate::spec::SimSpec;
-use crate::sshd::{Door, Sshd};
+use crate::sshd::{Sshd, SshdShared};
 use crate::world::World;
 use crate::{SimError, addresses, cql, processes, scripts};
 
@@ -31,8 +31,8 @@ const SHOWN_ENTRIES: usize = 12;
 pub struct Sim {
     pub(crate) world: Arc<World>,
     pub(crate) sshds: Vec<Arc<Sshd>>,
-    pub(crate) door: Arc<Door>,
-    pub(crate) access: Access,
+    pub(crate) shared: Arc<SshdShared>,
+    pub(crate) client_files: ClientFiles,
     pub(crate) cql_port: u16,
     tasks: Vec<JoinHandle<()>>,
     folder: Option<TempDir>,
@@ -63,10 +63,10 @@ impl Sim {
         spec.check()?;
         // Nodes don't inherit from whoever started the simulation, in the background or behind
         // nohup.
-        quorate_signals::default_for_children();
-        let places = addresses::places(spec.node_count()).await?;
+        quorate_signals::restore_defaults_for_children();
+        let bound = addresses::bind_addresses(spec.node_count()).await?;
         let (cql_listeners, cql_port) = match &spec.cql {
-            Some(wanted) if wanted.direct => addresses::another_port(&places.addresses).await?,
+            Some(wanted) if wanted.direct => addresses::bind_another_port(&bound.addresses).await?,
             _ => (Vec::new(), cql::PORT),
         };
         let folder = tempfile::Builder::new()
@@ -74,36 +74,36 @@ impl Sim {
             .tempdir()
             .map_err(SimError::io("can't make its folder"))?;
         let root = folder.path().canonicalize().map_err(SimError::io("can't find its folder"))?;
-        for node in 0..places.addresses.len() {
+        for node in 0..bound.addresses.len() {
             scripts::install(&root, node, spec.cqlsh)
                 .map_err(SimError::io("can't write the nodes' programs"))?;
         }
         let client_key = new_key("quorate-sim")?;
-        let access =
-            Access::write(&root, &client_key, &spec.ssh_user, places.port, &places.blocks)?;
-        let requests = Requests::open(&root).await?;
+        let client_files =
+            ClientFiles::write(&root, &client_key, &spec.ssh_user, bound.port, &bound.blocks)?;
+        let requests = RequestFifo::open(&root).await?;
 
         let inner: Vec<Ipv4Addr> = match spec.inner_addresses {
-            true => places.addresses.iter().map(|address| inner(*address)).collect(),
-            false => places.addresses.clone(),
+            true => bound.addresses.iter().map(|address| inner_address(*address)).collect(),
+            false => bound.addresses.clone(),
         };
-        let (reboots, orders) = Reboots::new(inner.len());
+        let (reboots, orders) = RebootControl::new(inner.len());
         let mut world = world(spec, root, &inner, reboots);
         if world.spec.data_directories > 0 {
             world.disks = install(&world).map_err(SimError::io("can't install Cassandra"))?;
         }
         let world = Arc::new(world);
-        let door = Door {
+        let shared = SshdShared {
             world: Arc::clone(&world),
             client_key: client_key.public_key().clone(),
-            port: places.port,
-            cql: cql::Server::new(Arc::clone(&world))?,
+            port: bound.port,
+            cql: cql::CqlServer::new(Arc::clone(&world))?,
             closed: RwLock::new(false),
         };
-        let door = Arc::new(door);
-        let mut sshds = Vec::with_capacity(places.addresses.len());
-        for (node, address) in places.addresses.iter().enumerate() {
-            sshds.push(Sshd::new(Arc::clone(&door), node, *address, new_key("")?));
+        let shared = Arc::new(shared);
+        let mut sshds = Vec::with_capacity(bound.addresses.len());
+        for (node, address) in bound.addresses.iter().enumerate() {
+            sshds.push(Sshd::new(Arc::clone(&shared), node, *address, new_key("")?));
         }
         let mut sim = Self {
             tasks: vec![
@@ -113,17 +113,17 @@ impl Sim {
             ],
             world,
             sshds,
-            door,
-            access,
+            shared,
+            client_files,
             cql_port,
             folder: Some(folder),
         };
         sim.trust_all()?;
-        for (sshd, listener) in sim.sshds.iter().zip(places.listeners) {
+        for (sshd, listener) in sim.sshds.iter().zip(bound.listeners) {
             sshd.listen(listener);
         }
         for (node, listener) in cql_listeners.into_iter().enumerate() {
-            sim.tasks.push(tokio::spawn(sim.door.cql.clone().listen(node, listener)));
+            sim.tasks.push(tokio::spawn(sim.shared.cql.clone().listen(node, listener)));
         }
         Ok(sim)
     }
@@ -138,7 +138,7 @@ impl Sim {
             sshd.down().await;
         }
         let root = self.world.root.clone();
-        let left = tokio::task::spawn_blocking(move || processes::end_all(&root))
+        let left = tokio::task::spawn_blocking(move || processes::kill_all(&root))
             .await
             .unwrap_or_default();
         if !left.is_empty() {
@@ -151,12 +151,12 @@ impl Sim {
     }
 
     fn end_tasks(&self) {
-        *self.door.closed.write().unwrap_or_else(PoisonError::into_inner) = true;
+        *self.shared.closed.write().unwrap_or_else(PoisonError::into_inner) = true;
         for task in &self.tasks {
             task.abort();
         }
         for sshd in &self.sshds {
-            sshd.abandon();
+            sshd.abort();
         }
         self.world.with_ports(|ports| ports.close(|_| true));
     }
@@ -166,7 +166,7 @@ impl Sim {
     /// The nodes, in the order of the spec.
     #[must_use]
     pub fn nodes(&self) -> Vec<SimNode> {
-        let node = |(member, sshd): (&Member, &Arc<Sshd>)| SimNode {
+        let node = |(member, sshd): (&SimMember, &Arc<Sshd>)| SimNode {
             address: member.address,
             ssh_address: sshd.address(),
             dc: member.dc.clone(),
@@ -197,20 +197,20 @@ impl Sim {
     /// The port of all SSH servers.
     #[must_use]
     pub fn port(&self) -> u16 {
-        self.door.port
+        self.shared.port
     }
 
     /// An `ssh_config` that logs in to every node without a question; `known_hosts` and the key
     /// that it names lie beside it.
     #[must_use]
     pub fn ssh_config(&self) -> &Path {
-        &self.access.ssh_config
+        &self.client_files.ssh_config
     }
 
     /// The file with the client's key.
     #[must_use]
     pub fn identity_file(&self) -> &Path {
-        &self.access.identity
+        &self.client_files.identity
     }
 
     /// The home folder in which a node's commands run.
@@ -223,32 +223,32 @@ impl Sim {
 
     /// Everything that happened so far, in order: when (since the start), to which node, what.
     #[must_use]
-    pub fn history(&self) -> Vec<Entry> {
-        self.world.with(|cluster, _| cluster.history().to_vec())
+    pub fn history(&self) -> Vec<HistoryEntry> {
+        self.world.with_cluster(|cluster, _| cluster.history().to_vec())
     }
 
     /// What happens from now on.
     #[must_use]
-    pub fn subscribe(&self) -> broadcast::Receiver<Entry> {
+    pub fn subscribe(&self) -> broadcast::Receiver<HistoryEntry> {
         self.world.subscribe()
     }
 
-    /// Waits until `holds` does. It is asked at once and whenever something has happened.
-    /// A change of a CQL counter, a call of nodetool or `service` and the end of a repair count as
-    /// such, although the history doesn't show them.
+    /// Waits until `condition` is true. It is checked at once and after every event. A change of a
+    /// CQL counter, a call of nodetool or `service` and the end of a repair also count, although
+    /// the history doesn't show them.
     ///
     /// # Errors
-    /// [`SimError::Timeout`], with the last happenings.
+    /// [`SimError::Timeout`], with the last events.
     pub async fn wait_until(
         &self,
         limit: Duration,
-        mut holds: impl FnMut(&Self) -> bool,
+        mut condition: impl FnMut(&Self) -> bool,
     ) -> Result<(), SimError> {
         let mut events = self.subscribe();
         let mut counters = self.world.with_ports(|ports| ports.changes());
         let mut calls = self.world.holds.changes();
         let wait = async {
-            while !holds(self) {
+            while !condition(self) {
                 // Having missed some is as good a reason to look again as a new one.
                 tokio::select! {
                     _ = events.recv() => {}
@@ -272,69 +272,69 @@ impl Sim {
 
     /// Where a node's process stands.
     #[must_use]
-    pub fn phase(&self, node: usize) -> Phase {
-        self.world.with(|cluster, _| cluster.node(node).phase)
+    pub fn phase(&self, node: usize) -> ProcessPhase {
+        self.world.with_cluster(|cluster, _| cluster.node(node).phase)
     }
 
     /// Whether a node's native transport answers.
     #[must_use]
     pub fn serves_clients(&self, node: usize) -> bool {
-        self.world.with(|cluster, _| cluster.node(node).serves_clients())
+        self.world.with_cluster(|cluster, _| cluster.node(node).serves_clients())
     }
 
     /// Whether a node is a live replica: up, and its peers know.
     #[must_use]
     pub fn is_live(&self, node: usize) -> bool {
-        self.world.with(|cluster, _| cluster.answers(node))
+        self.world.with_cluster(|cluster, _| cluster.is_live(node))
     }
 
     /// Whether `observer` shows `node`, and if so, as up; `None` while it doesn't know it.
     #[must_use]
-    pub fn shows(&self, observer: usize, node: usize) -> Option<bool> {
-        let view = self.world.with(|cluster, _| cluster.view(observer));
+    pub fn observed_up(&self, observer: usize, node: usize) -> Option<bool> {
+        let view = self.world.with_cluster(|cluster, _| cluster.view(observer));
         view.into_iter().find(|seen| seen.node == node).map(|seen| seen.up)
     }
 
     /// Every moment at which a range of a guarded keyspace lost its quorum, as sentences.
     #[must_use]
     pub fn quorum_losses(&self) -> Vec<String> {
-        self.world.with(|cluster, _| cluster.judge().losses().to_vec())
+        self.world.with_cluster(|cluster, _| cluster.judge().losses().to_vec())
     }
 
     /// The most nodes of a data center that were no live replicas at the same time.
     #[must_use]
     pub fn max_down(&self, dc: &str) -> usize {
-        self.world.with(|cluster, _| cluster.judge().max_down(dc))
+        self.world.with_cluster(|cluster, _| cluster.judge().max_down(dc))
     }
 
     /// How many commands were run on a node over SSH.
     #[must_use]
     pub fn commands_run(&self, node: usize) -> usize {
-        self.world.with_desk(node, |desk| desk.commands_run)
+        self.world.with_access(node, |desk| desk.commands_run)
     }
 
     /// The last thousand commands that were run on a node over SSH.
     #[must_use]
     pub fn commands(&self, node: usize) -> Vec<String> {
-        self.world.with_desk(node, |desk| desk.commands.iter().cloned().collect())
+        self.world.with_access(node, |desk| desk.commands.iter().cloned().collect())
     }
 
     /// The arguments of the last thousand calls of a node's nodetool.
     #[must_use]
     pub fn nodetool_arguments(&self, node: usize) -> Vec<Vec<String>> {
-        self.world.with_desk(node, |desk| desk.nodetool_arguments.iter().cloned().collect())
+        self.world.with_access(node, |desk| desk.nodetool_arguments.iter().cloned().collect())
     }
 
     /// How often a node's nodetool was called.
     #[must_use]
     pub fn nodetool_calls(&self, node: usize) -> usize {
-        self.world.with_desk(node, |desk| desk.nodetool_calls)
+        self.world.with_access(node, |desk| desk.nodetool_calls)
     }
 
     /// The processes that commands on the nodes have left running.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
-        processes::of(&self.world.root)
+        processes::list(&self.world.root)
     }
 }
 
@@ -343,7 +343,7 @@ impl Drop for Sim {
         self.end_tasks();
         // After `stop` nothing is left.
         if let Some(folder) = self.folder.take() {
-            processes::end_all(&self.world.root);
+            processes::kill_all(&self.world.root);
             // Removes the files; an error can't be told to anybody here.
             drop(folder);
         }
@@ -352,26 +352,27 @@ impl Drop for Sim {
 
 /// The address that the others know a node by. Nothing listens there: the block above all that are
 /// given to SSH servers.
-fn inner(address: Ipv4Addr) -> Ipv4Addr {
+fn inner_address(address: Ipv4Addr) -> Ipv4Addr {
     let [_, x, y, node] = address.octets();
     // Within 127.0.0.0/8, so that a mistake stays on this machine.
     Ipv4Addr::new(127, 255, x ^ y, node)
 }
 
-fn world(spec: SimSpec, root: PathBuf, addresses: &[Ipv4Addr], reboots: Reboots) -> World {
-    let members: Arc<[Member]> = members(&spec, addresses).into();
+fn world(spec: SimSpec, root: PathBuf, addresses: &[Ipv4Addr], reboots: RebootControl) -> World {
+    let members: Arc<[SimMember]> = members(&spec, addresses).into();
     let held: Vec<_> =
         spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-    let judge = Judge::new(&members, &spec.keyspaces, &held);
+    let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
     let epoch_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-    let cluster = Cluster::new(Arc::clone(&members), spec.timings, spec.fresh_view, epoch_s, judge);
+    let cluster =
+        ClusterState::new(Arc::clone(&members), spec.timings, spec.fresh_view, epoch_s, judge);
     World::new(spec, root, members, held, cluster, reboots)
 }
 
-fn install(world: &World) -> std::io::Result<Vec<Disk>> {
+fn install(world: &World) -> std::io::Result<Vec<NodeDisk>> {
     let install = |node| {
         scripts::install_tool(&world.root, node, "sstablescrub")?;
-        Disk::install(scripts::cassandra(&world.root, node), &world.spec, &world.members, node)
+        NodeDisk::install(scripts::cassandra(&world.root, node), &world.spec, &world.members, node)
     };
     (0..world.members.len()).map(install).collect()
 }

@@ -1,4 +1,4 @@
-//! What a simulated cluster looks like and how fast it is.
+//! The layout and timings of a simulated cluster.
 use core::fmt;
 use core::str::FromStr;
 use std::time::Duration;
@@ -18,10 +18,10 @@ pub struct SimSpec {
     /// All keyspaces, system keyspaces included.
     pub keyspaces: Vec<KeyspaceSpec>,
     /// The release whose output format is printed.
-    pub version: Version,
+    pub version: SimRelease,
     /// Nodes of another release, by their place in the order of the spec. While releases are mixed
     /// each has a schema version of its own.
-    pub other_versions: Vec<(usize, Version)>,
+    pub other_versions: Vec<(usize, SimRelease)>,
     /// Whether the nodes have a `cqlsh` that logs in by itself.
     pub cqlsh: bool,
     /// Decides host ids, tokens, loads and the order of rows.
@@ -95,14 +95,14 @@ pub struct KeyspaceSpec {
     /// Its name.
     pub name: String,
     /// Its replication.
-    pub replication: Replication,
+    pub replication: SimReplication,
     /// Whether the judge watches its quorums.
     pub guarded: bool,
 }
 
 /// How a keyspace is replicated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Replication {
+pub enum SimReplication {
     /// `NetworkTopologyStrategy`: replicas per data center, which needn't exist.
     NetworkTopology(Vec<(String, usize)>),
     /// `SimpleStrategy`: replicas in all, racks and data centers ignored.
@@ -114,7 +114,7 @@ pub enum Replication {
 /// Releases whose formats are known: from real nodes, but for 3.11, whose formats were read in its
 /// source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Version {
+pub enum SimRelease {
     /// 3.11.17
     V3_11_17,
     /// 4.0.17
@@ -217,13 +217,13 @@ impl SimSpec {
         let data_centers: Vec<DcSpec> = (1..=dcs).map(dc).collect();
         let mut keyspaces = KeyspaceSpec::stock();
         let three = data_centers.iter().map(|dc| (dc.name.clone(), 3)).collect();
-        keyspaces.push(KeyspaceSpec::new("shop", Replication::NetworkTopology(three)));
+        keyspaces.push(KeyspaceSpec::new("shop", SimReplication::NetworkTopology(three)));
         Self {
             cluster_name: "Test Cluster".to_owned(),
             data_centers,
             vnodes: 16,
             keyspaces,
-            version: Version::V5_0_4,
+            version: SimRelease::V5_0_4,
             other_versions: Vec::new(),
             cqlsh: false,
             seed: 1,
@@ -241,7 +241,7 @@ impl SimSpec {
 
     /// The release that a node begins with.
     #[must_use]
-    pub fn version_of(&self, node: usize) -> Version {
+    pub fn version_of(&self, node: usize) -> SimRelease {
         let other = self.other_versions.iter().find(|(other, _)| *other == node);
         other.map_or(self.version, |(_, version)| *version)
     }
@@ -294,13 +294,13 @@ impl KeyspaceSpec {
     /// replicated one but `system_traces` and `system_distributed`, and `system_auth` only with
     /// three or more replicas per data center.
     #[must_use]
-    pub fn new(name: &str, replication: Replication) -> Self {
+    pub fn new(name: &str, replication: SimReplication) -> Self {
         let guarded = match (name, &replication) {
-            ("system_traces" | "system_distributed", _) | (_, Replication::Local) => false,
-            ("system_auth", Replication::NetworkTopology(per_dc)) => {
+            ("system_traces" | "system_distributed", _) | (_, SimReplication::Local) => false,
+            ("system_auth", SimReplication::NetworkTopology(per_dc)) => {
                 per_dc.iter().all(|(_, rf)| *rf >= 3)
             }
-            ("system_auth", Replication::Simple(_)) => false,
+            ("system_auth", SimReplication::Simple(_)) => false,
             _ => true,
         };
         Self { name: name.to_owned(), replication, guarded }
@@ -310,13 +310,13 @@ impl KeyspaceSpec {
     #[must_use]
     pub fn network_topology(name: &str, per_dc: &[(&str, usize)]) -> Self {
         let per_dc = per_dc.iter().map(|(dc, rf)| ((*dc).to_owned(), *rf)).collect();
-        Self::new(name, Replication::NetworkTopology(per_dc))
+        Self::new(name, SimReplication::NetworkTopology(per_dc))
     }
 
     /// A keyspace with `SimpleStrategy`.
     #[must_use]
     pub fn simple(name: &str, rf: usize) -> Self {
-        Self::new(name, Replication::Simple(rf))
+        Self::new(name, SimReplication::Simple(rf))
     }
 
     /// The keyspaces that a new cluster has by itself, in the order in which 4.1 and 5.0 print
@@ -327,8 +327,8 @@ impl KeyspaceSpec {
             Self::simple("system_traces", 2),
             Self::simple("system_distributed", 3),
             Self::simple("system_auth", 1),
-            Self::new("system_schema", Replication::Local),
-            Self::new("system", Replication::Local),
+            Self::new("system_schema", SimReplication::Local),
+            Self::new("system", SimReplication::Local),
         ]
     }
 
@@ -342,7 +342,7 @@ impl KeyspaceSpec {
 
 /// As `describecluster` prints it. Real nodes print the data centers in the order of a hash map;
 /// here the last comes first.
-impl fmt::Display for Replication {
+impl fmt::Display for SimReplication {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NetworkTopology(per_dc) => {
@@ -356,7 +356,7 @@ impl fmt::Display for Replication {
     }
 }
 
-impl fmt::Display for Version {
+impl fmt::Display for SimRelease {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::V3_11_17 => "3.11.17",
@@ -367,7 +367,7 @@ impl fmt::Display for Version {
     }
 }
 
-impl FromStr for Version {
+impl FromStr for SimRelease {
     type Err = SimError;
 
     fn from_str(text: &str) -> Result<Self, SimError> {

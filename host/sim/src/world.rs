@@ -1,5 +1,4 @@
-//! The one shared state of a simulation: the cluster behind a lock, its clock, and everybody who
-//! waits for something to happen.
+//! The shared state of a simulation: the cluster behind a lock, its clock, and its subscribers.
 use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,24 +7,24 @@ use std::time::{Duration, Instant};
 use quorate_oracle::HeldRange;
 use tokio::sync::{Notify, broadcast};
 
-use crate::cluster::{Cluster, Entry, Phase};
-use crate::cql::Ports;
-use crate::disk::Disk;
-use crate::holds::Holds;
-use crate::machine::Reboots;
-use crate::members::Member;
+use crate::cluster::{ClusterState, HistoryEntry, ProcessPhase};
+use crate::cql::CqlPorts;
+use crate::disk::NodeDisk;
+use crate::holds::CallHolds;
+use crate::machine::RebootControl;
+use crate::members::SimMember;
 use crate::nodetool::NodetoolFault;
-use crate::spec::{SimSpec, Version};
+use crate::spec::{SimRelease, SimSpec};
 
 /// Commands that are remembered per node; older ones are only counted.
 const REMEMBERED_COMMANDS: usize = 1000;
 
-/// Happenings that a subscriber may be behind before it misses some.
+/// Number of events that a subscriber may lag before it misses some.
 const EVENT_BUFFER: usize = 4096;
 
-/// What a node was asked over SSH, and how its nodetool is broken.
+/// The log of a node's SSH commands and nodetool calls, and the faults injected into them.
 #[derive(Debug, Default)]
-pub(crate) struct Desk {
+pub(crate) struct NodeAccess {
     pub(crate) fault: Option<NodetoolFault>,
     pub(crate) refuses_tunnels: bool,
     pub(crate) commands_run: usize,
@@ -34,8 +33,8 @@ pub(crate) struct Desk {
     pub(crate) nodetool_arguments: VecDeque<Vec<String>>,
 }
 
-impl Desk {
-    pub(crate) fn ran(&mut self, command: String) {
+impl NodeAccess {
+    pub(crate) fn record_command(&mut self, command: String) {
         self.commands_run += 1;
         self.commands.push_back(command);
         if self.commands.len() > REMEMBERED_COMMANDS {
@@ -43,7 +42,7 @@ impl Desk {
         }
     }
 
-    pub(crate) fn called_nodetool(&mut self, arguments: &[String]) {
+    pub(crate) fn record_nodetool_call(&mut self, arguments: &[String]) {
         self.nodetool_calls += 1;
         self.nodetool_arguments.push_back(arguments.to_vec());
         if self.nodetool_arguments.len() > REMEMBERED_COMMANDS {
@@ -55,20 +54,20 @@ impl Desk {
 pub(crate) struct World {
     pub(crate) spec: SimSpec,
     pub(crate) root: PathBuf,
-    pub(crate) members: Arc<[Member]>,
+    pub(crate) members: Arc<[SimMember]>,
     /// The ranges of each keyspace of the spec.
-    pub(crate) held: Vec<Vec<HeldRange>>,
+    pub(crate) keyspace_ranges: Vec<Vec<HeldRange>>,
     /// The nodes' installations; empty where the spec asks for none.
-    pub(crate) disks: Vec<Disk>,
-    pub(crate) holds: Holds,
+    pub(crate) disks: Vec<NodeDisk>,
+    pub(crate) holds: CallHolds,
     /// The release of each node's newest process.
-    versions: Mutex<Vec<Version>>,
+    versions: Mutex<Vec<SimRelease>>,
     started: Instant,
-    cluster: Mutex<Cluster>,
-    desks: Mutex<Vec<Desk>>,
-    ports: Mutex<Ports>,
-    pub(crate) reboots: Reboots,
-    events: broadcast::Sender<Entry>,
+    cluster: Mutex<ClusterState>,
+    access: Mutex<Vec<NodeAccess>>,
+    ports: Mutex<CqlPorts>,
+    pub(crate) reboots: RebootControl,
+    events: broadcast::Sender<HistoryEntry>,
     changed: Notify,
 }
 
@@ -81,25 +80,25 @@ impl World {
     pub(crate) fn new(
         spec: SimSpec,
         root: PathBuf,
-        members: Arc<[Member]>,
-        held: Vec<Vec<HeldRange>>,
-        cluster: Cluster,
-        reboots: Reboots,
+        members: Arc<[SimMember]>,
+        keyspace_ranges: Vec<Vec<HeldRange>>,
+        cluster: ClusterState,
+        reboots: RebootControl,
     ) -> Self {
-        let desks = Mutex::new(members.iter().map(|_| Desk::default()).collect());
-        let ports = Mutex::new(Ports::new(members.len()));
+        let access = Mutex::new(members.iter().map(|_| NodeAccess::default()).collect());
+        let ports = Mutex::new(CqlPorts::new(members.len()));
         let (events, _) = broadcast::channel(EVENT_BUFFER);
         Self {
             versions: Mutex::new((0..members.len()).map(|node| spec.version_of(node)).collect()),
             disks: Vec::new(),
-            holds: Holds::default(),
+            holds: CallHolds::default(),
             spec,
             root,
             members,
-            held,
+            keyspace_ranges,
             started: Instant::now(),
             cluster: Mutex::new(cluster),
-            desks,
+            access,
             ports,
             reboots,
             events,
@@ -107,15 +106,15 @@ impl World {
         }
     }
 
-    /// Looks at the cluster, or changes it, as it is at this moment (the second argument, since the
-    /// start).
-    pub(crate) fn with<T>(&self, act: impl FnOnce(&mut Cluster, Duration) -> T) -> T {
+    /// Advances the cluster to the present and runs `act` on it. The second argument is the time
+    /// since the start.
+    pub(crate) fn with_cluster<T>(&self, act: impl FnOnce(&mut ClusterState, Duration) -> T) -> T {
         let mut cluster = lock(&self.cluster);
         let now = self.started.elapsed();
         let (known, deadline) = (cluster.history().len(), cluster.next_deadline());
         cluster.advance(now);
         let result = act(&mut cluster, now);
-        self.with_ports(|ports| ports.follow(&cluster, &cluster.history()[known..]));
+        self.with_ports(|ports| ports.apply_events(&cluster, &cluster.history()[known..]));
         for entry in &cluster.history()[known..] {
             // Nobody needs to listen.
             let _ = self.events.send(*entry);
@@ -127,45 +126,46 @@ impl World {
     }
 
     /// Launches a node's process from its installation, where no process runs.
-    pub(crate) fn launch(&self, cluster: &mut Cluster, now: Duration, node: usize) {
-        let was_down = cluster.node(node).phase == Phase::Down;
+    pub(crate) fn launch(&self, cluster: &mut ClusterState, now: Duration, node: usize) {
+        let was_down = cluster.node(node).phase == ProcessPhase::Down;
         cluster.start(now, node);
         let Some(disk) = self.disks.get(node).filter(|_| was_down) else { return };
         let (opened, state) = (disk.launch(), cluster.node_mut(node));
-        state.doomed = opened.is_none();
+        state.launch_fails = opened.is_none();
         if let Some(opened) = opened {
-            state.began_anew |= !opened.knows_itself;
+            state.started_empty |= !opened.has_host_id;
             lock(&self.versions)[node] = opened.version;
         }
     }
 
-    pub(crate) fn version_of(&self, node: usize) -> Version {
+    pub(crate) fn version_of(&self, node: usize) -> SimRelease {
         lock(&self.versions)[node]
     }
 
     pub(crate) fn ranges(&self, keyspace: &str) -> Option<&[HeldRange]> {
         let index = self.spec.keyspaces.iter().position(|known| known.name == keyspace)?;
-        Some(&self.held[index])
+        Some(&self.keyspace_ranges[index])
     }
 
-    pub(crate) fn with_desk<T>(&self, node: usize, act: impl FnOnce(&mut Desk) -> T) -> T {
-        act(&mut lock(&self.desks)[node])
+    pub(crate) fn with_access<T>(&self, node: usize, act: impl FnOnce(&mut NodeAccess) -> T) -> T {
+        act(&mut lock(&self.access)[node])
     }
 
-    /// `act` must not call [`Self::with`]: the cluster is locked before the ports, never after.
-    pub(crate) fn with_ports<T>(&self, act: impl FnOnce(&mut Ports) -> T) -> T {
+    /// `act` must not call [`Self::with_cluster`]: the cluster is locked before the ports, never
+    /// after.
+    pub(crate) fn with_ports<T>(&self, act: impl FnOnce(&mut CqlPorts) -> T) -> T {
         let mut ports = lock(&self.ports);
         act(&mut ports)
     }
 
-    pub(crate) fn subscribe(&self) -> broadcast::Receiver<Entry> {
+    pub(crate) fn subscribe(&self) -> broadcast::Receiver<HistoryEntry> {
         self.events.subscribe()
     }
 
     /// Makes things happen when their time has come; never returns.
     pub(crate) async fn drive(&self) {
         loop {
-            let deadline = self.with(|cluster, _| cluster.next_deadline());
+            let deadline = self.with_cluster(|cluster, _| cluster.next_deadline());
             match deadline {
                 Some(deadline) => {
                     let until = tokio::time::Instant::from_std(self.started + deadline);
@@ -180,19 +180,19 @@ impl World {
     }
 
     /// Waits until `holds` does; it is asked again whenever something happened.
-    pub(crate) async fn until(&self, mut holds: impl FnMut(&Cluster) -> bool) {
+    pub(crate) async fn wait_until(&self, mut holds: impl FnMut(&ClusterState) -> bool) {
         let mut events = self.subscribe();
-        while !self.with(|cluster, _| holds(cluster)) {
+        while !self.with_cluster(|cluster, _| holds(cluster)) {
             // Having missed some is as good a reason to look again as a new one; the sender lives
             // as long as `self`.
             let _ = events.recv().await;
         }
     }
 
-    /// Waits until the node is in another phase than `phase`, and tells which.
-    pub(crate) async fn phase_after(&self, node: usize, phase: Phase) -> Phase {
+    /// Waits until the node leaves `phase`, and returns its new phase.
+    pub(crate) async fn phase_after(&self, node: usize, phase: ProcessPhase) -> ProcessPhase {
         let mut last = phase;
-        self.until(|cluster| {
+        self.wait_until(|cluster| {
             last = cluster.node(node).phase;
             last != phase
         })
@@ -207,6 +207,6 @@ impl World {
             version => version as u64 + 1,
         };
         let kind = if other { 0x5eed } else { 0x5c4e };
-        crate::random::Random::new(self.spec.seed ^ kind ^ (release << 32)).uuid(3)
+        crate::random::SeededRng::new(self.spec.seed ^ kind ^ (release << 32)).uuid(3)
     }
 }

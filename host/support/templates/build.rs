@@ -1,12 +1,12 @@
-//! Writes the table of files that new projects are made of, which `src/lib.rs` includes.
+//! Generates the table of template files that `src/lib.rs` includes.
 use std::{
     env, fs, io,
     path::{Path, PathBuf},
     process::ExitCode,
 };
 
-/// What tools leave beside sources.
-const LEFT: [&str; 5] = [".build", "Cargo.lock", "__pycache__", "node_modules", "target"];
+/// Files and directories that build tools leave next to sources.
+const IGNORED_NAMES: [&str; 5] = [".build", "Cargo.lock", "__pycache__", "node_modules", "target"];
 
 fn main() -> ExitCode {
     match build() {
@@ -38,7 +38,7 @@ fn build() -> io::Result<()> {
 
 fn collect(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    if LEFT.contains(&&*name) {
+    if IGNORED_NAMES.contains(&&*name) {
         return Ok(());
     }
     if !path.is_dir() {

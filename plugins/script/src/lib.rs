@@ -1,5 +1,5 @@
-//! The component that runs one script. As it is built it has none, and is no command: a copy of it
-//! with a script in its room is the command that the script's head describes.
+//! The component that runs one script. As built it contains no script and is not a command. A copy
+//! with a script written into its [`Room`] becomes the command that the script's header describes.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -8,7 +8,7 @@ mod logic;
 use quorate_script_header::Room;
 use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, Script};
 
-/// What a copy has filled.
+/// The space into which a copy's script is written.
 static ROOM: Room = Room::EMPTY;
 static FILLED: &Room = &ROOM;
 
@@ -21,7 +21,7 @@ fn script() -> (&'static str, &'static [u8]) {
     room.script()
 }
 
-/// What the script says of itself.
+/// Returns the manifest from the script's header.
 pub fn manifest() -> Manifest {
     let (name, text) = script();
     logic::manifest(name, text)

@@ -1,11 +1,11 @@
-//! What the command of a script does.
+//! Builds the manifest of a script command and runs the script.
 use quorate_script_header::Head;
 use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, Script};
 
-/// What a script says of itself.
+/// Returns the manifest from a script's header.
 ///
 /// # Panics
-/// Its head is wrong: whoever fills a component looks at it before.
+/// The header is invalid. It is checked before the script is written into a component.
 pub(crate) fn manifest(name: &str, text: &[u8]) -> Manifest {
     match Head::parse(name, text) {
         Ok(head) => head.manifest,
@@ -35,13 +35,13 @@ pub(crate) fn run<H: Host + Script>(
     let finished = call.finish()?;
     match finished.succeeded() {
         true => Ok(Outcome::done(finished.exit.to_string())),
-        false => Err(Failure::new("exit", by_name(&finished.describe(), name))),
+        false => Err(Failure::new("exit", replace_script_path(&finished.describe(), name))),
     }
 }
 
-/// What a script's interpreter says, with the name of the command in place of the path that the
-/// script had on the node: that is long, and gone by now.
-fn by_name(text: &str, name: &str) -> String {
+/// Replaces the script's path on the node with the command's name in an interpreter's message. The
+/// path is long and no longer exists.
+fn replace_script_path(text: &str, name: &str) -> String {
     let renamed = |word: &str| {
         let (_, path) = word.split_once("/actions/")?;
         // JOB,NONCE/NODE,STAGE,ATTEMPT,STEP/script.NUMBER
@@ -69,7 +69,7 @@ echo "$DAYS"
 "#;
 
     #[test]
-    fn arguments_are_variables_and_all_of_them_are_set() {
+    fn every_argument_becomes_a_variable() {
         let host = Scripted::new([("script [] ", ok())]);
         let given = args([("days", json!("$(id) 'a'"))]);
         let end = run(&host.node("UN"), &given, "clear", TEXT);
@@ -80,7 +80,7 @@ echo "$DAYS"
     }
 
     #[test]
-    fn a_head_may_state_an_impact_and_ask_for_nodetool() {
+    fn header_can_set_impact_and_request_nodetool() {
         let text = b"# C* strategy: all\n# C* impact: load\n# C* nodetool: true\n\"$@\" flush\n";
         assert_eq!(manifest("flush", text).impact, quorate_sdk::Impact::Load);
         let host = Scripted::new([("script [] {quorate:nodetool}", ok())]);
@@ -89,7 +89,7 @@ echo "$DAYS"
     }
 
     #[test]
-    fn the_limit_of_the_node_is_the_limit_of_the_script() {
+    fn node_timeout_limits_the_script() {
         let host = Scripted::new([("script [] ", ok())]);
         let node = host.node("UN");
         let mut context = node.context().clone();
@@ -100,7 +100,7 @@ echo "$DAYS"
     }
 
     #[test]
-    fn a_script_is_named_as_its_command_and_not_by_its_path() {
+    fn errors_name_the_command_not_the_path() {
         let path = "/srv/anna/.quorate/actions/k1,8a/10.0.0.1,main,1,1/script.28625";
         let error = format!("{path}: line 40: '{path}' /opt/actions/script.1: no\n");
         let host = Scripted::new([("script [] ", exit(127, &error))]);
@@ -110,7 +110,7 @@ echo "$DAYS"
     }
 
     #[test]
-    fn another_exit_fails_with_the_last_line_of_stderr() {
+    fn nonzero_exit_reports_last_stderr_line() {
         let host = Scripted::new([("script [] ", exit(3, "one\nno such file\n"))]);
         let end = run(&host.node("UN"), &args([]), "clear", TEXT);
         assert_eq!(end, Err(Failure::new("exit", "exit status 3: no such file")));

@@ -5,10 +5,10 @@
 mod outside;
 mod targets;
 
-/// What runs an input.
+/// A fuzz target, by the kind of input that it takes.
 #[derive(Clone, Copy)]
 enum NodeHost {
-    /// Whoever asks a node refuses bytes that are no text before a parser sees them.
+    /// The adapters reject bytes that are not text before a parser sees them.
     Text(fn(&str)),
     #[cfg(feature = "outside")]
     Bytes(fn(&[u8])),

@@ -1,14 +1,14 @@
-//! Targets of the edges: files of the operator's machine, what a node's attachment prints, and what
-//! a CQL port answers.
+//! Fuzz targets of the adapters: files on the operator's machine, the output of a node's
+//! attachment, and CQL responses.
 use quorate_actions::fuzzing::frames as printed;
 use quorate_cql::fuzzing::{frame, rows};
 use quorate_ssh::fuzzing;
 
 /// A target and its name, which is that of its corpus' folder.
-pub(crate) type Named = (&'static str, fn(&[u8]));
+pub(crate) type NamedTarget = (&'static str, fn(&[u8]));
 
 /// Every target.
-pub(crate) const ALL: [Named; 5] = [
+pub(crate) const ALL: [NamedTarget; 5] = [
     ("ssh_config", ssh_config),
     ("known_hosts", known_hosts),
     ("frames", frames),
@@ -28,7 +28,7 @@ fn known_hosts(bytes: &[u8]) {
     }
 }
 
-/// In pieces of any size the same output comes of it.
+/// Checks that the output does not depend on how the input is chunked.
 fn frames(bytes: &[u8]) {
     let [piece, rest @ ..] = bytes else { return };
     let whole = printed(rest, rest.len());

@@ -1,17 +1,17 @@
-//! What is fuzzed, and what must hold: nothing panics, and what was read and is printed again reads
-//! as the same. `kept.rs` runs the same over the kept corpus, without libFuzzer.
+//! Fuzz targets of the parsers. Nothing may panic, and a parsed value must survive printing and
+//! parsing again. `kept.rs` runs the same targets over the stored corpus, without libFuzzer.
 use quorate_confedit::{Yaml, env, jvm, properties};
 use quorate_ring::{
     ClusterDescription, HostId, Keyspace, KeyspaceName, Partitioner, Replication,
-    parse::{self, ClusterAnswer, CqlKeyspaces, Start, StatusRow},
+    parse::{self, CqlKeyspaces, DescribeClusterOutput, OutputStart, StatusRow},
 };
 use std::{collections::BTreeMap, fmt::Write as _};
 
 /// A target and its name, which is that of its corpus' folder.
-pub(crate) type Named = (&'static str, fn(&str));
+pub(crate) type NamedTarget = (&'static str, fn(&str));
 
 /// Every target.
-pub(crate) const ALL: [Named; 14] = [
+pub(crate) const ALL: [NamedTarget; 14] = [
     ("status", status),
     ("ring", ring),
     ("describecluster", describecluster),
@@ -79,36 +79,36 @@ fn ring(text: &str) {
 fn describecluster(text: &str) {
     let strict = parse::describecluster(text);
     match parse::describecluster_of_any_version(text) {
-        Ok(ClusterAnswer::Whole(told)) => {
-            assert_eq!(strict.as_ref(), Ok(&told));
-            assert_eq!(parse::describecluster(&print_cluster(&told)), Ok(told));
+        Ok(DescribeClusterOutput::Full(parsed)) => {
+            assert_eq!(strict.as_ref(), Ok(&parsed));
+            assert_eq!(parse::describecluster(&print_cluster(&parsed)), Ok(parsed));
         }
-        Ok(ClusterAnswer::SchemaOnly(_)) | Err(_) => assert!(strict.is_err()),
+        Ok(DescribeClusterOutput::SchemaOnly(_)) | Err(_) => assert!(strict.is_err()),
     }
 }
 
-fn print_cluster(told: &ClusterDescription) -> String {
+fn print_cluster(parsed: &ClusterDescription) -> String {
     let list = |nodes: &[quorate_ring::Address]| {
         nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     };
     let mut text = format!(
         "Cluster Information:\n\tName: {}\n\tSnitch: s\n\tPartitioner: {}\n\tSchema versions:\n",
-        told.name, told.partitioner
+        parsed.name, parsed.partitioner
     );
-    for (version, nodes) in &told.schema_versions {
+    for (version, nodes) in &parsed.schema_versions {
         let _ = writeln!(text, "\t\t{version}: [{}]\n", list(nodes));
     }
-    let _ = writeln!(text, "\t\tUNREACHABLE: [{}]\n", list(&told.unreachable));
+    let _ = writeln!(text, "\t\tUNREACHABLE: [{}]\n", list(&parsed.unreachable));
     text += "Stats for all nodes:\n\tLive: 0\n\tJoining: 0\n\tMoving: 0\n\tLeaving: 0\n\tUnreachable: 0\n\nData Centers: \n";
-    for (name, count) in &told.data_centers {
+    for (name, count) in &parsed.data_centers {
         let _ = writeln!(text, "\t{name} #Nodes: {count} #Down: 0");
     }
     text += "\nDatabase versions:\n";
-    for (version, nodes) in &told.versions {
+    for (version, nodes) in &parsed.versions {
         let _ = writeln!(text, "\t{version}: [{}]\n", list(nodes));
     }
     text += "Keyspaces:\n";
-    for Keyspace { name, replication } in &told.keyspaces {
+    for Keyspace { name, replication } in &parsed.keyspaces {
         let _ = writeln!(text, "\t{name} -> Replication class: {replication}");
     }
     text
@@ -159,19 +159,19 @@ fn gossipinfo(text: &str) {
 }
 
 fn cqlsh(text: &str) {
-    if let Ok(told) = parse::cql_keyspaces(text) {
-        assert_eq!(parse::cql_keyspaces(&print_cql(&told)), Ok(told));
+    if let Ok(parsed) = parse::cql_keyspaces(text) {
+        assert_eq!(parse::cql_keyspaces(&print_cql(&parsed)), Ok(parsed));
     }
 }
 
-fn print_cql(told: &CqlKeyspaces) -> String {
+fn print_cql(parsed: &CqlKeyspaces) -> String {
     let mut text = format!(
         "\n host_id | schema_version\n---------+---------------\n {} | {}\n\n(1 rows)\n\n keyspace_name | replication\n---------------+-------------\n",
-        told.host_id.as_str(),
-        told.schema_version
+        parsed.host_id.as_str(),
+        parsed.schema_version
     );
     let quoted = |text: &str| format!("'{}'", text.replace('\\', "\\\\").replace('\'', "''"));
-    for Keyspace { name, replication } in &told.keyspaces {
+    for Keyspace { name, replication } in &parsed.keyspaces {
         let (class, options) = match replication {
             Replication::NetworkTopology(factors) => {
                 let option = |(dc, factor): (&quorate_ring::DataCenter, _)| {
@@ -189,17 +189,17 @@ fn print_cql(told: &CqlKeyspaces) -> String {
         };
         let _ = writeln!(text, " {name} | {{'class': '{class}'{options}}}");
     }
-    let _ = writeln!(text, "\n({} rows)", told.keyspaces.len());
+    let _ = writeln!(text, "\n({} rows)", parsed.keyspaces.len());
     text
 }
 
 fn tablestats(text: &str) {
-    let Ok(names) = parse::keyspaces_of_tablestats(text) else { return };
+    let Ok(names) = parse::tablestats_keyspaces(text) else { return };
     let mut printed = String::new();
     for name in &names {
         let _ = writeln!(printed, "Keyspace: {name}\n\tRead Count: 0\n\n----------------");
     }
-    assert_eq!(parse::keyspaces_of_tablestats(&printed), Ok(names));
+    assert_eq!(parse::tablestats_keyspaces(&printed), Ok(names));
 }
 
 fn short(text: &str) {
@@ -212,7 +212,7 @@ fn short(text: &str) {
 
 /// `--rf`, and how a replication is printed.
 fn replication(text: &str) {
-    let Ok(keyspace) = parse::replication_by_hand(text) else { return };
+    let Ok(keyspace) = parse::replication_from_flag(text) else { return };
     let again = match &keyspace.replication {
         Replication::NetworkTopology(factors) => {
             let one = |(dc, factor): (&quorate_ring::DataCenter, _)| format!("{dc}={factor}");
@@ -222,11 +222,11 @@ fn replication(text: &str) {
         Replication::Simple(factor) => format!("{}={factor}", keyspace.name),
         other => panic!("{other}"),
     };
-    assert_eq!(parse::replication_by_hand(&again), Ok(keyspace.clone()));
+    assert_eq!(parse::replication_from_flag(&again), Ok(keyspace.clone()));
     // A name with a line end or more can be typed, but not be printed.
     let name = keyspace.replication.to_string();
     if !name.contains(char::is_control) {
-        let told = ClusterDescription {
+        let parsed = ClusterDescription {
             name: quorate_ring::ClusterName::new("c"),
             partitioner: "Murmur3Partitioner".into(),
             schema_versions: BTreeMap::new(),
@@ -243,30 +243,33 @@ fn replication(text: &str) {
                 .chain([keyspace.clone()])
                 .collect(),
         };
-        if let Ok(read) = parse::describecluster(&print_cluster(&told)) {
-            assert_eq!(read, told);
+        if let Ok(read) = parse::describecluster(&print_cluster(&parsed)) {
+            assert_eq!(read, parsed);
         }
     }
 }
 
-/// Standard error and output of something that failed, a line of three dashes between them: what is
-/// shown of them is fit for a terminal, and banners change nothing of it.
+/// Takes the stderr and stdout of a failure, separated by a line of three dashes. Checks that the
+/// message is safe for a terminal and that banners don't change it.
 fn failure(text: &str) {
     let (stderr, stdout) = text.split_once("\n---\n").unwrap_or((text, ""));
     for command in ["status", "info", "gossipinfo", "cqlsh"] {
-        let said = parse::failure(command, stderr, stdout);
-        assert!(!said.message.contains(parse::is_unprintable), "{said:?}");
-        assert!(said.message.chars().count() <= 300, "{said:?}");
-        if said.cause.is_some() && stderr.lines().count() < 900 {
-            assert_eq!(parse::failure(command, &format!("{NOISE}{stderr}"), stdout), said);
+        let failure = parse::classify_failure(command, stderr, stdout);
+        assert!(!failure.message.contains(parse::is_unprintable), "{failure:?}");
+        assert!(failure.message.chars().count() <= 300, "{failure:?}");
+        if failure.cause.is_some() && stderr.lines().count() < 900 {
+            assert_eq!(
+                parse::classify_failure(command, &format!("{NOISE}{stderr}"), stdout),
+                failure
+            );
         }
-        let start = parse::start(command, text);
-        if let Start::Before(line) | Start::Other(line) = start {
+        let start = parse::classify_start(command, text);
+        if let OutputStart::NoiseBefore(line) | OutputStart::NoAnswer(line) = start {
             assert!(text.contains(line) && !parse::is_noise(line));
         }
-        assert_eq!(parse::start(command, &format!("{NOISE}{text}")), start);
+        assert_eq!(parse::classify_start(command, &format!("{NOISE}{text}")), start);
     }
-    if let Some(word) = parse::not_found(stderr, stdout) {
+    if let Some(word) = parse::missing_program(stderr, stdout) {
         assert!(!word.is_empty() && !word.contains(parse::is_unprintable), "{word:?}");
     }
 }

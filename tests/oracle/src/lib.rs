@@ -1,11 +1,12 @@
-//! What the product is held against: who holds which range, and whether a consistency level holds,
-//! computed in the most literal way. It shares no code with the product and no idea either; it is
-//! slow and doesn't mind. Every range walks the ring anew. The simulator places its keyspaces with
-//! it and judges by it.
+//! The oracle that the product is tested against. It computes replica placement, and whether a
+//! consistency level holds, in the most literal way.
+//!
+//! It shares no code and no algorithm with the product, and is slow: every range walks the ring
+//! again. The simulator uses it to place its keyspaces and to judge jobs.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod guarantee;
-mod place;
+mod placement;
 
-pub use guarantee::{Demand, Level, broken, demands, worsens};
-pub use place::{Factor, HeldRange, Member, Mode, Replication, place};
+pub use guarantee::{ConsistencyLevel, Demand, demands, unmet_demands, worsened_demands};
+pub use placement::{HeldRange, Member, MemberMode, OracleFactor, Replication, place_replicas};

@@ -3,12 +3,13 @@ use super::{
     outputs::{assert_keeps_members, shape},
     samples::{differences, entries, golden, json_lines, of_all_releases, text},
 };
-use quorate_journal::{JobView, News, Notice, Record, Stamped, decode};
+use quorate_journal::{JobView, JournalEntry, Notice, NoticeKind, Record, decode};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Transition};
+use quorate_schedule::{JobEnd, Transition};
 use quorate_views::{
-    ErrorView, OutputLine, asked_json, ended_json, error_json, event_json, journal_json, left_json,
-    left_out_json, not_begun_json, notice_json, output_json, waiting_json,
+    ErrorView, OutputLine, detached_json, dropped_lines_json, ended_json, error_json, event_json,
+    journal_status_json, not_started_json, notice_json, output_json, stop_requested_json,
+    waiting_json,
 };
 use serde_json::Value;
 use std::{collections::BTreeSet, path::Path};
@@ -16,7 +17,7 @@ use std::{collections::BTreeSet, path::Path};
 /// The members that hold sentences for people, which may be reworded.
 const PROSE: [&str; 5] = ["text", "why", "cure", "request", "answer"];
 
-fn records(journal: &Path) -> Vec<Stamped> {
+fn records(journal: &Path) -> Vec<JournalEntry> {
     text(journal).lines().map(|line| decode(line).unwrap()).collect()
 }
 
@@ -43,10 +44,10 @@ fn released_journals_yield_the_released_events() {
 fn other_events() -> Vec<Value> {
     let (node, at) = (NodeId(0), 0);
     let records = records(&golden("e8d04ec/journals/stages.jsonl"));
-    let starts = |it: &Stamped| matches!(it.record, Record::Step(Transition::Started { .. }));
+    let starts = |it: &JournalEntry| matches!(it.record, Record::Step(Transition::Started { .. }));
     let mut view = JobView::fold(&records[..=records.iter().position(starts).unwrap()]).unwrap();
-    let record = Record::Progress { node, text: "draining".into(), part: None };
-    view.apply(&Stamped { at, record }).unwrap();
+    let record = Record::Progress { node, text: "draining".into(), count: None };
+    view.apply(&JournalEntry { at, record }).unwrap();
     let line = OutputLine { text: "a".into(), lossy: true, partial: true };
     let error = ErrorView { text: "a", at: "b", hint: "c", exit_code: 3, nothing_touched: true };
     let created = |journal: &str| {
@@ -57,15 +58,15 @@ fn other_events() -> Vec<Value> {
         created("every-kind"),
         created("stages"),
         output_json(&view, at, node, "stdout", 1, &line),
-        asked_json(&view, at, false),
+        stop_requested_json(&view, at, false),
         waiting_json(&view, at),
-        journal_json(&view, at, Some("locked")),
-        journal_json(&view, at, None),
-        left_json(&view, at, 1),
+        journal_status_json(&view, at, Some("locked")),
+        journal_status_json(&view, at, None),
+        detached_json(&view, at, 1),
         ended_json(&view, at, None, 5),
         error_json(at, &error),
-        not_begun_json(at, &["shop".into()]),
-        left_out_json(at, 1),
+        not_started_json(at, &["shop".into()]),
+        dropped_lines_json(at, 1),
     ]
 }
 
@@ -81,8 +82,8 @@ fn released_process_events_and_notices_keep_their_members() {
     }
 
     let view = JobView::fold(&records(&golden("e8d04ec/journals/local.jsonl"))).unwrap();
-    let (news, nodes) = (News::Ended(End::Completed), vec![NodeId(0)]);
-    let new = notice_json(&view, &Notice { id: "a".into(), news, nodes, text: "b".into() }, 0);
+    let (kind, nodes) = (NoticeKind::Ended(JobEnd::Completed), vec![NodeId(0)]);
+    let new = notice_json(&view, &Notice { id: "a".into(), kind, nodes, text: "b".into() }, 0);
     for old in of_all_releases("notice.json") {
         assert_keeps_members(&json_lines(&text(&old))[0], &new, "notice");
     }

@@ -1,9 +1,9 @@
 //! Databases and export files of released versions open, and their unfinished jobs continue.
 use super::{
-    Recorded,
+    SampleEnv,
     samples::{differences, golden, json_lines, of_all_releases, text},
 };
-use crate::{procedures::each, stage::Said};
+use crate::{procedure_helpers::per_node, test_env::CliOutput};
 use quorate_journal::{decode, encode};
 use quorate_store::{Home, SqliteStore};
 use serde_json::Value;
@@ -16,9 +16,9 @@ const GONE: &str = "which isn't here any more";
 const EMPTY: &[u8] = b"\0asm\x0d\0\x01\0";
 const EMPTY_DIGEST: &str = "24eaf3439a60c96764c4f2c92a0a81b52bd4fe5d5b91f090184a0f6486b1bf29";
 
-impl Recorded {
-    async fn continue_job(&self, job: &str, flags: &[&str]) -> Said {
-        self.0.call(&[&["continue", job], flags].concat()).await
+impl SampleEnv {
+    async fn continue_job(&self, job: &str, flags: &[&str]) -> CliOutput {
+        self.0.run_cli(&[&["continue", job], flags].concat()).await
     }
 
     /// Fails unless the samples' `par` command has run once for each node but the first.
@@ -70,79 +70,89 @@ fn released_databases_open_with_all_records() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn format_2_jobs_continue_with_todays_components() {
-    let recorded = Recorded::with_database(&golden("1a989d2/state.sql")).await;
-    let stage = &recorded.0;
-    recorded.continue_job("old-par", &["--stop-after", "1"]).await.code(4).says(REPLACED);
+    let recorded = SampleEnv::with_database(&golden("1a989d2/state.sql")).await;
+    let env = &recorded.0;
+    recorded.continue_job("old-par", &["--stop-after", "1"]).await.code(4).assert_stdout(REPLACED);
 
     // From now on the job names today's component, and keeps it.
     let digest = recorded.journalled("old-par", "$.record.\"component-replaced\".digest");
     assert!(recorded.kept_component(&digest).exists());
-    let home = Home::open(&stage.home.path().join(".quorate")).unwrap();
-    assert!(SqliteStore::open(&home).unwrap().components().unwrap().contains(&digest));
+    let home = Home::open(&env.home.path().join(".quorate")).unwrap();
+    assert!(SqliteStore::open(&home).unwrap().used_components().unwrap().contains(&digest));
 
-    let said = recorded.continue_job("old-par", &[]).await.code(0).says("all 3 nodes done");
-    assert!(!said.out.contains(REPLACED), "{}", said.out);
+    let output =
+        recorded.continue_job("old-par", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    assert!(!output.out.contains(REPLACED), "{}", output.out);
     recorded.assert_par_ran_for_the_rest();
-    let exported = stage.call(&["jobs", "export", "old-par", "-"]).await.code(0);
+    let exported = env.run_cli(&["jobs", "export", "old-par", "-"]).await.code(0);
     assert!(exported.out.contains(&format!("{{\"component\":\"{digest}\"}}")));
 
-    let said = recorded.continue_job("old-restart", &[]).await.code(0).says("all 3 nodes done");
-    said.says("of `restart` of an earlier").says("of the strategy `canary` of an earlier");
-    assert_eq!(stage.ran("drain"), [0, 1, 1]);
-    recorded.0.end_unharmed().await;
+    let output =
+        recorded.continue_job("old-restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    output
+        .assert_stdout("of `restart` of an earlier")
+        .assert_stdout("of the strategy `canary` of an earlier");
+    assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
+    recorded.0.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn format_3_job_with_unloadable_component_continues() {
-    let recorded = Recorded::with_database(&golden("3fe4202/state.sql")).await;
+    let recorded = SampleEnv::with_database(&golden("3fe4202/state.sql")).await;
     fs::write(recorded.kept_component(EMPTY_DIGEST), EMPTY).unwrap();
-    recorded.continue_job("old-par", &[]).await.code(0).says(REPLACED).says("all 3 nodes done");
+    recorded
+        .continue_job("old-par", &[])
+        .await
+        .code(0)
+        .assert_stdout(REPLACED)
+        .assert_stdout("all 3 nodes done");
     recorded.assert_par_ran_for_the_rest();
-    recorded.0.end().await;
+    recorded.0.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopped_format_4_jobs_continue_to_their_end() {
-    let recorded = Recorded::with_database(&golden("e8d04ec/state.sql")).await;
-    let stage = &recorded.0;
+    let recorded = SampleEnv::with_database(&golden("e8d04ec/state.sql")).await;
+    let env = &recorded.0;
     // The database holds an instruction that nobody has answered yet.
-    let said = recorded.continue_job("par-stopped", &[]).await.code(0);
-    said.says("set --max-concurrency 1").says("all 3 nodes done");
+    let output = recorded.continue_job("par-stopped", &[]).await.code(0);
+    output.assert_stdout("set --max-concurrency 1").assert_stdout("all 3 nodes done");
     recorded.assert_par_ran_for_the_rest();
 
-    recorded.continue_job("restart-stopped", &[]).await.code(0).says("all 3 nodes done");
-    assert_eq!(stage.ran("drain"), [0, 1, 1]);
+    recorded.continue_job("restart-stopped", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
 
     // It was stopped in its second stage. Each node has two primary ranges.
     recorded.continue_job("repair-stopped", &[]).await.code(0);
-    assert_eq!(stage.ran("repair"), [0, 2, 2]);
-    recorded.0.end_unharmed().await;
+    assert_eq!(env.nodetool_counts("repair"), [0, 2, 2]);
+    recorded.0.shutdown_unharmed().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_run_is_replayed_by_its_own_component_only() {
-    let recorded = Recorded::with_database(&golden("e8d04ec/state.sql")).await;
+    let recorded = SampleEnv::with_database(&golden("e8d04ec/state.sql")).await;
     let (sim, job) = (&recorded.0.sim, "run-cut-off");
-    let ran = || each(|node| fs::read_to_string(sim.home(node).join("ran")).unwrap_or_default());
+    let ran =
+        || per_node(|node| fs::read_to_string(sim.home(node).join("ran")).unwrap_or_default());
     // No build has this digest, not even one of the release itself.
     let recorded_digest = recorded.journalled(job, "$.record.created.command.digest");
     recorded.replace_in_journals(&recorded_digest, EMPTY_DIGEST);
-    let said = recorded.continue_job(job, &[]).await.code(3).complains(GONE);
-    said.complains(&recorded.relocate("192.0.2.2 is in the middle of the command"));
+    let output = recorded.continue_job(job, &[]).await.code(3).assert_stderr(GONE);
+    output.assert_stderr(&recorded.relocate("192.0.2.2 is in the middle of the command"));
     assert_eq!(ran(), ["", "", ""]);
 
     // Today's `run` makes the calls that the release's made, and stands in for the kept one.
     let run = crate::plugins::component(&recorded.0, "run");
     let sum = std::process::Command::new("sha256sum").arg(run).output().unwrap().stdout;
     recorded.replace_in_journals(EMPTY_DIGEST, str::from_utf8(&sum[..64]).unwrap());
-    recorded.continue_job(job, &[]).await.code(0).says("all 3 nodes done");
+    recorded.continue_job(job, &[]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(ran(), ["", "", "once\n"]);
-    recorded.0.end().await;
+    recorded.0.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn plugins_scripts_and_other_stages_are_not_replaced() {
-    let recorded = Recorded::with_database(&golden("e8d04ec/state.sql")).await;
+    let recorded = SampleEnv::with_database(&golden("e8d04ec/state.sql")).await;
     let change = |job: &str, path: &str, value: &str| {
         let update = "UPDATE record SET body = json_set(body, ?2, ?3) WHERE job = ?1 AND seq = 0";
         let path = format!("$.record.created.{path}");
@@ -150,29 +160,36 @@ async fn plugins_scripts_and_other_stages_are_not_replaced() {
     };
     // An installed plugin that hid a bundled command.
     change("plugin-stopped", "command.name", "repair");
-    let said = recorded.continue_job("plugin-stopped", &[]).await.code(3).complains(GONE);
-    assert!(!said.err.contains("cannot replace"), "{}", said.err);
+    let output = recorded.continue_job("plugin-stopped", &[]).await.code(3).assert_stderr(GONE);
+    assert!(!output.err.contains("cannot replace"), "{}", output.err);
 
     change("repair-stopped", "command.digest", EMPTY_DIGEST);
     change("repair-stopped", "policy.stages[0].planned.name", "look");
-    recorded.continue_job("repair-stopped", &[]).await.code(3).complains("the job look, repair");
+    recorded
+        .continue_job("repair-stopped", &[])
+        .await
+        .code(3)
+        .assert_stderr("the job look, repair");
 
     // A user's script that hid a bundled command.
     change("repair-stopped", "policy.stages[0].planned.name", "check");
     change("repair-stopped", "command.version", "0.0.0");
-    recorded.continue_job("repair-stopped", &[]).await.code(3).complains(GONE);
-    assert_eq!((recorded.0.ran("drain"), recorded.0.ran("repair")), ([0; 3], [0; 3]));
-    recorded.0.end().await;
+    recorded.continue_job("repair-stopped", &[]).await.code(3).assert_stderr(GONE);
+    assert_eq!(
+        (recorded.0.nodetool_counts("drain"), recorded.0.nodetool_counts("repair")),
+        ([0; 3], [0; 3])
+    );
+    recorded.0.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_export_file_is_imported_and_continues() {
-    let recorded = Recorded::start().await;
-    let (stage, file) = (&recorded.0, golden("e8d04ec/export.jsonl"));
-    stage.call(&["jobs", "import", file.to_str().unwrap()]).await.code(0);
+    let recorded = SampleEnv::start().await;
+    let (env, file) = (&recorded.0, golden("e8d04ec/export.jsonl"));
+    env.run_cli(&["jobs", "import", file.to_str().unwrap()]).await.code(0);
 
     // Exported again, it has every line that it had but its checksum.
-    let again = stage.call(&["jobs", "export", "exported", "-"]).await.code(0);
+    let again = env.run_cli(&["jobs", "export", "exported", "-"]).await.code(0);
     let again = json_lines(&again.out);
     let is_content = |line: &&Value| line.get("end").is_none();
     for line in json_lines(&text(&file)).iter().filter(is_content) {
@@ -182,22 +199,26 @@ async fn released_export_file_is_imported_and_continues() {
     fs::remove_file(recorded.kept_component(EMPTY_DIGEST)).unwrap();
     recorded.relocate_jobs();
     // `--take-over` takes back the job that was just exported.
-    recorded.continue_job("exported", &["--take-over"]).await.code(0).says("all 3 nodes done");
+    recorded
+        .continue_job("exported", &["--take-over"])
+        .await
+        .code(0)
+        .assert_stdout("all 3 nodes done");
     recorded.assert_par_ran_for_the_rest();
-    recorded.0.end().await;
+    recorded.0.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_backup_is_restored() {
-    let recorded = Recorded::start().await;
-    let (stage, store) = (&recorded.0, golden("e8d04ec/backup"));
-    let rows = stage.orders();
-    stage.lose_orders();
+    let recorded = SampleEnv::start().await;
+    let (env, store) = (&recorded.0, golden("e8d04ec/backup"));
+    let rows = env.order_rows();
+    env.delete_order_sstables();
     let download = format!("cp -R \"{}/$REMOTE_DIR/.\" \"$LOCAL_DIR\"", store.display());
-    let mut flags = crate::backup::restoring("backup-nightly", &download);
+    let mut flags = crate::backup::restore_flags("backup-nightly", &download);
     flags.extend(["--yes-through", "load"]);
-    stage.job_on_seed("restore", &flags).await.code(0);
+    env.run_job_on_seed("restore", &flags).await.code(0);
     assert!(!rows[0].is_empty());
-    assert_eq!(stage.orders()[0], rows[0]);
-    recorded.0.end_unharmed().await;
+    assert_eq!(env.order_rows()[0], rows[0]);
+    recorded.0.shutdown_unharmed().await;
 }

@@ -1,6 +1,6 @@
 //! Command lines of released versions end with the same exit code, and print the same JSON keys.
 use super::{
-    Recorded,
+    SampleEnv,
     samples::{json_lines, of_all_releases, text},
 };
 use crate::plugins::component;
@@ -39,21 +39,21 @@ pub(super) fn assert_keeps_members(old: &Value, new: &Value, what: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_calls_keep_exit_codes_and_json_keys() {
     for calls in of_all_releases("calls.jsonl") {
-        let recorded = Recorded::with_database(&calls.with_file_name("state.sql")).await;
-        let stage = &recorded.0;
+        let recorded = SampleEnv::with_database(&calls.with_file_name("state.sql")).await;
+        let env = &recorded.0;
         let old_lock = text(&calls.with_file_name("plugins.lock"));
-        let lock = stage.home.path().join(".quorate/plugins.lock");
+        let lock = env.home.path().join(".quorate/plugins.lock");
         fs::write(&lock, &old_lock).unwrap();
-        component(stage, "restart");
+        component(env, "restart");
 
         for call in json_lines(&recorded.relocate(&text(&calls))) {
             let line = call["args"].as_str().unwrap();
-            let said = stage.call(&line.split(' ').collect::<Vec<_>>()).await;
-            assert_eq!(call["exit"], said.code, "{line}\n{}\n{}", said.out, said.err);
+            let output = env.run_cli(&line.split(' ').collect::<Vec<_>>()).await;
+            assert_eq!(call["exit"], output.code, "{line}\n{}\n{}", output.out, output.err);
             if let Some(old) = call.get("output") {
                 // One object, or a job's events, of which the sample has the last.
-                let whole = serde_json::from_str(&said.out);
-                let new = whole.unwrap_or_else(|_| json_lines(&said.out).pop().unwrap());
+                let whole = serde_json::from_str(&output.out);
+                let new = whole.unwrap_or_else(|_| json_lines(&output.out).pop().unwrap());
                 assert_keeps_members(old, &new, line);
             }
         }
@@ -67,6 +67,6 @@ async fn released_calls_keep_exit_codes_and_json_keys() {
             let lost: Vec<_> = old.lines().filter(|it| new.lines().all(|new| new != *it)).collect();
             assert_eq!(lost, [""; 0], "{name} in\n{new_lock}");
         }
-        recorded.0.end().await;
+        recorded.0.shutdown().await;
     }
 }

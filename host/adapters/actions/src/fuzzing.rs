@@ -1,10 +1,10 @@
-//! The parser of what nodes print, for a fuzz target: it may refuse a text, and must not panic.
-use crate::frames::{Frame, Frames};
+//! Fuzz entry point for the frame decoder, which may reject input but must not panic.
+use crate::frames::{Frame, FrameDecoder};
 
-/// What a node's attachment prints, with the mark `m`, in pieces of this length. Gives how many
-/// bytes of output came of it.
+/// Decodes `bytes` with the mark `m`, in chunks of `piece` bytes. Returns the number of output
+/// bytes decoded.
 pub fn frames(bytes: &[u8], piece: usize) -> usize {
-    let mut frames = Frames::new("m");
+    let mut frames = FrameDecoder::new("m");
     let mut output = 0;
     for piece in bytes.chunks(piece.max(1)) {
         frames.push(piece);

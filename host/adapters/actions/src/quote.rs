@@ -1,16 +1,16 @@
-//! Data as words of a POSIX shell.
-use quorate_ports::FaultKind;
-use quorate_ssh::Fault;
+//! Quotes data as words for a POSIX shell.
+use quorate_ports::TransportErrorKind;
+use quorate_ssh::TransportFault;
 
-/// One word that the shell takes literally, whatever is in it.
+/// Quotes `text` as one word that the shell takes literally.
 ///
 /// # Errors
-/// A NUL byte, which neither a shell's word nor a program's argument can hold; `what` names the
-/// text.
-pub(crate) fn word(what: &str, text: &str) -> Result<String, Fault> {
+/// `text` has a NUL byte, which neither a shell word nor an argument can hold. `what` names the
+/// text in the message.
+pub(crate) fn word(what: &str, text: &str) -> Result<String, TransportFault> {
     if text.contains('\0') {
-        return Err(Fault::new(
-            FaultKind::Configuration,
+        return Err(TransportFault::new(
+            TransportErrorKind::Configuration,
             format!("{what} holds a NUL byte, which can't be passed to a program"),
         ));
     }
@@ -31,8 +31,9 @@ pub(crate) fn word(what: &str, text: &str) -> Result<String, Fault> {
 /// # Errors
 /// No program, a program whose name starts with a dash (`setsid` and `exec` would take it as an
 /// option), or a NUL.
-pub(crate) fn command(argv: &[String]) -> Result<String, Fault> {
-    let invalid = |message: String| Err(Fault::new(FaultKind::Configuration, message));
+pub(crate) fn command(argv: &[String]) -> Result<String, TransportFault> {
+    let invalid =
+        |message: String| Err(TransportFault::new(TransportErrorKind::Configuration, message));
     match argv.first().map(String::as_str) {
         None | Some("") => return invalid("no program to run was given".into()),
         Some(program) if program.starts_with('-') => {
@@ -60,7 +61,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
-    fn every_word_comes_out_of_a_shell_as_it_went_in() {
+    fn quoted_words_round_trip_through_shells() {
         let words: Vec<String> = [
             "",
             " ",
@@ -98,12 +99,16 @@ mod tests {
     }
 
     #[test]
-    fn what_no_program_can_be_given_is_refused() {
+    fn rejects_nul_and_invalid_program_names() {
         assert!(
             word("argument 1", "a\0b").unwrap_err().message.starts_with("argument 1 holds a NUL")
         );
         for argv in [vec![], vec![String::new()], vec!["-x".to_owned()]] {
-            assert_eq!(command(&argv).unwrap_err().kind, FaultKind::Configuration, "{argv:?}");
+            assert_eq!(
+                command(&argv).unwrap_err().kind,
+                TransportErrorKind::Configuration,
+                "{argv:?}"
+            );
         }
     }
 }

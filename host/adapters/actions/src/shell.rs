@@ -1,44 +1,45 @@
-//! A shell that is given a script, and what it prints: on a node over a channel of its connection,
-//! or here over pipes.
+//! A shell that runs our scripts: on a node over an SSH channel, or locally over pipes. Sends
+//! scripts and returns their output without the login's noise.
 mod process;
 
 use crate::{
-    remote::{GREETING, Script},
-    sudo::Sudo,
+    remote::{GREETING_MARK, Script},
+    sudo::SudoOptions,
 };
 use bytes::Bytes;
-use process::Process;
-use quorate_ports::{Exit, FaultKind};
-use quorate_ssh::{Channel, Fault, Output, one_line};
+use process::LocalShell;
+use quorate_ports::{Exit, TransportErrorKind};
+use quorate_ssh::{ChannelOutput, ExecChannel, TransportFault, one_line};
 use std::{path::Path, sync::Arc};
 
-/// Before the mark, only a login shell's start-up files print: more than this is something else.
-const NOISE: usize = 64 * 1024;
+/// Limit for output before the mark. Only a login shell's start-up files print there; more than
+/// this is something else.
+const MAX_NOISE_BYTES: usize = 64 * 1024;
 
-/// A shell that waits for a script, or runs one. Dropping this closes the way to the shell, which
-/// ends the script.
+/// A shell that waits for a script, or runs one. Dropping it closes the link, which ends the
+/// script.
 pub(crate) struct Shell {
-    wire: Wire,
-    stdout: Gate,
-    stderr: Gate,
-    /// Errors that came before the mark where no mark is awaited among them.
-    early: Vec<u8>,
+    link: ShellLink,
+    stdout: MarkFilter,
+    stderr: MarkFilter,
+    /// Standard error received before the mark, for scripts that do not mark that stream.
+    early_stderr: Vec<u8>,
     mark: String,
-    /// It was given the kit of its scripts.
-    equipped: bool,
+    /// The shell has received the library of its scripts.
+    has_library: bool,
 }
 
-/// What carries bytes to a shell and back.
-enum Wire {
-    /// A channel to a node; and who becomes another user there.
-    There(Channel, Option<Arc<Sudo>>),
+/// The link that carries bytes to a shell and back.
+enum ShellLink {
+    /// A channel to a node, and the sudo settings used there.
+    Remote(ExecChannel, Option<Arc<SudoOptions>>),
     /// Pipes to a shell on the operator's machine.
-    Here(Box<Process>),
+    Local(Box<LocalShell>),
 }
 
-/// What a script needs on its standard input after its own text.
-pub(crate) enum Input {
-    /// Nothing, and the stream stays open: its end tells the script that nobody listens any more.
+/// The standard input that follows a script's own text.
+pub(crate) enum ScriptInput {
+    /// Nothing, and the stream stays open. Its end tells the script that nobody listens any more.
     Open,
     /// These bytes, then the end.
     Bytes(Bytes),
@@ -46,130 +47,134 @@ pub(crate) enum Input {
 
 /// Holds a stream back until the script's mark, a line of its own, was seen.
 #[derive(Debug, Default)]
-struct Gate {
+struct MarkFilter {
     mark: Vec<u8>,
-    held: Vec<u8>,
-    open: bool,
+    buffered: Vec<u8>,
+    mark_seen: bool,
 }
 
-impl Gate {
+impl MarkFilter {
     fn new(mark: Option<&str>) -> Self {
         let mark = mark.map(|mark| format!("{mark}\n").into_bytes());
-        Self { open: mark.is_none(), mark: mark.unwrap_or_default(), held: Vec::new() }
+        Self { mark_seen: mark.is_none(), mark: mark.unwrap_or_default(), buffered: Vec::new() }
     }
 
-    /// What passes of new bytes.
-    fn pass(&mut self, bytes: Bytes) -> Option<Bytes> {
-        if self.open {
+    /// Returns the part of `bytes` that follows the mark.
+    fn filter(&mut self, bytes: Bytes) -> Option<Bytes> {
+        if self.mark_seen {
             return Some(bytes);
         }
-        let from = self.held.len().saturating_sub(self.mark.len());
-        self.held.extend_from_slice(&bytes);
+        let from = self.buffered.len().saturating_sub(self.mark.len());
+        self.buffered.extend_from_slice(&bytes);
         let found =
-            self.held[from..].windows(self.mark.len()).position(|window| window == self.mark);
+            self.buffered[from..].windows(self.mark.len()).position(|window| window == self.mark);
         let end = from + found? + self.mark.len();
-        self.open = true;
-        let rest = std::mem::take(&mut self.held).split_off(end);
+        self.mark_seen = true;
+        let rest = std::mem::take(&mut self.buffered).split_off(end);
         (!rest.is_empty()).then(|| rest.into())
     }
 }
 
 impl Shell {
-    /// On a node: over a channel on which the login shell was given its line, with this sudo or
-    /// none.
-    pub(crate) fn there(channel: Channel, sudo: Option<Arc<Sudo>>) -> Self {
-        Self::new(Wire::There(channel, sudo))
+    /// Wraps a channel whose login shell was given the loader, with or without sudo.
+    pub(crate) fn remote(channel: ExecChannel, sudo: Option<Arc<SudoOptions>>) -> Self {
+        Self::new(ShellLink::Remote(channel, sudo))
     }
 
-    /// On the operator's machine, in this directory, with these variables beside this process's
-    /// own.
+    /// Starts a shell on the operator's machine, in `directory`, with `environment` added to this
+    /// process's own.
     ///
     /// # Errors
-    /// It can't be started.
-    pub(crate) fn here(directory: &Path, environment: &[(String, String)]) -> Result<Self, Fault> {
-        Ok(Self::new(Wire::Here(Box::new(Process::spawn(directory, environment)?))))
+    /// The shell cannot be started.
+    pub(crate) fn local(
+        directory: &Path,
+        environment: &[(String, String)],
+    ) -> Result<Self, TransportFault> {
+        Ok(Self::new(ShellLink::Local(Box::new(LocalShell::spawn(directory, environment)?))))
     }
 
-    /// It greets first, which whoever starts a script at once passes over.
-    fn new(wire: Wire) -> Self {
+    /// The shell greets first. A script that is started at once skips the greeting.
+    fn new(link: ShellLink) -> Self {
         Self {
-            wire,
-            stdout: Gate::new(Some(GREETING)),
-            stderr: Gate::new(None),
-            early: Vec::new(),
-            mark: GREETING.to_owned(),
-            equipped: false,
+            link,
+            stdout: MarkFilter::new(Some(GREETING_MARK)),
+            stderr: MarkFilter::new(None),
+            early_stderr: Vec::new(),
+            mark: GREETING_MARK.to_owned(),
+            has_library: false,
         }
     }
 
     /// Starts a script. Nothing is awaited: sending goes on while output is taken.
-    pub(crate) fn start(&mut self, script: Script, input: Input) {
-        self.stdout = Gate::new(Some(&script.mark));
-        self.stderr = Gate::new(script.marks_stderr.then_some(script.mark.as_str()));
+    pub(crate) fn start(&mut self, script: Script, input: ScriptInput) {
+        self.stdout = MarkFilter::new(Some(&script.mark));
+        self.stderr = MarkFilter::new(script.marks_stderr.then_some(script.mark.as_str()));
         self.mark = script.mark;
-        if !script.kit.is_empty() && !std::mem::replace(&mut self.equipped, true) {
-            self.wire.write(script.kit);
+        if !script.library.is_empty() && !std::mem::replace(&mut self.has_library, true) {
+            self.link.write(script.library);
         }
-        self.wire.write(script.text);
-        if let Input::Bytes(bytes) = input {
-            self.wire.write(bytes);
-            self.wire.end();
+        self.link.write(script.text);
+        if let ScriptInput::Bytes(bytes) = input {
+            self.link.write(bytes);
+            self.link.close_input();
         }
     }
 
-    /// The mark of the script, or of the greeting before it: part of all that is said.
+    /// Returns the mark of the script, or of the greeting before it. Every message contains it.
     pub(crate) fn mark(&self) -> &str {
         &self.mark
     }
 
-    /// Sends more on an input that was left open.
+    /// Sends more bytes on an input that was left open.
     ///
     /// # Errors
-    /// Nobody takes it any more.
-    pub(crate) async fn send(&mut self, bytes: &'static [u8]) -> Result<(), Fault> {
-        self.wire.write(Bytes::from_static(bytes));
-        match &mut self.wire {
-            Wire::There(channel, _) => channel.sent().await,
-            Wire::Here(process) => process.sent().await,
+    /// The input is closed.
+    pub(crate) async fn send(&mut self, bytes: &'static [u8]) -> Result<(), TransportFault> {
+        self.link.write(Bytes::from_static(bytes));
+        match &mut self.link {
+            ShellLink::Remote(channel, _) => channel.flush().await,
+            ShellLink::Local(process) => process.flush().await,
         }
     }
 
-    /// Whether the script's own output has begun: before that it isn't sure that it ran at all.
-    pub(crate) fn began(&self) -> bool {
-        self.stdout.open
+    /// Whether the script's own output has started. Until then it may not have run at all.
+    pub(crate) fn has_started(&self) -> bool {
+        self.stdout.mark_seen
     }
 
-    /// Bytes of the input that were taken so far, while that isn't all of it.
-    pub(crate) fn sending(&self) -> Option<u64> {
-        match &self.wire {
-            Wire::There(channel, _) => channel.is_sending().then(|| channel.taken()),
-            Wire::Here(process) => process.is_sending().then(|| process.taken()),
+    /// Returns the bytes of input accepted so far, or `None` if everything was sent.
+    pub(crate) fn send_progress(&self) -> Option<u64> {
+        match &self.link {
+            ShellLink::Remote(channel, _) => channel.is_sending().then(|| channel.bytes_sent()),
+            ShellLink::Local(process) => process.is_sending().then(|| process.bytes_sent()),
         }
     }
 
-    /// The next output. Nothing is lost when this is dropped before it is ready.
+    /// Returns the next output. Cancel-safe.
     ///
     /// # Errors
     /// The connection ended, or the server refused to run anything.
-    pub(crate) async fn next(&mut self) -> Result<Output, Fault> {
+    pub(crate) async fn next(&mut self) -> Result<ChannelOutput, TransportFault> {
         loop {
-            let output = match &mut self.wire {
-                Wire::There(channel, _) => channel.next().await?,
-                Wire::Here(process) => process.next().await?,
+            let output = match &mut self.link {
+                ShellLink::Remote(channel, _) => channel.next().await?,
+                ShellLink::Local(process) => process.next().await?,
             };
             let output = match output {
-                Output::Stdout(bytes) => self.stdout.pass(bytes).map(Output::Stdout),
-                Output::Stderr(bytes) => {
-                    if self.stderr.open && !self.began() {
-                        self.early.extend_from_slice(&bytes);
+                ChannelOutput::Stdout(bytes) => {
+                    self.stdout.filter(bytes).map(ChannelOutput::Stdout)
+                }
+                ChannelOutput::Stderr(bytes) => {
+                    if self.stderr.mark_seen && !self.has_started() {
+                        self.early_stderr.extend_from_slice(&bytes);
                     }
-                    self.stderr.pass(bytes).map(Output::Stderr)
+                    self.stderr.filter(bytes).map(ChannelOutput::Stderr)
                 }
                 output => Some(output),
             };
-            let before = [&self.stdout.held, &self.stderr.held, &self.early];
-            if before.iter().any(|held| held.len() > NOISE) {
-                return Err(self.silent(None));
+            let before = [&self.stdout.buffered, &self.stderr.buffered, &self.early_stderr];
+            if before.iter().any(|held| held.len() > MAX_NOISE_BYTES) {
+                return Err(self.not_started_fault(None));
             }
             if let Some(output) = output {
                 return Ok(output);
@@ -177,40 +182,40 @@ impl Shell {
         }
     }
 
-    /// Whether it waits for another action once the files of the last one were removed, and nobody
-    /// waits for its place meanwhile.
-    pub(crate) fn may_stay(&self) -> bool {
-        self.equipped
-            && match &self.wire {
-                Wire::There(channel, _) => !channel.is_awaited(),
-                Wire::Here(_) => true,
+    /// Whether the shell can take another action after the last one's files were removed, and
+    /// nobody is waiting for its channel.
+    pub(crate) fn is_reusable(&self) -> bool {
+        self.has_library
+            && match &self.link {
+                ShellLink::Remote(channel, _) => !channel.is_contended(),
+                ShellLink::Local(_) => true,
             }
     }
 
-    /// The fault of a wire that broke, or that was closed too early.
-    pub(crate) fn broken(&self) -> Fault {
-        match &self.wire {
-            Wire::There(channel, _) => channel.broken(),
-            Wire::Here(_) => process::broken(),
+    /// Returns the fault of a link that broke or was closed too early.
+    pub(crate) fn disconnect_fault(&self) -> TransportFault {
+        match &self.link {
+            ShellLink::Remote(channel, _) => channel.disconnect_fault(),
+            ShellLink::Local(_) => process::disconnect_fault(),
         }
     }
 
-    /// The fault of a channel on which the script's mark never came: something else ran, or
+    /// Returns the fault of a shell whose script's mark never arrived: something else ran, or
     /// nothing.
-    pub(crate) fn silent(&self, exit: Option<Exit>) -> Fault {
-        let text = [&self.stderr.held, &self.early, &self.stdout.held]
+    pub(crate) fn not_started_fault(&self, exit: Option<Exit>) -> TransportFault {
+        let text = [&self.stderr.buffered, &self.early_stderr, &self.stdout.buffered]
             .map(|held| String::from_utf8_lossy(held).trim().to_owned());
-        if let Wire::There(channel, Some(sudo)) = &self.wire
-            && let Some(fault) = sudo.denial(channel.user(), text.join("\n").trim(), exit)
+        if let ShellLink::Remote(channel, Some(sudo)) = &self.link
+            && let Some(fault) = sudo.denial_fault(channel.user(), text.join("\n").trim(), exit)
         {
             return fault;
         }
-        let (mut message, hint) = match &self.wire {
-            Wire::There(channel, _) => (
+        let (mut message, hint) = match &self.link {
+            ShellLink::Remote(channel, _) => (
                 format!("the node did not run our sh for {}", channel.user()),
                 "the account needs a login shell that runs commands, and a POSIX sh in its PATH",
             ),
-            Wire::Here(_) => (
+            ShellLink::Local(_) => (
                 "sh on this machine did not run our script".to_owned(),
                 "the sh in your PATH must be a POSIX shell",
             ),
@@ -224,24 +229,24 @@ impl Shell {
         if !printed.is_empty() {
             message.push_str(&format!("; it printed: {printed}"));
         }
-        Fault::new(FaultKind::Node, message).hint(hint)
+        TransportFault::new(TransportErrorKind::Node, message).hint(hint)
     }
 }
 
-impl Wire {
-    /// Sends bytes, behind what is being sent. Nothing is awaited here.
+impl ShellLink {
+    /// Queues bytes for sending, without waiting.
     fn write(&mut self, bytes: Bytes) {
         match self {
-            Self::There(channel, _) => channel.write(bytes),
-            Self::Here(process) => process.write(bytes),
+            Self::Remote(channel, _) => channel.write(bytes),
+            Self::Local(process) => process.write(bytes),
         }
     }
 
-    /// Ends the script's standard input, behind what is being sent.
-    fn end(&mut self) {
+    /// Closes the script's standard input after the queued bytes.
+    fn close_input(&mut self) {
         match self {
-            Self::There(channel, _) => channel.end(),
-            Self::Here(process) => process.end(),
+            Self::Remote(channel, _) => channel.close_input(),
+            Self::Local(process) => process.close_input(),
         }
     }
 }
@@ -251,26 +256,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_login_shell_prints_before_the_mark_is_dropped() {
+    fn drops_output_before_the_mark() {
         let text = b"welcome\nmark\nmark\ndata";
         for chunk in 1..text.len() {
-            let mut gate = Gate::new(Some("mark"));
+            let mut filter = MarkFilter::new(Some("mark"));
             let passed: Vec<u8> = text
                 .chunks(chunk)
-                .filter_map(|part| gate.pass(Bytes::copy_from_slice(part)))
+                .filter_map(|part| filter.filter(Bytes::copy_from_slice(part)))
                 .flatten()
                 .collect();
             assert_eq!(passed, b"mark\ndata", "in chunks of {chunk}");
         }
-        let mut gate = Gate::new(None);
-        assert_eq!(gate.pass(Bytes::from_static(b"mark\n")).unwrap(), "mark\n");
+        let mut filter = MarkFilter::new(None);
+        assert_eq!(filter.filter(Bytes::from_static(b"mark\n")).unwrap(), "mark\n");
     }
 
     #[test]
-    fn a_gate_that_never_opens_keeps_what_was_printed() {
-        let mut gate = Gate::new(Some("mark"));
-        assert_eq!(gate.pass(Bytes::from_static(b"sh: not found\n")), None);
-        assert!(!gate.open);
-        assert_eq!(gate.held, b"sh: not found\n");
+    fn keeps_output_if_mark_never_arrives() {
+        let mut filter = MarkFilter::new(Some("mark"));
+        assert_eq!(filter.filter(Bytes::from_static(b"sh: not found\n")), None);
+        assert!(!filter.mark_seen);
+        assert_eq!(filter.buffered, b"sh: not found\n");
     }
 }

@@ -1,51 +1,52 @@
-//! Becoming another user on the nodes: the command line for it, and what its refusal means.
-use crate::remote::{LOADER, READ};
-use quorate_ports::{Exit, FaultKind};
-use quorate_ssh::{Fault, one_line};
+//! Runs scripts as another user on nodes: builds the sudo command line and explains sudo's
+//! refusals.
+use crate::remote::{LOADER, POSIX_LOADER};
+use quorate_ports::{Exit, TransportErrorKind};
+use quorate_ssh::{TransportFault, one_line};
 
-/// Everything on a node runs under `sudo -n -H`: supervisors, their state, attaching, ending,
-/// removing, queries.
+/// Options for `sudo -n -H`, under which everything on a node then runs: supervisors and their
+/// state, attaching, ending, removing, queries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sudo {
-    /// Becomes this user; whom sudoers names (root, usually) when absent.
+pub struct SudoOptions {
+    /// The user to become. `None` means the default of sudoers, usually root.
     pub user: Option<String>,
-    /// More words for sudo, before the command.
+    /// Extra arguments for sudo, before the command.
     pub args: Vec<String>,
 }
 
-/// Flags that take the standard input away, which carries the script, or leave the command running
-/// behind.
-const NOT_OURS: [&str; 8] =
+/// Flags that use the standard input, which carries the script, or that leave the command running
+/// in the background.
+const FORBIDDEN_FLAGS: [&str; 8] =
     ["-S", "--stdin", "-A", "--askpass", "-b", "--background", "-e", "--edit"];
 
-impl Sudo {
-    /// What the login shell is given. `-n` never asks; `-H` makes HOME that of the user; the
-    /// working directory is moved there as well, because the login's own may be closed to that
-    /// user.
+impl SudoOptions {
+    /// Returns the command for the login shell. `-n` never prompts, and `-H` sets HOME to that of
+    /// the target user. The working directory moves there too, because that user may have no access
+    /// to the login's own.
     ///
     /// # Errors
-    /// A word that some login shell would read differently, or one that can't work.
-    pub(crate) fn loader(&self) -> Result<String, Fault> {
+    /// A word cannot work, or some login shell would read it differently.
+    pub(crate) fn loader(&self) -> Result<String, TransportFault> {
         let mut line = "exec sudo -n -H".to_owned();
         if let Some(user) = &self.user {
             if user.is_empty() || user.starts_with('-') {
-                return Err(refused(format!("--sudo={user}: that can't be a user's name")));
+                return Err(config_fault(format!("--sudo={user}: that can't be a user's name")));
             }
-            line.push_str(&format!(" -u {}", word("--sudo", user)?));
+            line.push_str(&format!(" -u {}", quote_portable("--sudo", user)?));
         }
         for arg in &self.args {
-            if NOT_OURS.contains(&arg.as_str()) {
-                return Err(refused(format!(
+            if FORBIDDEN_FLAGS.contains(&arg.as_str()) {
+                return Err(config_fault(format!(
                     "--sudo-args {arg}: nobody is there to answer, and the input is taken"
                 )));
             }
-            line.push_str(&format!(" {}", word("--sudo-args", arg)?));
+            line.push_str(&format!(" {}", quote_portable("--sudo-args", arg)?));
         }
-        Ok(format!("{line} -- sh -c 'cd 2>/dev/null || cd /; {READ}'"))
+        Ok(format!("{line} -- sh -c 'cd 2>/dev/null || cd /; {POSIX_LOADER}'"))
     }
 
-    /// Whom it becomes.
-    fn whom(&self) -> &str {
+    /// Returns the user that sudo becomes.
+    fn target_user(&self) -> &str {
         let given = || {
             let at = self.args.iter().position(|arg| arg == "-u" || arg == "--user")?;
             self.args.get(at + 1).map(String::as_str)
@@ -53,34 +54,41 @@ impl Sudo {
         self.user.as_deref().or_else(given).unwrap_or("root")
     }
 
-    /// The fault, where what was printed instead of our script's output comes from sudo or its
-    /// absence.
-    pub(crate) fn denial(&self, login: &str, printed: &str, exit: Option<Exit>) -> Option<Fault> {
-        let whom = self.whom();
-        let cause = Cause::of(printed, exit)?;
+    /// Returns a fault if the text printed instead of our script's output shows that sudo refused
+    /// or is missing.
+    pub(crate) fn denial_fault(
+        &self,
+        login: &str,
+        printed: &str,
+        exit: Option<Exit>,
+    ) -> Option<TransportFault> {
+        let user = self.target_user();
+        let cause = DenialCause::from_output(printed, exit)?;
         let what = match cause {
-            Cause::Absent => format!("there is no sudo in the PATH of {login}"),
-            Cause::Password => format!("it wants a password of {login} to become {whom}"),
-            Cause::NoRule => format!("no rule lets {login} become {whom}"),
-            Cause::Terminal => format!("it wants a terminal of {login} (requiretty)"),
-            Cause::UnknownUser => format!("it knows no user {whom}"),
-            Cause::Powerless => "it has no rights there itself".to_owned(),
-            Cause::Other => format!("it does not let {login} become {whom}"),
+            DenialCause::NotInstalled => format!("there is no sudo in the PATH of {login}"),
+            DenialCause::PasswordRequired => {
+                format!("it wants a password of {login} to become {user}")
+            }
+            DenialCause::NoRule => format!("no rule lets {login} become {user}"),
+            DenialCause::TtyRequired => format!("it wants a terminal of {login} (requiretty)"),
+            DenialCause::UnknownUser => format!("it knows no user {user}"),
+            DenialCause::NotSetuid => "it has no rights there itself".to_owned(),
+            DenialCause::Other => format!("it does not let {login} become {user}"),
         };
         let rule = |line: &str| {
             format!("on the node: visudo -f /etc/sudoers.d/quorate, with the line: {line}")
         };
         let hint = match cause {
-            Cause::Absent => {
-                format!("install it, or leave --sudo out and log in as {whom} (--ssh-username)")
+            DenialCause::NotInstalled => {
+                format!("install it, or leave --sudo out and log in as {user} (--ssh-username)")
             }
-            Cause::Terminal => rule(&format!("Defaults:{login} !requiretty")),
-            Cause::UnknownUser => "--sudo=USER names one that the node has".to_owned(),
-            Cause::Powerless => {
+            DenialCause::TtyRequired => rule(&format!("Defaults:{login} !requiretty")),
+            DenialCause::UnknownUser => "--sudo=USER names one that the node has".to_owned(),
+            DenialCause::NotSetuid => {
                 "sudo must be setuid root, and its container or service must allow that".to_owned()
             }
-            Cause::Password | Cause::NoRule | Cause::Other => {
-                rule(&format!("{login} ALL=({whom}) NOPASSWD: ALL"))
+            DenialCause::PasswordRequired | DenialCause::NoRule | DenialCause::Other => {
+                rule(&format!("{login} ALL=({user}) NOPASSWD: ALL"))
             }
         };
         let mut message = format!("sudo denied: {what}");
@@ -88,67 +96,78 @@ impl Sudo {
         if !printed.is_empty() {
             message.push_str(&format!("; it printed: {printed}"));
         }
-        Some(Fault::new(FaultKind::Sudo, message).hint(hint))
+        Some(TransportFault::new(TransportErrorKind::Sudo, message).hint(hint))
     }
 }
 
-/// The login shell's line.
+/// Returns the command for the login shell, with or without sudo.
 ///
 /// # Errors
-/// As [`Sudo::loader`].
-pub(crate) fn loader(sudo: Option<&Sudo>) -> Result<String, Fault> {
-    sudo.map_or_else(|| Ok(LOADER.to_owned()), Sudo::loader)
+/// As [`SudoOptions::loader`].
+pub(crate) fn loader(sudo: Option<&SudoOptions>) -> Result<String, TransportFault> {
+    sudo.map_or_else(|| Ok(LOADER.to_owned()), SudoOptions::loader)
 }
 
-/// Within single quotes csh and fish take some characters for more than themselves.
-fn word(flag: &str, text: &str) -> Result<String, Fault> {
+/// Quotes a word for every login shell. Rejects the characters that csh and fish interpret within
+/// single quotes.
+fn quote_portable(flag: &str, text: &str) -> Result<String, TransportFault> {
     match text.contains(['\'', '\\', '!']) || text.contains(char::is_control) {
-        true => Err(refused(format!("{flag}: {text:?} can't be passed through every login shell"))),
+        true => {
+            Err(config_fault(format!("{flag}: {text:?} can't be passed through every login shell")))
+        }
         false => Ok(format!("'{text}'")),
     }
 }
 
-fn refused(message: String) -> Fault {
-    Fault::new(FaultKind::Configuration, message)
+fn config_fault(message: String) -> TransportFault {
+    TransportFault::new(TransportErrorKind::Configuration, message)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Cause {
-    Absent,
-    Password,
+enum DenialCause {
+    NotInstalled,
+    PasswordRequired,
     NoRule,
-    Terminal,
+    TtyRequired,
     UnknownUser,
-    Powerless,
+    NotSetuid,
     Other,
 }
 
-impl Cause {
-    /// The words are those of sudo 1.8 and 1.9; in another language all but its absence is
-    /// [`Cause::Other`].
-    fn of(printed: &str, exit: Option<Exit>) -> Option<Self> {
+impl DenialCause {
+    /// Recognises the messages of sudo 1.8 and 1.9. In another language, every cause except a
+    /// missing sudo is [`DenialCause::Other`].
+    fn from_output(printed: &str, exit: Option<Exit>) -> Option<Self> {
         let text = printed.to_lowercase();
-        let says = |words: &[&str]| words.iter().any(|word| text.contains(word));
-        if says(&["sudo: not found", "sudo: command not found", "command: sudo", "not found: sudo"])
-        {
-            return Some(Self::Absent);
+        let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
+        if mentions(&[
+            "sudo: not found",
+            "sudo: command not found",
+            "command: sudo",
+            "not found: sudo",
+        ]) {
+            return Some(Self::NotInstalled);
         }
-        if says(&["password is required", "no askpass program", "required to read the password"]) {
-            return Some(Self::Password);
+        if mentions(&[
+            "password is required",
+            "no askpass program",
+            "required to read the password",
+        ]) {
+            return Some(Self::PasswordRequired);
         }
-        if says(&["must have a tty"]) {
-            return Some(Self::Terminal);
+        if mentions(&["must have a tty"]) {
+            return Some(Self::TtyRequired);
         }
-        if says(&["not in the sudoers", "is not allowed to", "may not run sudo"]) {
+        if mentions(&["not in the sudoers", "is not allowed to", "may not run sudo"]) {
             return Some(Self::NoRule);
         }
-        if says(&["unknown user"]) {
+        if mentions(&["unknown user"]) {
             return Some(Self::UnknownUser);
         }
-        if says(&["no new privileges", "setuid", "effective uid is not 0"]) {
-            return Some(Self::Powerless);
+        if mentions(&["no new privileges", "setuid", "effective uid is not 0"]) {
+            return Some(Self::NotSetuid);
         }
-        // It fails with 1 and names itself at the beginning of its lines.
+        // sudo exits with 1 and starts its lines with its name.
         let failed = exit.is_none_or(|exit| exit == Exit::Code(1));
         let names_itself = text.lines().any(|line| line.trim_start().starts_with("sudo:"));
         (failed && names_itself && !text.contains("sudo: sh:")).then_some(Self::Other)
@@ -159,34 +178,42 @@ impl Cause {
 mod tests {
     use super::*;
 
-    fn to(user: &str) -> Sudo {
-        Sudo { user: Some(user.into()), args: Vec::new() }
+    fn sudo_to(user: &str) -> SudoOptions {
+        SudoOptions { user: Some(user.into()), args: Vec::new() }
     }
 
     #[test]
-    fn the_line_is_safe_in_every_login_shell() {
-        let sudo = Sudo { user: Some("ann".into()), args: vec!["-g".into(), "#100".into()] };
+    fn sudo_line_is_safe_in_every_login_shell() {
+        let sudo = SudoOptions { user: Some("ann".into()), args: vec!["-g".into(), "#100".into()] };
         let line = sudo.loader().unwrap();
-        let script = format!("cd 2>/dev/null || cd /; {READ}");
+        let script = format!("cd 2>/dev/null || cd /; {POSIX_LOADER}");
         assert_eq!(line, format!("exec sudo -n -H -u 'ann' '-g' '#100' -- sh -c '{script}'"));
         assert_eq!(
-            Sudo::default().loader().unwrap(),
+            SudoOptions::default().loader().unwrap(),
             format!("exec sudo -n -H -- sh -c '{script}'")
         );
         assert_eq!(loader(None).unwrap(), LOADER);
         for user in ["", "-x", "a'b", "a\\b", "a!b", "a\nb"] {
-            assert_eq!(to(user).loader().unwrap_err().kind, FaultKind::Configuration, "{user:?}");
+            assert_eq!(
+                sudo_to(user).loader().unwrap_err().kind,
+                TransportErrorKind::Configuration,
+                "{user:?}"
+            );
         }
         for arg in ["-S", "--background", "it's"] {
-            let sudo = Sudo { user: None, args: vec![arg.into()] };
-            assert_eq!(sudo.loader().unwrap_err().kind, FaultKind::Configuration, "{arg:?}");
+            let sudo = SudoOptions { user: None, args: vec![arg.into()] };
+            assert_eq!(
+                sudo.loader().unwrap_err().kind,
+                TransportErrorKind::Configuration,
+                "{arg:?}"
+            );
         }
     }
 
     #[test]
-    fn what_sudo_prints_is_told_with_its_cure() {
+    fn sudo_refusals_get_message_and_hint() {
         let one = Some(Exit::Code(1));
-        for (printed, exit, told, cure) in [
+        for (printed, exit, message, hint) in [
             (
                 "sudo: a password is required",
                 one,
@@ -231,16 +258,16 @@ mod tests {
             ("fish: Unknown command: sudo", Some(Exit::Code(127)), "no sudo", "install"),
             ("zsh:1: command not found: sudo", Some(Exit::Code(127)), "no sudo", "install"),
         ] {
-            let fault = to("cassandra").denial("ann", printed, exit).unwrap();
-            assert_eq!(fault.kind, FaultKind::Sudo);
+            let fault = sudo_to("cassandra").denial_fault("ann", printed, exit).unwrap();
+            assert_eq!(fault.kind, TransportErrorKind::Sudo);
             assert!(fault.message.starts_with("sudo denied: "), "{}", fault.message);
-            assert!(fault.message.contains(told), "{printed}: {}", fault.message);
-            assert!(fault.message.ends_with(printed) && fault.hint.contains(cure), "{fault:?}");
+            assert!(fault.message.contains(message), "{printed}: {}", fault.message);
+            assert!(fault.message.ends_with(printed) && fault.hint.contains(hint), "{fault:?}");
         }
     }
 
     #[test]
-    fn what_sudo_did_not_print_is_not_its_fault() {
+    fn other_output_is_not_blamed_on_sudo() {
         for (printed, code) in [
             ("this account is closed", 1),
             ("sudo: sh: command not found", 1),
@@ -248,7 +275,7 @@ mod tests {
             ("", 1),
         ] {
             assert_eq!(
-                to("root").denial("ann", printed, Some(Exit::Code(code))),
+                sudo_to("root").denial_fault("ann", printed, Some(Exit::Code(code))),
                 None,
                 "{printed}"
             );

@@ -1,42 +1,42 @@
-//! What is installed on this machine, who said so, and what it may do.
+//! Installed plugins, their signatures, and the policies that limit them.
 //!
-//! - [`Installed`] keeps components below the home directory, each under its digest, and what is
-//!   known of them in `plugins.lock`, which people read and may edit.
-//! - [`Policies`] are files that cut what plugins may do, of this machine and of its user.
-//!   [`Policies::decide`] is the one place where a plugin is allowed or refused.
-//! - [`Signature`] is what `ssh-keygen -Y sign` made of a component.
+//! - [`PluginStore`] stores components below the home directory, each under its digest, and their
+//!   grants in `plugins.lock`, which the operator may read and edit.
+//! - [`PluginPolicies`] are the machine's and the user's files that limit what plugins may do.
+//!   [`PluginPolicies::authorize`] is the one place where a plugin is allowed or refused.
+//! - [`Signature`] is a component's signature from `ssh-keygen -Y sign`.
 //!
 //! No component is run or compiled here.
 
 mod allowed_signers;
-mod decision;
-mod described;
+mod authorize;
+mod datetime;
 mod digest;
 mod error;
 mod file_access;
-mod growth;
-mod installed;
 mod lock_file;
+mod manifest;
 mod name;
-mod policy;
+mod permission_diff;
+mod plugin_store;
+mod policy_file;
 mod signature;
-mod time;
 
 #[cfg(test)]
-mod decision_tests;
+mod authorize_tests;
 #[cfg(test)]
-mod installed_tests;
+mod plugin_store_tests;
 #[cfg(test)]
 mod signature_tests;
 
-pub use decision::{Asked, Denied, Grant};
-pub use described::Described;
-pub use digest::Digest;
+pub use authorize::{GrantedPermissions, PermissionDenial, PermissionRequest};
+pub use digest::ComponentDigest;
 pub use error::PluginError;
-pub use growth::{Growth, Side, growth};
-pub use installed::{Found, Installed, Listed, New};
-pub use lock_file::Entry;
-pub use name::Name;
-pub use policy::Policies;
+pub use lock_file::LockEntry;
+pub use manifest::PluginManifest;
+pub use name::PluginName;
+pub use permission_diff::{PermissionDiff, PluginRevision, diff_permissions};
+pub use plugin_store::{ListedPlugin, NewPlugin, PluginStore, StoredPlugin};
+pub use policy_file::PluginPolicies;
 pub use semver::Version;
-pub use signature::{NAMESPACE, Signature};
+pub use signature::{SIGNATURE_NAMESPACE, Signature};

@@ -1,13 +1,14 @@
-//! Scripts that are commands of quorate: the files of the commands directories, and those of cstar.
+//! Finds the scripts that are commands: the files in the commands directories of quorate and of
+//! cstar.
 //!
-//! A script runs on every node, as root perhaps. So one counts only where nobody but its user and
-//! root could have written it.
+//! A script runs on every node, perhaps as root. It therefore counts only if nobody but its user
+//! and root could have written it.
 
 mod directories;
 mod error;
 mod near_misses;
 mod script;
 
-pub use directories::{Listed, Scripts};
+pub use directories::{ScriptDirectories, ScriptListing};
 pub use error::ScriptError;
-pub use script::{Script, is_script};
+pub use script::{Script, is_wrapped_script};

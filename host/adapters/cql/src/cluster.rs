@@ -1,102 +1,105 @@
-//! The port [`Cluster`] with CQL in front of nodetool.
+//! Implements the [`Cluster`] port with CQL first and nodetool as the fallback.
 use crate::{
     CqlOptions,
-    map::{Tables, differences},
-    pool::Pool,
+    pool::ConnectionPool,
+    topology::{ClusterTables, differences},
 };
 use quorate_ports::{
-    BoxFuture, Cluster, ClusterError, ClusterFault, ClusterMap, CommandLine, Cql, CqlError,
-    CqlFault, CqlNode, Gauge, GivenReplications, NodeHost, OwnState, SchemaTold,
+    BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
+    CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
 };
-use quorate_ring::{Member, Topology};
+use quorate_ring::{RingMember, Topology};
 use std::sync::Arc;
 
-/// Reads maps from system tables, and offers the nodes' CQL ports. Questions to a bare host stay
-/// nodetool's: only a host id shows that a port is the one of the node that is meant.
-pub struct CqlFirst {
+/// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
+/// Queries to a bare host still use nodetool: only a host id proves that a port belongs to the
+/// intended node.
+pub struct CqlFirstCluster {
     nodetool: Arc<dyn Cluster>,
-    pool: Pool,
+    pool: ConnectionPool,
 }
 
-impl CqlFirst {
-    /// Connects to nothing yet.
+impl CqlFirstCluster {
+    /// Creates the adapter without connecting.
     pub fn new(nodetool: Arc<dyn Cluster>, options: CqlOptions) -> Self {
-        Self { nodetool, pool: Pool::new(options) }
+        Self { nodetool, pool: ConnectionPool::new(options) }
     }
 
-    async fn tables(&self, node: &CqlNode) -> Result<Result<Tables, String>, CqlError> {
+    async fn read_tables(&self, node: &CqlNode) -> Result<Result<ClusterTables, String>, CqlError> {
         let connection = self.pool.connection(node).await?;
-        let read = connection.ask(|session| async move {
-            self.pool.natives.learn(&session).await?;
-            Tables::read(&session).await
+        let read = connection.with_session(|session| async move {
+            self.pool.client_addresses.refresh(&session).await?;
+            ClusterTables::read(&session).await
         });
         match read.await {
-            Err(error) if error.fault == CqlFault::Untold => Ok(Err(error.message)),
+            Err(error) if error.kind == CqlErrorKind::Unsupported => Ok(Err(error.message)),
             read => read,
         }
     }
 
-    /// The map from the tables, or from nodetool with a note that says why.
-    async fn read(
+    /// Reads the topology from the tables, or from nodetool with a note that gives the reason.
+    async fn read_topology(
         &self,
         seed: &NodeHost,
-        given: &GivenReplications,
-    ) -> Result<ClusterMap, ClusterError> {
+        given: &ReplicationOverrides,
+    ) -> Result<DiscoveredTopology, ClusterError> {
         let node = CqlNode { host: seed.host.clone(), address: None, host_id: None };
-        let tables = match self.tables(&node).await {
+        let tables = match self.read_tables(&node).await {
             Ok(tables) => tables,
-            Err(error) => return self.without_tables(seed, given, error).await,
+            Err(error) => return self.fall_back_to_nodetool(seed, given, error).await,
         };
         let mut notes = Vec::new();
         let read = match tables {
-            Err(why) => Err(why),
-            Ok(tables) => tables.map(self.nodetool.view(seed).await?).and_then(|topology| {
-                let found = differences(&seed.host, &tables.owners, &topology);
-                notes.extend(found.ghosts);
-                found.tokens.map_or(Ok(topology), Err)
-            }),
+            Err(reason) => Err(reason),
+            Ok(tables) => {
+                tables.to_topology(self.nodetool.ring_members(seed).await?).and_then(|topology| {
+                    let found = differences(&seed.host, &tables.owners, &topology);
+                    notes.extend(found.ghosts);
+                    found.tokens.map_or(Ok(topology), Err)
+                })
+            }
         };
         match read {
             Ok(topology) => {
-                Topology::check_by_hand(&topology.keyspaces, given).map_err(|error| {
-                    ClusterError {
-                        fault: ClusterFault::Unusable,
+                Topology::check_given_replications(&topology.keyspaces, given).map_err(
+                    |error| ClusterError {
+                        kind: ClusterErrorKind::Unusable,
                         message: format!("{}: {error}", seed.host),
                         hint: "correct --rf, or leave it out".into(),
-                    }
-                })?;
-                Ok(ClusterMap { topology, notes, from_tables: true })
+                    },
+                )?;
+                Ok(DiscoveredTopology { topology, notes, from_tables: true })
             }
-            Err(why) => {
-                let mut map = self.nodetool.map(seed, given).await?;
-                map.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
+            Err(reason) => {
+                let mut map = self.nodetool.read_topology(seed, given).await?;
+                map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
                 map.notes.extend(notes);
                 Ok(map)
             }
         }
     }
 
-    /// The map of a seed whose port tells nothing. Where nodetool fails as well, the seed is down,
-    /// which nodetool says better.
-    async fn without_tables(
+    /// Reads the topology with nodetool after the seed's CQL port failed. If nodetool fails too,
+    /// the seed is down, and nodetool's error describes that better.
+    async fn fall_back_to_nodetool(
         &self,
         seed: &NodeHost,
-        given: &GivenReplications,
+        given: &ReplicationOverrides,
         mut error: CqlError,
-    ) -> Result<ClusterMap, ClusterError> {
-        let mut map = self.nodetool.map(seed, given).await?;
+    ) -> Result<DiscoveredTopology, ClusterError> {
+        let mut map = self.nodetool.read_topology(seed, given).await?;
         let nodes = &map.topology.nodes;
-        // Behind an alias or a NAT, the port may listen at an address that only the map has.
-        if matches!(error.fault, CqlFault::Closed | CqlFault::Unreached)
+        // Behind an alias or a NAT, the port may listen at an address that only the topology has.
+        if matches!(error.kind, CqlErrorKind::Closed | CqlErrorKind::Unreachable)
             && nodes.iter().all(|node| node.address.to_string() != seed.host)
-            && let Ok(own) = self.nodetool.own(seed).await
+            && let Ok(own) = self.nodetool.own_state(seed).await
             && let Some(node) = nodes.iter().find(|it| it.host_id.as_ref() == Some(&own.host_id))
         {
-            match self.tables(&CqlNode::new(seed, node)).await {
+            match self.read_tables(&CqlNode::new(seed, node)).await {
                 Err(again) => error = again,
                 Ok(_) => {
-                    let why = format!("{} takes clients at {} only", seed.host, node.address);
-                    map.notes.push(format!("nodetool read the ring instead of CQL: {why}"));
+                    let reason = format!("{} takes clients at {} only", seed.host, node.address);
+                    map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
                     return Ok(map);
                 }
             }
@@ -106,33 +109,39 @@ impl CqlFirst {
     }
 }
 
-impl Cluster for CqlFirst {
-    fn map<'a>(
+impl Cluster for CqlFirstCluster {
+    fn read_topology<'a>(
         &'a self,
         seed: &'a NodeHost,
-        given: &'a GivenReplications,
-    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
-        Box::pin(self.read(seed, given))
+        given: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
+        Box::pin(self.read_topology(seed, given))
     }
 
-    fn map_by_nodetool<'a>(
+    fn read_topology_by_nodetool<'a>(
         &'a self,
         seed: &'a NodeHost,
-        given: &'a GivenReplications,
-    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
-        self.nodetool.map(seed, given)
+        given: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
+        self.nodetool.read_topology(seed, given)
     }
 
     fn cql(&self) -> Option<&dyn Cql> {
         Some(&self.pool)
     }
 
-    fn view<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<Vec<Member>, ClusterError>> {
-        self.nodetool.view(node)
+    fn ring_members<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>> {
+        self.nodetool.ring_members(node)
     }
 
-    fn own<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
-        self.nodetool.own(node)
+    fn own_state<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+        self.nodetool.own_state(node)
     }
 
     fn streams<'a>(
@@ -142,8 +151,11 @@ impl Cluster for CqlFirst {
         self.nodetool.streams(node)
     }
 
-    fn schema<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<SchemaTold, ClusterError>> {
-        self.nodetool.schema(node)
+    fn schema_versions<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>> {
+        self.nodetool.schema_versions(node)
     }
 
     fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
@@ -166,11 +178,11 @@ impl Cluster for CqlFirst {
         self.nodetool.program()
     }
 
-    fn asks_from_here(&self) -> bool {
-        self.nodetool.asks_from_here()
+    fn runs_locally(&self) -> bool {
+        self.nodetool.runs_locally()
     }
 
-    fn nodetool(&self, host: &str, args: &[String]) -> CommandLine {
-        self.nodetool.nodetool(host, args)
+    fn nodetool_command(&self, host: &str, args: &[String]) -> CommandLine {
+        self.nodetool.nodetool_command(host, args)
     }
 }

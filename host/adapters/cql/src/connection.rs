@@ -1,22 +1,22 @@
-//! The connection to one node: a wire that is only pinged, and a session for questions. The first
-//! needs no login, waits behind none of our queries, and isn't spoilt by a login that fails.
+//! The connection to one node: one wire for pings and one session for queries. The ping wire needs
+//! no login, never waits behind a query, and survives a failed login.
 use crate::{
-    CqlOptions, Stream,
-    error::{at, error},
-    events::Event,
-    frame::WANTS_TLS,
+    ByteStream, CqlOptions,
+    client_addresses::ClientAddresses,
+    error::{cql_error, with_host},
+    events::ServerEvent,
+    frame::TLS_HINT,
     gauges,
-    held::HeldWire,
-    login::Login,
-    map::differences,
-    natives::Natives,
-    session::Session,
+    login::Authenticator,
+    ping::PingWire,
+    session::CqlSession,
     tables,
-    wire::{Wire, mute},
+    topology::differences,
+    wire::{CqlWire, timeout_error},
 };
 use quorate_ports::{
-    BoxFuture, CqlAnswer, CqlConnection, CqlError, CqlFault, CqlNode, Differences, Gauge,
-    Heartbeats, OwnState, Pushed, SchemaTold, Subscription,
+    BoxFuture, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode, EventSubscription, Gauge,
+    Heartbeats, OwnState, PushedEvent, SchemaReport, TopologyDifferences,
 };
 use quorate_ring::{HostId, Topology};
 use scylla_cql::frame::{
@@ -33,209 +33,229 @@ use tokio::{
 };
 use tracing::Instrument;
 
-/// A session that was refused isn't tried again for so long.
-const REFUSED_FOR: Duration = Duration::from_secs(10);
+/// Time before a refused session is tried again.
+const LOGIN_RETRY_DELAY: Duration = Duration::from_secs(10);
 
-/// One place at which a node's port may be.
+/// One endpoint at which a node's CQL port may listen.
 #[derive(Clone)]
-pub(crate) struct Route {
+pub(crate) struct CqlRoute {
     pub(crate) options: Arc<CqlOptions>,
     pub(crate) node: CqlNode,
-    pub(crate) to: (String, u16),
-    /// What the node's certificate may name.
-    pub(crate) names: Vec<String>,
+    pub(crate) endpoint: (String, u16),
+    /// Names that are accepted in the node's certificate.
+    pub(crate) tls_names: Vec<String>,
 }
 
-impl Route {
-    pub(crate) async fn dial(&self) -> Result<Box<dyn Stream>, CqlError> {
-        self.options.dial.open(&self.node.host, (&self.to.0, self.to.1), self.options.timeout).await
+impl CqlRoute {
+    pub(crate) async fn dial(&self) -> Result<Box<dyn ByteStream>, CqlError> {
+        self.options
+            .dialer
+            .open(&self.node.host, (&self.endpoint.0, self.endpoint.1), self.options.timeout)
+            .await
     }
 
-    async fn wire(&self, stream: Box<dyn Stream>) -> Result<Wire, CqlError> {
+    async fn open_wire(&self, stream: Box<dyn ByteStream>) -> Result<CqlWire, CqlError> {
         let limit = self.options.timeout;
-        let Some(tls) = &self.options.tls else { return Ok(Wire::new(stream, limit)) };
-        let encrypted = timeout(limit, tls.wrap(stream, &self.names)).await;
-        Ok(Wire::new(encrypted.map_err(|_| mute(limit))??, limit))
+        let Some(tls) = &self.options.tls else { return Ok(CqlWire::new(stream, limit)) };
+        let encrypted = timeout(limit, tls.wrap(stream, &self.tls_names)).await;
+        Ok(CqlWire::new(encrypted.map_err(|_| timeout_error(limit))??, limit))
     }
 }
 
-enum Attempt {
+enum SessionState {
     None,
     Refused(Instant, CqlError),
-    Made(Arc<Session>),
+    Established(Arc<CqlSession>),
 }
 
-pub(crate) struct Connection {
-    pub(crate) route: Route,
-    pub(crate) held: HeldWire,
-    login: Arc<Login>,
-    natives: Natives,
-    session: Mutex<Attempt>,
-    /// Another node answered than the one that is meant.
-    stranger: OnceLock<CqlError>,
+pub(crate) struct NodeConnection {
+    pub(crate) route: CqlRoute,
+    pub(crate) ping_wire: PingWire,
+    login: Arc<Authenticator>,
+    client_addresses: ClientAddresses,
+    session: Mutex<SessionState>,
+    /// Set if a node other than the intended one answered.
+    wrong_node: OnceLock<CqlError>,
 }
 
-impl Connection {
-    /// Over a stream that was dialled along the route.
+impl NodeConnection {
+    /// Opens the connection over a stream that was dialled along `route`.
     pub(crate) async fn open(
-        route: Route,
-        stream: Box<dyn Stream>,
-        login: Arc<Login>,
-        natives: Natives,
+        route: CqlRoute,
+        stream: Box<dyn ByteStream>,
+        login: Arc<Authenticator>,
+        client_addresses: ClientAddresses,
     ) -> Result<Self, CqlError> {
-        match HeldWire::start(route.wire(stream).await?).await {
-            // 5.0 says no more where it wants TLS; nor does a proxy before a node that is down.
-            Err(cause) if cause.fault == CqlFault::Closed => {
+        match PingWire::start(route.open_wire(stream).await?).await {
+            // 5.0 just closes the connection if it requires TLS. So does a proxy in front of a node
+            // that is down.
+            Err(cause) if cause.kind == CqlErrorKind::Closed => {
                 let hint = match route.options.tls {
-                    None => WANTS_TLS,
+                    None => TLS_HINT,
                     Some(_) => "a node with require_client_auth needs --cql-cert and --cql-key",
                 };
-                Err(error(cause.fault, "the CQL port closed the connection at once", hint))
+                Err(cql_error(cause.kind, "the CQL port closed the connection at once", hint))
             }
-            held => held.map(|held| Self {
+            ping_wire => ping_wire.map(|ping_wire| Self {
                 route,
-                held,
+                ping_wire,
                 login,
-                natives,
-                stranger: OnceLock::new(),
-                session: Attempt::None.into(),
+                client_addresses,
+                wrong_node: OnceLock::new(),
+                session: SessionState::None.into(),
             }),
         }
     }
 
     /// Fails once a session has shown that the port is another node's.
-    pub(crate) fn is_meant(&self) -> Result<(), CqlError> {
-        self.stranger.get().map_or(Ok(()), |stranger| Err(self.named(stranger.clone())))
+    pub(crate) fn check_identity(&self) -> Result<(), CqlError> {
+        self.wrong_node.get().map_or(Ok(()), |wrong_node| Err(self.add_host(wrong_node.clone())))
     }
 
-    async fn session(&self) -> Result<Arc<Session>, CqlError> {
+    async fn session(&self) -> Result<Arc<CqlSession>, CqlError> {
         let mut attempt = self.session.lock().await;
         match &*attempt {
-            Attempt::Made(session) if session.wire.is_open() => return Ok(session.clone()),
-            Attempt::Refused(at, why) if at.elapsed() < REFUSED_FOR => return Err(why.clone()),
-            Attempt::None | Attempt::Made(_) | Attempt::Refused(..) => {}
+            SessionState::Established(session) if session.wire.is_open() => {
+                return Ok(session.clone());
+            }
+            SessionState::Refused(at, error) if at.elapsed() < LOGIN_RETRY_DELAY => {
+                return Err(error.clone());
+            }
+            SessionState::None | SessionState::Established(_) | SessionState::Refused(..) => {}
         }
         let made = self.log_in().await.map(Arc::new);
         *attempt = match made.clone() {
-            Ok(session) => Attempt::Made(session),
-            Err(why) => Attempt::Refused(Instant::now(), why),
+            Ok(session) => SessionState::Established(session),
+            Err(error) => SessionState::Refused(Instant::now(), error),
         };
         made
     }
 
-    async fn log_in(&self) -> Result<Session, CqlError> {
-        let wire = self.route.wire(self.route.dial().await?).await?;
-        let session = self.login.clone().start(wire).await?;
-        let told = tables::own(&session).await?.host_id;
-        if self.route.node.host_id.as_ref().is_some_and(|meant| *meant != told) {
-            let (name, port) = &self.route.to;
-            let message = format!("another node answers at {name}:{port}, with host id {told}");
-            let stranger = || error(CqlFault::Refused, message, "--cql-port names another port");
-            return Err(self.stranger.get_or_init(stranger).clone());
+    async fn log_in(&self) -> Result<CqlSession, CqlError> {
+        let wire = self.route.open_wire(self.route.dial().await?).await?;
+        let session = self.login.clone().open_session(wire).await?;
+        let reported_id = tables::own_state(&session).await?.host_id;
+        if self.route.node.host_id.as_ref().is_some_and(|expected_id| *expected_id != reported_id) {
+            let (name, port) = &self.route.endpoint;
+            let message =
+                format!("another node answers at {name}:{port}, with host id {reported_id}");
+            let wrong_node =
+                || cql_error(CqlErrorKind::Refused, message, "--cql-port names another port");
+            return Err(self.wrong_node.get_or_init(wrong_node).clone());
         }
         Ok(session)
     }
 
-    /// Asks in the session; errors name the host.
-    pub(crate) fn ask<'a, T, F: Future<Output = Result<T, CqlError>> + Send>(
+    /// Runs `query` in the session and adds the host to its errors.
+    pub(crate) fn with_session<'a, T, F: Future<Output = Result<T, CqlError>> + Send>(
         &'a self,
-        question: impl FnOnce(Arc<Session>) -> F + Send + 'a,
-    ) -> CqlAnswer<'a, T> {
-        let answer = async move { question(self.session().await?).await };
+        query: impl FnOnce(Arc<CqlSession>) -> F + Send + 'a,
+    ) -> CqlFuture<'a, T> {
+        let answer = async move { query(self.session().await?).await };
         let answer = async move {
             answer.await.map_err(|error| {
-                tracing::debug!(fault = ?error.fault, "request failed");
-                self.named(error)
+                tracing::debug!(fault = ?error.kind, "request failed");
+                self.add_host(error)
             })
         };
         Box::pin(answer.instrument(tracing::info_span!("cql", host = %self.route.node.host)))
     }
 
-    fn named(&self, error: CqlError) -> CqlError {
-        at(&self.route.node.host, error)
+    fn add_host(&self, error: CqlError) -> CqlError {
+        with_host(&self.route.node.host, error)
     }
 
-    /// The median of three: one pause of a garbage collector is no slow node.
-    async fn latency(&self) -> Result<u64, CqlError> {
+    /// Returns the median of three pings, so that one GC pause does not make a node look slow.
+    async fn median_latency_ms(&self) -> Result<u64, CqlError> {
         let mut times = [self.ping().await?, self.ping().await?, self.ping().await?];
         times.sort_unstable();
         Ok(times[1].as_millis() as u64)
     }
 }
 
-impl CqlConnection for Connection {
-    fn ping(&self) -> CqlAnswer<'_, Duration> {
+impl CqlConnection for NodeConnection {
+    fn ping(&self) -> CqlFuture<'_, Duration> {
         Box::pin(async {
-            self.is_meant()?;
-            self.held.ping().await.map_err(|error| self.named(error))
+            self.check_identity()?;
+            self.ping_wire.ping().await.map_err(|error| self.add_host(error))
         })
     }
 
-    fn ended(&self) -> BoxFuture<'_, CqlError> {
-        Box::pin(async { self.named(self.held.wire.ended().await) })
+    fn closed(&self) -> BoxFuture<'_, CqlError> {
+        Box::pin(async { self.add_host(self.ping_wire.wire.closed().await) })
     }
 
-    fn own(&self) -> CqlAnswer<'_, OwnState> {
-        self.ask(|session| async move { tables::own(&session).await })
+    fn own_state(&self) -> CqlFuture<'_, OwnState> {
+        self.with_session(|session| async move { tables::own_state(&session).await })
     }
 
-    fn schema(&self) -> CqlAnswer<'_, SchemaTold> {
-        self.ask(|session| async move { tables::schema(&session).await })
+    fn schema_versions(&self) -> CqlFuture<'_, SchemaReport> {
+        self.with_session(|session| async move { tables::schema(&session).await })
     }
 
-    fn measure(&self, gauge: Gauge) -> CqlAnswer<'_, u64> {
+    fn measure(&self, gauge: Gauge) -> CqlFuture<'_, u64> {
         match gauge {
-            Gauge::Latency => Box::pin(self.latency()),
-            Gauge::Hints => self.ask(|it| async move { gauges::hints(&it).await }),
-            Gauge::Repairs => self.ask(|it| async move { gauges::repairs(&it).await }),
-            Gauge::Streams => self.ask(|it| async move { gauges::streams(&it, None).await }),
+            Gauge::Latency => Box::pin(self.median_latency_ms()),
+            Gauge::Hints => self.with_session(|it| async move { gauges::hints(&it).await }),
+            Gauge::Repairs => self.with_session(|it| async move { gauges::repairs(&it).await }),
+            Gauge::Streams => {
+                self.with_session(|it| async move { gauges::streams(&it, None).await })
+            }
             // The queue of the pool `CompactionExecutor` is another number.
             Gauge::Compactions => Box::pin(async {
-                Err(self.named(error(CqlFault::Untold, "no table has the pending compactions", "")))
+                Err(self.add_host(cql_error(
+                    CqlErrorKind::Unsupported,
+                    "no table has the pending compactions",
+                    "",
+                )))
             }),
         }
     }
 
-    fn heartbeats(&self) -> CqlAnswer<'_, Heartbeats> {
-        self.ask(|session| async move { tables::heartbeats(&session).await })
+    fn heartbeats(&self) -> CqlFuture<'_, Heartbeats> {
+        self.with_session(|session| async move { tables::heartbeats(&session).await })
     }
 
-    fn repairs_by_itself(&self) -> CqlAnswer<'_, bool> {
-        self.ask(|it| async move { tables::is_set(&it, "auto_repair.enabled", "true").await })
+    fn has_auto_repair(&self) -> CqlFuture<'_, bool> {
+        self.with_session(|it| async move {
+            tables::setting_equals(&it, "auto_repair.enabled", "true").await
+        })
     }
 
-    fn differences<'a>(&'a self, map: &'a Topology) -> CqlAnswer<'a, Differences> {
+    fn differences<'a>(&'a self, map: &'a Topology) -> CqlFuture<'a, TopologyDifferences> {
         let host = &self.route.node.host;
-        self.ask(move |it| async move { Ok(differences(host, &tables::owners(&it).await?, map)) })
+        self.with_session(move |it| async move {
+            Ok(differences(host, &tables::token_owners(&it).await?, map))
+        })
     }
 
-    fn smallest_gc_grace(&self) -> CqlAnswer<'_, Option<(u64, String)>> {
-        self.ask(|it| async move { tables::smallest_gc_grace(&it).await })
+    fn smallest_gc_grace(&self) -> CqlFuture<'_, Option<(u64, String)>> {
+        self.with_session(|it| async move { tables::smallest_gc_grace(&it).await })
     }
 
-    fn subscribe(&self) -> CqlAnswer<'_, Box<dyn Subscription>> {
-        self.ask(move |session| async move {
+    fn subscribe(&self) -> CqlFuture<'_, Box<dyn EventSubscription>> {
+        self.with_session(move |session| async move {
             let events = session.wire.events();
             let kinds =
                 [EventType::StatusChange, EventType::TopologyChange, EventType::SchemaChange];
-            // Read first: a node that joins in between is new then.
-            let natives = self.natives.learn(&session).await?.into_iter();
+            // Read the peers first, so that a node that joins in between counts as new.
+            let natives = self.client_addresses.refresh(&session).await?.into_iter();
             let known = natives.map(|(id, native)| (native.address, id)).collect();
             let register = Register { event_types_to_register_for: kinds.into() };
-            session.wire.request(&register).await?.body_of(ResponseOpcode::Ready)?;
-            Ok(Box::new(Registered { session, events, known }) as Box<dyn Subscription>)
+            session.wire.request(&register).await?.expect_body(ResponseOpcode::Ready)?;
+            Ok(Box::new(EventConnection { session, events, known }) as Box<dyn EventSubscription>)
         })
     }
 }
 
-struct Registered {
-    session: Arc<Session>,
-    events: broadcast::Receiver<Event>,
+struct EventConnection {
+    session: Arc<CqlSession>,
+    events: broadcast::Receiver<ServerEvent>,
     known: Vec<(IpAddr, HostId)>,
 }
 
-impl Subscription for Registered {
-    fn next(&mut self) -> BoxFuture<'_, Option<Pushed>> {
+impl EventSubscription for EventConnection {
+    fn next(&mut self) -> BoxFuture<'_, Option<PushedEvent>> {
         Box::pin(async {
             let wire = &self.session.wire;
             // A wire that a firewall has forgotten is as quiet as a healthy cluster.
@@ -248,10 +268,10 @@ impl Subscription for Registered {
                 let event = tokio::select! {
                     biased;
                     event = self.events.recv() => event.ok()?,
-                    _ = wire.ended() => return None,
+                    _ = wire.closed() => return None,
                     () = pinged() => return None,
                 };
-                if let Some(pushed) = event.pushed(&self.known) {
+                if let Some(pushed) = event.resolve(&self.known) {
                     return Some(pushed);
                 }
             }

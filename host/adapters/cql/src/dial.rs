@@ -1,6 +1,6 @@
-//! Streams of bytes to CQL ports.
-use crate::error::error;
-use quorate_ports::{CqlAnswer, CqlFault};
+//! Opens byte streams to CQL ports.
+use crate::error::cql_error;
+use quorate_ports::{CqlErrorKind, CqlFuture};
 use std::{io::ErrorKind, time::Duration};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
@@ -8,57 +8,72 @@ use tokio::{
     time::timeout,
 };
 
-/// Bytes in both directions.
-pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+/// A bidirectional byte stream.
+pub trait ByteStream: AsyncRead + AsyncWrite + Unpin + Send {}
 
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> ByteStream for T {}
 
-/// Opens streams.
-pub trait Dial: Send + Sync {
-    /// A stream to a name or address and a port, for the node that is reached at `host`. Errors
+/// A way to open streams to CQL ports.
+pub trait Dialer: Send + Sync {
+    /// Opens a stream to the host and port `to`, for the node that is reached at `host`. Errors
     /// don't name the host.
     fn open<'a>(
         &'a self,
         host: &'a str,
         to: (&'a str, u16),
-        within: Duration,
-    ) -> CqlAnswer<'a, Box<dyn Stream>>;
+        time_limit: Duration,
+    ) -> CqlFuture<'a, Box<dyn ByteStream>>;
 
-    /// The names or addresses at which the node's port may be, the likeliest first. `told`: those
-    /// that the cluster tells. `may_guess`: also such as neither the cluster nor a person named.
-    fn places(&self, host: &str, told: Vec<String>, may_guess: bool) -> Vec<String>;
+    /// Returns the names or addresses at which the node's port may listen, the likeliest first.
+    /// `advertised` holds those that the cluster reports. With `may_guess`, the result may include
+    /// some that neither the cluster nor the operator named.
+    fn candidate_hosts(&self, host: &str, advertised: Vec<String>, may_guess: bool) -> Vec<String>;
 }
 
-/// TCP from this machine.
+/// Dialer that uses plain TCP from this machine.
 #[derive(Clone, Copy, Debug)]
-pub struct Direct;
+pub struct TcpDialer;
 
-impl Dial for Direct {
+impl Dialer for TcpDialer {
     fn open<'a>(
         &'a self,
         _host: &'a str,
         (name, port): (&'a str, u16),
-        within: Duration,
-    ) -> CqlAnswer<'a, Box<dyn Stream>> {
+        time_limit: Duration,
+    ) -> CqlFuture<'a, Box<dyn ByteStream>> {
         Box::pin(async move {
-            let connected = timeout(within, TcpStream::connect((name, port))).await;
+            let connected = timeout(time_limit, TcpStream::connect((name, port))).await;
             let connected = connected.unwrap_or_else(|late| Err(late.into()));
             match connected.and_then(|stream| stream.set_nodelay(true).map(|()| stream)) {
-                Ok(stream) => Ok(Box::new(stream) as Box<dyn Stream>),
+                Ok(stream) => Ok(Box::new(stream) as Box<dyn ByteStream>),
                 Err(cause) if cause.kind() == ErrorKind::ConnectionRefused => {
                     let message = format!("the CQL port {name}:{port} is closed");
-                    Err(error(CqlFault::Closed, message, "--cql-port names another port"))
+                    Err(cql_error(CqlErrorKind::Closed, message, "--cql-port names another port"))
                 }
                 Err(cause) => {
                     let message = format!("the CQL port {name}:{port} isn't reached: {cause}");
-                    Err(error(CqlFault::Unreached, message, "without --cql-direct SSH leads there"))
+                    Err(cql_error(
+                        CqlErrorKind::Unreachable,
+                        message,
+                        "without --cql-direct SSH leads there",
+                    ))
                 }
             }
         })
     }
 
-    /// Where a node is reached at another host, its inner addresses may be other machines' here.
-    fn places(&self, host: &str, told: Vec<String>, _may_guess: bool) -> Vec<String> {
-        if told.iter().any(|address| address == host) { told } else { vec![host.into()] }
+    /// If a node is reached at another host, its internal addresses may belong to other machines
+    /// here.
+    fn candidate_hosts(
+        &self,
+        host: &str,
+        advertised: Vec<String>,
+        _may_guess: bool,
+    ) -> Vec<String> {
+        if advertised.iter().any(|address| address == host) {
+            advertised
+        } else {
+            vec![host.into()]
+        }
     }
 }

@@ -1,25 +1,25 @@
-//! Frames of answers (`native_protocol_v4.spec`, sections 2 and 5). `scylla-cql` allocates whatever
+//! Response frames (`native_protocol_v4.spec`, sections 2 and 5). `scylla-cql` allocates whatever
 //! length a peer names, so the lengths are checked here first.
-use crate::error::{error, shown, unreadable};
+use crate::error::{cql_error, sanitize, unreadable};
 use bytes::Bytes;
-use quorate_ports::{CqlError, CqlFault};
+use quorate_ports::{CqlError, CqlErrorKind};
 use scylla_cql::frame::{
     Compression, flag, parse_response_body_extensions, response::ResponseOpcode, types,
 };
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// Most bytes of a frame's body, compressed or not.
-const LARGEST: u32 = 8 << 20;
+/// Maximum size of a frame's body, compressed or not.
+const MAX_BODY_BYTES: u32 = 8 << 20;
 
 /// The first byte of an answer in version 4.
-const ANSWER: u8 = 0x84;
+const RESPONSE_V4: u8 = 0x84;
 
 /// The first byte of a TLS alert.
 const TLS_ALERT: u8 = 0x15;
 
 /// The stream of pushed events.
-pub(crate) const EVENTS: i16 = -1;
+pub(crate) const EVENT_STREAM: i16 = -1;
 
 /// The error code for a message that the node does not expect.
 pub(crate) const PROTOCOL_ERROR: i32 = 0x000a;
@@ -34,78 +34,84 @@ pub(crate) struct Frame {
 
 impl Frame {
     pub(crate) async fn read(from: &mut (impl AsyncRead + Unpin)) -> Result<Self, CqlError> {
-        match from.read_u8().await.map_err(broken)? {
-            ANSWER => {}
-            TLS_ALERT => return Err(error(CqlFault::Refused, "the CQL port wants TLS", WANTS_TLS)),
-            0x81..=0x86 => return Err(other_version()),
+        match from.read_u8().await.map_err(stream_error)? {
+            RESPONSE_V4 => {}
+            TLS_ALERT => {
+                return Err(cql_error(CqlErrorKind::Refused, "the CQL port wants TLS", TLS_HINT));
+            }
+            0x81..=0x86 => return Err(unsupported_version()),
             other => return Err(unreadable(format!("a frame begins with {other:#04x}"))),
         }
-        let flags = from.read_u8().await.map_err(broken)?;
-        let stream = from.read_i16().await.map_err(broken)?;
-        let opcode = from.read_u8().await.map_err(broken)?.try_into().map_err(unreadable)?;
-        let mut body = vec![0; bounded(from.read_u32().await.map_err(broken)?)?];
-        from.read_exact(&mut body).await.map_err(broken)?;
+        let flags = from.read_u8().await.map_err(stream_error)?;
+        let stream = from.read_i16().await.map_err(stream_error)?;
+        let opcode = from.read_u8().await.map_err(stream_error)?.try_into().map_err(unreadable)?;
+        let mut body = vec![0; check_length(from.read_u32().await.map_err(stream_error)?)?];
+        from.read_exact(&mut body).await.map_err(stream_error)?;
         if flags & flag::COMPRESSION != 0
             && let Some(length) = body.first_chunk()
         {
-            bounded(u32::from_be_bytes(*length))?;
+            check_length(u32::from_be_bytes(*length))?;
         }
         let plain = parse_response_body_extensions(flags, Some(Compression::Lz4), body.into());
         Ok(Self { stream, opcode, body: plain.map_err(unreadable)?.body })
     }
 
-    /// Code and text, where the frame is an `ERROR`.
-    pub(crate) fn refusal(&self) -> Option<(i32, &str)> {
+    /// Returns the code and text if the frame is an `ERROR`.
+    pub(crate) fn as_error(&self) -> Option<(i32, &str)> {
         let body = &mut &*self.body;
         (self.opcode == ResponseOpcode::Error).then_some(())?;
         Some((types::read_int(body).ok()?, types::read_string(body).ok()?))
     }
 
-    /// The body, where the frame is of this kind.
-    pub(crate) fn body_of(self, opcode: ResponseOpcode) -> Result<Bytes, CqlError> {
+    /// Returns the body if the frame has this opcode, and an error otherwise.
+    pub(crate) fn expect_body(self, opcode: ResponseOpcode) -> Result<Bytes, CqlError> {
         const UNAUTHORIZED: i32 = 0x2100;
         const INVALID: i32 = 0x2200;
-        Err(match self.refusal() {
+        Err(match self.as_error() {
             None if self.opcode == opcode => return Ok(self.body),
             None => unreadable(format!("{:?} came instead of {opcode:?}", self.opcode)),
-            Some((PROTOCOL_ERROR, text)) if text.contains("version") => other_version(),
-            Some((UNAUTHORIZED, text)) => error(CqlFault::Untold, shown(text), GRANT),
-            Some((INVALID, text)) => error(CqlFault::Untold, shown(text), ""),
+            Some((PROTOCOL_ERROR, text)) if text.contains("version") => unsupported_version(),
+            Some((UNAUTHORIZED, text)) => {
+                cql_error(CqlErrorKind::Unsupported, sanitize(text), GRANT_HINT)
+            }
+            Some((INVALID, text)) => cql_error(CqlErrorKind::Unsupported, sanitize(text), ""),
             Some((code, text)) => {
                 let message =
-                    format!("the CQL port answers with error {code:#06x}: {}", shown(text));
-                error(CqlFault::Refused, message, "")
+                    format!("the CQL port answers with error {code:#06x}: {}", sanitize(text));
+                cql_error(CqlErrorKind::Refused, message, "")
             }
         })
     }
 }
 
-pub(crate) const WANTS_TLS: &str = "a port with client encryption needs --cql-tls or --cql-ca FILE";
+pub(crate) const TLS_HINT: &str = "a port with client encryption needs --cql-tls or --cql-ca FILE";
 
-const GRANT: &str = "GRANT SELECT on the tables of system_views that docs/cql.md lists";
+const GRANT_HINT: &str = "GRANT SELECT on the tables of system_views that docs/cql.md lists";
 
-fn bounded(length: u32) -> Result<usize, CqlError> {
-    match length <= LARGEST {
+fn check_length(length: u32) -> Result<usize, CqlError> {
+    match length <= MAX_BODY_BYTES {
         true => Ok(length as usize),
-        false => Err(unreadable(format!("a frame has {length} bytes, {LARGEST} are the most"))),
+        false => {
+            Err(unreadable(format!("a frame has {length} bytes, {MAX_BODY_BYTES} are the most")))
+        }
     }
 }
 
-fn other_version() -> CqlError {
+fn unsupported_version() -> CqlError {
     let message =
         "the CQL port doesn't speak version 4 of the protocol, and quorate speaks no other";
-    error(CqlFault::Refused, message, "set native_transport_allow_older_protocols: true")
+    cql_error(CqlErrorKind::Refused, message, "set native_transport_allow_older_protocols: true")
 }
 
-/// Why a stream gives no more. Under TLS 1.3 a node refuses a client's certificate only after the
-/// handshake.
-pub(crate) fn broken(cause: io::Error) -> CqlError {
+/// Converts an I/O error of the stream. Under TLS 1.3 a node refuses a client's certificate only
+/// after the handshake.
+pub(crate) fn stream_error(cause: io::Error) -> CqlError {
     match cause.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-        Some(refusal) => error(
-            CqlFault::Refused,
+        Some(refusal) => cql_error(
+            CqlErrorKind::Refused,
             format!("the CQL port ended TLS: {refusal}"),
             "a node with require_client_auth needs --cql-cert and --cql-key that it trusts",
         ),
-        None => error(CqlFault::Closed, "the CQL connection ended", ""),
+        None => cql_error(CqlErrorKind::Closed, "the CQL connection ended", ""),
     }
 }

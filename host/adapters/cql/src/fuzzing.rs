@@ -1,5 +1,5 @@
 //! The decoders, for a fuzzer: whatever the bytes are, none may panic or allocate without bound.
-use crate::{events::Event, frame::Frame, rows::Page};
+use crate::{events::ServerEvent, frame::Frame, rows::ResultPage};
 use bytes::Bytes;
 use scylla_cql::frame::response::{ResponseOpcode, Supported};
 use std::{
@@ -11,14 +11,18 @@ use std::{
 pub fn frame(mut bytes: &[u8]) {
     let read = pin!(Frame::read(&mut bytes)).poll(&mut Context::from_waker(Waker::noop()));
     if let Poll::Ready(Ok(frame)) = read {
-        drop(Event::read(&frame.body));
-        drop(frame.body_of(ResponseOpcode::Supported).map(|it| Supported::deserialize(&mut &*it)));
+        drop(ServerEvent::decode(&frame.body));
+        drop(
+            frame
+                .expect_body(ResponseOpcode::Supported)
+                .map(|it| Supported::deserialize(&mut &*it)),
+        );
     }
 }
 
 /// Reads a page of three columns, and each value as every type.
 pub fn rows(bytes: &[u8]) {
-    let Ok(page) = Page::<3>::read(&Bytes::copy_from_slice(bytes)) else { return };
+    let Ok(page) = ResultPage::<3>::read(&Bytes::copy_from_slice(bytes)) else { return };
     for cell in page.rows.iter().flatten() {
         drop((cell.text(), cell.count(), cell.uuid(), cell.inet(), cell.texts(), cell.map()));
     }

@@ -1,11 +1,12 @@
-//! The ports `Cql` and `Cluster`, answered over the CQL ports of nodes: a small client of the
-//! native protocol, version 4, over any stream of bytes. It reads system tables and nothing else.
+//! Implements the `Cql` and `Cluster` ports with a small client of the native protocol, version 4,
+//! over any byte stream. It reads only system tables.
 //!
-//! From the bytes upwards: `frame` and `rows` decode, `wire` matches answers to requests, `dial`
-//! and `tls` open a wire, `login` makes a `session` of it, `tables` and `gauges` ask, `map` makes a
-//! topology, and `pool` keeps one `connection` for each node.
+//! The layers, from the bottom: `frame` and `rows` decode, `wire` matches responses to requests,
+//! `dial` and `tls` open a wire, `login` turns it into a `session`, `tables` and `gauges` query,
+//! `topology` builds a topology, and `pool` keeps one `connection` for each node.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod client_addresses;
 mod cluster;
 mod connection;
 mod dial;
@@ -15,21 +16,20 @@ mod frame;
 #[doc(hidden)]
 pub mod fuzzing;
 mod gauges;
-mod held;
 mod login;
-mod map;
-mod natives;
 mod options;
+mod ping;
 mod pool;
 mod rows;
 mod session;
 mod tables;
 mod tls;
+mod topology;
 mod wire;
 #[cfg(test)]
 mod wire_tests;
 
-pub use cluster::CqlFirst;
-pub use dial::{Dial, Direct, Stream};
-pub use options::{CqlOptions, Credentials};
-pub use tls::{Tls, TlsFiles};
+pub use cluster::CqlFirstCluster;
+pub use dial::{ByteStream, Dialer, TcpDialer};
+pub use options::{CqlCredentials, CqlOptions};
+pub use tls::{ClientTls, TlsFiles};

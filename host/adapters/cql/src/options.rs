@@ -1,31 +1,31 @@
-//! How CQL ports are reached and logged in to.
-use crate::{Dial, Tls};
+//! Connection and login options for CQL ports.
+use crate::{ClientTls, Dialer};
 use quorate_ports::Secret;
 use std::{sync::Arc, time::Duration};
 
 /// A role and its password.
 #[derive(Clone, Debug)]
-pub struct Credentials {
+pub struct CqlCredentials {
     /// The role.
     pub user: String,
     /// Its password.
     pub password: Secret,
 }
 
-/// How CQL ports are reached and logged in to.
+/// Connection and login options for CQL ports.
 pub struct CqlOptions {
     /// Opens streams.
-    pub dial: Arc<dyn Dial>,
-    /// The port of all nodes; absent: the one that a node's peers tell, or 9042.
+    pub dialer: Arc<dyn Dialer>,
+    /// The port of all nodes. `None` means the port that a node's peers report, or 9042.
     pub port: Option<u16>,
-    /// Encryption, where the nodes want it.
-    pub tls: Option<Tls>,
-    /// The login, where the nodes want one.
-    pub credentials: Option<Credentials>,
+    /// Client encryption, if the nodes require it.
+    pub tls: Option<ClientTls>,
+    /// The login, if the nodes require one.
+    pub credentials: Option<CqlCredentials>,
     /// How long one answer may take.
     pub timeout: Duration,
-    /// nodetool doesn't answer in the stead of a port that fails (`--via cql`).
+    /// Forbids the fallback to nodetool when a port fails (`--via cql`).
     pub required: bool,
-    /// Tells a person that nodetool answers instead.
-    pub tell: Arc<dyn Fn(&str) + Send + Sync>,
+    /// Notifies the operator of a fallback to nodetool.
+    pub on_fallback: Arc<dyn Fn(&str) + Send + Sync>,
 }

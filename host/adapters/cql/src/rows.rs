@@ -10,33 +10,33 @@ use scylla_cql::frame::types::{
 };
 use std::net::IpAddr;
 
-/// Most rows of a table, and most members of a collection.
-pub(crate) const MOST: usize = 50_000;
+/// Maximum number of rows of a table, and of members of a collection.
+pub(crate) const MAX_ROWS: usize = 50_000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Type {
+enum ColumnType {
     #[default]
     Text,
     Int,
     Uuid,
     Inet,
-    Texts,
+    TextSet,
     TextMap,
 }
 
-/// One value, decoded when it is asked for. Every reader gives `None` for null, and for a value
-/// that isn't of the reader's type.
+/// One value, decoded on demand. Every accessor returns `None` for null and for a value of another
+/// type.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Cell(Type, Option<Bytes>);
+pub(crate) struct Cell(ColumnType, Option<Bytes>);
 
 /// One page of a result with `N` columns.
-pub(crate) struct Page<const N: usize> {
+pub(crate) struct ResultPage<const N: usize> {
     pub(crate) rows: Vec<[Cell; N]>,
-    /// What asks for the next page, if there is one.
+    /// The state that requests the next page, if there is one.
     pub(crate) paging_state: Option<Vec<u8>>,
 }
 
-impl<const N: usize> Page<N> {
+impl<const N: usize> ResultPage<N> {
     pub(crate) fn read(body: &Bytes) -> Result<Self, CqlError> {
         Self::decode(body).ok_or_else(|| unreadable("the rows aren't those that were asked for"))
     }
@@ -53,16 +53,16 @@ impl<const N: usize> Page<N> {
             0 => None,
             _ => Some(read_bytes(rest).ok()?.to_vec()),
         };
-        let mut types = [Type::Text; N];
-        for (place, column) in types.iter_mut().enumerate() {
+        let mut types = [ColumnType::Text; N];
+        for (index, column) in types.iter_mut().enumerate() {
             // Keyspace, table and column, or the column alone.
-            for _ in 0..if place == 0 || flags & ONE_TABLE == 0 { 3 } else { 1 } {
+            for _ in 0..if index == 0 || flags & ONE_TABLE == 0 { 3 } else { 1 } {
                 read_string(rest).ok()?;
             }
             *column = column_type(rest)?;
         }
         let mut rows = Vec::new();
-        for _ in 0..read_int_length(rest).ok().filter(|count| *count <= MOST)? {
+        for _ in 0..read_int_length(rest).ok().filter(|count| *count <= MAX_ROWS)? {
             let mut row = types.map(|kind| Cell(kind, None));
             for cell in &mut row {
                 cell.1 = read_bytes_opt(rest).ok()?.map(|value| body.slice_ref(value));
@@ -73,71 +73,71 @@ impl<const N: usize> Page<N> {
     }
 }
 
-fn column_type(rest: &mut &[u8]) -> Option<Type> {
+fn column_type(rest: &mut &[u8]) -> Option<ColumnType> {
     const VARCHAR: u16 = 0x0d;
     let mut next = || read_short(rest).ok();
     Some(match next()? {
-        VARCHAR => Type::Text,
-        0x09 => Type::Int,
-        0x0c => Type::Uuid,
-        0x10 => Type::Inet,
-        0x22 if next()? == VARCHAR => Type::Texts,
-        0x21 if (next()?, next()?) == (VARCHAR, VARCHAR) => Type::TextMap,
+        VARCHAR => ColumnType::Text,
+        0x09 => ColumnType::Int,
+        0x0c => ColumnType::Uuid,
+        0x10 => ColumnType::Inet,
+        0x22 if next()? == VARCHAR => ColumnType::TextSet,
+        0x21 if (next()?, next()?) == (VARCHAR, VARCHAR) => ColumnType::TextMap,
         _ => return None,
     })
 }
 
-/// Text that could drive a terminal is none.
+/// Returns `None` for text that is not UTF-8 or could control a terminal.
 fn printable(bytes: &[u8]) -> Option<&str> {
     str::from_utf8(bytes).ok().filter(|text| !text.contains(is_unprintable))
 }
 
 impl Cell {
-    fn of(&self, kind: Type) -> Option<&[u8]> {
+    fn bytes_if(&self, kind: ColumnType) -> Option<&[u8]> {
         self.1.as_deref().filter(|_| self.0 == kind)
     }
 
     pub(crate) fn text(&self) -> Option<&str> {
-        printable(self.of(Type::Text)?)
+        printable(self.bytes_if(ColumnType::Text)?)
     }
 
     pub(crate) fn int(&self) -> Option<i32> {
-        self.of(Type::Int)?.try_into().ok().map(i32::from_be_bytes)
+        self.bytes_if(ColumnType::Int)?.try_into().ok().map(i32::from_be_bytes)
     }
 
-    /// A number that isn't negative.
+    /// Returns the value as a non-negative number.
     pub(crate) fn count(&self) -> Option<u64> {
         self.int()?.try_into().ok()
     }
 
-    /// As nodetool prints one.
+    /// Returns a UUID in the form that nodetool prints.
     pub(crate) fn uuid(&self) -> Option<String> {
-        read_uuid(&mut self.of(Type::Uuid)?).ok().map(|uuid| uuid.to_string())
+        read_uuid(&mut self.bytes_if(ColumnType::Uuid)?).ok().map(|uuid| uuid.to_string())
     }
 
     pub(crate) fn inet(&self) -> Option<IpAddr> {
-        let bytes = self.of(Type::Inet)?;
+        let bytes = self.bytes_if(ColumnType::Inet)?;
         let short = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
         short.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
     }
 
     pub(crate) fn texts(&self) -> Option<Vec<&str>> {
-        members(self.of(Type::Texts)?, 1)
+        collection_texts(self.bytes_if(ColumnType::TextSet)?, 1)
     }
 
     pub(crate) fn map(&self) -> Option<Vec<(String, String)>> {
-        let texts = members(self.of(Type::TextMap)?, 2)?;
+        let texts = collection_texts(self.bytes_if(ColumnType::TextMap)?, 2)?;
         Some(texts.chunks_exact(2).map(|pair| (pair[0].into(), pair[1].into())).collect())
     }
 }
 
-/// The texts of a collection whose entries have so many each.
-fn members(mut rest: &[u8], each: usize) -> Option<Vec<&str>> {
-    let entries = read_int_length(&mut rest).ok().filter(|count| *count <= MOST)?;
+/// Returns the texts of a collection whose entries have `each` texts.
+fn collection_texts(mut rest: &[u8], each: usize) -> Option<Vec<&str>> {
+    let entries = read_int_length(&mut rest).ok().filter(|count| *count <= MAX_ROWS)?;
     (0..entries * each).map(|_| printable(read_bytes(&mut rest).ok()?)).collect()
 }
 
-/// A value that a row can't do without.
-pub(crate) fn needed<T>(value: Option<T>, column: &str) -> Result<T, CqlError> {
+/// Unwraps a mandatory value of a row.
+pub(crate) fn required<T>(value: Option<T>, column: &str) -> Result<T, CqlError> {
     value.ok_or_else(|| unreadable(format!("a row has no usable {column}")))
 }

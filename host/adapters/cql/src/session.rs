@@ -1,8 +1,8 @@
-//! A wire that is logged in, and takes queries.
+//! A logged-in wire that runs queries.
 use crate::{
     error::unreadable,
-    rows::{Cell, MOST, Page},
-    wire::Wire,
+    rows::{Cell, MAX_ROWS, ResultPage},
+    wire::CqlWire,
 };
 use quorate_ports::CqlError;
 use scylla_cql::frame::{
@@ -13,18 +13,18 @@ use scylla_cql::frame::{
 use std::time::Instant;
 
 /// Rows of a page: with 256 tokens each some 3 MB.
-const PAGE: usize = 500;
+const PAGE_ROWS: usize = 500;
 
-/// Most bytes of a table. The tokens of 3,000 nodes with 256 each are 18 MB.
-const LARGEST: usize = 64 << 20;
+/// Maximum size of a table. The tokens of 3,000 nodes with 256 each are 18 MB.
+const MAX_TABLE_BYTES: usize = 64 << 20;
 
-pub(crate) struct Session {
-    pub(crate) wire: Wire,
+pub(crate) struct CqlSession {
+    pub(crate) wire: CqlWire,
     pub(crate) is_scylla: bool,
 }
 
-impl Session {
-    /// These columns of all rows. `from` is a table, and perhaps a `WHERE`.
+impl CqlSession {
+    /// Selects these columns of all rows. `from` is a table, optionally with a `WHERE`.
     pub(crate) async fn select<const N: usize>(
         &self,
         columns: [&str; N],
@@ -34,19 +34,19 @@ impl Session {
             contents: format!("SELECT {} FROM {from}", columns.join(", ")).into(),
             parameters: QueryParameters {
                 consistency: Consistency::One,
-                page_size: Some(PAGE as i32),
+                page_size: Some(PAGE_ROWS as i32),
                 ..QueryParameters::default()
             },
         };
         let (mut rows, mut bytes) = (Vec::new(), 0);
         let (table, started) = (from.split(' ').next().unwrap_or(from), Instant::now());
-        for _ in 0..MOST / PAGE {
-            let body = self.wire.request(&query).await?.body_of(ResponseOpcode::Result)?;
-            let page = Page::read(&body)?;
+        for _ in 0..MAX_ROWS / PAGE_ROWS {
+            let body = self.wire.request(&query).await?.expect_body(ResponseOpcode::Result)?;
+            let page = ResultPage::read(&body)?;
             bytes += body.len();
             rows.extend(page.rows);
             match page.paging_state {
-                _ if bytes > LARGEST || rows.len() > MOST => break,
+                _ if bytes > MAX_TABLE_BYTES || rows.len() > MAX_ROWS => break,
                 None => {
                     let ms = started.elapsed().as_millis();
                     tracing::debug!(%table, rows = rows.len(), ms, "table read");
@@ -60,8 +60,8 @@ impl Session {
         Err(unreadable(format!("the rows of {from} don't end")))
     }
 
-    /// These columns of the node's row in `system.local`.
-    pub(crate) async fn local<const N: usize>(
+    /// Selects these columns of the node's row in `system.local`.
+    pub(crate) async fn select_local<const N: usize>(
         &self,
         columns: [&str; N],
     ) -> Result<[Cell; N], CqlError> {

@@ -1,9 +1,9 @@
 //! Client encryption.
 use crate::{
-    Stream,
-    error::{error, shown},
+    ByteStream,
+    error::{cql_error, sanitize},
 };
-use quorate_ports::{CqlError, CqlFault};
+use quorate_ports::{CqlError, CqlErrorKind};
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
     client::{
@@ -26,33 +26,34 @@ pub struct TlsFiles<'a> {
     pub identity: Option<(&'a Path, &'a Path)>,
 }
 
-/// How streams are encrypted.
-pub struct Tls {
+/// TLS configuration for CQL streams.
+pub struct ClientTls {
     connector: TlsConnector,
     checks_names: bool,
 }
 
-impl Tls {
-    /// Reads the files. `checks_names`: a node's certificate has to name the node.
+impl ClientTls {
+    /// Reads the files. With `checks_names`, a node's certificate must name the node.
     ///
     /// # Errors
-    /// In words: which file can't be used, and what helps.
+    /// A message that names the unusable file and gives a hint.
     pub fn new(files: TlsFiles<'_>, checks_names: bool) -> Result<Self, String> {
         let mut roots = RootCertStore::empty();
-        let authorities = files.authorities.map_or_else(quorate_tls::authorities, certificates)?;
+        let authorities =
+            files.authorities.map_or_else(quorate_tls::system_authorities, read_certificates)?;
         roots.add_parsable_certificates(authorities);
-        let ciphers = Arc::new(quorate_tls::ciphers());
+        let ciphers = Arc::new(quorate_tls::crypto_provider());
         let chain = WebPkiServerVerifier::builder_with_provider(roots.into(), ciphers.clone());
         let chain = chain.build().map_err(|error| format!("--cql-ca: {error}"))?;
         let config = ClientConfig::builder_with_provider(ciphers)
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(AnyName(chain)));
+            .with_custom_certificate_verifier(Arc::new(AnyNameVerifier(chain)));
         let config = match files.identity {
             None => config.with_no_client_auth(),
             Some((certificate, path)) => config
-                .with_client_auth_cert(certificates(certificate)?, key(path)?)
+                .with_client_auth_cert(read_certificates(certificate)?, read_key(path)?)
                 .map_err(|error| format!("--cql-key doesn't fit --cql-cert: {error}"))?,
         };
         Ok(Self { connector: Arc::new(config).into(), checks_names })
@@ -61,28 +62,28 @@ impl Tls {
     /// Encrypts a stream to a node that has these names and addresses.
     pub(crate) async fn wrap(
         &self,
-        stream: Box<dyn Stream>,
+        stream: Box<dyn ByteStream>,
         names: &[String],
-    ) -> Result<Box<dyn Stream>, CqlError> {
+    ) -> Result<Box<dyn ByteStream>, CqlError> {
         let valid = names.iter().filter_map(|name| ServerName::try_from(name.clone()).ok());
         let valid: Vec<ServerName<'static>> = valid.collect();
         let unnamed = || {
             let message = format!("the node's certificate doesn't name {}", names.join(" or "));
-            error(CqlFault::Refused, message, "--cql-verify ca checks only who signed it")
+            cql_error(CqlErrorKind::Refused, message, "--cql-verify ca checks only who signed it")
         };
         let first = valid.first().ok_or_else(unnamed)?.clone();
-        let stream = self.connector.connect(first, stream).await.map_err(refused)?;
-        let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let shown = shown.and_then(|shown| ParsedCertificate::try_from(shown).ok());
+        let stream = self.connector.connect(first, stream).await.map_err(handshake_error)?;
+        let presented = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let presented = presented.and_then(|presented| ParsedCertificate::try_from(presented).ok());
         let is_named = |it| valid.iter().any(|name| verify_server_name(&it, name).is_ok());
-        if self.checks_names && !shown.is_some_and(is_named) {
+        if self.checks_names && !presented.is_some_and(is_named) {
             return Err(unnamed());
         }
         Ok(Box::new(stream))
     }
 }
 
-fn refused(cause: io::Error) -> CqlError {
+fn handshake_error(cause: io::Error) -> CqlError {
     use CertificateError::{BadSignature, ExpiredContext, NotValidYetContext, UnknownIssuer};
     let plain = "a port without client encryption needs no --cql-tls and no --cql-ca";
     let (what, hint) = match cause.get_ref().and_then(|inner| inner.downcast_ref()) {
@@ -95,20 +96,26 @@ fn refused(cause: io::Error) -> CqlError {
                 ("is signed by nobody who is trusted".into(), "--cql-ca names the authority")
             }
             other => (
-                format!("is refused: {}", shown(&other.to_string())),
+                format!("is refused: {}", sanitize(&other.to_string())),
                 "it has to be of X.509 version 3, and no authority's own",
             ),
         },
         Some(rustls::Error::InvalidMessage(_)) => {
-            return error(CqlFault::Refused, "the CQL port speaks no TLS", plain);
+            return cql_error(CqlErrorKind::Refused, "the CQL port speaks no TLS", plain);
         }
-        Some(_) => return crate::frame::broken(cause),
-        None => return error(CqlFault::Closed, "the CQL port closed in the TLS handshake", plain),
+        Some(_) => return crate::frame::stream_error(cause),
+        None => {
+            return cql_error(
+                CqlErrorKind::Closed,
+                "the CQL port closed in the TLS handshake",
+                plain,
+            );
+        }
     };
-    error(CqlFault::Refused, format!("the node's certificate {what}"), hint)
+    cql_error(CqlErrorKind::Refused, format!("the node's certificate {what}"), hint)
 }
 
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let name = path.display();
     let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
     let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&bytes).collect();
@@ -120,8 +127,8 @@ fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     })
 }
 
-/// The parser's own error isn't told: it may quote the key.
-fn key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
+/// Reads a private key. The parser's error is dropped, because it may quote the key.
+fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
     let name = path.display();
     let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
     PrivateKeyDer::from_pem_slice(&zeroize::Zeroizing::new(bytes)).map_err(|_| {
@@ -129,12 +136,12 @@ fn key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
     })
 }
 
-/// Checks everything but the name. A node has several names, which [`Tls::wrap`] tries before
+/// Checks everything but the name. A node has several names, which [`ClientTls::wrap`] tries before
 /// anything is sent.
 #[derive(Debug)]
-struct AnyName(Arc<WebPkiServerVerifier>);
+struct AnyNameVerifier(Arc<WebPkiServerVerifier>);
 
-impl ServerCertVerifier for AnyName {
+impl ServerCertVerifier for AnyNameVerifier {
     fn verify_server_cert(
         &self,
         own: &CertificateDer<'_>,

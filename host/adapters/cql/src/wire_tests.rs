@@ -1,8 +1,9 @@
-//! A server that means harm: every answer ends in an error, soon, with little memory.
+//! Tests against a hostile server: every bad response fails quickly and with little memory.
 use crate::{
-    Credentials, events::Event, held::HeldWire, login::Login, session::Session, wire::Wire,
+    CqlCredentials, events::ServerEvent, login::Authenticator, ping::PingWire, session::CqlSession,
+    wire::CqlWire,
 };
-use quorate_ports::{CqlError, CqlFault, Secret};
+use quorate_ports::{CqlError, CqlErrorKind, Secret};
 use std::{
     sync::{
         Arc,
@@ -34,8 +35,9 @@ fn texts(texts: &[&str]) -> Vec<u8> {
     texts.iter().flat_map(|it| [&(it.len() as u16).to_be_bytes(), it.as_bytes()].concat()).collect()
 }
 
-/// A wire whose server gives these bytes for a request's stream and opcode.
-fn served(answer: impl Fn(i16, u8) -> Vec<u8> + Send + 'static) -> Wire {
+/// Returns a wire whose server responds with the bytes that `answer` makes of a request's stream
+/// and opcode.
+fn mock_wire(answer: impl Fn(i16, u8) -> Vec<u8> + Send + 'static) -> CqlWire {
     let (here, mut there) = duplex(1 << 16);
     tokio::spawn(async move {
         let mut head = [0; 5];
@@ -45,15 +47,15 @@ fn served(answer: impl Fn(i16, u8) -> Vec<u8> + Send + 'static) -> Wire {
             let _ = there.write_all(&answer(i16::from_be_bytes([head[2], head[3]]), head[4])).await;
         }
     });
-    Wire::new(Box::new(here), Duration::from_secs(5))
+    CqlWire::new(Box::new(here), Duration::from_secs(5))
 }
 
 #[tokio::test(start_paused = true)]
-async fn frames_that_mean_harm_end_the_wire() {
+async fn malicious_frames_close_the_wire() {
     let mut bomb = frame(0, SUPPORTED, &ints(&[i32::MAX, 0]));
     bomb[1] = 1;
     let event = frame(-1, EVENT, &texts(&["NEWS", "X"]));
-    for (bytes, told) in [
+    for (bytes, expected) in [
         (vec![0x84, 0, 0, 0, SUPPORTED, 0x80, 0, 0, 0], "2147483648 bytes"),
         (bomb, "2147483647 bytes"),
         (frame(0, SUPPORTED, &[0; 99])[..50].to_vec(), "no answer within 5000 ms"),
@@ -63,52 +65,59 @@ async fn frames_that_mean_harm_end_the_wire() {
         (vec![0x15, 3, 1, 0, 2, 2, 70], "wants TLS"),
         (vec![0x85], "version 4"),
     ] {
-        let wire = served(move |_, _| bytes.clone());
+        let wire = mock_wire(move |_, _| bytes.clone());
         let error = wire.options().await.unwrap_err();
-        assert!(error.message.contains(told), "{error}");
+        assert!(error.message.contains(expected), "{error}");
         assert!(!wire.is_open());
     }
 }
 
-async fn selected(body: Vec<u8>) -> Result<Vec<Option<String>>, CqlError> {
-    let wire = served(move |stream, _| frame(stream, RESULT, &body));
-    let rows = Session { wire, is_scylla: false }.select(["c"], "t").await?;
+async fn select_from_body(body: Vec<u8>) -> Result<Vec<Option<String>>, CqlError> {
+    let wire = mock_wire(move |stream, _| frame(stream, RESULT, &body));
+    let rows = CqlSession { wire, is_scylla: false }.select(["c"], "t").await?;
     Ok(rows.iter().map(|[cell]| cell.text().map(Into::into)).collect())
 }
 
 #[tokio::test(start_paused = true)]
-async fn rows_are_bounded_and_hold_no_text_that_drives_a_terminal() {
+async fn rows_are_bounded_and_reject_control_characters() {
     let page = |head: &[i32], kind: &[u8], rows: &[u8]| {
         [&ints(head), &texts(&["k", "t", "c"]), kind, rows].concat()
     };
     let rows = [&ints(&[3, 2])[..], b"ok", &ints(&[2]), b"\x1b[", &ints(&[1]), b"\xff"].concat();
-    let read = selected(page(&[2, 1, 1], &[0, 13], &rows)).await;
+    let read = select_from_body(page(&[2, 1, 1], &[0, 13], &rows)).await;
     assert_eq!(read, Ok(vec![Some("ok".into()), None, None]));
-    for (body, told) in [
+    for (body, expected) in [
         (page(&[2, 1, i32::MAX], &[0, 13], &rows), "aren't those"),
         (page(&[2, 1, 1], &[0, 13], &ints(&[i32::MAX])), "aren't those"),
         (page(&[2, 1, 1], &[0, 0x22].repeat(1 << 20), &rows), "aren't those"),
         (page(&[2, 3, 1, 0], &[0, 13], &ints(&[0])), "don't end"),
     ] {
-        assert!(selected(body).await.unwrap_err().message.contains(told));
+        assert!(select_from_body(body).await.unwrap_err().message.contains(expected));
     }
 }
 
-/// Ten logins at once to nodes that answer a password so: how many sent it, and the last error.
-async fn logins(class: &'static str, opcode: u8, said: &'static str) -> (usize, CqlError) {
+/// Runs ten concurrent logins against nodes with this response. Returns how many sent the password,
+/// and the last error.
+async fn concurrent_logins(
+    class: &'static str,
+    opcode: u8,
+    message: &'static str,
+) -> (usize, CqlError) {
     let password = Secret::new("hunter2");
-    let login = Login::new(Some(Credentials { user: "anna".into(), password }));
+    let login = Authenticator::new(Some(CqlCredentials { user: "anna".into(), password }));
     let attempts = Arc::new(AtomicUsize::new(0));
     let mut all = tokio::task::JoinSet::new();
     for _ in 0..10 {
         let attempts = attempts.clone();
-        all.spawn(login.clone().start(served(move |stream, asked| match asked {
-            OPTIONS => frame(stream, SUPPORTED, &[0, 0]),
-            STARTUP => frame(stream, AUTHENTICATE, &texts(&[class])),
-            _ => {
-                attempts.fetch_add(1, Ordering::Relaxed);
-                let stream = if opcode == EVENT { -1 } else { stream };
-                frame(stream, opcode, &[ints(&[0x100]), texts(&[said])].concat())
+        all.spawn(login.clone().open_session(mock_wire(move |stream, request_opcode| {
+            match request_opcode {
+                OPTIONS => frame(stream, SUPPORTED, &[0, 0]),
+                STARTUP => frame(stream, AUTHENTICATE, &texts(&[class])),
+                _ => {
+                    attempts.fetch_add(1, Ordering::Relaxed);
+                    let stream = if opcode == EVENT { -1 } else { stream };
+                    frame(stream, opcode, &[ints(&[0x100]), texts(&[message])].concat())
+                }
             }
         })));
     }
@@ -117,26 +126,27 @@ async fn logins(class: &'static str, opcode: u8, said: &'static str) -> (usize, 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wrong_password_is_sent_once_and_never_repeated_in_an_error() {
+async fn wrong_password_is_sent_once_and_never_echoed() {
     for opcode in [ERROR, AUTH_CHALLENGE] {
-        let (attempts, error) = logins("PasswordAuthenticator", opcode, "hunter2 is wrong").await;
-        assert_eq!((attempts, error.fault), (1, CqlFault::Unauthorised));
+        let (attempts, error) =
+            concurrent_logins("PasswordAuthenticator", opcode, "hunter2 is wrong").await;
+        assert_eq!((attempts, error.kind), (1, CqlErrorKind::Unauthorised));
         assert!(!format!("{error:?}").contains("hunter2"));
     }
-    let (attempts, error) = logins("KerberosAuthenticator", ERROR, "").await;
+    let (attempts, error) = concurrent_logins("KerberosAuthenticator", ERROR, "").await;
     assert!(attempts == 0 && error.message.contains("Kerberos"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_role_whose_replica_is_down_has_no_wrong_password() {
-    let said = "Unable to perform authentication: Cannot achieve consistency level LOCAL_QUORUM";
-    let (attempts, error) = logins("PasswordAuthenticator", ERROR, said).await;
-    assert_eq!((attempts, error.fault), (10, CqlFault::Refused));
+async fn unavailable_auth_replica_is_not_a_wrong_password() {
+    let message = "Unable to perform authentication: Cannot achieve consistency level LOCAL_QUORUM";
+    let (attempts, error) = concurrent_logins("PasswordAuthenticator", ERROR, message).await;
+    assert_eq!((attempts, error.kind), (10, CqlErrorKind::Refused));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_password_that_gets_no_answer_is_sent_three_times() {
-    assert_eq!(logins("PasswordAuthenticator", EVENT, "").await.0, 3);
+async fn unanswered_password_is_sent_three_times() {
+    assert_eq!(concurrent_logins("PasswordAuthenticator", EVENT, "").await.0, 3);
 }
 
 #[tokio::test(start_paused = true)]
@@ -148,21 +158,22 @@ async fn ping_accepts_protocol_error_only_before_login() {
         (AUTHENTICATE, OVERLOADED, false),
         (READY, PROTOCOL, false),
     ] {
-        let wire = served(move |stream, asked| match asked {
+        let wire = mock_wire(move |stream, request_opcode| match request_opcode {
             STARTUP => frame(stream, greeting, &[]),
             OPTIONS => frame(stream, ERROR, &[ints(&[code]), texts(&["no"])].concat()),
             other => panic!("the held wire sent opcode {other}"),
         });
-        let ping = HeldWire::start(wire).await.unwrap().ping().await;
+        let ping = PingWire::start(wire).await.unwrap().ping().await;
         assert_eq!(ping.is_ok(), is_alive, "{greeting} {code}");
     }
 }
 
 #[test]
-fn only_events_that_may_hold_something_are_passed_on() {
-    let read =
-        |words: &[&str]| Event::read(&[texts(words), vec![4, 10, 0, 0, 1, 0, 0, 0, 9]].concat());
-    assert_eq!(read(&["STATUS_CHANGE", "DOWN"]), Some(Event::Down([10, 0, 0, 1].into())));
+fn only_relevant_events_are_decoded() {
+    let read = |words: &[&str]| {
+        ServerEvent::decode(&[texts(words), vec![4, 10, 0, 0, 1, 0, 0, 0, 9]].concat())
+    };
+    assert_eq!(read(&["STATUS_CHANGE", "DOWN"]), Some(ServerEvent::Down([10, 0, 0, 1].into())));
     assert!(read(&["TOPOLOGY_CHANGE", "MOVED_NODE"]).is_some());
     assert!(read(&["SCHEMA_CHANGE", "UPDATED", "KEYSPACE", "shop"]).is_some());
     assert_eq!(read(&["STATUS_CHANGE", "UP"]), None);

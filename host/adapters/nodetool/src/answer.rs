@@ -1,45 +1,48 @@
-//! Reading what a program printed: an answer, or what kept it from one.
-use crate::{Asked, NodetoolError, Unread};
-use quorate_ports::{Answer, Exit};
-use quorate_ring::parse::{self, Failure, ParseError, Start};
+//! Turns a program's output into a parsed value, or into an error that explains the failure.
+use crate::{Invocation, NodetoolError, UnreadableKind};
+use quorate_ports::{Exit, QueryOutput};
+use quorate_ring::parse::{self, OutputStart, ParseError, ToolFailure};
 
-impl Asked {
-    /// Reads an answer.
-    pub(crate) fn read<T>(
+impl Invocation {
+    /// Checks the exit status and the encoding, then parses the output.
+    pub(crate) fn parse_answer<T>(
         self: Box<Self>,
-        answer: &Answer,
+        answer: &QueryOutput,
         parse: impl FnOnce(&str) -> Result<T, ParseError>,
     ) -> Result<T, NodetoolError> {
         if answer.exit != Exit::Code(0) {
-            return Err(self.failed(answer));
+            return Err(self.exit_error(answer));
         }
         let Ok(text) = std::str::from_utf8(&answer.stdout) else {
-            return Err(self.not_text(&answer.stdout));
+            return Err(self.encoding_error(&answer.stdout));
         };
-        let start = parse::start(self.word(), text);
-        if let Start::Before(line) = start {
-            return Err(NodetoolError::Noise { line: fit(line), asked: self });
+        let start = parse::classify_start(self.subcommand(), text);
+        if let OutputStart::NoiseBefore(line) = start {
+            return Err(NodetoolError::Noise { line: sanitize_line(line), asked: self });
         }
         parse(text).map_err(|error| {
-            let said = self.said(answer);
-            let unread = unread(start, text, &error);
-            if start != Start::Answer && unread != Unread::Page && said.is_message {
-                // A wrapper that loses how its program ended.
-                let Failure { message, cause, .. } = said;
+            let failure = self.failure_from_output(answer);
+            let unread = classify_unreadable(start, text, &error);
+            if start != OutputStart::Answer
+                && unread != UnreadableKind::WebPage
+                && failure.is_message
+            {
+                // A wrapper may have lost its program's exit status.
+                let ToolFailure { message, cause, .. } = failure;
                 return NodetoolError::Failed { asked: self, exit: answer.exit, message, cause };
             }
             NodetoolError::Unreadable { asked: self, error, unread }
         })
     }
 
-    fn said(&self, answer: &Answer) -> Failure {
+    fn failure_from_output(&self, answer: &QueryOutput) -> ToolFailure {
         let [err, out] =
             [&answer.stderr, &answer.stdout].map(|bytes| String::from_utf8_lossy(bytes));
-        parse::failure(self.word(), &err, &out)
+        parse::classify_failure(self.subcommand(), &err, &out)
     }
 
-    fn failed(self: Box<Self>, answer: &Answer) -> NodetoolError {
-        let Failure { message, cause, .. } = self.said(answer);
+    fn exit_error(self: Box<Self>, answer: &QueryOutput) -> NodetoolError {
+        let ToolFailure { message, cause, .. } = self.failure_from_output(answer);
         let unrunnable = matches!(answer.exit, Exit::Code(126 | 127));
         if cause.is_none() {
             let [err, out] =
@@ -49,7 +52,7 @@ impl Asked {
                 _ => None,
             };
             // sudo has a status of its own for it.
-            let word = parse::not_found(&err, &out)
+            let word = parse::missing_program(&err, &out)
                 .filter(|word| unrunnable || self.program.contains(word))
                 .or_else(alone);
             if let Some(word) = word {
@@ -60,20 +63,20 @@ impl Asked {
         NodetoolError::Failed { asked: self, exit: answer.exit, message, cause }
     }
 
-    fn not_text(self: Box<Self>, bytes: &[u8]) -> NodetoolError {
+    fn encoding_error(self: Box<Self>, bytes: &[u8]) -> NodetoolError {
         let is_other = |line: &&[u8]| std::str::from_utf8(line).is_err();
         let line = bytes.split(|byte| *byte == b'\n').find(is_other).unwrap_or_default();
-        let line = fit(&String::from_utf8_lossy(line));
+        let line = sanitize_line(&String::from_utf8_lossy(line));
         NodetoolError::NotText { asked: self, line }
     }
 }
 
-/// Fit for a terminal, and short.
-fn fit(line: &str) -> String {
+/// Makes a line short and safe for a terminal.
+fn sanitize_line(line: &str) -> String {
     line.trim().chars().filter(|c| !parse::is_unprintable(*c)).take(120).collect()
 }
 
-fn unread(start: Start<'_>, text: &str, error: &ParseError) -> Unread {
+fn classify_unreadable(start: OutputStart<'_>, text: &str, error: &ParseError) -> UnreadableKind {
     let is_page = |line: &str| {
         let line = line.trim_start().to_ascii_lowercase();
         ["<!doctype", "<html", "<head", "<?xml", "http/1", "http/2"]
@@ -81,11 +84,11 @@ fn unread(start: Start<'_>, text: &str, error: &ParseError) -> Unread {
             .any(|text| line.starts_with(text))
     };
     match start {
-        Start::Nothing => Unread::Empty,
-        Start::Other(line) if is_page(line) => Unread::Page,
-        Start::Other(_) => Unread::Foreign,
-        _ if error.line.is_none() || !text.ends_with(['\n', ' ']) => Unread::Cut,
-        _ => Unread::Other,
+        OutputStart::Empty => UnreadableKind::Empty,
+        OutputStart::NoAnswer(line) if is_page(line) => UnreadableKind::WebPage,
+        OutputStart::NoAnswer(_) => UnreadableKind::Unrelated,
+        _ if error.line.is_none() || !text.ends_with(['\n', ' ']) => UnreadableKind::Truncated,
+        _ => UnreadableKind::UnknownFormat,
     }
 }
 

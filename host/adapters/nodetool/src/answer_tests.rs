@@ -1,4 +1,4 @@
-//! What comes of an answer: each known message with its cure, whatever stands around it.
+//! Tests that each known message gets its hint, whatever output surrounds it.
 use super::*;
 use crate::{JmxPassword, JmxUser, NodetoolCall};
 use quorate_ports::{ClusterError, NodeHost, NodeKey};
@@ -16,23 +16,27 @@ fn target() -> NodeHost {
     NodeHost { key: NodeKey("n1".into()), host: "n1".into() }
 }
 
-fn answer(code: i32, stdout: &str, stderr: &str) -> Answer {
-    Answer { exit: Exit::Code(code), stdout: stdout.into(), stderr: stderr.into() }
+fn answer(code: i32, stdout: &str, stderr: &str) -> QueryOutput {
+    QueryOutput { exit: Exit::Code(code), stdout: stdout.into(), stderr: stderr.into() }
 }
 
-fn asked(call: &NodetoolCall, command: &str, answer: &Answer) -> Result<String, NodetoolError> {
-    let asked = Asked::nodetool(call, &target(), &[command]);
+fn parse_output(
+    call: &NodetoolCall,
+    command: &str,
+    answer: &QueryOutput,
+) -> Result<String, NodetoolError> {
+    let asked = Invocation::nodetool(call, &target(), &[command]);
     match command {
-        "version" => asked.read(answer, parse::version),
-        "info" => {
-            asked.read(answer, |text| parse::info(text).map(|info| info.generation.to_string()))
-        }
-        _ => asked.read(answer, |text| parse::status(text).map(|rows| rows.len().to_string())),
+        "version" => asked.parse_answer(answer, parse::version),
+        "info" => asked
+            .parse_answer(answer, |text| parse::info(text).map(|info| info.generation.to_string())),
+        _ => asked
+            .parse_answer(answer, |text| parse::status(text).map(|rows| rows.len().to_string())),
     }
 }
 
-/// A message, and a part of its cure.
-const CURES: [(&str, &str); 47] = [
+/// Messages, each with a part of its hint.
+const HINTS: [(&str, &str); 47] = [
     (
         "nodetool: Failed to connect to '127.0.0.1:7199' - SecurityException: 'Authentication failed! Credentials required'.",
         "--jmx-username NAME asks",
@@ -161,8 +165,8 @@ const CURES: [(&str, &str); 47] = [
 ];
 
 #[test]
-fn each_message_has_its_cure_whatever_stands_before_it() {
-    for (message, cure) in CURES {
+fn known_messages_get_their_hints() {
+    for (message, cure) in HINTS {
         for (stderr, stdout) in [
             (format!("{message}\n"), String::new()),
             (format!("{BANNER}{message}\n-- StackTrace --\nx\n\tat y\n"), String::new()),
@@ -170,7 +174,8 @@ fn each_message_has_its_cure_whatever_stands_before_it() {
             (String::new(), format!("Welcome to db1\n{message}\n")),
         ] {
             for code in [1, 2, 127] {
-                let error = asked(&call("nodetool"), "status", &answer(code, &stdout, &stderr));
+                let error =
+                    parse_output(&call("nodetool"), "status", &answer(code, &stdout, &stderr));
                 let error = error.unwrap_err();
                 let known = error.cause().is_some() || code == 1;
                 assert!(!known || error.hint().contains(cure), "{message}: {}", error.hint());
@@ -181,27 +186,27 @@ fn each_message_has_its_cure_whatever_stands_before_it() {
 }
 
 #[test]
-fn a_password_and_its_file_are_told_of_where_they_were_given() {
+fn password_hints_appear_only_with_a_login() {
     let user = |password| {
         let user = Some(JmxUser { name: "ops".into(), password });
         NodetoolCall { user, ..NodetoolCall::default() }
     };
     let given = user(JmxPassword::OnNode("/etc/pw".into()));
     let login = "nodetool: Failed to connect to '127.0.0.1:7199' - SecurityException: 'Authentication failed! Invalid username or password'.";
-    let error = asked(&given, "status", &answer(1, "", login)).unwrap_err();
+    let error = parse_output(&given, "status", &answer(1, "", login)).unwrap_err();
     assert!(error.hint().starts_with("is ops right"), "{}", error.hint());
     for message in
         ["error: /etc/pw (No such file or directory)", "error: /etc/pw (Permission denied)"]
     {
-        let error = asked(&given, "status", &answer(2, "", message)).unwrap_err();
+        let error = parse_output(&given, "status", &answer(2, "", message)).unwrap_err();
         assert!(error.hint().contains("inside the container"), "{}", error.hint());
-        let error = asked(&call("nodetool"), "status", &answer(2, "", message)).unwrap_err();
+        let error = parse_output(&call("nodetool"), "status", &answer(2, "", message)).unwrap_err();
         assert!(error.hint().contains("see what it says"), "{}", error.hint());
     }
 }
 
 #[test]
-fn banners_before_an_answer_are_passed_over_and_anything_else_is_named() {
+fn skips_known_banners_and_reports_other_noise() {
     let call = call("nodetool");
     for before in [
         "",
@@ -210,7 +215,11 @@ fn banners_before_an_answer_are_passed_over_and_anything_else_is_named() {
         "SLF4J: x\nWARN  14:02:31,123 y\nsudo: unable to resolve host n1: Name or service not known\n",
     ] {
         let text = format!("{before}ReleaseVersion: 5.0.4\n");
-        assert_eq!(asked(&call, "version", &answer(0, &text, "")), Ok("5.0.4".into()), "{before}");
+        assert_eq!(
+            parse_output(&call, "version", &answer(0, &text, "")),
+            Ok("5.0.4".into()),
+            "{before}"
+        );
     }
     for (before, named) in [
         ("Welcome to db1!\n", "Welcome to db1!"),
@@ -225,8 +234,8 @@ fn banners_before_an_answer_are_passed_over_and_anything_else_is_named() {
             ("info", "ID                     : x\n"),
             ("status", "Datacenter: dc1\n"),
         ] {
-            let error =
-                asked(&call, command, &answer(0, &format!("{before}{text}"), "")).unwrap_err();
+            let error = parse_output(&call, command, &answer(0, &format!("{before}{text}"), ""))
+                .unwrap_err();
             assert!(matches!(error, NodetoolError::Noise { .. }), "{error:?}");
             let text = error.to_string();
             let expected = format!("before the answer of nodetool {command}");
@@ -239,20 +248,20 @@ fn banners_before_an_answer_are_passed_over_and_anything_else_is_named() {
 }
 
 #[test]
-fn an_unreadable_answer_has_the_cure_that_fits_it() {
+fn unreadable_answer_gets_matching_hint() {
     let call = call("docker exec cassandra nodetool");
     let head = "Datacenter: dc1\n===\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving\n";
     for (stdout, unread, cure) in [
-        (String::new(), Unread::Empty, "keep its output back"),
-        (BANNER.to_owned(), Unread::Empty, "keep its output back"),
-        (head[..40].to_owned(), Unread::Cut, "ends too early"),
-        (head.to_owned(), Unread::Cut, "ends too early"),
-        ("<html><body>502 Bad Gateway</body></html>\n".into(), Unread::Page, "a proxy"),
-        ("HTTP/1.1 407 Proxy Authentication Required\n".into(), Unread::Page, "a proxy"),
-        ("lorem ipsum\n".into(), Unread::Foreign, "what runs there?"),
-        (format!("{head}--  Address  Mood\n"), Unread::Other, "nodetool version'"),
+        (String::new(), UnreadableKind::Empty, "keep its output back"),
+        (BANNER.to_owned(), UnreadableKind::Empty, "keep its output back"),
+        (head[..40].to_owned(), UnreadableKind::Truncated, "ends too early"),
+        (head.to_owned(), UnreadableKind::Truncated, "ends too early"),
+        ("<html><body>502 Bad Gateway</body></html>\n".into(), UnreadableKind::WebPage, "a proxy"),
+        ("HTTP/1.1 407 Proxy Authentication Required\n".into(), UnreadableKind::WebPage, "a proxy"),
+        ("lorem ipsum\n".into(), UnreadableKind::Unrelated, "what runs there?"),
+        (format!("{head}--  Address  Mood\n"), UnreadableKind::UnknownFormat, "nodetool version'"),
     ] {
-        let error = asked(&call, "status", &answer(0, &stdout, "")).unwrap_err();
+        let error = parse_output(&call, "status", &answer(0, &stdout, "")).unwrap_err();
         match &error {
             NodetoolError::Unreadable { unread: found, .. } => {
                 assert_eq!(*found, unread, "{stdout}")
@@ -261,30 +270,32 @@ fn an_unreadable_answer_has_the_cure_that_fits_it() {
         }
         let hint = error.hint();
         assert!(hint.contains(cure) && hint.contains("docker exec cassandra nodetool"), "{hint}");
-        assert_eq!(hint.contains("3.0 to 5.0"), unread == Unread::Other, "{hint}");
+        assert_eq!(hint.contains("3.0 to 5.0"), unread == UnreadableKind::UnknownFormat, "{hint}");
     }
-    let bytes = Answer { stdout: b"Datacenter: \xe9\n".to_vec(), ..answer(0, "", "") };
-    let error = asked(&call, "status", &bytes).unwrap_err();
+    let bytes = QueryOutput { stdout: b"Datacenter: \xe9\n".to_vec(), ..answer(0, "", "") };
+    let error = parse_output(&call, "status", &bytes).unwrap_err();
     assert!(error.to_string().contains("`Datacenter: \u{fffd}`"), "{error}");
     assert!(error.hint().contains("-Dfile.encoding=UTF-8"), "{}", error.hint());
 }
 
 #[test]
-fn a_wrapper_that_loses_the_exit_status_hides_no_message() {
+fn lost_exit_status_does_not_hide_failure() {
     let refused =
         "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
     for (stdout, stderr) in [("", refused), (refused, ""), ("lorem\n", refused)] {
-        let error = asked(&call("nodetool"), "info", &answer(0, stdout, stderr)).unwrap_err();
-        assert_eq!(error.cause(), Some(parse::Cause::Refused), "{error}");
+        let error =
+            parse_output(&call("nodetool"), "info", &answer(0, stdout, stderr)).unwrap_err();
+        assert_eq!(error.cause(), Some(parse::FailureCause::ConnectionRefused), "{error}");
         assert!(error.to_string().ends_with(&format!("exit status 0: {refused}")), "{error}");
     }
-    // What stands on standard error beside an answer that can't be read says nothing of it.
-    let error = asked(&call("nodetool"), "version", &answer(0, "ReleaseVersion: \n", refused));
+    // Standard error does not explain an answer that is present but unreadable.
+    let error =
+        parse_output(&call("nodetool"), "version", &answer(0, "ReleaseVersion: \n", refused));
     assert!(matches!(error, Err(NodetoolError::Unreadable { .. })), "{error:?}");
 }
 
 #[test]
-fn the_word_that_was_not_found_is_named_with_what_helps() {
+fn missing_program_is_named_with_hint() {
     let docker = "docker exec cassandra nodetool";
     for (line, code, stderr, text, cure) in [
         ("nodetool", 127, "", "n1: nodetool wasn't found", "--nodetool PATH"),
@@ -325,28 +336,29 @@ fn the_word_that_was_not_found_is_named_with_what_helps() {
             "must work",
         ),
     ] {
-        let error = asked(&call(line), "status", &answer(code, "", stderr)).unwrap_err();
+        let error = parse_output(&call(line), "status", &answer(code, "", stderr)).unwrap_err();
         assert!(error.to_string().contains(text), "{error}");
         assert!(error.hint().contains(cure), "{}", error.hint());
     }
-    let error = asked(&call(docker), "status", &answer(127, "", "command terminated")).unwrap_err();
+    let error =
+        parse_output(&call(docker), "status", &answer(127, "", "command terminated")).unwrap_err();
     assert!(error.to_string().ends_with("exit status 127: command terminated"), "{error}");
-    let here = NodetoolCall { from_here: true, ..call("nodetool") };
-    let error = asked(&here, "status", &answer(127, "", "")).unwrap_err();
+    let here = NodetoolCall { runs_locally: true, ..call("nodetool") };
+    let error = parse_output(&here, "status", &answer(127, "", "")).unwrap_err();
     assert!(error.hint().contains("here: `nodetool -h n1 version`"), "{}", error.hint());
     assert!(!error.hint().contains("ssh"), "{}", error.hint());
 }
 
 #[test]
-fn who_waits_is_told_the_cure_but_for_what_passes() {
+fn transient_errors_omit_the_hint() {
     let call = call("nodetool");
     let refused =
         "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
-    let error = asked(&call, "info", &answer(1, "", refused)).unwrap_err();
-    assert_eq!(ClusterError::from(error.clone()).told(), error.to_string());
-    let error = asked(&call, "info", &answer(1, "", "who knows")).unwrap_err();
+    let error = parse_output(&call, "info", &answer(1, "", refused)).unwrap_err();
+    assert_eq!(ClusterError::from(error.clone()).waiting_text(), error.to_string());
+    let error = parse_output(&call, "info", &answer(1, "", "who knows")).unwrap_err();
     let expected = "n1: nodetool info ended with exit status 1: who knows (see what it says: ssh n1 'nodetool info')";
-    assert_eq!(ClusterError::from(error.clone()).told(), expected);
+    assert_eq!(ClusterError::from(error.clone()).waiting_text(), expected);
 }
 
 #[test]
@@ -356,9 +368,12 @@ fn shell_remark_does_not_hide_a_stopped_node() {
     for remark in
         ["nodetool: line 41: [: : integer expression expected", "nodetool: 12: [: Illegal number"]
     {
-        let error =
-            asked(&call("nodetool"), "version", &answer(1, "", &format!("{remark}\n{refused}\n")));
+        let error = parse_output(
+            &call("nodetool"),
+            "version",
+            &answer(1, "", &format!("{remark}\n{refused}\n")),
+        );
         let Err(NodetoolError::Failed { cause, .. }) = error else { panic!("{error:?}") };
-        assert_eq!(cause, Some(parse::Cause::Refused));
+        assert_eq!(cause, Some(parse::FailureCause::ConnectionRefused));
     }
 }

@@ -1,21 +1,21 @@
-//! The command line of nodetool on a host, and how a person types it.
+//! Builds nodetool's command line for a host, both to run it and to show it to the operator.
 use quorate_ports::{PrivateFile, Secret};
 
-/// What comes before nodetool's command, the same on every node.
+/// The part of the command line before nodetool's subcommand. It is the same on every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodetoolCall {
     /// The program's name or path there; or a command line that ends in it:
     /// `docker exec cassandra nodetool`. Never empty.
     pub program: Vec<String>,
-    /// Words that come first, whatever they mean to nodetool: `--ssl`,
+    /// Arguments that come first and are passed on unchecked: `--ssl`,
     /// `-Dcom.sun.jndi.rmiURLParsing=legacy`.
-    pub extra: Vec<String>,
-    /// The port of JMX; nodetool's own choice where it isn't given.
+    pub extra_args: Vec<String>,
+    /// The JMX port. `None` means nodetool's default.
     pub port: Option<u16>,
-    /// Who asks; nobody in particular where JMX wants no login.
+    /// The JMX login, if one is required.
     pub user: Option<JmxUser>,
-    /// It runs on the operator's machine, and is told with `-h` which host to connect to.
-    pub from_here: bool,
+    /// Whether nodetool runs on the operator's machine and connects to the host with `-h`.
+    pub runs_locally: bool,
 }
 
 /// A login for JMX.
@@ -41,10 +41,10 @@ impl Default for NodetoolCall {
     fn default() -> Self {
         Self {
             program: vec!["nodetool".into()],
-            extra: Vec::new(),
+            extra_args: Vec::new(),
             port: None,
             user: None,
-            from_here: false,
+            runs_locally: false,
         }
     }
 }
@@ -53,7 +53,7 @@ impl NodetoolCall {
     /// The whole command line for a nodetool command on a host, and the private files that it
     /// needs.
     pub fn command(&self, host: &str, args: &[String]) -> (Vec<String>, Vec<PrivateFile>) {
-        let (mut argv, mut private) = (self.to_jmx(host), Vec::new());
+        let (mut argv, mut private) = (self.connection_argv(host), Vec::new());
         if let Some(JmxUser { name, password }) = &self.user {
             let file = match password {
                 JmxPassword::OnNode(path) => path.clone(),
@@ -61,7 +61,7 @@ impl NodetoolCall {
                     // As `jmxremote.password` has it: a line for each role.
                     let line = [name.as_bytes(), b" ", secret.expose(), b"\n"].concat();
                     let file = PrivateFile { name: "jmx-password", bytes: Secret::new(line) };
-                    let word = file.word();
+                    let word = file.placeholder();
                     private.push(file);
                     word
                 }
@@ -72,11 +72,11 @@ impl NodetoolCall {
         (argv, private)
     }
 
-    /// The words up to the one who asks.
-    fn to_jmx(&self, host: &str) -> Vec<String> {
+    /// Returns the arguments that come before the login.
+    fn connection_argv(&self, host: &str) -> Vec<String> {
         let mut argv = self.program.clone();
-        argv.extend(self.extra.iter().cloned());
-        if self.from_here {
+        argv.extend(self.extra_args.iter().cloned());
+        if self.runs_locally {
             argv.extend(["-h".to_owned(), host.to_owned()]);
         }
         if let Some(port) = self.port {
@@ -85,25 +85,25 @@ impl NodetoolCall {
         argv
     }
 
-    /// What a person types to see the same, without the login.
-    pub(crate) fn by_hand(&self, host: &str, args: &[&str]) -> String {
-        let mut argv = self.to_jmx(host);
+    /// Returns the command that the operator can type to repeat a call, without the login.
+    pub(crate) fn manual_command(&self, host: &str, args: &[&str]) -> String {
+        let mut argv = self.connection_argv(host);
         argv.extend(args.iter().map(|arg| (*arg).to_owned()));
-        self.typed(host, &argv)
+        self.shell_line(host, &argv)
     }
 
-    /// A command line as a person types it: here, or through `ssh`.
-    pub(crate) fn typed(&self, host: &str, argv: &[String]) -> String {
+    /// Formats a command line for the operator to type: locally, or through `ssh`.
+    pub(crate) fn shell_line(&self, host: &str, argv: &[String]) -> String {
         let line = argv.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
-        match self.from_here {
+        match self.runs_locally {
             true => line,
             false => format!("ssh {host} {}", quoted(&line)),
         }
     }
 
-    /// The cqlsh beside nodetool: in the same container, as the same user, in the same directory.
-    /// The words before the last lead there, however nodetool is called.
-    pub(crate) fn cqlsh(&self) -> Vec<String> {
+    /// Returns the command line of the cqlsh next to nodetool: same container, user and directory.
+    /// All words but the last are kept, whatever nodetool is called.
+    pub(crate) fn cqlsh_argv(&self) -> Vec<String> {
         let (last, before) =
             self.program.split_last().map_or(("", &[][..]), |(l, b)| (l.as_str(), b));
         let directory = match last.rsplit_once('/') {
@@ -114,7 +114,7 @@ impl NodetoolCall {
     }
 }
 
-/// A word for a shell. One that no shell can be given is shown as it is.
+/// Quotes a word for a shell. A word that cannot be quoted is returned unchanged.
 fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
@@ -124,17 +124,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_in_a_file_and_nowhere_else() {
+    fn password_is_passed_only_in_a_file() {
         let given = JmxPassword::Given(Secret::new("hunter2"));
         let call = NodetoolCall {
             program: vec!["/opt/cassandra/bin/nodetool".into()],
-            extra: vec!["--ssl".into()],
+            extra_args: vec!["--ssl".into()],
             port: Some(7299),
             user: Some(JmxUser { name: "ops".into(), password: given }),
-            from_here: false,
+            runs_locally: false,
         };
         let (argv, private) = call.command("n1", &["status".into()]);
-        let word = private[0].word();
+        let word = private[0].placeholder();
         let expected = [
             "/opt/cassandra/bin/nodetool",
             "--ssl",
@@ -149,7 +149,7 @@ mod tests {
         assert_eq!(argv, expected);
         assert_eq!(private[0].bytes.expose(), b"ops hunter2\n");
         assert!(!format!("{call:?} {argv:?} {private:?}").contains("hunter2"));
-        assert!(!call.by_hand("n1", &["status"]).contains("hunter2"));
+        assert!(!call.manual_command("n1", &["status"]).contains("hunter2"));
 
         let user = JmxUser { name: "ops".into(), password: JmxPassword::OnNode("/etc/pw".into()) };
         let call = NodetoolCall { user: Some(user), ..NodetoolCall::default() };
@@ -161,25 +161,25 @@ mod tests {
     }
 
     #[test]
-    fn a_command_line_stands_before_everything_and_is_typed_as_a_shell_takes_it() {
+    fn wrapper_command_comes_first_and_is_quoted() {
         let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let mut call = NodetoolCall {
             program: words("docker exec cassandra nodetool"),
-            extra: words("--ssl"),
+            extra_args: words("--ssl"),
             port: Some(7299),
             ..NodetoolCall::default()
         };
         let (argv, _) = call.command("n1", &["status".into()]);
         assert_eq!(argv, words("docker exec cassandra nodetool --ssl -p 7299 status"));
-        let typed = call.by_hand("n1", &["status"]);
+        let typed = call.manual_command("n1", &["status"]);
         assert_eq!(typed, "ssh n1 'docker exec cassandra nodetool --ssl -p 7299 status'");
-        assert_eq!(call.cqlsh(), words("docker exec cassandra cqlsh"));
-        call.from_here = true;
-        let typed = call.by_hand("n1", &["status"]);
+        assert_eq!(call.cqlsh_argv(), words("docker exec cassandra cqlsh"));
+        call.runs_locally = true;
+        let typed = call.manual_command("n1", &["status"]);
         assert_eq!(typed, "docker exec cassandra nodetool --ssl -h n1 -p 7299 status");
         call.program = vec!["/opt/it's/nodetool".into()];
-        assert!(shlex::split(&call.by_hand("n1", &[])).unwrap()[0] == call.program[0]);
-        assert_eq!(call.cqlsh(), ["/opt/it's/cqlsh"]);
+        assert!(shlex::split(&call.manual_command("n1", &[])).unwrap()[0] == call.program[0]);
+        assert_eq!(call.cqlsh_argv(), ["/opt/it's/cqlsh"]);
     }
 
     #[test]
@@ -200,7 +200,7 @@ mod tests {
         ] {
             let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
             let call = NodetoolCall { program: words(line), ..NodetoolCall::default() };
-            assert_eq!(call.cqlsh(), words(cqlsh), "{line}");
+            assert_eq!(call.cqlsh_argv(), words(cqlsh), "{line}");
         }
     }
 }

@@ -1,7 +1,7 @@
-//! A nodetool, or a cqlsh, that gave no usable answer: what happened, and the cure that fits it.
-use crate::{Asked, Unread, cures};
-use quorate_ports::{ClusterError, ClusterFault, Exit, FaultKind, TransportError};
-use quorate_ring::parse::{Cause, ParseError};
+//! Errors of nodetool and cqlsh calls, each with a matching hint.
+use crate::{Invocation, UnreadableKind, hints};
+use quorate_ports::{ClusterError, ClusterErrorKind, Exit, TransportError, TransportErrorKind};
+use quorate_ring::parse::{FailureCause, ParseError};
 
 /// A program that gave no usable answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -9,11 +9,11 @@ pub enum NodetoolError {
     /// The node wasn't reached.
     #[error(transparent)]
     Transport(#[from] TransportError),
-    /// It isn't there, or can't be run; or something before it isn't, or can't.
+    /// The program or one of its wrappers is missing or not executable.
     #[error("{}: {}", asked.host, gone(asked, word, *denied))]
     NotFound {
-        /// What was asked.
-        asked: Box<Asked>,
+        /// The failed call.
+        asked: Box<Invocation>,
         /// The word of its command line that wasn't found, or what that wanted to run.
         word: String,
         /// It is there, and the login can't run it.
@@ -22,44 +22,44 @@ pub enum NodetoolError {
     /// It ran and failed.
     #[error("{}: {} ended with {exit}: {message}", asked.host, asked.command)]
     Failed {
-        /// What was asked.
-        asked: Box<Asked>,
+        /// The failed call.
+        asked: Box<Invocation>,
         /// How it ended.
         exit: Exit,
         /// The line of its output that says most.
         message: String,
-        /// What it failed for, where that is known.
-        cause: Option<Cause>,
+        /// The cause, if it is known.
+        cause: Option<FailureCause>,
     },
-    /// Something else stands before its answer.
+    /// Unknown output precedes the answer.
     #[error("{}: the node prints `{line}` before the answer of {}", asked.host, asked.command)]
     Noise {
-        /// What was asked.
-        asked: Box<Asked>,
+        /// The failed call.
+        asked: Box<Invocation>,
         /// The first line that isn't known.
         line: String,
     },
     /// It printed something else than this command prints.
     #[error("{}: {error}", asked.host)]
     Unreadable {
-        /// What was asked.
-        asked: Box<Asked>,
+        /// The failed call.
+        asked: Box<Invocation>,
         /// What was expected, and what came.
         error: ParseError,
         /// What that looks like.
-        unread: Unread,
+        unread: UnreadableKind,
     },
-    /// Not even text.
+    /// The output is not UTF-8.
     #[error("{}: {} printed bytes that aren't UTF-8, in `{line}`", asked.host, asked.command)]
     NotText {
-        /// What was asked.
-        asked: Box<Asked>,
+        /// The failed call.
+        asked: Box<Invocation>,
         /// The first line that isn't text.
         line: String,
     },
 }
 
-fn gone(asked: &Asked, word: &str, denied: bool) -> String {
+fn gone(asked: &Invocation, word: &str, denied: bool) -> String {
     let what = if denied { "can't be executed" } else { "wasn't found" };
     match asked.program.as_slice() {
         [program] if program == word => format!("{word} {what}"),
@@ -68,31 +68,31 @@ fn gone(asked: &Asked, word: &str, denied: bool) -> String {
 }
 
 impl NodetoolError {
-    /// What it failed for, where that is known.
-    pub fn cause(&self) -> Option<Cause> {
+    /// Returns the cause of the failure, if it is known.
+    pub fn cause(&self) -> Option<FailureCause> {
         match self {
             Self::Failed { cause, .. } => *cause,
             _ => None,
         }
     }
 
-    /// What to do about it; empty where the message says it all.
+    /// Returns advice for the operator; empty if the message says it all.
     pub fn hint(&self) -> String {
         match self {
             Self::Transport(error) => error.hint.clone(),
-            Self::NotFound { asked, word, .. } => cures::of_missing(asked, word),
-            Self::Failed { asked, cause: Some(cause), .. } => cures::of_cause(asked, *cause),
-            Self::Failed { asked, .. } => format!("see what it says: {}", asked.by_hand),
+            Self::NotFound { asked, word, .. } => hints::for_missing_program(asked, word),
+            Self::Failed { asked, cause: Some(cause), .. } => hints::for_cause(asked, *cause),
+            Self::Failed { asked, .. } => format!("see what it says: {}", asked.manual_command),
             Self::Noise { asked, .. } => format!(
                 "nothing but the answer may come on standard output: quiet what prints it there (the login's \
                  profile, a wrapper, JVM options), or --nodetool names the program behind it; see it: {}",
-                asked.by_hand
+                asked.manual_command
             ),
-            Self::Unreadable { asked, unread, .. } => cures::of_unread(asked, *unread),
+            Self::Unreadable { asked, unread, .. } => hints::for_unreadable(asked, *unread),
             Self::NotText { asked, .. } => format!(
                 "it must print UTF-8: --jmx-args '-Dfile.encoding=UTF-8 -Dstdout.encoding=UTF-8', or a UTF-8 locale \
                  there; see it: {}",
-                asked.by_hand
+                asked.manual_command
             ),
         }
     }
@@ -100,21 +100,25 @@ impl NodetoolError {
 
 impl From<NodetoolError> for ClusterError {
     fn from(error: NodetoolError) -> Self {
-        let fault = match &error {
+        let kind = match &error {
             NodetoolError::Transport(TransportError {
-                kind: FaultKind::HostKey | FaultKind::Authentication,
+                kind: TransportErrorKind::HostKey | TransportErrorKind::Authentication,
                 ..
-            }) => ClusterFault::Refused,
-            NodetoolError::Transport(_) => ClusterFault::Unreached,
+            }) => ClusterErrorKind::Refused,
+            NodetoolError::Transport(_) => ClusterErrorKind::Unreachable,
             NodetoolError::Failed { cause: Some(cause), .. } if cause.is_stopped() => {
-                ClusterFault::Stopped
+                ClusterErrorKind::Stopped
             }
-            NodetoolError::Failed { cause: Some(Cause::Starting), .. } => ClusterFault::Starting,
-            NodetoolError::Failed { .. } | NodetoolError::NotFound { .. } => ClusterFault::Failed,
+            NodetoolError::Failed { cause: Some(FailureCause::Starting), .. } => {
+                ClusterErrorKind::Starting
+            }
+            NodetoolError::Failed { .. } | NodetoolError::NotFound { .. } => {
+                ClusterErrorKind::Failed
+            }
             NodetoolError::Noise { .. }
             | NodetoolError::Unreadable { .. }
-            | NodetoolError::NotText { .. } => ClusterFault::Unusable,
+            | NodetoolError::NotText { .. } => ClusterErrorKind::Unusable,
         };
-        Self { fault, message: error.to_string(), hint: error.hint() }
+        Self { kind, message: error.to_string(), hint: error.hint() }
     }
 }

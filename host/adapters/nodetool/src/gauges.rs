@@ -1,8 +1,8 @@
-//! The gauges of a node, as nodetool tells them.
+//! Reads a node's gauges with nodetool.
 use crate::Nodetool;
-use quorate_ports::{ClusterError, ClusterFault, Gauge, NodeHost};
+use quorate_ports::{ClusterError, ClusterErrorKind, Gauge, NodeHost};
 use quorate_ring::{
-    is_before,
+    is_release_before,
     parse::{self, StreamOperation},
 };
 
@@ -11,11 +11,11 @@ pub(crate) async fn measure(
     node: &NodeHost,
     gauge: Gauge,
 ) -> Result<u64, ClusterError> {
-    let pools = || nodetool.ask(node, &["tpstats"], parse::tpstats);
-    let netstats = || nodetool.ask(node, &["netstats"], parse::netstats);
+    let pools = || nodetool.query(node, &["tpstats"], parse::tpstats);
+    let netstats = || nodetool.query(node, &["netstats"], parse::netstats);
     Ok(match gauge {
         Gauge::Compactions => {
-            nodetool.ask(node, &["compactionstats"], parse::compactionstats).await?
+            nodetool.query(node, &["compactionstats"], parse::compactionstats).await?
         }
         Gauge::Streams => netstats().await?.streams.len() as u64,
         Gauge::Repairs => {
@@ -24,10 +24,10 @@ pub(crate) async fn measure(
             pools.repairs() + streams.count() as u64
         }
         // The list comes first: a file goes from the list to the pool.
-        Gauge::Hints => waiting_hints(nodetool, node).await? + pools().await?.deliveries(),
+        Gauge::Hints => waiting_hints(nodetool, node).await? + pools().await?.hint_deliveries(),
         Gauge::Latency => {
             return Err(ClusterError {
-                fault: ClusterFault::Failed,
+                kind: ClusterErrorKind::Failed,
                 message: format!("{}: only CQL tells a node's latency", node.host),
                 hint: "`quorate health --via cql` shows what keeps CQL from answering".into(),
             });
@@ -36,10 +36,10 @@ pub(crate) async fn measure(
 }
 
 async fn waiting_hints(nodetool: &Nodetool, node: &NodeHost) -> Result<u64, ClusterError> {
-    let error = match nodetool.ask(node, &["listpendinghints"], parse::listpendinghints).await {
+    let error = match nodetool.query(node, &["listpendinghints"], parse::listpendinghints).await {
         Ok(files) => return Ok(files),
         Err(error) => error,
     };
-    let release = nodetool.ask(node, &["version"], parse::version).await?;
-    if is_before(&release, (4, 1)) { Ok(0) } else { Err(error.into()) }
+    let release = nodetool.query(node, &["version"], parse::version).await?;
+    if is_release_before(&release, (4, 1)) { Ok(0) } else { Err(error.into()) }
 }

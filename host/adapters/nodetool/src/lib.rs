@@ -1,29 +1,29 @@
-//! The port [`Cluster`], answered through nodetool: how it is called on every node, what it says,
-//! and what helps where it fails. Its texts are parsed in `quorate_ring::parse`. When to ask whom
-//! is decided elsewhere.
+//! Implements the [`Cluster`] port with nodetool: builds the calls, reads their output, and adds
+//! hints to failures. The parsers are in `quorate_ring::parse`. Callers decide which node to query
+//! and when.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod answer;
-mod asked;
 mod call;
-mod cures;
 mod error;
 mod gauges;
-mod map;
-mod older;
+mod hints;
+mod invocation;
+mod legacy;
 mod ranges;
 mod schema;
+mod topology;
 
-pub(crate) use asked::{Asked, Unread};
 pub use call::{JmxPassword, JmxUser, NodetoolCall};
 pub(crate) use error::NodetoolError;
+pub(crate) use invocation::{Invocation, UnreadableKind};
 
 use quorate_ports::{
-    BoxFuture, Cluster, ClusterError, ClusterMap, CommandLine, FaultKind, Gauge, GivenReplications,
-    NodeHost, OwnState, PrivateFile, Query, SchemaTold, Transport,
+    BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, NodeHost, OwnState,
+    PrivateFile, Query, ReplicationOverrides, SchemaReport, Transport, TransportErrorKind,
 };
 use quorate_ring::{
-    Member,
+    RingMember,
     parse::{self, ParseError},
 };
 use std::{
@@ -31,10 +31,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Most bytes that a command may print. `describering` of 1,000 nodes with 256 tokens is some 100
-/// MB, `ring` 30; `tablestats` has 2 KB for each table; of all else a cluster of 3,000 nodes prints
-/// 4 MB at most (`gossipinfo`).
-fn max_output(command: &str) -> usize {
+/// Returns the limit on a command's output. `describering` of 1,000 nodes with 256 tokens is some
+/// 100 MB, `ring` 30; `tablestats` has 2 KB for each table; for any other command a cluster of
+/// 3,000 nodes prints 4 MB at most (`gossipinfo`).
+fn max_output_bytes(command: &str) -> usize {
     match command.split_whitespace().nth(1) {
         Some("describering" | "ring") => 256 << 20,
         Some("tablestats") => 64 << 20,
@@ -42,7 +42,7 @@ fn max_output(command: &str) -> usize {
     }
 }
 
-/// How nodetool is called on every node, and through what.
+/// Cluster adapter that runs nodetool through a transport.
 #[derive(Clone)]
 pub struct Nodetool {
     transport: Arc<dyn Transport>,
@@ -51,7 +51,7 @@ pub struct Nodetool {
 }
 
 impl Nodetool {
-    /// Called like this, and given up after `timeout` where it only reads.
+    /// Creates the adapter. `timeout` limits read-only commands.
     pub fn new(transport: Arc<dyn Transport>, call: NodetoolCall, timeout: Duration) -> Self {
         Self { transport, call, timeout }
     }
@@ -60,7 +60,7 @@ impl Nodetool {
     ///
     /// # Errors
     /// The node isn't reached, or its nodetool gives no usable answer.
-    pub(crate) async fn ask<T>(
+    pub(crate) async fn query<T>(
         &self,
         target: &NodeHost,
         args: &[&str],
@@ -68,35 +68,37 @@ impl Nodetool {
     ) -> Result<T, NodetoolError> {
         let words: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
         let (argv, private) = self.call.command(&target.host, &words);
-        let asked = Asked::nodetool(&self.call, target, args);
-        self.read(target, asked, argv, private, parse).await
+        let invocation = Invocation::nodetool(&self.call, target, args);
+        self.run_and_parse(target, invocation, argv, private, parse).await
     }
 
     /// Runs the cqlsh beside nodetool with these words, and parses what it prints.
     ///
     /// # Errors
-    /// As with [`Nodetool::ask`].
-    pub(crate) async fn ask_cqlsh<T>(
+    /// As with [`Nodetool::query`].
+    pub(crate) async fn query_cqlsh<T>(
         &self,
         target: &NodeHost,
         words: Vec<String>,
         parse: impl FnOnce(&str) -> Result<T, ParseError>,
     ) -> Result<T, NodetoolError> {
-        let argv = [self.call.cqlsh(), words].concat();
-        self.read(target, Asked::cqlsh(&self.call, target), argv, Vec::new(), parse).await
+        let argv = [self.call.cqlsh_argv(), words].concat();
+        self.run_and_parse(target, Invocation::cqlsh(&self.call, target), argv, Vec::new(), parse)
+            .await
     }
 
-    async fn read<T>(
+    async fn run_and_parse<T>(
         &self,
         target: &NodeHost,
-        asked: Box<Asked>,
+        invocation: Box<Invocation>,
         argv: Vec<String>,
-        private: Vec<PrivateFile>,
+        private_files: Vec<PrivateFile>,
         parse: impl FnOnce(&str) -> Result<T, ParseError>,
     ) -> Result<T, NodetoolError> {
-        let max_output = max_output(&asked.command);
-        let query = Query { argv, timeout: self.timeout, max_output, private };
-        let (host, request, started) = (&target.host, asked.word(), Instant::now());
+        let max_output = max_output_bytes(&invocation.command);
+        let query =
+            Query { argv, timeout: self.timeout, max_output_bytes: max_output, private_files };
+        let (host, request, started) = (&target.host, invocation.subcommand(), Instant::now());
         tracing::trace!(%host, %request, "sending a request");
         let answer = self.transport.query(target, query).await;
         let ms = started.elapsed().as_millis();
@@ -109,45 +111,48 @@ impl Nodetool {
             }
         }
         let answer = answer.map_err(|mut error| {
-            if error.kind == FaultKind::TimedOut {
-                error.hint = asked.late_hint();
+            if error.kind == TransportErrorKind::TimedOut {
+                error.hint = invocation.timeout_hint();
             }
             error
         })?;
-        asked.read(&answer, parse)
+        invocation.parse_answer(&answer, parse)
     }
 
-    /// An answer that was read and doesn't tell what it must.
-    pub(crate) fn unreadable(
+    /// Returns the error for an answer that parsed but lacks required parts.
+    pub(crate) fn truncated_error(
         &self,
         target: &NodeHost,
         args: &[&str],
         error: ParseError,
     ) -> NodetoolError {
-        let asked = Asked::nodetool(&self.call, target, args);
-        NodetoolError::Unreadable { asked, error, unread: Unread::Cut }
+        let invocation = Invocation::nodetool(&self.call, target, args);
+        NodetoolError::Unreadable { asked: invocation, error, unread: UnreadableKind::Truncated }
     }
 }
 
 impl Cluster for Nodetool {
-    fn map<'a>(
+    fn read_topology<'a>(
         &'a self,
         seed: &'a NodeHost,
-        given: &'a GivenReplications,
-    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
-        Box::pin(async move { Ok(map::read(self, seed, given).await?) })
+        given: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
+        Box::pin(async move { Ok(topology::read(self, seed, given).await?) })
     }
 
-    fn view<'a>(
+    fn ring_members<'a>(
         &'a self,
         observer: &'a NodeHost,
-    ) -> BoxFuture<'a, Result<Vec<Member>, ClusterError>> {
-        Box::pin(async move { Ok(self.ask(observer, &["status"], parse::members).await?) })
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>> {
+        Box::pin(async move { Ok(self.query(observer, &["status"], parse::members).await?) })
     }
 
-    fn own<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+    fn own_state<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
         Box::pin(async move {
-            let info = self.ask(node, &["info"], parse::info).await?;
+            let info = self.query(node, &["info"], parse::info).await?;
             let (host_id, serving) = (info.host_id, info.native_transport_active);
             Ok(OwnState { host_id, serving, generation: info.generation })
         })
@@ -158,24 +163,24 @@ impl Cluster for Nodetool {
         node: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Vec<String>, ClusterError>> {
         Box::pin(async move {
-            let stats = self.ask(node, &["netstats"], parse::netstats).await?;
+            let stats = self.query(node, &["netstats"], parse::netstats).await?;
             Ok(stats.topology_streams().map(|s| s.operation.description().to_owned()).collect())
         })
     }
 
-    fn schema<'a>(
+    fn schema_versions<'a>(
         &'a self,
-        teller: &'a NodeHost,
-    ) -> BoxFuture<'a, Result<SchemaTold, ClusterError>> {
-        Box::pin(async move { Ok(schema::schema(self, teller).await?) })
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>> {
+        Box::pin(async move { Ok(schema::read_schema(self, node).await?) })
     }
 
     fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { Ok(self.ask(node, &["netstats"], parse::netstats).await?.mode) })
+        Box::pin(async move { Ok(self.query(node, &["netstats"], parse::netstats).await?.mode) })
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { Ok(self.ask(node, &["version"], parse::version).await?) })
+        Box::pin(async move { Ok(self.query(node, &["version"], parse::version).await?) })
     }
 
     fn measure<'a>(
@@ -191,12 +196,12 @@ impl Cluster for Nodetool {
         self.call.program.first().map_or("nodetool", String::as_str)
     }
 
-    fn asks_from_here(&self) -> bool {
-        self.call.from_here
+    fn runs_locally(&self) -> bool {
+        self.call.runs_locally
     }
 
-    fn nodetool(&self, host: &str, args: &[String]) -> CommandLine {
-        let (argv, private) = self.call.command(host, args);
-        CommandLine { argv, private }
+    fn nodetool_command(&self, host: &str, args: &[String]) -> CommandLine {
+        let (argv, private_files) = self.call.command(host, args);
+        CommandLine { argv, private_files }
     }
 }

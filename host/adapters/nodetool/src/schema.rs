@@ -1,27 +1,28 @@
-//! The schema versions, as one node tells them.
+//! Reads the schema versions from one node.
 use crate::{
     Nodetool, NodetoolError,
-    older::{releases, whole_for},
+    legacy::{releases, require_legacy_release},
 };
-use quorate_ports::{NodeHost, SchemaTold};
-use quorate_ring::parse::{self, ClusterAnswer};
+use quorate_ports::{NodeHost, SchemaReport};
+use quorate_ring::parse::{self, DescribeClusterOutput};
 
 /// Asks for `describecluster`, and a node before 4.0 for what it leaves out.
-pub(crate) async fn schema(
+pub(crate) async fn read_schema(
     nodetool: &Nodetool,
     target: &NodeHost,
-) -> Result<SchemaTold, NodetoolError> {
+) -> Result<SchemaReport, NodetoolError> {
     let parse = parse::describecluster_of_any_version;
-    match nodetool.ask(target, &["describecluster"], parse).await? {
-        ClusterAnswer::Whole(told) => {
-            Ok(SchemaTold { versions: told.schema_versions, releases: told.versions })
-        }
-        ClusterAnswer::SchemaOnly(told) => {
-            let release = nodetool.ask(target, &["version"], parse::version);
-            let gossip = nodetool.ask(target, &["gossipinfo"], parse::gossipinfo);
+    match nodetool.query(target, &["describecluster"], parse).await? {
+        DescribeClusterOutput::Full(description) => Ok(SchemaReport {
+            versions: description.schema_versions,
+            releases: description.versions,
+        }),
+        DescribeClusterOutput::SchemaOnly(description) => {
+            let release = nodetool.query(target, &["version"], parse::version);
+            let gossip = nodetool.query(target, &["gossipinfo"], parse::gossipinfo);
             let (release, gossip) = tokio::try_join!(release, gossip)?;
-            whole_for(nodetool, target, &release)?;
-            Ok(SchemaTold { versions: told.schema_versions, releases: releases(&gossip) })
+            require_legacy_release(nodetool, target, &release)?;
+            Ok(SchemaReport { versions: description.schema_versions, releases: releases(&gossip) })
         }
     }
 }

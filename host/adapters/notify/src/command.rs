@@ -1,5 +1,5 @@
-//! A command line that runs here for each notice.
-use quorate_ports::{BoxFuture, Message, Receiver};
+//! A receiver that runs a local command line for each notice.
+use quorate_ports::{BoxFuture, NoticeMessage, NoticeReceiver};
 use rustix::process::{Pid, Signal, kill_process_group};
 use std::{
     path::{Path, PathBuf},
@@ -13,41 +13,42 @@ use tokio::{
     time::timeout,
 };
 
-/// How long a command may take.
-const LIMIT: Duration = Duration::from_secs(30);
+/// The time limit of a command.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long one has between the request to end and its end.
-const LAST_WORD: Duration = Duration::from_secs(2);
+/// The time between SIGTERM and SIGKILL.
+const TERM_GRACE: Duration = Duration::from_secs(2);
 
-/// How long its last line is waited for: what it left running may hold its outputs open.
-const LAST_LINE: Duration = Duration::from_millis(200);
+/// The time to wait for the rest of standard error; a background process may hold it open.
+const STDERR_GRACE: Duration = Duration::from_millis(200);
 
-/// Most bytes of an error that are told.
-const SAID: usize = 300;
+/// The number of bytes of standard error that are kept for an error message.
+const MAX_STDERR_BYTES: usize = 300;
 
-/// Runs through `sh -c`, with a notice on its standard input and in its environment.
+/// A command line that runs through `sh -c`, with the notice on its standard input and in its
+/// environment.
 #[derive(Debug)]
-pub struct CommandLine {
+pub struct CommandReceiver {
     line: String,
-    /// None: that of this process.
+    /// `None` means the working directory of this process.
     directory: Option<PathBuf>,
     name: String,
-    limit: Duration,
+    timeout: Duration,
 }
 
-impl CommandLine {
-    /// A command line as a person gave it, and the directory that it was given in. Of the line only
-    /// the program is ever named: whatever else is there may be secret.
+impl CommandReceiver {
+    /// Creates a receiver from a command line and the directory in which it was given. Messages
+    /// name only the program, because the rest of the line may be secret.
     pub fn new(line: &str, directory: Option<&Path>) -> Self {
-        let program = program(line).map(|program| program + " ").unwrap_or_default();
+        let program = program_name(line).map(|program| program + " ").unwrap_or_default();
         let name = format!("--notify `{program}…`");
         let directory = directory.map(Path::to_owned);
-        Self { line: line.to_owned(), directory, name, limit: LIMIT }
+        Self { line: line.to_owned(), directory, name, timeout: TIMEOUT }
     }
 
-    /// Where it runs: most commands do everywhere. Also the directory that is missing here, where
-    /// that is why it is another: it was removed, or the job came from another machine.
-    fn place(&self) -> (&Path, Option<&Path>) {
+    /// Returns the directory to run in, and the original one if that is missing: it was removed, or
+    /// the job came from another machine. The command then runs in `/`, which suits most commands.
+    fn working_directory(&self) -> (&Path, Option<&Path>) {
         match self.directory.as_deref() {
             None => (Path::new("."), None),
             Some(directory) if directory.is_dir() => (directory, None),
@@ -55,8 +56,8 @@ impl CommandLine {
         }
     }
 
-    async fn run(&self, message: &Message) -> Result<(), String> {
-        let (directory, missing) = self.place();
+    async fn run(&self, message: &NoticeMessage) -> Result<(), String> {
+        let (directory, missing) = self.working_directory();
         self.run_in(directory, message).await.map_err(|why| match missing {
             None => why,
             Some(missing) => {
@@ -65,7 +66,7 @@ impl CommandLine {
         })
     }
 
-    async fn run_in(&self, directory: &Path, message: &Message) -> Result<(), String> {
+    async fn run_in(&self, directory: &Path, message: &NoticeMessage) -> Result<(), String> {
         let variables = message.variables.iter();
         let mut child = Command::new("sh")
             .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
@@ -75,55 +76,59 @@ impl CommandLine {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
-            // Ctrl-C on the terminal is for quorate; and all of it can be ended.
+            // Its own group: Ctrl-C on the terminal is for quorate, and the whole group can be
+            // killed.
             .process_group(0)
             .spawn()
             .map_err(|error| format!("sh can't be started: {error}"))?;
         let (stdin, stderr) = (child.stdin.take(), child.stderr.take());
-        let mut group = Group(child);
-        let (json, mut said) = (format!("{}\n", message.json), Vec::new());
+        let mut group = ProcessGroup(child);
+        let (json, mut stderr_tail) = (format!("{}\n", message.json), Vec::new());
         let status = {
-            // It may read nothing, and what it leaves running may hold its outputs open.
+            // It may never read its input, and its background processes may hold its outputs open.
             let mut pipes = pin!(async {
-                tokio::join!(feed(stdin, json.as_bytes()), keep_end(stderr, &mut said))
+                tokio::join!(
+                    write_stdin(stdin, json.as_bytes()),
+                    read_stderr_tail(stderr, &mut stderr_tail)
+                )
             });
-            let mut ended = pin!(timeout(self.limit, group.0.wait()));
+            let mut ended = pin!(timeout(self.timeout, group.0.wait()));
             let (status, is_read) = tokio::select! {
                 biased;
                 _ = &mut pipes => (ended.await, true),
                 status = &mut ended => (status, false),
             };
             if !is_read {
-                let _ = timeout(LAST_LINE, pipes).await;
+                let _ = timeout(STDERR_GRACE, pipes).await;
             }
             status
         };
         match status {
             Ok(Ok(status)) if status.success() => Ok(()),
-            Ok(Ok(status)) => Err(format!("{status}{}", last_line(&said))),
+            Ok(Ok(status)) => Err(format!("{status}{}", last_line(&stderr_tail))),
             Ok(Err(error)) => Err(error.to_string()),
             Err(_) => {
-                group.end().await;
-                let limit = self.limit.as_secs();
-                Err(format!("it was ended after {limit} s{}", last_line(&said)))
+                group.terminate().await;
+                let limit = self.timeout.as_secs();
+                Err(format!("it was ended after {limit} s{}", last_line(&stderr_tail)))
             }
         }
     }
 }
 
-impl Receiver for CommandLine {
+impl NoticeReceiver for CommandReceiver {
     fn name(&self) -> &str {
         &self.name
     }
 
-    fn tell<'a>(&'a self, message: &'a Message) -> BoxFuture<'a, Result<(), String>> {
+    fn deliver<'a>(&'a self, message: &'a NoticeMessage) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(self.run(message))
     }
 }
 
-/// The program that a line runs, behind variables that it gets; none where it isn't clear which
-/// word that is.
-fn program(line: &str) -> Option<String> {
+/// Returns the program of a command line, after any variable assignments; `None` if it is unclear
+/// which word that is.
+fn program_name(line: &str) -> Option<String> {
     let is_plain = |word: &str| !word.contains(|c: char| ";&|()<>$`\n".contains(c));
     let is_variable = |word: &str| {
         let name = word.split_once('=').map(|(name, _)| name);
@@ -131,41 +136,41 @@ fn program(line: &str) -> Option<String> {
     };
     let words = shlex::split(line)?;
     let variables = words.iter().take_while(|word| is_variable(word)).count();
-    // What such a character ends may be a command of its own.
+    // Text before a shell operator may be a command of its own.
     let is_clear = words.iter().take(variables + 1).all(|word| is_plain(word));
     words.into_iter().nth(variables).filter(|_| is_clear)
 }
 
-/// Gives a command its input. One that doesn't read it has no need of it.
-async fn feed(stdin: Option<ChildStdin>, input: &[u8]) {
+/// Writes a command's input. A command need not read it.
+async fn write_stdin(stdin: Option<ChildStdin>, input: &[u8]) {
     if let Some(mut stdin) = stdin {
         let _ = stdin.write_all(input).await;
     }
 }
 
-/// Reads all that a command says, and keeps the end.
-async fn keep_end(stderr: Option<ChildStderr>, said: &mut Vec<u8>) {
+/// Reads all of standard error, and keeps the end.
+async fn read_stderr_tail(stderr: Option<ChildStderr>, stderr_tail: &mut Vec<u8>) {
     let Some(mut stderr) = stderr else { return };
-    let mut piece = vec![0; 4096];
-    while let Ok(length @ 1..) = stderr.read(&mut piece).await {
-        said.extend_from_slice(&piece[..length]);
-        said.drain(..said.len().saturating_sub(SAID));
+    let mut buffer = vec![0; 4096];
+    while let Ok(length @ 1..) = stderr.read(&mut buffer).await {
+        stderr_tail.extend_from_slice(&buffer[..length]);
+        stderr_tail.drain(..stderr_tail.len().saturating_sub(MAX_STDERR_BYTES));
     }
 }
 
-fn last_line(said: &[u8]) -> String {
-    let text = String::from_utf8_lossy(said);
+fn last_line(stderr_tail: &[u8]) -> String {
+    let text = String::from_utf8_lossy(stderr_tail);
     let line = text.trim_end().lines().next_back().unwrap_or_default();
     let line: String = line.chars().filter(|c| !c.is_control()).collect();
     if line.is_empty() { line } else { format!(": {line}") }
 }
 
-/// A command with all that it started. Dropped while it runs, it is killed.
-struct Group(Child);
+/// A command and its child processes. Dropping it kills them if the command still runs.
+struct ProcessGroup(Child);
 
-impl Group {
+impl ProcessGroup {
     fn signal(&self, signal: Signal) {
-        // It has a number as long as nobody has waited for its end.
+        // The process id is valid until the process is reaped.
         let pid = self.0.id().and_then(|pid| Pid::from_raw(pid.cast_signed()));
         if let Some(pid) = pid {
             // It may have ended.
@@ -173,17 +178,17 @@ impl Group {
         }
     }
 
-    /// Asks it to end, and kills what does not.
-    async fn end(&mut self) {
+    /// Sends SIGTERM to the group, and SIGKILL after a grace period.
+    async fn terminate(&mut self) {
         self.signal(Signal::TERM);
-        tokio::time::sleep(LAST_WORD).await;
+        tokio::time::sleep(TERM_GRACE).await;
         self.signal(Signal::KILL);
-        // Only then is its number free for another.
+        // Reap it only now, so that its id is not reused before the signals are sent.
         let _ = self.0.wait().await;
     }
 }
 
-impl Drop for Group {
+impl Drop for ProcessGroup {
     fn drop(&mut self) {
         self.signal(Signal::KILL);
     }
@@ -194,14 +199,14 @@ mod tests {
     use super::*;
     use std::{fs, time::Instant};
 
-    async fn told(line: &str, limit: Duration) -> Result<(), String> {
+    async fn deliver(line: &str, timeout: Duration) -> Result<(), String> {
         let variables = vec![("QUORATE_TEXT".to_owned(), "it's \"$HOME\" ü".to_owned())];
-        let message = Message { json: r#"{"event":"ended"}"#.into(), variables };
-        CommandLine { limit, ..CommandLine::new(line, None) }.tell(&message).await
+        let message = NoticeMessage { json: r#"{"event":"ended"}"#.into(), variables };
+        CommandReceiver { timeout, ..CommandReceiver::new(line, None) }.deliver(&message).await
     }
 
     #[test]
-    fn of_a_command_the_program_is_named_and_no_secret() {
+    fn name_shows_program_but_no_secret() {
         for (line, name) in [
             ("curl https://secret", "--notify `curl …`"),
             ("TOKEN=secret curl https://x", "--notify `curl …`"),
@@ -211,77 +216,79 @@ mod tests {
             ("TOKEN='secret", "--notify `…`"),
             ("TOKEN=secret", "--notify `…`"),
         ] {
-            assert_eq!(CommandLine::new(line, None).name(), name, "{line}");
+            assert_eq!(CommandReceiver::new(line, None).name(), name, "{line}");
         }
     }
 
     #[tokio::test]
-    async fn a_command_runs_where_it_was_given_and_where_that_is_gone_all_the_same() {
+    async fn runs_in_original_directory_or_root() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("tell"), "pwd >told\n").unwrap();
-        let message = Message { json: "{}".into(), variables: Vec::new() };
+        let message = NoticeMessage { json: "{}".into(), variables: Vec::new() };
         let given = dir.path().canonicalize().unwrap();
-        assert_eq!(CommandLine::new("sh ./tell", Some(&given)).tell(&message).await, Ok(()));
+        assert_eq!(CommandReceiver::new("sh ./tell", Some(&given)).deliver(&message).await, Ok(()));
         assert_eq!(
             fs::read_to_string(given.join("told")).unwrap(),
             format!("{}\n", given.display())
         );
         let gone = given.join("gone");
-        assert_eq!(CommandLine::new("true", Some(&gone)).tell(&message).await, Ok(()));
-        let error = CommandLine::new("sh ./tell", Some(&gone)).tell(&message).await.unwrap_err();
+        assert_eq!(CommandReceiver::new("true", Some(&gone)).deliver(&message).await, Ok(()));
+        let error =
+            CommandReceiver::new("sh ./tell", Some(&gone)).deliver(&message).await.unwrap_err();
         assert!(error.contains(&format!("there is no {} here", gone.display())), "{error}");
     }
 
     #[tokio::test]
-    async fn a_command_gets_the_notice_on_its_input_and_in_its_environment() {
+    async fn notice_arrives_on_stdin_and_in_environment() {
         let dir = tempfile::tempdir().unwrap();
         let out = dir.path().join("out");
         let line = format!("{{ cat; echo \"$QUORATE_TEXT\"; }} >'{}'", out.display());
-        assert_eq!(told(&line, LIMIT).await, Ok(()));
+        assert_eq!(deliver(&line, TIMEOUT).await, Ok(()));
         let got = fs::read_to_string(out).unwrap();
         assert_eq!(got, "{\"event\":\"ended\"}\nit's \"$HOME\" ü\n");
     }
 
     #[tokio::test]
-    async fn what_fails_or_is_missing_says_why_and_what_prints_much_ends() {
-        let failed = told("echo one >&2; echo no such room >&2; exit 7", LIMIT).await.unwrap_err();
+    async fn reports_failures_and_survives_large_output() {
+        let failed =
+            deliver("echo one >&2; echo no such room >&2; exit 7", TIMEOUT).await.unwrap_err();
         assert!(failed.contains('7') && failed.ends_with(": no such room"), "{failed}");
-        let missing = told("no-such-program", LIMIT).await.unwrap_err();
+        let missing = deliver("no-such-program", TIMEOUT).await.unwrap_err();
         assert!(missing.contains("not found"), "{missing}");
         let much = "head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2";
-        assert_eq!(told(much, LIMIT).await, Ok(()));
+        assert_eq!(deliver(much, TIMEOUT).await, Ok(()));
         // It reads nothing of its input, and leaves something running that holds its outputs.
-        let began = Instant::now();
-        assert_eq!(told("sleep 20 & exit 0", LIMIT).await, Ok(()));
-        assert!(began.elapsed() < Duration::from_secs(10));
+        let started = Instant::now();
+        assert_eq!(deliver("sleep 20 & exit 0", TIMEOUT).await, Ok(()));
+        assert!(started.elapsed() < Duration::from_secs(10));
     }
 
-    /// Waits until the process whose number is in this file is gone.
-    async fn ends(file: &std::path::Path) {
+    /// Waits until the process whose id is in `file` is gone.
+    async fn wait_until_gone(file: &std::path::Path) {
         let gone = async {
-            while runs(file) {
+            while is_running(file) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
         timeout(Duration::from_secs(20), gone).await.expect("it runs on");
     }
 
-    fn runs(file: &std::path::Path) -> bool {
+    fn is_running(file: &std::path::Path) -> bool {
         let pid = fs::read_to_string(file).unwrap();
         let stat = fs::read_to_string(format!("/proc/{}/stat", pid.trim()));
-        // Nobody may have waited for its end.
+        // It may be a zombie.
         stat.is_ok_and(|stat| !stat.rsplit_once(')').unwrap().1.starts_with(" Z"))
     }
 
     #[tokio::test]
-    async fn a_command_that_hangs_is_ended_with_all_that_it_started() {
+    async fn hanging_command_is_killed_with_its_children() {
         let dir = tempfile::tempdir().unwrap();
         let pid = dir.path().join("pid");
         let line = format!("trap '' TERM; sleep 600 & echo $! >'{}'; wait; wait", pid.display());
-        let ended = told(&line, Duration::from_millis(500)).await.unwrap_err();
+        let ended = deliver(&line, Duration::from_millis(500)).await.unwrap_err();
         assert!(ended.contains("it was ended after"), "{ended}");
-        ends(&pid).await;
-        // So is one that is given up.
+        wait_until_gone(&pid).await;
+        // So is a command whose delivery is dropped.
         fs::remove_file(&pid).unwrap();
         let given_up = async {
             while fs::read_to_string(&pid).unwrap_or_default().is_empty() {
@@ -289,9 +296,9 @@ mod tests {
             }
         };
         tokio::select! {
-            told = told(&line, LIMIT) => panic!("{told:?}"),
+            told = deliver(&line, TIMEOUT) => panic!("{told:?}"),
             () = given_up => {}
         }
-        ends(&pid).await;
+        wait_until_gone(&pid).await;
     }
 }

@@ -1,9 +1,8 @@
-//! Those who are told of a job without watching it: command lines that run on this machine, and
-//! web addresses.
+//! Receivers of a job's notices: local command lines, and webhooks.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod command;
-mod web;
+mod webhook;
 
-pub use command::CommandLine;
-pub use web::Web;
+pub use command::CommandReceiver;
+pub use webhook::WebhookReceiver;

@@ -1,54 +1,58 @@
-//! From what a reference names to a component's bytes, the same way in a registry and in a layout
+//! Resolves a reference to a component's bytes, in the same way for a registry and a layout
 //! directory.
 use crate::{
-    Digest, Error,
-    manifest::{self, Descriptor, Manifest},
+    OciDigest, RegistryError,
+    manifest::{self, Descriptor, OciManifest},
 };
 
-/// Where manifests and layers are. What it gives has the digest that was asked for.
-pub(crate) trait Blobs {
-    /// The manifest that the reference names, and its digest.
-    fn first(&mut self) -> Result<(Vec<u8>, Digest), Error>;
+/// A source of manifests and layers. Everything that it returns has the requested digest.
+pub(crate) trait BlobSource {
+    /// Returns the manifest that the reference names, and its digest.
+    fn root_manifest(&mut self) -> Result<(Vec<u8>, OciDigest), RegistryError>;
 
-    /// Another manifest.
-    fn manifest(&mut self, digest: &Digest) -> Result<Vec<u8>, Error>;
+    /// Returns a manifest by its digest.
+    fn manifest(&mut self, digest: &OciDigest) -> Result<Vec<u8>, RegistryError>;
 
-    /// Bytes that a manifest names; more than `most` are an error.
-    fn blob(&mut self, digest: &Digest, most: u64) -> Result<Vec<u8>, Error>;
+    /// Returns a blob by its digest; more than `max_bytes` is an error.
+    fn blob(&mut self, digest: &OciDigest, max_bytes: u64) -> Result<Vec<u8>, RegistryError>;
 }
 
-/// The digest of what a reference names, and the layer that it leads to. `again` makes of a digest
-/// what a person would type.
-pub(crate) fn find(
-    blobs: &mut dyn Blobs,
+/// Returns the digest of the root manifest, and the descriptor of the component's layer.
+/// `pinned_reference` formats a digest as the operator would type it.
+pub(crate) fn find_layer(
+    blobs: &mut dyn BlobSource,
     at: &str,
-    again: impl Fn(&Digest) -> String,
-) -> Result<(Digest, Descriptor), Error> {
-    let (bytes, digest) = blobs.first()?;
-    let entries = match manifest::read(&bytes, at)? {
-        Manifest::Component(layer) => return Ok((digest, layer)),
-        Manifest::Index(entries) => entries,
+    pinned_reference: impl Fn(&OciDigest) -> String,
+) -> Result<(OciDigest, Descriptor), RegistryError> {
+    let (bytes, digest) = blobs.root_manifest()?;
+    let entries = match manifest::parse(&bytes, at)? {
+        OciManifest::Component(layer) => return Ok((digest, layer)),
+        OciManifest::Index(entries) => entries,
     };
-    let entry = manifest::choose(entries, at, again)?.descriptor;
-    let bytes = sized(blobs.manifest(&entry.digest)?, entry.size, at)?;
-    match manifest::read(&bytes, at)? {
-        Manifest::Component(layer) => Ok((digest, layer)),
-        Manifest::Index(_) => {
-            Err(Error::new(format!("{at}: it is an index of indexes, and only one is read")))
-        }
+    let entry = manifest::choose_component(entries, at, pinned_reference)?.descriptor;
+    let bytes = check_size(blobs.manifest(&entry.digest)?, entry.size, at)?;
+    match manifest::parse(&bytes, at)? {
+        OciManifest::Component(layer) => Ok((digest, layer)),
+        OciManifest::Index(_) => Err(RegistryError::new(format!(
+            "{at}: it is an index of indexes, and only one is read"
+        ))),
     }
 }
 
-/// The bytes of a layer.
-pub(crate) fn layer(blobs: &mut dyn Blobs, at: &str, layer: &Descriptor) -> Result<Vec<u8>, Error> {
-    sized(blobs.blob(&layer.digest, layer.size)?, layer.size, at)
+/// Reads the bytes of a layer.
+pub(crate) fn read_layer(
+    blobs: &mut dyn BlobSource,
+    at: &str,
+    layer: &Descriptor,
+) -> Result<Vec<u8>, RegistryError> {
+    check_size(blobs.blob(&layer.digest, layer.size)?, layer.size, at)
 }
 
-/// Bytes that have to be as many as a manifest says.
-pub(crate) fn sized(bytes: Vec<u8>, size: u64, at: &str) -> Result<Vec<u8>, Error> {
+/// Checks that `bytes` has the size that a manifest states.
+pub(crate) fn check_size(bytes: Vec<u8>, size: u64, at: &str) -> Result<Vec<u8>, RegistryError> {
     if bytes.len() as u64 == size {
         return Ok(bytes);
     }
-    let came = bytes.len();
-    Err(Error::new(format!("{at}: {came} bytes came where its manifest says {size}")))
+    let received = bytes.len();
+    Err(RegistryError::new(format!("{at}: {received} bytes came where its manifest says {size}")))
 }

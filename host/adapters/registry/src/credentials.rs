@@ -1,5 +1,6 @@
-//! Logins as `docker login` keeps them: in `config.json`, or with a program that it names.
-use crate::{Error, error::short};
+//! Reads the logins of `docker login`: from `config.json`, or from the credential helper that it
+//! names.
+use crate::{RegistryError, error::sanitize};
 use data_encoding::BASE64;
 use serde::{Deserialize, Deserializer};
 use std::{
@@ -10,32 +11,32 @@ use std::{
     process::{Command, Stdio},
 };
 
-/// Most bytes of the file, and of a program's answer.
-const LONGEST: u64 = 1024 * 1024;
+/// The number of bytes that are read of the file, and of a helper's response.
+const MAX_BYTES: u64 = 1024 * 1024;
 
-/// The name that Docker's registry has in these files.
-const DOCKER: &str = "https://index.docker.io/v1/";
+/// The key of Docker Hub in these files.
+const DOCKER_HUB_KEY: &str = "https://index.docker.io/v1/";
 
-/// The user that stands for a token of identity.
-const TOKEN: &str = "<token>";
+/// The user name that marks an identity token.
+const IDENTITY_TOKEN_USER: &str = "<token>";
 
-/// What a registry is told of whoever asks. Nothing prints it.
+/// The credentials for a registry. They are never printed.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum Login {
+pub(crate) enum RegistryLogin {
     Password {
         user: String,
         password: String,
     },
-    /// With this, the registry's authority makes the tokens that the registry wants.
-    Identity(String),
+    /// A token that the registry's token service exchanges for access tokens.
+    IdentityToken(String),
 }
 
-/// The file, as far as it is read here.
+/// The used parts of `config.json`.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Configuration {
+struct DockerConfig {
     #[serde(deserialize_with = "or_nothing")]
-    auths: BTreeMap<String, Kept>,
+    auths: BTreeMap<String, StoredAuth>,
     #[serde(deserialize_with = "or_nothing")]
     cred_helpers: BTreeMap<String, String>,
     #[serde(deserialize_with = "or_nothing")]
@@ -51,7 +52,7 @@ fn or_nothing<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Kept {
+struct StoredAuth {
     #[serde(deserialize_with = "or_nothing")]
     auth: String,
     #[serde(deserialize_with = "or_nothing")]
@@ -60,66 +61,68 @@ struct Kept {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Answer {
+struct HelperResponse {
     username: String,
     secret: String,
 }
 
-/// The login for a registry; none where nobody logged in to it.
-pub(crate) fn login(directory: &Path, host: &str) -> Result<Option<Login>, Error> {
+/// Returns the login for a registry; `None` if there is none.
+pub(crate) fn login(directory: &Path, host: &str) -> Result<Option<RegistryLogin>, RegistryError> {
     let path = directory.join("config.json");
-    let wrong = |why: &str| Error::new(format!("{}: {why}", path.display()));
+    let wrong = |why: &str| RegistryError::new(format!("{}: {why}", path.display()));
     let mut text = Vec::new();
     match File::open(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(wrong(&error.to_string())),
-        Ok(file) => file.take(LONGEST).read_to_end(&mut text).map_err(|e| wrong(&e.to_string()))?,
+        Ok(file) => {
+            file.take(MAX_BYTES).read_to_end(&mut text).map_err(|e| wrong(&e.to_string()))?
+        }
     };
-    // Serde's errors may repeat what the file holds; where it is wrong tells enough.
-    let configuration: Configuration = serde_json::from_slice(&text).map_err(|error| {
+    // Serde's errors may quote the file's contents, so report only the position.
+    let configuration: DockerConfig = serde_json::from_slice(&text).map_err(|error| {
         let (line, column) = (error.line(), error.column());
         wrong(&format!("it can't be read from line {line}, column {column} on"))
     })?;
-    let key = if host == "docker.io" { DOCKER } else { host };
+    let key = if host == "docker.io" { DOCKER_HUB_KEY } else { host };
     let helper = configuration.cred_helpers.get(key).unwrap_or(&configuration.creds_store);
     if !helper.is_empty() {
-        return asked(helper, key, &path);
+        return query_helper(helper, key, &path);
     }
     let exact = configuration.auths.get(key);
-    let kept = exact.or_else(|| {
+    let stored = exact.or_else(|| {
         let mut others = configuration.auths.iter();
-        others.find(|(name, _)| host_of(name) == host_of(key)).map(|(_, kept)| kept)
+        others.find(|(name, _)| host_of(name) == host_of(key)).map(|(_, stored)| stored)
     });
-    kept.map_or(Ok(None), |kept| {
-        kept.login().ok_or_else(|| {
+    stored.map_or(Ok(None), |stored| {
+        stored.login().ok_or_else(|| {
             wrong(&format!("its login for {host} can't be read")).hint(log_in_hint(host))
         })
     })
 }
 
-/// What to do about a registry that wants to know who asks.
+/// Returns the hint for a registry that demands a login.
 pub(crate) fn log_in_hint(host: &str) -> String {
     format!("log in with `docker login {host}` or `oras login {host}`; quorate reads their file")
 }
 
-/// Where `config.json` is: `$DOCKER_CONFIG`, or `~/.docker`.
-pub(crate) fn usual_directory() -> PathBuf {
+/// Returns the directory of `config.json`: `$DOCKER_CONFIG`, or `~/.docker`.
+pub(crate) fn default_directory() -> PathBuf {
     let named = std::env::var_os("DOCKER_CONFIG").filter(|named| !named.is_empty());
     let home = || std::env::home_dir().unwrap_or_default().join(".docker");
     named.map_or_else(home, PathBuf::from)
 }
 
-/// Older names are addresses: `https://ghcr.io/v1/`.
+/// Returns the host of a key. Older keys are URLs: `https://ghcr.io/v1/`.
 fn host_of(name: &str) -> &str {
     let name = name.split_once("://").map_or(name, |(_, rest)| rest);
     name.split('/').next().unwrap_or_default()
 }
 
-impl Kept {
-    /// The inner `None`: it is there and says nothing. The outer one: it can't be read.
-    fn login(&self) -> Option<Option<Login>> {
+impl StoredAuth {
+    /// Decodes the login. Returns `None` if it is malformed, and `Some(None)` if it is empty.
+    fn login(&self) -> Option<Option<RegistryLogin>> {
         if !self.identitytoken.is_empty() {
-            return Some(Some(Login::Identity(self.identitytoken.clone())));
+            return Some(Some(RegistryLogin::IdentityToken(self.identitytoken.clone())));
         }
         if self.auth.is_empty() {
             return Some(None);
@@ -129,25 +132,36 @@ impl Kept {
         if user.is_empty() && password.is_empty() {
             return Some(None);
         }
-        Some(Some(Login::Password { user: user.to_owned(), password: password.to_owned() }))
+        Some(Some(RegistryLogin::Password { user: user.to_owned(), password: password.to_owned() }))
     }
 }
 
-/// Asks the program of this name that keeps logins.
-fn asked(helper: &str, key: &str, path: &Path) -> Result<Option<Login>, Error> {
+/// Queries the credential helper with this name.
+fn query_helper(
+    helper: &str,
+    key: &str,
+    path: &Path,
+) -> Result<Option<RegistryLogin>, RegistryError> {
     let is_name = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     if !helper.chars().all(is_name) {
-        let name = short(helper);
-        return Err(Error::new(format!("{}: {name:?} can't be a program's name", path.display())));
+        let name = sanitize(helper);
+        return Err(RegistryError::new(format!(
+            "{}: {name:?} can't be a program's name",
+            path.display()
+        )));
     }
-    ask(&format!("docker-credential-{helper}"), key, path)
+    run_helper(&format!("docker-credential-{helper}"), key, path)
 }
 
-/// Asks a program. It may ask the person for a password in turn, and so has no time limit.
-fn ask(program: &str, key: &str, path: &Path) -> Result<Option<Login>, Error> {
+/// Runs a credential helper. It may prompt for a password, so it has no time limit.
+fn run_helper(
+    program: &str,
+    key: &str,
+    path: &Path,
+) -> Result<Option<RegistryLogin>, RegistryError> {
     let failed = |why: &str| {
         // What it printed may be secret.
-        Error::new(format!("{program}, which {} names, {why}", path.display()))
+        RegistryError::new(format!("{program}, which {} names, {why}", path.display()))
             .hint(format!("`echo {key} | {program} get` shows what it says"))
     };
     let mut child = Command::new(program)
@@ -158,27 +172,27 @@ fn ask(program: &str, key: &str, path: &Path) -> Result<Option<Login>, Error> {
         .spawn()
         .map_err(|error| failed(&format!("can't be started: {error}")))?;
     if let Some(mut stdin) = child.stdin.take() {
-        // One that doesn't read it says so by how it ends.
+        // If it does not read its input, its exit status shows the result.
         let _ = stdin.write_all(key.as_bytes());
     }
-    let mut said = Vec::new();
-    let read = child.stdout.take().map(|stdout| stdout.take(LONGEST).read_to_end(&mut said));
+    let mut output = Vec::new();
+    let read = child.stdout.take().map(|stdout| stdout.take(MAX_BYTES).read_to_end(&mut output));
     let status = child.wait().map_err(|error| failed(&error.to_string()))?;
     if let Some(Err(error)) = read {
         return Err(failed(&error.to_string()));
     }
     if !status.success() {
-        // So says every such program where there is no login.
-        let is_none = String::from_utf8_lossy(&said).contains("credentials not found");
+        // Every helper prints this if it has no login.
+        let is_none = String::from_utf8_lossy(&output).contains("credentials not found");
         return if is_none { Ok(None) } else { Err(failed(&format!("failed: {status}"))) };
     }
-    let answer: Answer =
-        serde_json::from_slice(&said).map_err(|_| failed("gave an answer that can't be read"))?;
-    Ok(match (answer.username.as_str(), answer.secret.as_str()) {
+    let response: HelperResponse =
+        serde_json::from_slice(&output).map_err(|_| failed("gave an answer that can't be read"))?;
+    Ok(match (response.username.as_str(), response.secret.as_str()) {
         // Some helpers, such as `pass` before 0.7, answer so for a host that they don't know.
-        ("" | TOKEN, "") => None,
-        (TOKEN, _) => Some(Login::Identity(answer.secret)),
-        _ => Some(Login::Password { user: answer.username, password: answer.secret }),
+        ("" | IDENTITY_TOKEN_USER, "") => None,
+        (IDENTITY_TOKEN_USER, _) => Some(RegistryLogin::IdentityToken(response.secret)),
+        _ => Some(RegistryLogin::Password { user: response.username, password: response.secret }),
     })
 }
 
@@ -187,28 +201,29 @@ mod tests {
     use super::*;
     use std::{fs, os::unix::fs::PermissionsExt};
 
-    fn password(password: &str) -> Option<Login> {
-        Some(Login::Password { user: "ann".into(), password: password.into() })
+    fn password(password: &str) -> Option<RegistryLogin> {
+        Some(RegistryLogin::Password { user: "ann".into(), password: password.into() })
     }
 
-    /// What is kept for a host, where `config.json` holds this.
-    fn kept(config: &str, host: &str) -> Result<Option<Login>, Error> {
+    /// Returns the login for `host`, with `config` as `config.json`.
+    fn login_from_config(config: &str, host: &str) -> Result<Option<RegistryLogin>, RegistryError> {
         let directory = tempfile::tempdir().unwrap();
         fs::write(directory.path().join("config.json"), config).unwrap();
         login(directory.path(), host)
     }
 
     #[test]
-    fn logins_are_found_as_docker_keeps_them() {
+    fn reads_logins_from_docker_config() {
         // ann:one, ann:two:2
         let config = r#"{"auths": {"ghcr.io": {"auth": "YW5uOm9uZQ=="}, "other": {},
             "https://old.io/v1/": {"auth": "YW5uOnR3bzoy"}, "acr.io": {"identitytoken": "i", "auth": null},
             "https://index.docker.io/v1/": {"auth": "YW5uOm9uZQ=="}}, "psFormat": "x",
             "credHelpers": null, "credsStore": null}"#;
-        let found = |host| kept(config, host).unwrap_or_else(|error| panic!("{error}"));
+        let found =
+            |host| login_from_config(config, host).unwrap_or_else(|error| panic!("{error}"));
         assert!(found("ghcr.io") == password("one") && found("docker.io") == password("one"));
         assert!(found("old.io") == password("two:2"));
-        assert!(found("acr.io") == Some(Login::Identity("i".into())));
+        assert!(found("acr.io") == Some(RegistryLogin::IdentityToken("i".into())));
         assert!(found("other").is_none() && found("ghcr.io:5000").is_none());
         let nowhere = tempfile::tempdir().unwrap();
         assert!(login(nowhere.path(), "ghcr.io").is_ok_and(|login| login.is_none()));
@@ -217,11 +232,11 @@ mod tests {
     #[test]
     fn empty_stored_login_is_no_login() {
         let config = r#"{"auths": {"ghcr.io": {"auth": "Og=="}}}"#;
-        assert!(kept(config, "ghcr.io").is_ok_and(|login| login.is_none()));
+        assert!(login_from_config(config, "ghcr.io").is_ok_and(|login| login.is_none()));
     }
 
     #[test]
-    fn what_cant_be_read_is_told_without_what_it_holds() {
+    fn config_errors_hide_secrets() {
         for config in [
             r#"{"auths": {"ghcr.io": {"auth": "secret!"}}}"#,
             r#"{"auths": {"ghcr.io": {"auth": "c2VjcmV0"}}}"#,
@@ -229,15 +244,17 @@ mod tests {
             r#"{"credsStore": "../secret/x"}"#,
             r#"{"credsStore": "is-no-program"}"#,
         ] {
-            let Err(error) = kept(config, "ghcr.io") else { panic!("{config} was read") };
+            let Err(error) = login_from_config(config, "ghcr.io") else {
+                panic!("{config} was read")
+            };
             let is_name = config.contains("../");
-            assert!(error.what.contains("config.json"), "{error}");
+            assert!(error.message.contains("config.json"), "{error}");
             assert!(is_name || !error.to_string().contains("secret"), "{error}");
         }
     }
 
     #[test]
-    fn programs_that_keep_logins_are_asked_for_the_registry() {
+    fn queries_credential_helper() {
         let directory = tempfile::tempdir().unwrap();
         let program = directory.path().join("docker-credential-test");
         let script = "#!/bin/sh\nread -r host\ncase $host in\n\
@@ -249,9 +266,12 @@ mod tests {
             *) echo secret >&2; echo secret; exit 3 ;;\nesac\n";
         fs::write(&program, script).unwrap();
         fs::set_permissions(&program, fs::Permissions::from_mode(0o700)).unwrap();
-        let asked = |host: &str| ask(program.to_str().unwrap(), host, Path::new("config.json"));
+        let asked =
+            |host: &str| run_helper(program.to_str().unwrap(), host, Path::new("config.json"));
         assert!(asked("one.io").unwrap_or_default() == password("one"));
-        assert!(asked("token.io").unwrap_or_default() == Some(Login::Identity("i".into())));
+        assert!(
+            asked("token.io").unwrap_or_default() == Some(RegistryLogin::IdentityToken("i".into()))
+        );
         assert!(asked("none.io").is_ok_and(|login| login.is_none()));
         assert!(asked("empty.io").is_ok_and(|login| login.is_none()));
         for host in ["odd.io", "broken.io"] {

@@ -1,5 +1,5 @@
-//! SHA-256 as registries write it, and bytes that must have it.
-use crate::Error;
+//! SHA-256 digests in OCI notation, and bounded reads that compute them.
+use crate::RegistryError;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Deserializer, de};
 use sha2::{Digest as _, Sha256};
@@ -11,90 +11,95 @@ use std::{
 
 /// `sha256:` and 64 lower-case hexadecimal digits.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Digest(String);
+pub struct OciDigest(String);
 
-impl Digest {
-    /// That of some bytes.
-    pub fn of(bytes: &[u8]) -> Self {
-        Self::made(Sha256::digest(bytes).as_slice())
+impl OciDigest {
+    /// Hashes `bytes`.
+    pub fn from_bytes(bytes: &[u8]) -> Self {
+        Self::from_hash(Sha256::digest(bytes).as_slice())
     }
 
-    fn made(hash: &[u8]) -> Self {
+    fn from_hash(hash: &[u8]) -> Self {
         Self(format!("sha256:{}", HEXLOWER.encode(hash)))
     }
 
-    /// With its algorithm: `sha256:…`.
+    /// Returns the digest with its algorithm: `sha256:…`.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The digits alone: a file's name in a layout directory.
+    /// Returns only the digits, which name a file in a layout directory.
     pub fn hex(&self) -> &str {
         &self.0["sha256:".len()..]
     }
 }
 
-impl fmt::Display for Digest {
+impl fmt::Display for OciDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl FromStr for Digest {
-    type Err = Error;
+impl FromStr for OciDigest {
+    type Err = RegistryError;
 
-    fn from_str(text: &str) -> Result<Self, Error> {
+    fn from_str(text: &str) -> Result<Self, RegistryError> {
         let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
         match text.split_once(':') {
             Some(("sha256", hex)) if hex.len() == 64 && hex.bytes().all(is_digit) => {
                 Ok(Self(text.to_owned()))
             }
             Some((other, _)) if other != "sha256" && other.chars().all(char::is_alphanumeric) => {
-                Err(Error::new(format!(
+                Err(RegistryError::new(format!(
                     "{:?} is a digest of an algorithm that isn't read here: only sha256 is",
-                    crate::error::short(text)
+                    crate::error::sanitize(text)
                 )))
             }
-            _ => Err(Error::new(format!(
+            _ => Err(RegistryError::new(format!(
                 "{:?} is no digest: one is sha256: and 64 digits of 0-9 and a-f",
-                crate::error::short(text)
+                crate::error::sanitize(text)
             ))),
         }
     }
 }
 
-impl<'de> Deserialize<'de> for Digest {
+impl<'de> Deserialize<'de> for OciDigest {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        String::deserialize(from)?.parse().map_err(|error: Error| de::Error::custom(error.what))
+        String::deserialize(from)?
+            .parse()
+            .map_err(|error: RegistryError| de::Error::custom(error.message))
     }
 }
 
-/// Reads all of something. More than `most` bytes are an error as soon as the next one arrives.
-/// The bytes have the digest that is returned.
-pub(crate) fn read(mut from: impl Read, most: u64) -> Result<(Vec<u8>, Digest), Unread> {
+/// Reads to the end, and returns the bytes with their digest. Fails as soon as more than
+/// `max_bytes` arrive.
+pub(crate) fn read_and_hash(
+    mut from: impl Read,
+    max_bytes: u64,
+) -> Result<(Vec<u8>, OciDigest), ReadError> {
     let (mut bytes, mut hash) = (Vec::new(), Sha256::new());
-    let mut piece = vec![0; 64 * 1024];
+    let mut buffer = vec![0; 64 * 1024];
     loop {
-        let length = match from.read(&mut piece) {
-            Ok(0) => return Ok((bytes, Digest::made(hash.finalize().as_slice()))),
+        let length = match from.read(&mut buffer) {
+            Ok(0) => return Ok((bytes, OciDigest::from_hash(hash.finalize().as_slice()))),
             Ok(length) => length,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(Unread::Broken(error)),
+            Err(error) => return Err(ReadError::Io(error)),
         };
-        if (bytes.len() + length) as u64 > most {
-            return Err(Unread::Longer);
+        if (bytes.len() + length) as u64 > max_bytes {
+            return Err(ReadError::TooLong);
         }
-        hash.update(&piece[..length]);
-        bytes.extend_from_slice(&piece[..length]);
+        hash.update(&buffer[..length]);
+        bytes.extend_from_slice(&buffer[..length]);
     }
 }
 
-/// Why something wasn't read to its end.
+/// The reason why an input was not read to its end.
 #[derive(Debug)]
-pub(crate) enum Unread {
-    /// It is longer than it may be.
-    Longer,
-    Broken(io::Error),
+pub(crate) enum ReadError {
+    /// The input exceeds its limit.
+    TooLong,
+    Io(io::Error),
 }
 
 #[cfg(test)]
@@ -102,10 +107,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_digests_of_sha_256_are_read() {
-        let good = Digest::of(b"abc");
+    fn parses_only_complete_sha256_digests() {
+        let good = OciDigest::from_bytes(b"abc");
         assert_eq!(good.hex(), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
-        assert_eq!(good.as_str().parse::<Digest>(), Ok(good.clone()));
+        assert_eq!(good.as_str().parse::<OciDigest>(), Ok(good.clone()));
         for (bad, why) in [
             (format!("sha512:{0}{0}", good.hex()), "only sha256"),
             (good.as_str().to_uppercase(), "only sha256"),
@@ -114,15 +119,18 @@ mod tests {
             (good.as_str()[..70].to_owned(), "no digest"),
             (good.hex().to_owned(), "no digest"),
         ] {
-            let error = bad.parse::<Digest>().unwrap_err();
-            assert!(error.what.contains(why), "{bad}: {error}");
+            let error = bad.parse::<OciDigest>().unwrap_err();
+            assert!(error.message.contains(why), "{bad}: {error}");
         }
     }
 
     #[test]
-    fn what_never_ends_is_left_after_the_most_that_it_may_have() {
-        assert!(matches!(read(io::repeat(0), 100_000), Err(Unread::Longer)));
-        assert_eq!(read(&b"abc"[..], 3).unwrap(), (b"abc".to_vec(), Digest::of(b"abc")));
-        assert!(matches!(read(&b"abc"[..], 2), Err(Unread::Longer)));
+    fn read_stops_at_size_limit() {
+        assert!(matches!(read_and_hash(io::repeat(0), 100_000), Err(ReadError::TooLong)));
+        assert_eq!(
+            read_and_hash(&b"abc"[..], 3).unwrap(),
+            (b"abc".to_vec(), OciDigest::from_bytes(b"abc"))
+        );
+        assert!(matches!(read_and_hash(&b"abc"[..], 2), Err(ReadError::TooLong)));
     }
 }

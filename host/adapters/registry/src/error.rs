@@ -1,20 +1,20 @@
-//! What went wrong, for people.
+//! The registry client's error type.
 use std::fmt;
 
-/// Why there is no component, without anything that is secret.
+/// A failure to fetch or push a component. Never contains a secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Error {
-    /// What happened, and where.
-    pub what: String,
+pub struct RegistryError {
+    /// The description and the location of the failure.
+    pub message: String,
     /// The entries of the list that `what` announces, if any.
     pub items: Vec<String>,
-    /// What to do about it; empty where nothing is known to help.
+    /// The fix; empty if none is known.
     pub hint: String,
 }
 
-impl Error {
+impl RegistryError {
     pub(crate) fn new(what: impl Into<String>) -> Self {
-        Self { what: what.into(), items: Vec::new(), hint: String::new() }
+        Self { message: what.into(), items: Vec::new(), hint: String::new() }
     }
 
     pub(crate) fn items(self, items: impl Iterator<Item = String>) -> Self {
@@ -26,21 +26,22 @@ impl Error {
     }
 }
 
-impl fmt::Display for Error {
+impl fmt::Display for RegistryError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.what)?;
+        f.write_str(&self.message)?;
         self.items.iter().try_for_each(|item| write!(f, "\n{item}"))?;
         if self.hint.is_empty() { Ok(()) } else { write!(f, "\n{}", self.hint) }
     }
 }
 
-impl std::error::Error for Error {}
+impl std::error::Error for RegistryError {}
 
-/// The beginning of a text that others wrote: it may be long, and may want to command a terminal.
-pub(crate) fn short(text: &str) -> String {
-    const MOST: usize = 100;
+/// Shortens untrusted text, and removes the control characters with which it could drive a
+/// terminal.
+pub(crate) fn sanitize(text: &str) -> String {
+    const MAX_CHARS: usize = 100;
     let mut chars = text.chars().filter(|c| !c.is_control());
-    let mut short: String = chars.by_ref().take(MOST).collect();
+    let mut short: String = chars.by_ref().take(MAX_CHARS).collect();
     if chars.next().is_some() {
         short.push('…');
     }
@@ -52,9 +53,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_others_wrote_commands_no_terminal() {
-        assert_eq!(short("a\x1b[2Jb\nc"), "a[2Jbc");
-        assert_eq!(short(&"ü".repeat(101)), "ü".repeat(100) + "…");
-        assert_eq!(short(&"ü".repeat(100)), "ü".repeat(100));
+    fn sanitize_removes_control_characters_and_shortens() {
+        assert_eq!(sanitize("a\x1b[2Jb\nc"), "a[2Jbc");
+        assert_eq!(sanitize(&"ü".repeat(101)), "ü".repeat(100) + "…");
+        assert_eq!(sanitize(&"ü".repeat(100)), "ü".repeat(100));
     }
 }

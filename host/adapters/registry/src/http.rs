@@ -1,8 +1,9 @@
-//! What is asked over http, and which addresses are.
+//! The HTTP client for registries: timeouts, TLS, and the rules for which addresses may be
+//! requested.
 use crate::{
-    Access, Digest, Error, Reference,
-    digest::{self, Unread},
-    reference::is_here,
+    OciDigest, OciReference, RegistryAccess, RegistryError,
+    digest::{self, ReadError},
+    reference::is_loopback,
 };
 use std::time::Duration;
 use ureq::{
@@ -10,115 +11,119 @@ use ureq::{
     http::{Response, Uri},
 };
 
-/// How long any answer may take as a whole: 64 MiB at 37 kB/s.
-const LONGEST_ANSWER: Duration = Duration::from_secs(30 * 60);
+/// The time limit of a whole response: 64 MiB at 37 kB/s.
+const MAX_RESPONSE_TIME: Duration = Duration::from_secs(30 * 60);
 
-/// Asks a registry, and whom it names.
-pub(crate) struct Http<'a> {
-    /// What it is all about.
-    pub(crate) reference: &'a Reference,
-    pub(crate) access: &'a Access,
+/// The HTTP client for one registry and the addresses that it names.
+pub(crate) struct HttpClient<'a> {
+    /// The reference that is fetched or pushed.
+    pub(crate) reference: &'a OciReference,
+    pub(crate) access: &'a RegistryAccess,
     pub(crate) agent: Agent,
     /// Whether the registry is reached by plain http.
-    is_plain: bool,
-    /// Why nothing can be asked over https.
-    untrusting: Option<String>,
+    is_plain_http: bool,
+    /// The reason why https is unavailable, if it is.
+    tls_error: Option<String>,
 }
 
-impl<'a> Http<'a> {
-    /// `patience` is for answers; who can't be reached is given up earlier.
+impl<'a> HttpClient<'a> {
+    /// Creates the client. `response_timeout` applies to responses; connecting uses the timeout of
+    /// `access`.
     pub(crate) fn new(
-        reference: &'a Reference,
-        access: &'a Access,
-        patience: Duration,
-    ) -> Result<Self, Error> {
-        let is_local = is_here(&reference.host);
-        let is_plain = is_local || access.plain_http;
+        reference: &'a OciReference,
+        access: &'a RegistryAccess,
+        response_timeout: Duration,
+    ) -> Result<Self, RegistryError> {
+        let is_local = is_loopback(&reference.host);
+        let is_plain_http = is_local || access.plain_http;
         let mut config = Agent::config_builder()
-            .timeout_resolve(Some(access.patience))
-            .timeout_connect(Some(access.patience))
-            .timeout_recv_response(Some(patience))
-            .timeout_per_read(Some(patience))
-            .timeout_per_write(Some(access.patience))
-            .timeout_global(Some(LONGEST_ANSWER))
+            .timeout_resolve(Some(access.timeout))
+            .timeout_connect(Some(access.timeout))
+            .timeout_recv_response(Some(response_timeout))
+            .timeout_per_read(Some(response_timeout))
+            .timeout_per_write(Some(access.timeout))
+            .timeout_global(Some(MAX_RESPONSE_TIME))
             .max_redirects(0)
             .http_status_as_error(false)
             .user_agent("quorate");
         if is_local {
-            // To a proxy, this machine would be another one.
+            // For a proxy, `localhost` would mean another machine.
             config = config.proxy(None);
         }
-        // Also for plain http, which may lead to an address that is secure.
-        let tls = quorate_tls::of_this_machine();
-        let untrusting = tls.as_ref().err().cloned();
+        // Needed for plain http too, which may redirect to https.
+        let tls = quorate_tls::system_tls_config();
+        let tls_error = tls.as_ref().err().cloned();
         if let Ok(tls) = tls {
             config = config.tls_config(tls);
         }
-        if let Some(why) = untrusting.as_ref().filter(|_| !is_plain) {
-            return Err(Error::new(why));
+        if let Some(why) = tls_error.as_ref().filter(|_| !is_plain_http) {
+            return Err(RegistryError::new(why));
         }
         let agent = config.build().into();
-        Ok(Self { reference, access, agent, is_plain, untrusting })
+        Ok(Self { reference, access, agent, is_plain_http, tls_error })
     }
 
-    /// An address within the repository, such as `manifests/1.0.0`.
-    pub(crate) fn url(&self, path: &str) -> Result<Uri, Error> {
-        let scheme = if self.is_plain { "http" } else { "https" };
+    /// Builds an address within the repository from a path such as `manifests/1.0.0`.
+    pub(crate) fn url(&self, path: &str) -> Result<Uri, RegistryError> {
+        let scheme = if self.is_plain_http { "http" } else { "https" };
         let (host, repository) = (self.reference.api_host(), &self.reference.repository);
         let url = format!("{scheme}://{host}/v2/{repository}/{path}");
-        url.parse().map_err(|error| Error::new(format!("{}: {error}", self.reference)))
+        url.parse().map_err(|error| RegistryError::new(format!("{}: {error}", self.reference)))
     }
 
-    /// An address that the registry named, if it may be asked. `how` says what the registry does
-    /// with it.
-    pub(crate) fn allowed(&self, url: &str, how: &str) -> Result<Uri, Error> {
+    /// Parses an address that the registry named, and refuses it if it is insecure. `verb` says in
+    /// errors what the registry does with it.
+    pub(crate) fn check_url(&self, url: &str, verb: &str) -> Result<Uri, RegistryError> {
         let url: Uri = url.parse().map_err(|_| {
-            self.error(&format!("the registry {how} an address that can't be read"))
+            self.error(&format!("the registry {verb} an address that can't be read"))
         })?;
         let host = url.host().unwrap_or_default();
         let is_secure = url.scheme_str() == Some("https");
-        let may_be_plain = self.is_plain
+        let may_be_plain = self.is_plain_http
             && url.scheme_str() == Some("http")
-            && (is_here(host) || self.access.plain_http);
-        // A name and a password in an address are never meant.
+            && (is_loopback(host) || self.access.plain_http);
+        // Credentials in an address are never legitimate.
         let is_clean = url.authority().is_some_and(|authority| !authority.as_str().contains('@'));
-        if let Some(why) = self.untrusting.as_ref().filter(|_| is_secure) {
+        if let Some(why) = self.tls_error.as_ref().filter(|_| is_secure) {
             return Err(self.error(why));
         }
         if is_clean && (is_secure || may_be_plain) {
             return Ok(url);
         }
         let scheme = url.scheme_str().unwrap_or_default();
-        Err(self.error(&format!("the registry {how} {scheme}://{host}, which isn't secure")))
+        Err(self.error(&format!("the registry {verb} {scheme}://{host}, which isn't secure")))
     }
 
-    /// All of an answer, and its digest.
-    pub(crate) fn body(
+    /// Reads a response's whole body, and returns it with its digest.
+    pub(crate) fn read_body(
         &self,
-        answer: Response<Body>,
-        most: u64,
-    ) -> Result<(Vec<u8>, Digest), Error> {
-        digest::read(answer.into_body().into_reader(), most).map_err(|unread| match unread {
-            Unread::Longer => {
-                self.error(&format!("more than {most} bytes came, which is too much"))
+        response: Response<Body>,
+        max_bytes: u64,
+    ) -> Result<(Vec<u8>, OciDigest), RegistryError> {
+        digest::read_and_hash(response.into_body().into_reader(), max_bytes).map_err(|unread| {
+            match unread {
+                ReadError::TooLong => {
+                    self.error(&format!("more than {max_bytes} bytes came, which is too much"))
+                }
+                ReadError::Io(error) => self.error(&format!(
+                    "it broke off in the middle: {}",
+                    self.describe_error(&ureq::Error::from(error))
+                )),
             }
-            Unread::Broken(error) => self.error(&format!(
-                "it broke off in the middle: {}",
-                self.in_words(&ureq::Error::from(error))
-            )),
         })
     }
 
-    /// An error about the reference.
-    pub(crate) fn error(&self, why: &str) -> Error {
-        Error::new(format!("{}: {why}", self.reference))
+    /// Builds an error about the reference.
+    pub(crate) fn error(&self, why: &str) -> RegistryError {
+        RegistryError::new(format!("{}: {why}", self.reference))
     }
 
-    /// Why a request failed. Some errors repeat the address, which may hold a signature.
-    pub(crate) fn in_words(&self, error: &ureq::Error) -> String {
+    /// Describes a failed request. Some of ureq's errors quote the address, which may hold a
+    /// signature.
+    pub(crate) fn describe_error(&self, error: &ureq::Error) -> String {
         match error {
             ureq::Error::Timeout(ureq::Timeout::Global) => {
-                format!("it took more than {} min", LONGEST_ANSWER.as_secs() / 60)
+                format!("it took more than {} min", MAX_RESPONSE_TIME.as_secs() / 60)
             }
             ureq::Error::Timeout(_) => "there was no answer in time".into(),
             ureq::Error::Io(error) => error.to_string(),

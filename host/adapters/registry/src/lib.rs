@@ -1,57 +1,59 @@
-//! Components from registries: by the protocol that they share with container images (OCI), or from
-//! a directory that such images are kept in.
+//! Fetches components from OCI registries and image layout directories, and pushes them to
+//! registries.
 //!
-//! What is fetched is what its digests say, whatever a server sends. Every function blocks.
+//! Everything fetched is verified against its digest, whatever a server sends. Every function
+//! blocks.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod blobs;
 mod challenge;
-mod component;
 mod credentials;
 mod digest;
 mod error;
 mod http;
+mod image_config;
 mod layout;
 mod location;
 mod manifest;
 mod pull;
 mod push;
 mod reference;
+mod repository;
 mod token;
-mod wire;
 
-pub use digest::Digest;
-pub use error::Error;
-pub use layout::Layout;
+pub use digest::OciDigest;
+pub use error::RegistryError;
+pub use layout::ImageLayout;
 pub use push::push;
-pub use reference::Reference;
+pub use reference::OciReference;
 
 use manifest::Descriptor;
 use std::{fmt, path::PathBuf, time::Duration};
 
-/// Where a component can be had.
+/// A registry or a layout directory, and the component in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Source {
+pub enum ComponentSource {
     /// `oci:HOST/NAME:TAG`, `oci:HOST/NAME@sha256:…`, or both.
-    Registry(Reference),
+    Registry(OciReference),
     /// `DIR`, `DIR:TAG` or `DIR@sha256:…`, where DIR is an image layout directory.
-    Layout(Layout),
+    Layout(ImageLayout),
 }
 
-impl Source {
-    /// What a person named. None where it is neither: a file, or another directory.
+impl ComponentSource {
+    /// Parses a source. Returns `None` for anything else, such as a file or another directory.
     ///
     /// # Errors
-    /// It begins with `oci:` and is no reference, or a layout directory and no digest.
-    pub fn named(text: &str) -> Result<Option<Self>, Error> {
+    /// The text starts with `oci:` and is no valid reference, or names a layout directory with an
+    /// invalid digest.
+    pub fn parse(text: &str) -> Result<Option<Self>, RegistryError> {
         if text.starts_with(reference::PREFIX) {
             return text.parse().map(|reference| Some(Self::Registry(reference)));
         }
-        Ok(Layout::named(text)?.map(Self::Layout))
+        Ok(ImageLayout::parse(text)?.map(Self::Layout))
     }
 
-    /// The same, and no other than what has this digest now.
-    pub fn pinned(&self, manifest: &Digest) -> Self {
+    /// Returns the same source, pinned to this digest.
+    pub fn pinned(&self, manifest: &OciDigest) -> Self {
         match self {
             Self::Registry(reference) => Self::Registry(reference.pinned(manifest)),
             Self::Layout(layout) => Self::Layout(layout.pinned(manifest)),
@@ -59,7 +61,7 @@ impl Source {
     }
 }
 
-impl fmt::Display for Source {
+impl fmt::Display for ComponentSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Registry(reference) => reference.fmt(f),
@@ -68,76 +70,85 @@ impl fmt::Display for Source {
     }
 }
 
-/// How registries are reached.
+/// The options for reaching registries.
 #[derive(Clone, Debug)]
-pub struct Access {
-    /// Plain http, also to registries on other machines. Those on this one always have it.
+pub struct RegistryAccess {
+    /// Use plain http for registries on other machines too. Those on this machine always use it.
     pub plain_http: bool,
     /// The directory of Docker's `config.json`, which holds logins.
-    pub docker: PathBuf,
-    /// How long nothing may come before it is given up.
-    pub patience: Duration,
+    pub docker_config_dir: PathBuf,
+    /// The maximum time without progress.
+    pub timeout: Duration,
 }
 
-impl Default for Access {
+impl Default for RegistryAccess {
     /// Over https, with the logins in `$DOCKER_CONFIG` or `~/.docker`.
     fn default() -> Self {
-        let docker = credentials::usual_directory();
-        Self { plain_http: false, docker, patience: Duration::from_secs(30) }
+        let docker_config_dir = credentials::default_directory();
+        Self { plain_http: false, docker_config_dir, timeout: Duration::from_secs(30) }
     }
 }
 
-/// What a source names at the moment.
+/// The digests and the size that a source currently resolves to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
-    /// The digest of the manifest, or of the index, that the source names. Another one than before
-    /// means that its tag was moved.
-    pub manifest: Digest,
+pub struct ResolvedComponent {
+    /// The digest of the manifest or index that the source names. A change means that its tag was
+    /// moved.
+    pub manifest: OciDigest,
     /// The digest of the component's bytes.
-    pub layer: Digest,
-    /// Their number.
+    pub layer: OciDigest,
+    /// The component's size in bytes.
     pub size: u64,
 }
 
-/// A component, and what it was.
+/// A fetched component and its digests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fetched {
-    /// The component, which nobody has looked into yet.
+pub struct PulledComponent {
+    /// The component, not yet inspected.
     pub bytes: Vec<u8>,
-    /// By which it can be fetched again.
-    pub found: Found,
+    /// The digests by which it can be fetched again.
+    pub resolved: ResolvedComponent,
 }
 
-/// Looks what a source names, without fetching the component.
+/// Resolves a source without fetching the component.
 ///
 /// # Errors
-/// It can't be reached, isn't there, or is no component.
-pub fn find(source: &Source, access: &Access) -> Result<Found, Error> {
-    found(source, access, |_, _| Ok(())).map(|(found, ())| found)
+/// The source is unreachable or missing, or is no component.
+pub fn resolve(
+    source: &ComponentSource,
+    access: &RegistryAccess,
+) -> Result<ResolvedComponent, RegistryError> {
+    resolved(source, access, |_, _| Ok(())).map(|(found, ())| found)
 }
 
-/// Fetches a component. A tag is asked for once, and everything else by its digest.
+/// Fetches a component. A tag is resolved once; everything else is requested by digest.
 ///
 /// # Errors
-/// As of [`find`]; or what came isn't what its manifest says.
-pub fn fetch(source: &Source, access: &Access) -> Result<Fetched, Error> {
+/// As [`resolve`], or the received bytes do not match the manifest.
+pub fn fetch(
+    source: &ComponentSource,
+    access: &RegistryAccess,
+) -> Result<PulledComponent, RegistryError> {
     let at = source.to_string();
-    found(source, access, |blobs, layer| blobs::layer(blobs, &at, layer))
-        .map(|(found, bytes)| Fetched { bytes, found })
+    resolved(source, access, |blobs, layer| blobs::read_layer(blobs, &at, layer))
+        .map(|(found, bytes)| PulledComponent { bytes, resolved: found })
 }
 
-/// Finds a component's layer, and does something with it.
-fn found<T>(
-    source: &Source,
-    access: &Access,
-    then: impl FnOnce(&mut dyn blobs::Blobs, &Descriptor) -> Result<T, Error>,
-) -> Result<(Found, T), Error> {
-    let mut place: Box<dyn blobs::Blobs + '_> = match source {
-        Source::Registry(reference) => Box::new(pull::Pull::new(reference, access)?),
-        Source::Layout(layout) => Box::new(layout::Opened::open(layout)?),
+/// Finds a component's layer, and calls `then` with it.
+fn resolved<T>(
+    source: &ComponentSource,
+    access: &RegistryAccess,
+    then: impl FnOnce(&mut dyn blobs::BlobSource, &Descriptor) -> Result<T, RegistryError>,
+) -> Result<(ResolvedComponent, T), RegistryError> {
+    let mut blob_source: Box<dyn blobs::BlobSource + '_> = match source {
+        ComponentSource::Registry(reference) => {
+            Box::new(pull::RegistryReader::new(reference, access)?)
+        }
+        ComponentSource::Layout(layout) => Box::new(layout::LayoutReader::open(layout)?),
     };
-    let again = |digest: &Digest| source.pinned(digest).to_string();
-    let (manifest, layer) = blobs::find(place.as_mut(), &source.to_string(), again)?;
-    let rest = then(place.as_mut(), &layer)?;
-    Ok((Found { manifest, layer: layer.digest, size: layer.size }, rest))
+    let pinned_reference = |digest: &OciDigest| source.pinned(digest).to_string();
+    let (manifest, layer) =
+        blobs::find_layer(blob_source.as_mut(), &source.to_string(), pinned_reference)?;
+    let rest = then(blob_source.as_mut(), &layer)?;
+    Ok((ResolvedComponent { manifest, layer: layer.digest, size: layer.size }, rest))
 }

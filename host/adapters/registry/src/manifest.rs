@@ -1,35 +1,35 @@
-//! What manifests say, and which of what they name is the component.
-use crate::{Digest, Error, error::short};
+//! Parses and renders OCI manifests and indexes, and selects the component among their entries.
+use crate::{OciDigest, RegistryError, error::sanitize};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-pub(crate) const IMAGE: &str = "application/vnd.oci.image.manifest.v1+json";
-pub(crate) const INDEX: &str = "application/vnd.oci.image.index.v1+json";
-pub(crate) const CONFIG: &str = "application/vnd.wasm.config.v0+json";
-pub(crate) const LAYER: &str = "application/wasm";
+pub(crate) const IMAGE_MEDIA_TYPE: &str = "application/vnd.oci.image.manifest.v1+json";
+pub(crate) const INDEX_MEDIA_TYPE: &str = "application/vnd.oci.image.index.v1+json";
+pub(crate) const CONFIG_MEDIA_TYPE: &str = "application/vnd.wasm.config.v0+json";
+pub(crate) const LAYER_MEDIA_TYPE: &str = "application/wasm";
 
-/// Most bytes of a manifest, or of an index of several.
-pub(crate) const LONGEST_MANIFEST: u64 = 1024 * 1024;
+/// The size limit of a manifest or an index.
+pub(crate) const MAX_MANIFEST_BYTES: u64 = 1024 * 1024;
 
-/// Most bytes of a component. Those of Python have 18 MB.
-pub(crate) const LONGEST_LAYER: u64 = 64 * 1024 * 1024;
+/// The size limit of a component. One written in Python has 18 MB.
+pub(crate) const MAX_LAYER_BYTES: u64 = 64 * 1024 * 1024;
 
-/// The annotation that says which tag an entry of a layout directory has.
-const TAG: &str = "org.opencontainers.image.ref.name";
+/// The annotation with the tag of an entry in a layout directory.
+const TAG_ANNOTATION: &str = "org.opencontainers.image.ref.name";
 
-/// What a manifest tells of some bytes.
+/// A manifest's reference to a blob: type, digest and size.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Descriptor {
     pub(crate) media_type: String,
-    pub(crate) digest: Digest,
+    pub(crate) digest: OciDigest,
     pub(crate) size: u64,
 }
 
 /// One of several manifests in an index.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Entry {
+pub(crate) struct IndexEntry {
     #[serde(flatten)]
     pub(crate) descriptor: Descriptor,
     platform: Option<Platform>,
@@ -44,157 +44,179 @@ struct Platform {
     os: String,
 }
 
-impl Entry {
+impl IndexEntry {
     pub(crate) fn tag(&self) -> Option<&str> {
-        self.annotations.get(TAG).map(String::as_str)
+        self.annotations.get(TAG_ANNOTATION).map(String::as_str)
     }
 
-    /// Whether it says of itself that it is a component.
+    /// Returns `true` if the entry declares itself a component.
     fn is_component(&self) -> bool {
         match &self.platform {
             // `wasip1` is that of core modules.
             Some(platform) => platform.architecture == "wasm" && platform.os != "wasip1",
-            None => {
-                self.artifact_type.as_deref().is_some_and(|kind| [CONFIG, LAYER].contains(&kind))
-            }
+            None => self
+                .artifact_type
+                .as_deref()
+                .is_some_and(|kind| [CONFIG_MEDIA_TYPE, LAYER_MEDIA_TYPE].contains(&kind)),
         }
     }
 
-    /// With what tells it from others, for people.
-    fn in_words(&self) -> String {
+    /// Describes the entry by its digest and its tag, platform or type.
+    fn describe(&self) -> String {
         let platform = self.platform.as_ref().map(|p| format!("{}/{}", p.os, p.architecture));
         let known = self.tag().map(str::to_owned).or(platform).or(self.artifact_type.clone());
-        let known = known.map(|known| format!(" ({})", short(&known))).unwrap_or_default();
+        let known = known.map(|known| format!(" ({})", sanitize(&known))).unwrap_or_default();
         format!("{}{known}", self.descriptor.digest)
     }
 }
 
-/// Either kind of manifest, as it arrives.
+/// A manifest or an index before validation.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Document {
+struct RawManifest {
     schema_version: Option<u32>,
     media_type: Option<String>,
     config: Option<Descriptor>,
     layers: Option<Vec<Descriptor>>,
-    manifests: Option<Vec<Entry>>,
+    manifests: Option<Vec<IndexEntry>>,
 }
 
-/// What a manifest is.
+/// A validated manifest.
 #[derive(Debug)]
-pub(crate) enum Manifest {
-    /// That of a component, and its only layer.
+pub(crate) enum OciManifest {
+    /// A component's manifest, reduced to its only layer.
     Component(Descriptor),
-    /// One that names others.
-    Index(Vec<Entry>),
+    /// An index of other manifests.
+    Index(Vec<IndexEntry>),
 }
 
-/// Reads a manifest. `at` says for people where it is.
-pub(crate) fn read(bytes: &[u8], at: &str) -> Result<Manifest, Error> {
-    let wrong = |why: String| Error::new(format!("{at}: {why}"));
-    let document: Document = serde_json::from_slice(bytes)
+/// Parses a manifest. `at` is its location, for errors.
+pub(crate) fn parse(bytes: &[u8], at: &str) -> Result<OciManifest, RegistryError> {
+    let wrong = |why: String| RegistryError::new(format!("{at}: {why}"));
+    let document: RawManifest = serde_json::from_slice(bytes)
         .map_err(|error| wrong(format!("its manifest can't be read: {error}")))?;
-    if let Some(other) =
-        document.media_type.as_deref().filter(|kind| ![IMAGE, INDEX].contains(kind))
+    if let Some(other) = document
+        .media_type
+        .as_deref()
+        .filter(|kind| ![IMAGE_MEDIA_TYPE, INDEX_MEDIA_TYPE].contains(kind))
     {
         return Err(not_a_component(at, "manifest", other));
     }
     if document.schema_version != Some(2) {
         return Err(wrong("its manifest isn't of schemaVersion 2".into()));
     }
-    let is_index = document.media_type.as_deref() == Some(INDEX);
+    let is_index = document.media_type.as_deref() == Some(INDEX_MEDIA_TYPE);
     match (document.manifests, document.config, document.layers) {
         (Some(entries), None, None) if is_index || document.media_type.is_none() => {
-            Ok(Manifest::Index(entries))
+            Ok(OciManifest::Index(entries))
         }
         (None, Some(config), Some(layers)) if !is_index => {
-            component(&config, layers, at).map(Manifest::Component)
+            component_layer(&config, layers, at).map(OciManifest::Component)
         }
-        // What is an index to one reader and a component to another is a trick.
+        // A document that is an index to one reader and a component to another is an attack.
         _ => Err(wrong("its manifest is neither that of one thing nor an index of several".into())),
     }
 }
 
-fn component(config: &Descriptor, layers: Vec<Descriptor>, at: &str) -> Result<Descriptor, Error> {
-    if config.media_type != CONFIG {
+fn component_layer(
+    config: &Descriptor,
+    layers: Vec<Descriptor>,
+    at: &str,
+) -> Result<Descriptor, RegistryError> {
+    if config.media_type != CONFIG_MEDIA_TYPE {
         return Err(not_a_component(at, "configuration", &config.media_type));
     }
-    if let Some(other) = layers.iter().find(|layer| layer.media_type != LAYER) {
+    if let Some(other) = layers.iter().find(|layer| layer.media_type != LAYER_MEDIA_TYPE) {
         return Err(not_a_component(at, "layer", &other.media_type));
     }
     let count = layers.len();
-    let [layer] = <[Descriptor; 1]>::try_from(layers)
-        .map_err(|_| Error::new(format!("{at}: it has {count} layers, and a component is one")))?;
-    if layer.size > LONGEST_LAYER {
-        let (size, most) = (layer.size, LONGEST_LAYER >> 20);
-        return Err(Error::new(format!(
-            "{at}: its component has {size} bytes, and the most is {most} MiB"
+    let [layer] = <[Descriptor; 1]>::try_from(layers).map_err(|_| {
+        RegistryError::new(format!("{at}: it has {count} layers, and a component is one"))
+    })?;
+    if layer.size > MAX_LAYER_BYTES {
+        let (size, max_mib) = (layer.size, MAX_LAYER_BYTES >> 20);
+        return Err(RegistryError::new(format!(
+            "{at}: its component has {size} bytes, and the most is {max_mib} MiB"
         )));
     }
     Ok(layer)
 }
 
-fn not_a_component(at: &str, part: &str, kind: &str) -> Error {
-    Error::new(format!("{at} is no WebAssembly component: its {part} is of type {:?}", short(kind)))
+fn not_a_component(at: &str, part: &str, kind: &str) -> RegistryError {
+    RegistryError::new(format!("{at} is no WebAssembly component: its {part} is of type {:?}", sanitize(kind)))
         .hint(format!(
-            "a component has a configuration of type {CONFIG} and a layer of type {LAYER}: \
+            "a component has a configuration of type {CONFIG_MEDIA_TYPE} and a layer of type {LAYER_MEDIA_TYPE}: \
              `wkg oci push` makes them"
         ))
 }
 
-/// The one component of an index. `again` makes of a digest what a person would type.
-pub(crate) fn choose(
-    entries: Vec<Entry>,
+/// Selects the only component of an index. `pinned_reference` formats a digest as the operator
+/// would type it.
+pub(crate) fn choose_component(
+    entries: Vec<IndexEntry>,
     at: &str,
-    again: impl Fn(&Digest) -> String,
-) -> Result<Entry, Error> {
-    let listing = |what: String, entries: &[Entry]| {
-        Error::new(what).items(entries.iter().take(20).map(Entry::in_words))
+    pinned_reference: impl Fn(&OciDigest) -> String,
+) -> Result<IndexEntry, RegistryError> {
+    let listing = |what: String, entries: &[IndexEntry]| {
+        RegistryError::new(what).items(entries.iter().take(20).map(IndexEntry::describe))
     };
-    let said: Vec<Entry> = entries.iter().filter(|entry| entry.is_component()).cloned().collect();
-    let is_silent = |entry: &Entry| entry.platform.is_none() && entry.artifact_type.is_none();
-    // One that doesn't say what it is may be a component: its own manifest tells.
-    let fitting = match said.len() {
-        0 => entries.iter().filter(|entry| is_silent(entry)).cloned().collect(),
-        _ => said,
+    let declared: Vec<IndexEntry> =
+        entries.iter().filter(|entry| entry.is_component()).cloned().collect();
+    let is_undeclared =
+        |entry: &IndexEntry| entry.platform.is_none() && entry.artifact_type.is_none();
+    // An entry that declares no type may be a component; its own manifest decides.
+    let candidates = match declared.len() {
+        0 => entries.iter().filter(|entry| is_undeclared(entry)).cloned().collect(),
+        _ => declared,
     };
-    match <[Entry; 1]>::try_from(fitting) {
+    match <[IndexEntry; 1]>::try_from(candidates) {
         Ok([one]) => Ok(one),
         Err(none) if none.is_empty() => Err(listing(
             format!("{at} names {} manifests, and none of a WebAssembly component:", entries.len()),
             &entries,
         )),
         Err(several) => Err(listing(format!("{at} names {} components:", several.len()), &several)
-            .hint(format!("name one of them, such as {}", again(&several[0].descriptor.digest)))),
+            .hint(format!(
+                "name one of them, such as {}",
+                pinned_reference(&several[0].descriptor.digest)
+            ))),
     }
 }
 
-/// What is written of some bytes.
+/// A descriptor, for serialization.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Written<'a> {
+struct DescriptorJson<'a> {
     media_type: &'a str,
     digest: &'a str,
     size: usize,
 }
 
-/// The manifest of a component with this configuration.
-pub(crate) fn write(config: &[u8], component: &[u8]) -> Vec<u8> {
+/// Renders the manifest of a component with this configuration.
+pub(crate) fn render(config: &[u8], component: &[u8]) -> Vec<u8> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Image<'a> {
         schema_version: u32,
         media_type: &'a str,
-        config: Written<'a>,
-        layers: [Written<'a>; 1],
+        config: DescriptorJson<'a>,
+        layers: [DescriptorJson<'a>; 1],
     }
 
-    let digests = (Digest::of(config), Digest::of(component));
+    let digests = (OciDigest::from_bytes(config), OciDigest::from_bytes(component));
     let image = Image {
         schema_version: 2,
-        media_type: IMAGE,
-        config: Written { media_type: CONFIG, digest: digests.0.as_str(), size: config.len() },
-        layers: [Written { media_type: LAYER, digest: digests.1.as_str(), size: component.len() }],
+        media_type: IMAGE_MEDIA_TYPE,
+        config: DescriptorJson {
+            media_type: CONFIG_MEDIA_TYPE,
+            digest: digests.0.as_str(),
+            size: config.len(),
+        },
+        layers: [DescriptorJson {
+            media_type: LAYER_MEDIA_TYPE,
+            digest: digests.1.as_str(),
+            size: component.len(),
+        }],
     };
     serde_json::to_vec(&image).expect("texts and numbers have a form in JSON")
 }
@@ -206,7 +228,7 @@ mod tests {
     use std::slice::from_ref;
 
     fn descriptor(kind: &str, size: u64) -> Value {
-        json!({"mediaType": kind, "digest": Digest::of(kind.as_bytes()).as_str(), "size": size})
+        json!({"mediaType": kind, "digest": OciDigest::from_bytes(kind.as_bytes()).as_str(), "size": size})
     }
 
     fn image(config: &str, layers: &[Value]) -> Value {
@@ -214,42 +236,47 @@ mod tests {
     }
 
     fn entry(name: &str, more: Value) -> Value {
-        let mut entry = descriptor(IMAGE, 2);
-        entry["digest"] = Digest::of(name.as_bytes()).as_str().into();
+        let mut entry = descriptor(IMAGE_MEDIA_TYPE, 2);
+        entry["digest"] = OciDigest::from_bytes(name.as_bytes()).as_str().into();
         entry.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         entry
     }
 
     fn error(manifest: &Value) -> String {
-        read(manifest.to_string().as_bytes(), "x").unwrap_err().to_string()
+        parse(manifest.to_string().as_bytes(), "x").unwrap_err().to_string()
     }
 
     #[test]
-    fn a_manifest_that_was_written_is_read() {
-        let written = write(b"{}", b"component");
-        let Manifest::Component(layer) = read(&written, "x").unwrap() else { panic!("an index") };
-        assert_eq!((layer.size, layer.digest), (9, Digest::of(b"component")));
+    fn manifest_survives_round_trip() {
+        let written = render(b"{}", b"component");
+        let OciManifest::Component(layer) = parse(&written, "x").unwrap() else {
+            panic!("an index")
+        };
+        assert_eq!((layer.size, layer.digest), (9, OciDigest::from_bytes(b"component")));
     }
 
     #[test]
-    fn everything_but_one_component_is_refused_by_name() {
-        let wasm = descriptor(LAYER, 9);
+    fn rejects_anything_but_one_component() {
+        let wasm = descriptor(LAYER_MEDIA_TYPE, 9);
         let image_config = "application/vnd.oci.image.config.v1+json";
         let tar = "application/vnd.oci.image.layer.v1.tar+gzip";
-        let mut docker = image(CONFIG, from_ref(&wasm));
+        let mut docker = image(CONFIG_MEDIA_TYPE, from_ref(&wasm));
         docker["mediaType"] = "application/vnd.docker.distribution.manifest.v2+json".into();
-        let mut both = image(CONFIG, from_ref(&wasm));
+        let mut both = image(CONFIG_MEDIA_TYPE, from_ref(&wasm));
         both["manifests"] = json!([]);
-        let mut old = image(CONFIG, from_ref(&wasm));
+        let mut old = image(CONFIG_MEDIA_TYPE, from_ref(&wasm));
         old["schemaVersion"] = 1.into();
-        let mut sha512 = image(CONFIG, from_ref(&wasm));
+        let mut sha512 = image(CONFIG_MEDIA_TYPE, from_ref(&wasm));
         sha512["layers"][0]["digest"] = "sha512:00".into();
         for (manifest, why) in [
             (image(image_config, from_ref(&wasm)), image_config),
-            (image(CONFIG, &[descriptor(tar, 9)]), tar),
-            (image(CONFIG, &[]), "0 layers"),
-            (image(CONFIG, &[wasm.clone(), wasm.clone()]), "2 layers"),
-            (image(CONFIG, &[descriptor(LAYER, LONGEST_LAYER + 1)]), "the most is 64 MiB"),
+            (image(CONFIG_MEDIA_TYPE, &[descriptor(tar, 9)]), tar),
+            (image(CONFIG_MEDIA_TYPE, &[]), "0 layers"),
+            (image(CONFIG_MEDIA_TYPE, &[wasm.clone(), wasm.clone()]), "2 layers"),
+            (
+                image(CONFIG_MEDIA_TYPE, &[descriptor(LAYER_MEDIA_TYPE, MAX_LAYER_BYTES + 1)]),
+                "the most is 64 MiB",
+            ),
             (docker, "docker.distribution.manifest"),
             (both, "neither"),
             (old, "schemaVersion"),
@@ -260,29 +287,32 @@ mod tests {
         }
     }
 
-    fn chosen(entries: &[Value]) -> Result<Digest, Error> {
-        let index = json!({"schemaVersion": 2, "mediaType": INDEX, "manifests": entries});
-        let Manifest::Index(entries) = read(index.to_string().as_bytes(), "x")? else {
+    fn chosen(entries: &[Value]) -> Result<OciDigest, RegistryError> {
+        let index =
+            json!({"schemaVersion": 2, "mediaType": INDEX_MEDIA_TYPE, "manifests": entries});
+        let OciManifest::Index(entries) = parse(index.to_string().as_bytes(), "x")? else {
             panic!("a component")
         };
-        choose(entries, "x", |digest| format!("x@{digest}")).map(|entry| entry.descriptor.digest)
+        choose_component(entries, "x", |digest| format!("x@{digest}"))
+            .map(|entry| entry.descriptor.digest)
     }
 
     #[test]
-    fn of_an_index_the_component_is_taken_where_there_is_one() {
+    fn chooses_only_component_of_index() {
         let platform = |os: &str, kind: &str| json!({"platform": {"os": os, "architecture": kind}});
         let linux = entry("linux", platform("linux", "amd64"));
         let module = entry("module", platform("wasip1", "wasm"));
         let component = entry("component", platform("wasip2", "wasm"));
         let silent = entry("silent", json!({}));
-        let (of_component, of_silent) = (Digest::of(b"component"), Digest::of(b"silent"));
+        let (of_component, of_silent) =
+            (OciDigest::from_bytes(b"component"), OciDigest::from_bytes(b"silent"));
         let some = [linux.clone(), module.clone(), component.clone(), silent.clone()];
         assert_eq!(chosen(&some), Ok(of_component.clone()));
         assert_eq!(chosen(&[linux.clone(), silent]), Ok(of_silent));
         let none = chosen(&[linux, module]).unwrap_err().to_string();
         assert!(none.contains("none of a WebAssembly") && none.contains("(linux/amd64)"), "{none}");
         let several = chosen(&[component.clone(), component]).unwrap_err();
-        assert!(several.what.contains("2 components"), "{several}");
+        assert!(several.message.contains("2 components"), "{several}");
         assert!(several.hint.ends_with(&format!("x@{of_component}")), "{several}");
     }
 }

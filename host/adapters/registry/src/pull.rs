@@ -1,55 +1,69 @@
-//! Reading from a registry.
+//! Reads manifests and blobs from a registry.
 use crate::{
-    Access, Digest, Error, Reference,
-    blobs::Blobs,
-    manifest::{IMAGE, INDEX, LONGEST_MANIFEST},
-    wire::{Right, Wire},
+    OciDigest, OciReference, RegistryAccess, RegistryError,
+    blobs::BlobSource,
+    manifest::{IMAGE_MEDIA_TYPE, INDEX_MEDIA_TYPE, MAX_MANIFEST_BYTES},
+    repository::{RepositoryClient, RepositoryScope},
 };
 
-/// The header in which a registry says a manifest's digest.
-const SAID: &str = "docker-content-digest";
+/// The header in which a registry states a manifest's digest.
+const DIGEST_HEADER: &str = "docker-content-digest";
 
-/// A repository that is read from.
-pub(crate) struct Pull<'a>(Wire<'a>);
+/// The reader of one repository.
+pub(crate) struct RegistryReader<'a>(RepositoryClient<'a>);
 
-impl<'a> Pull<'a> {
-    pub(crate) fn new(reference: &'a Reference, access: &'a Access) -> Result<Self, Error> {
-        Wire::new(reference, access, Right::Pull).map(Self)
+impl<'a> RegistryReader<'a> {
+    pub(crate) fn new(
+        reference: &'a OciReference,
+        access: &'a RegistryAccess,
+    ) -> Result<Self, RegistryError> {
+        RepositoryClient::new(reference, access, RepositoryScope::Pull).map(Self)
     }
 
-    /// Has bytes be what they were asked for as.
-    fn verified(&self, bytes: Vec<u8>, found: &Digest, wanted: &Digest) -> Result<Vec<u8>, Error> {
-        if found == wanted {
+    /// Returns `bytes` if their digest is the expected one.
+    fn check_digest(
+        &self,
+        bytes: Vec<u8>,
+        actual: &OciDigest,
+        expected: &OciDigest,
+    ) -> Result<Vec<u8>, RegistryError> {
+        if actual == expected {
             return Ok(bytes);
         }
         Err(self.0.http.error(&format!(
-            "what came isn't what was asked for: its digest is {found} instead of {wanted}"
+            "what came isn't what was asked for: its digest is {actual} instead of {expected}"
         )))
     }
 }
 
-impl Blobs for Pull<'_> {
-    fn first(&mut self) -> Result<(Vec<u8>, Digest), Error> {
+impl BlobSource for RegistryReader<'_> {
+    fn root_manifest(&mut self) -> Result<(Vec<u8>, OciDigest), RegistryError> {
         if let Some(digest) = &self.0.http.reference.digest {
             return Ok((self.manifest(digest)?, digest.clone()));
         }
-        let path = format!("manifests/{}", self.0.http.reference.wanted());
-        let answer = self.0.get(&path, &format!("{IMAGE}, {INDEX}"))?;
-        let said = answer.headers().get(SAID).and_then(|value| value.to_str().ok()?.parse().ok());
-        let (bytes, found) = self.0.http.body(answer, LONGEST_MANIFEST)?;
-        let bytes = self.verified(bytes, &found, said.as_ref().unwrap_or(&found))?;
-        Ok((bytes, found))
+        let path = format!("manifests/{}", self.0.http.reference.tag_or_digest());
+        let response = self.0.get(&path, &format!("{IMAGE_MEDIA_TYPE}, {INDEX_MEDIA_TYPE}"))?;
+        let declared = response
+            .headers()
+            .get(DIGEST_HEADER)
+            .and_then(|value| value.to_str().ok()?.parse().ok());
+        let (bytes, actual) = self.0.http.read_body(response, MAX_MANIFEST_BYTES)?;
+        let bytes = self.check_digest(bytes, &actual, declared.as_ref().unwrap_or(&actual))?;
+        Ok((bytes, actual))
     }
 
-    fn manifest(&mut self, digest: &Digest) -> Result<Vec<u8>, Error> {
-        let answer = self.0.get(&format!("manifests/{digest}"), &format!("{IMAGE}, {INDEX}"))?;
-        let (bytes, found) = self.0.http.body(answer, LONGEST_MANIFEST)?;
-        self.verified(bytes, &found, digest)
+    fn manifest(&mut self, digest: &OciDigest) -> Result<Vec<u8>, RegistryError> {
+        let response = self.0.get(
+            &format!("manifests/{digest}"),
+            &format!("{IMAGE_MEDIA_TYPE}, {INDEX_MEDIA_TYPE}"),
+        )?;
+        let (bytes, actual) = self.0.http.read_body(response, MAX_MANIFEST_BYTES)?;
+        self.check_digest(bytes, &actual, digest)
     }
 
-    fn blob(&mut self, digest: &Digest, most: u64) -> Result<Vec<u8>, Error> {
-        let answer = self.0.get(&format!("blobs/{digest}"), "")?;
-        let (bytes, found) = self.0.http.body(answer, most)?;
-        self.verified(bytes, &found, digest)
+    fn blob(&mut self, digest: &OciDigest, max_bytes: u64) -> Result<Vec<u8>, RegistryError> {
+        let response = self.0.get(&format!("blobs/{digest}"), "")?;
+        let (bytes, actual) = self.0.http.read_body(response, max_bytes)?;
+        self.check_digest(bytes, &actual, digest)
     }
 }

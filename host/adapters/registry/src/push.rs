@@ -1,65 +1,87 @@
-//! Writing to a registry.
+//! Pushes a component to a registry.
 use crate::{
-    Access, Digest, Error, Reference, component,
-    manifest::{self, IMAGE, LONGEST_LAYER},
-    wire::{Asked, Right, Wire},
+    OciDigest, OciReference, RegistryAccess, RegistryError, image_config,
+    manifest::{self, IMAGE_MEDIA_TYPE, MAX_LAYER_BYTES},
+    repository::{RegistryRequest, RepositoryClient, RepositoryScope},
 };
 use ureq::http::{Method, Uri};
 
-/// Puts a component into a registry, under the tag that `to` names; a tag that is there already
-/// then stands for this component. `created` is a time as RFC 3339 has it, and part of what gets a
-/// digest. Blocks. Gives the manifest's digest.
+/// Pushes a component under the tag of `to`, and returns the manifest's digest. An existing tag is
+/// moved. `created` is an RFC 3339 time, and affects the digest. Blocks.
 ///
 /// # Errors
-/// These bytes are no component, `to` names a digest, or the registry can't be reached or refuses
-/// them.
+/// The bytes are no component, `to` names a digest, or the registry is unreachable or refuses them.
 pub fn push(
     component: &[u8],
-    to: &Reference,
+    to: &OciReference,
     created: &str,
-    access: &Access,
-) -> Result<Digest, Error> {
+    access: &RegistryAccess,
+) -> Result<OciDigest, RegistryError> {
     let (Some(tag), None) = (&to.tag, &to.digest) else {
-        return Err(Error::new(format!("{to}: what is new has no digest before it is there"))
-            .hint(format!("name a tag, such as oci:{}/{}:1.0.0", to.host, to.repository)));
+        return Err(RegistryError::new(format!(
+            "{to}: what is new has no digest before it is there"
+        ))
+        .hint(format!("name a tag, such as oci:{}/{}:1.0.0", to.host, to.repository)));
     };
-    if component.len() as u64 > LONGEST_LAYER {
-        let most = LONGEST_LAYER >> 20;
-        return Err(Error::new(format!("the component is too large: the most is {most} MiB")));
+    if component.len() as u64 > MAX_LAYER_BYTES {
+        let max_mib = MAX_LAYER_BYTES >> 20;
+        return Err(RegistryError::new(format!(
+            "the component is too large: the most is {max_mib} MiB"
+        )));
     }
-    let config = component::configuration(component, created)?;
-    let mut wire = Wire::new(to, access, Right::Push)?;
+    let config = image_config::build_config(component, created)?;
+    let mut client = RepositoryClient::new(to, access, RepositoryScope::Push)?;
     for bytes in [component, &config] {
-        upload(&mut wire, bytes)?;
+        upload(&mut client, bytes)?;
     }
-    let image = manifest::write(&config, component);
-    let url = wire.http.url(&format!("manifests/{tag}"))?;
+    let image = manifest::render(&config, component);
+    let url = client.http.url(&format!("manifests/{tag}"))?;
     let body = Some(image.as_slice());
-    let answer = wire.send(&Asked { method: Method::PUT, url, kinds: IMAGE, body })?;
-    if answer.status() != 201 { Err(wire.refused(answer)) } else { Ok(Digest::of(&image)) }
+    let response = client.send(&RegistryRequest {
+        method: Method::PUT,
+        url,
+        media_types: IMAGE_MEDIA_TYPE,
+        body,
+    })?;
+    if response.status() != 201 {
+        Err(client.status_error(response))
+    } else {
+        Ok(OciDigest::from_bytes(&image))
+    }
 }
 
-/// Sends some bytes, unless the registry has them.
-fn upload(wire: &mut Wire, bytes: &[u8]) -> Result<(), Error> {
-    let digest = Digest::of(bytes);
-    let url = wire.http.url(&format!("blobs/{digest}"))?;
-    let known = wire.send(&Asked { method: Method::HEAD, url, kinds: "", body: None })?;
-    // It may lead to where they are.
+/// Uploads a blob, unless the registry has it.
+fn upload(client: &mut RepositoryClient, bytes: &[u8]) -> Result<(), RegistryError> {
+    let digest = OciDigest::from_bytes(bytes);
+    let url = client.http.url(&format!("blobs/{digest}"))?;
+    let known =
+        client.send(&RegistryRequest { method: Method::HEAD, url, media_types: "", body: None })?;
+    // A redirect points to the existing blob.
     if known.status().is_success() || known.status().is_redirection() {
         return Ok(());
     }
-    let url = wire.http.url("blobs/uploads/")?;
-    let begun = Asked { method: Method::POST, url: url.clone(), kinds: "", body: Some(&[]) };
-    let answer = wire.send(&begun)?;
-    if answer.status() != 202 {
-        return Err(wire.refused(answer));
+    let url = client.http.url("blobs/uploads/")?;
+    let start_upload = RegistryRequest {
+        method: Method::POST,
+        url: url.clone(),
+        media_types: "",
+        body: Some(&[]),
+    };
+    let response = client.send(&start_upload)?;
+    if response.status() != 202 {
+        return Err(client.status_error(response));
     }
-    let place = wire.led(&url, &answer)?;
-    let joint = if place.query().is_some() { '&' } else { '?' };
-    let url: Uri = format!("{place}{joint}digest={digest}")
+    let upload_url = client.redirect_target(&url, &response)?;
+    let separator = if upload_url.query().is_some() { '&' } else { '?' };
+    let url: Uri = format!("{upload_url}{separator}digest={digest}")
         .parse()
-        .map_err(|_| wire.http.error("the registry names no place for an upload"))?;
-    let kinds = "application/octet-stream";
-    let answer = wire.send(&Asked { method: Method::PUT, url, kinds, body: Some(bytes) })?;
-    if answer.status() != 201 { Err(wire.refused(answer)) } else { Ok(()) }
+        .map_err(|_| client.http.error("the registry names no place for an upload"))?;
+    let media_types = "application/octet-stream";
+    let response = client.send(&RegistryRequest {
+        method: Method::PUT,
+        url,
+        media_types,
+        body: Some(bytes),
+    })?;
+    if response.status() != 201 { Err(client.status_error(response)) } else { Ok(()) }
 }

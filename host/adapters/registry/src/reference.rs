@@ -1,40 +1,40 @@
-//! The name of something in a registry: `oci:ghcr.io/org/name:1.0.0`.
-use crate::{Digest, Error, error::short};
+//! Parses references to components in registries: `oci:ghcr.io/org/name:1.0.0`.
+use crate::{OciDigest, RegistryError, error::sanitize};
 use std::{fmt, net::IpAddr, str::FromStr};
 
-/// What stands before such names.
+/// The prefix of a reference.
 pub(crate) const PREFIX: &str = "oci:";
 
-/// Where a component is in a registry.
+/// The location of a component in a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reference {
-    /// With its port, where one is named.
+pub struct OciReference {
+    /// The registry's host, with its port if one is named.
     pub(crate) host: String,
     /// The repository in the registry, such as `org/name`.
     pub(crate) repository: String,
     pub(crate) tag: Option<String>,
-    /// Where it is there, the tag decides nothing.
-    pub(crate) digest: Option<Digest>,
+    /// If set, the tag is ignored.
+    pub(crate) digest: Option<OciDigest>,
 }
 
-impl Reference {
-    /// The same, and no other than the one with this digest, whatever becomes of its tag.
-    pub fn pinned(&self, manifest: &Digest) -> Self {
+impl OciReference {
+    /// Returns the same reference, pinned to this digest, whatever happens to its tag.
+    pub fn pinned(&self, manifest: &OciDigest) -> Self {
         Self { digest: Some(manifest.clone()), ..self.clone() }
     }
 
-    /// What is asked for within the repository.
-    pub(crate) fn wanted(&self) -> &str {
-        self.digest.as_ref().map(Digest::as_str).or(self.tag.as_deref()).unwrap_or_default()
+    /// Returns the digest if there is one, and otherwise the tag.
+    pub(crate) fn tag_or_digest(&self) -> &str {
+        self.digest.as_ref().map(OciDigest::as_str).or(self.tag.as_deref()).unwrap_or_default()
     }
 
-    /// Where the registry answers. That of Docker is the only one with another name.
+    /// Returns the host of the registry's API. Only Docker Hub's differs from its name.
     pub(crate) fn api_host(&self) -> &str {
         if self.host == "docker.io" { "registry-1.docker.io" } else { &self.host }
     }
 }
 
-impl fmt::Display for Reference {
+impl fmt::Display for OciReference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{PREFIX}{}/{}", self.host, self.repository)?;
         if let Some(tag) = &self.tag {
@@ -44,12 +44,12 @@ impl fmt::Display for Reference {
     }
 }
 
-impl FromStr for Reference {
-    type Err = Error;
+impl FromStr for OciReference {
+    type Err = RegistryError;
 
-    fn from_str(text: &str) -> Result<Self, Error> {
+    fn from_str(text: &str) -> Result<Self, RegistryError> {
         let wrong = |why: &str| {
-            Error::new(format!("{:?}: {why}", short(text)))
+            RegistryError::new(format!("{:?}: {why}", sanitize(text)))
                 .hint("one is written oci:HOST/NAME:TAG, such as oci:ghcr.io/org/name:1.0.0")
         };
         let rest = text.strip_prefix(PREFIX).ok_or_else(|| wrong("it doesn't begin with oci:"))?;
@@ -83,8 +83,8 @@ impl FromStr for Reference {
     }
 }
 
-/// A host that can't be mistaken for the first part of a name: it has a dot or a port, or is
-/// `localhost`.
+/// Returns `true` for a host that cannot be mistaken for the first part of a repository: it has a
+/// dot or a port, or is `localhost`.
 fn is_host(text: &str) -> bool {
     let (name, port) = split_port(text);
     let is_name = match name.strip_prefix('[') {
@@ -102,7 +102,7 @@ fn is_host(text: &str) -> bool {
     is_name && is_port && (port.is_some() || name.contains(['.', '[']) || name == "localhost")
 }
 
-/// Host and port of `HOST:PORT`, `HOST` or `[ADDRESS]:PORT`.
+/// Splits `HOST:PORT`, `HOST` or `[ADDRESS]:PORT`.
 fn split_port(text: &str) -> (&str, Option<&str>) {
     match text.rsplit_once(':') {
         Some((name, port)) if !port.contains(']') => (name, Some(port)),
@@ -110,14 +110,15 @@ fn split_port(text: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// Whether this host, with or without a port, is this machine.
-pub(crate) fn is_here(host: &str) -> bool {
+/// Returns `true` if `host`, with or without a port, is this machine.
+pub(crate) fn is_loopback(host: &str) -> bool {
     let name = split_port(host).0;
     let address = name.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
     name.eq_ignore_ascii_case("localhost") || address.is_ok_and(|address| address.is_loopback())
 }
 
-/// As the specification of distribution has it; such a name can't leave its place in an address.
+/// Validates a repository name by the OCI distribution specification. A valid name cannot escape
+/// its part of a URL.
 fn is_repository(text: &str) -> bool {
     let is_part = |part: &str| {
         let is_edge = |byte: Option<&u8>| byte.is_some_and(|b| b.is_ascii_alphanumeric());
@@ -130,7 +131,7 @@ fn is_repository(text: &str) -> bool {
     text.len() <= 255 && text.split('/').all(is_part)
 }
 
-/// As the specification of distribution has it.
+/// Validates a tag by the OCI distribution specification.
 pub(crate) fn is_tag(text: &str) -> bool {
     let is_word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
     text.len() <= 128
@@ -143,8 +144,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn references_are_read_and_written_alike() {
-        let digest = Digest::of(b"");
+    fn reference_survives_round_trip() {
+        let digest = OciDigest::from_bytes(b"");
         for text in [
             "oci:ghcr.io/org/name:1.0.0",
             "oci:localhost/name:latest",
@@ -153,16 +154,16 @@ mod tests {
             &format!("oci:host:5000/name@{digest}"),
             &format!("oci:ghcr.io/org/name:1.0.0@{digest}"),
         ] {
-            let read: Reference = text.parse().unwrap_or_else(|error| panic!("{error}"));
+            let read: OciReference = text.parse().unwrap_or_else(|error| panic!("{error}"));
             assert_eq!(read.to_string(), text);
         }
-        let read: Reference = "oci:GHCR.io/org/name:V1".parse().unwrap();
+        let read: OciReference = "oci:GHCR.io/org/name:V1".parse().unwrap();
         assert_eq!(read.pinned(&digest).to_string(), format!("oci:ghcr.io/org/name:V1@{digest}"));
-        assert_eq!(read.pinned(&digest).wanted(), digest.as_str());
+        assert_eq!(read.pinned(&digest).tag_or_digest(), digest.as_str());
     }
 
     #[test]
-    fn what_is_no_reference_says_what_is_wrong_with_it() {
+    fn invalid_reference_names_its_problem() {
         for (text, why) in [
             ("ghcr.io/org/name:1", "doesn't begin with oci:"),
             ("oci://ghcr.io/org/name:1", "no slashes"),
@@ -181,18 +182,18 @@ mod tests {
             ("oci:ghcr.io/org/name:", "its tag is none"),
             ("oci:ghcr.io/org/name@sha256:12", "no digest"),
         ] {
-            let error = text.parse::<Reference>().unwrap_err();
-            assert!(error.what.contains(why), "{text}: {error}");
+            let error = text.parse::<OciReference>().unwrap_err();
+            assert!(error.message.contains(why), "{text}: {error}");
         }
     }
 
     #[test]
-    fn this_machine_is_known_by_its_loopback_names() {
-        for here in ["localhost", "localhost:5000", "127.0.0.1:1", "127.9.9.9", "[::1]:5000"] {
-            assert!(is_here(here), "{here}");
+    fn recognizes_loopback_hosts() {
+        for local in ["localhost", "localhost:5000", "127.0.0.1:1", "127.9.9.9", "[::1]:5000"] {
+            assert!(is_loopback(local), "{local}");
         }
-        for there in ["ghcr.io", "10.0.0.1:5000", "localhost.evil.com", "127.0.0.1.evil.com"] {
-            assert!(!is_here(there), "{there}");
+        for remote in ["ghcr.io", "10.0.0.1:5000", "localhost.evil.com", "127.0.0.1.evil.com"] {
+            assert!(!is_loopback(remote), "{remote}");
         }
     }
 }

@@ -1,10 +1,11 @@
-//! A channel of a session: a command runs at its other end; bytes go in, and bytes come out.
+//! An SSH channel that runs one command: writes its standard input, and reads its output and exit
+//! status.
 use crate::{
-    fault::{Fault, one_line},
-    session::Session,
+    fault::{TransportFault, one_line},
+    session::SshSession,
 };
 use bytes::Bytes;
-use quorate_ports::{BoxFuture, Exit, FaultKind};
+use quorate_ports::{BoxFuture, Exit, TransportErrorKind};
 use russh::{ChannelMsg, ChannelReadHalf, ChannelWriteHalf, Sig, client::Msg};
 use std::{
     future::Future,
@@ -17,26 +18,26 @@ use std::{
 use tokio::{sync::OwnedSemaphorePermit, time::timeout};
 
 /// Bytes that are sent at a time: a packet of sshd's.
-const PART: usize = 32 * 1024;
+const PACKET_BYTES: usize = 32 * 1024;
 
-/// A command whose channel is closed has so long to end by itself.
-const ENDS: Duration = Duration::from_secs(1);
+/// Time for a command to end by itself after its channel is dropped.
+const CLOSE_GRACE: Duration = Duration::from_secs(1);
 
-/// A command that runs on a host. Dropping this closes its channel, which ends what listens to it
-/// there.
-pub struct Channel {
+/// A command that runs on a host. Dropping this closes the channel, which ends the processes that
+/// listen to it there.
+pub struct ExecChannel {
     /// None once the other end has closed the channel.
     reader: Option<ChannelReadHalf>,
     writer: Arc<ChannelWriteHalf<Msg>>,
     sending: Option<BoxFuture<'static, Result<(), russh::Error>>>,
-    taken: Arc<AtomicU64>,
-    turns: Vec<OwnedSemaphorePermit>,
-    session: Arc<Session>,
+    bytes_sent: Arc<AtomicU64>,
+    permits: Vec<OwnedSemaphorePermit>,
+    session: Arc<SshSession>,
 }
 
-/// What comes out of a channel.
+/// An event read from a channel.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Output {
+pub enum ChannelOutput {
     /// Bytes of standard output.
     Stdout(Bytes),
     /// Bytes of standard error.
@@ -47,13 +48,14 @@ pub enum Output {
     Closed,
 }
 
-impl Channel {
-    /// Over what russh opened. The turns are given back when the channel is closed.
+impl ExecChannel {
+    /// Wraps a channel that russh opened and requests `command`. The permits are released when the
+    /// channel is closed.
     pub(crate) fn new(
         channel: russh::Channel<Msg>,
         command: &str,
-        session: Arc<Session>,
-        turns: Vec<OwnedSemaphorePermit>,
+        session: Arc<SshSession>,
+        permits: Vec<OwnedSemaphorePermit>,
     ) -> Self {
         let (reader, writer) = channel.split();
         let writer = Arc::new(writer);
@@ -61,8 +63,8 @@ impl Channel {
             reader: Some(reader),
             writer: writer.clone(),
             sending: None,
-            taken: Arc::default(),
-            turns,
+            bytes_sent: Arc::default(),
+            permits,
             session,
         };
         let command = command.to_owned();
@@ -70,7 +72,7 @@ impl Channel {
         channel
     }
 
-    /// Sends this, behind what is being sent.
+    /// Queues an operation after the pending ones.
     fn queue(&mut self, next: impl Future<Output = Result<(), russh::Error>> + Send + 'static) {
         let before = self.sending.take();
         self.sending = Some(Box::pin(async move {
@@ -81,13 +83,13 @@ impl Channel {
         }));
     }
 
-    /// Sends bytes to the command's standard input. Nothing is awaited here: sending goes on while
-    /// [`Channel::next`] or [`Channel::sent`] is awaited.
+    /// Queues bytes for the command's standard input, without waiting. They are sent while
+    /// [`ExecChannel::next`] or [`ExecChannel::flush`] is awaited.
     pub fn write(&mut self, mut bytes: Bytes) {
-        let (writer, taken) = (self.writer.clone(), self.taken.clone());
+        let (writer, taken) = (self.writer.clone(), self.bytes_sent.clone());
         self.queue(async move {
             while !bytes.is_empty() {
-                let part = bytes.split_to(bytes.len().min(PART));
+                let part = bytes.split_to(bytes.len().min(PACKET_BYTES));
                 let length = part.len() as u64;
                 writer.data_bytes(part).await?;
                 taken.fetch_add(length, Ordering::Relaxed);
@@ -96,41 +98,40 @@ impl Channel {
         });
     }
 
-    /// Ends the command's standard input, behind what is being sent.
-    pub fn end(&mut self) {
+    /// Closes the command's standard input after the queued bytes.
+    pub fn close_input(&mut self) {
         let writer = self.writer.clone();
         self.queue(async move { writer.eof().await });
     }
 
-    /// Waits until everything was sent. Nothing is lost when this is dropped before it is ready.
+    /// Waits until everything was sent. Cancel-safe.
     ///
     /// # Errors
-    /// Nobody takes it any more.
-    pub async fn sent(&mut self) -> Result<(), Fault> {
+    /// The channel is closed.
+    pub async fn flush(&mut self) -> Result<(), TransportFault> {
         let Some(sending) = &mut self.sending else { return Ok(()) };
         let sent = sending.await;
         self.sending = None;
-        sent.map_err(|_| self.broken())
+        sent.map_err(|_| self.disconnect_fault())
     }
 
-    /// Whether not everything was sent yet.
+    /// Whether something is still queued for sending.
     pub fn is_sending(&self) -> bool {
         self.sending.is_some()
     }
 
-    /// Bytes of the standard input that the other end had room for so far.
-    pub fn taken(&self) -> u64 {
-        self.taken.load(Ordering::Relaxed)
+    /// Returns the bytes of standard input that the other end has accepted so far.
+    pub fn bytes_sent(&self) -> u64 {
+        self.bytes_sent.load(Ordering::Relaxed)
     }
 
-    /// The next output. Nothing is lost when this is dropped before it is ready.
+    /// Returns the next output. Cancel-safe.
     ///
     /// # Errors
-    /// The connection ended, the server refused to run anything, or it told what can't be
-    /// understood.
-    pub async fn next(&mut self) -> Result<Output, Fault> {
+    /// The connection ended, the server refused to run anything, or it reported an unknown signal.
+    pub async fn next(&mut self) -> Result<ChannelOutput, TransportFault> {
         loop {
-            let Some(reader) = &mut self.reader else { return Err(self.broken()) };
+            let Some(reader) = &mut self.reader else { return Err(self.disconnect_fault()) };
             let message = match &mut self.sending {
                 Some(sending) => tokio::select! {
                     biased;
@@ -145,24 +146,24 @@ impl Channel {
             };
             let Some(message) = message else {
                 self.reader = None;
-                return Err(self.broken());
+                return Err(self.disconnect_fault());
             };
             return Ok(match message {
-                ChannelMsg::Data { data } => Output::Stdout(data),
-                ChannelMsg::ExtendedData { data, ext: 1 } => Output::Stderr(data),
+                ChannelMsg::Data { data } => ChannelOutput::Stdout(data),
+                ChannelMsg::ExtendedData { data, ext: 1 } => ChannelOutput::Stderr(data),
                 ChannelMsg::ExitStatus { exit_status } => {
-                    Output::Exit(Exit::Code(i32::try_from(exit_status).unwrap_or(i32::MAX)))
+                    ChannelOutput::Exit(Exit::Code(i32::try_from(exit_status).unwrap_or(i32::MAX)))
                 }
                 ChannelMsg::ExitSignal { signal_name, .. } => {
-                    Output::Exit(Exit::Signal(number(&signal_name)?))
+                    ChannelOutput::Exit(Exit::Signal(signal_number(&signal_name)?))
                 }
                 ChannelMsg::Close => {
                     self.reader = None;
-                    Output::Closed
+                    ChannelOutput::Closed
                 }
                 ChannelMsg::Failure => {
-                    return Err(Fault::new(
-                        FaultKind::Node,
+                    return Err(TransportFault::new(
+                        TransportErrorKind::Node,
                         format!("the SSH server refuses to run commands for {}", self.session.user()),
                     )
                     .hint("look for ForceCommand, a restricted key in authorized_keys, or a no-command account"));
@@ -172,14 +173,15 @@ impl Channel {
         }
     }
 
-    /// Whether somebody may be waiting for its place among the channels of the connection.
-    pub fn is_awaited(&self) -> bool {
-        self.turns.iter().any(|turn| turn.semaphore().available_permits() == 0)
+    /// Whether the connection has no free permit, so that somebody may be waiting for this
+    /// channel's.
+    pub fn is_contended(&self) -> bool {
+        self.permits.iter().any(|permit| permit.semaphore().available_permits() == 0)
     }
 
-    /// The fault of a channel that ended too early: that of the connection.
-    pub fn broken(&self) -> Fault {
-        self.session.broken()
+    /// Returns the fault of a channel that ended too early, which is that of its connection.
+    pub fn disconnect_fault(&self) -> TransportFault {
+        self.session.disconnect_fault()
     }
 
     /// The user that is logged in.
@@ -188,34 +190,35 @@ impl Channel {
     }
 }
 
-impl Drop for Channel {
+impl Drop for ExecChannel {
     fn drop(&mut self) {
         let Some(mut reader) = self.reader.take() else { return };
         let writer = self.writer.clone();
-        let turns = std::mem::take(&mut self.turns);
+        let permits = std::mem::take(&mut self.permits);
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            // Ends with the session at the latest, which its tether ends.
+            // The task ends with the session at the latest, and the session ends with its
+            // `StreamGuard`.
             runtime.spawn(async move {
-                // russh keeps what it has of a channel that this end closed first, for as long as
-                // the session lasts. Most commands end with their input. An error means that the
-                // session has ended, and the channel with it.
+                // If this end closes a channel first, russh keeps its state for the rest of the
+                // session. So wait for the other end: most commands end with their input. An error
+                // means that the session has ended, and the channel with it.
                 let ends = async {
                     let _ = writer.eof().await;
                     while !matches!(reader.wait().await, None | Some(ChannelMsg::Close)) {}
                 };
-                if timeout(ENDS, ends).await.is_err() {
-                    // russh's loop may wait for it, and what is sent for that loop.
+                if timeout(CLOSE_GRACE, ends).await.is_err() {
+                    // russh's loop may be blocked on the reader, and sending waits for that loop.
                     drop(reader);
                     let _ = writer.close().await;
                 }
-                drop(turns);
+                drop(permits);
             });
         }
     }
 }
 
 /// The number of a signal's name (RFC 4254, 6.10, and Linux).
-fn number(signal: &Sig) -> Result<i32, Fault> {
+fn signal_number(signal: &Sig) -> Result<i32, TransportFault> {
     Ok(match signal {
         Sig::HUP => 1,
         Sig::INT => 2,
@@ -237,8 +240,8 @@ fn number(signal: &Sig) -> Result<i32, Fault> {
             "XFSZ" => 25,
             "SYS" => 31,
             _ => {
-                return Err(Fault::new(
-                    FaultKind::Node,
+                return Err(TransportFault::new(
+                    TransportErrorKind::Node,
                     format!("ended by a signal that is not known: {}", one_line(name)),
                 ));
             }

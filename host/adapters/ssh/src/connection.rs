@@ -1,12 +1,12 @@
-//! One connection to a host, and what is opened over it, each in its turn.
+//! One connection to a host. Opens command channels, within a limit, and TCP tunnels.
 use crate::{
-    channel::Channel,
+    channel::ExecChannel,
     detached::detached,
-    fault::{Fault, TIMED_OUT, one_line},
-    proxied::Through,
-    session::Session,
+    fault::{TIMEOUT_PREFIX, TransportFault, one_line},
+    proxy_streams::TunnelStream,
+    session::SshSession,
 };
-use quorate_ports::FaultKind;
+use quorate_ports::TransportErrorKind;
 use russh::ChannelOpenFailure;
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -19,52 +19,52 @@ use tokio::{
 };
 
 /// Channels at a time: sshd's `MaxSessions` is 10 unless set.
-const CHANNELS: usize = 8;
-/// A server that opens fewer is waited for while others of these are open, for so long.
-const OTHERS: Duration = Duration::from_secs(60);
-/// Of these, channels that stay for long: the others are left to those that don't.
-const LONG: usize = 6;
+const MAX_CHANNELS: usize = 8;
+/// How long to retry a refused channel while other channels are open. The server may allow fewer
+/// than ours.
+const CHANNEL_WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// Limit for long-lived channels. The rest are reserved for brief ones.
+const MAX_LONG_CHANNELS: usize = 6;
 
-/// A connection to a host, logged in. It ends when it is dropped, with the last channel that was
-/// opened over it.
-pub struct Connection {
-    session: Arc<Session>,
-    channels: Arc<Semaphore>,
-    long: Arc<Semaphore>,
-    /// Never used up: its permits that are taken are the channels that are open.
-    open: Arc<Semaphore>,
+/// An authenticated connection to a host. It ends when it and all its channels are dropped.
+pub struct SshConnection {
+    session: Arc<SshSession>,
+    channel_permits: Arc<Semaphore>,
+    long_permits: Arc<Semaphore>,
+    /// A counter that is never exhausted: each taken permit is an open channel.
+    open_channels: Arc<Semaphore>,
 }
 
 /// How long a channel will be needed, which decides how many there may be of its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stay {
+pub enum ChannelLifetime {
     /// For a moment: eight channels at a time, whatever their kind.
     Brief,
     /// For hours, perhaps: six of these eight.
     Long,
 }
 
-/// Why a host opened no tunnel.
+/// Reason why a host did not open a tunnel.
 #[derive(Debug)]
-pub enum NotForwarded {
-    /// Its sshd forbids that; in the server's words.
+pub enum TunnelError {
+    /// Its sshd forbids it, with the server's message.
     Prohibited(String),
-    /// The host couldn't connect; in the server's words.
+    /// The host could not connect, with the server's message.
     Failed(String),
     /// The host gave no answer in time.
     TimedOut,
     /// The connection to the host ended.
-    Broken(Fault),
+    Disconnected(TransportFault),
 }
 
-impl Connection {
-    /// Over a session that nobody else has.
-    pub(crate) fn new(session: Session) -> Self {
+impl SshConnection {
+    /// Wraps a session that nobody else uses.
+    pub(crate) fn new(session: SshSession) -> Self {
         Self {
             session: Arc::new(session),
-            channels: Arc::new(Semaphore::new(CHANNELS)),
-            long: Arc::new(Semaphore::new(LONG)),
-            open: Arc::new(Semaphore::new(2 * CHANNELS)),
+            channel_permits: Arc::new(Semaphore::new(MAX_CHANNELS)),
+            long_permits: Arc::new(Semaphore::new(MAX_LONG_CHANNELS)),
+            open_channels: Arc::new(Semaphore::new(2 * MAX_CHANNELS)),
         }
     }
 
@@ -75,74 +75,78 @@ impl Connection {
 
     /// Whether more can be opened over it.
     pub(crate) fn is_usable(&self) -> bool {
-        !self.session.handle.is_closed() && !self.session.given_up.load(Ordering::Acquire)
+        !self.session.handle.is_closed() && !self.session.unresponsive.load(Ordering::Acquire)
     }
 
-    /// Opens a channel and gives it this command for the host's login shell, waiting for the
-    /// channel's turn.
+    /// Waits for a free channel and runs `command` on it, in the host's login shell.
     ///
     /// # Errors
     /// The connection ended, or the server opens no channel.
-    pub async fn exec(&self, command: &str, stay: Stay) -> Result<Channel, Fault> {
-        let mut turns: Vec<OwnedSemaphorePermit> = Vec::with_capacity(2);
-        if stay == Stay::Long {
-            turns.extend(self.long.clone().acquire_owned().await.ok());
+    pub async fn exec(
+        &self,
+        command: &str,
+        lifetime: ChannelLifetime,
+    ) -> Result<ExecChannel, TransportFault> {
+        let mut permits: Vec<OwnedSemaphorePermit> = Vec::with_capacity(2);
+        if lifetime == ChannelLifetime::Long {
+            permits.extend(self.long_permits.clone().acquire_owned().await.ok());
         }
-        turns.extend(self.channels.clone().acquire_owned().await.ok());
-        let (began, mut refusals) = (Instant::now(), 0);
+        permits.extend(self.channel_permits.clone().acquire_owned().await.ok());
+        let (started, mut refusals) = (Instant::now(), 0);
         loop {
             // It may have been given up while this waited.
             if !self.is_usable() {
-                return Err(self.session.broken());
+                return Err(self.session.disconnect_fault());
             }
-            let open = open(self.session.clone(), command.to_owned(), turns, self.open.clone());
+            let open =
+                open(self.session.clone(), command.to_owned(), permits, self.open_channels.clone());
             let reason = match detached(open).await? {
                 Ok(channel) => return Ok(channel),
                 Err(refused) => {
-                    turns = refused.turns;
+                    permits = refused.permits;
                     refused.reason
                 }
             };
             // A channel that was just closed here may still count there (MaxSessions), and the
             // server may open no more than are open already.
-            let others = self.open.available_permits() < 2 * CHANNELS;
-            let waits = refusals < 5 || others && began.elapsed() < OTHERS;
-            if !waits || !transient(&reason) {
-                return Err(refused(&self.session, &reason));
+            let others = self.open_channels.available_permits() < 2 * MAX_CHANNELS;
+            let waits = refusals < 5 || others && started.elapsed() < CHANNEL_WAIT_TIMEOUT;
+            if !waits || !is_transient(&reason) {
+                return Err(refusal_fault(&self.session, &reason));
             }
             refusals += 1;
             sleep(Duration::from_millis(50 << refusals.min(5))).await;
         }
     }
 
-    /// A stream from this host to a port; `within` is for the whole of it. sshd's `MaxSessions`
-    /// doesn't count these, so that none waits for its turn.
+    /// Opens a stream from this host to `host` and `port` within `limit`. sshd's `MaxSessions` does
+    /// not count tunnels, so they need no permit.
     ///
     /// # Errors
-    /// The host doesn't forward, or can't connect.
+    /// The host does not forward, or cannot connect.
     pub async fn tunnel(
         &self,
         host: &str,
         port: u16,
-        within: Duration,
-    ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, NotForwarded> {
+        limit: Duration,
+    ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, TunnelError> {
         let (session, name) = (self.session.clone(), host.to_owned());
         // As with a channel for a command: a stream that comes too late has to be closed.
         let open = detached(async move {
             let handle = &session.handle;
             let channel =
                 handle.channel_open_direct_tcpip(name, port.into(), "127.0.0.1", 0).await?;
-            Ok(Through::new(channel, session))
+            Ok(TunnelStream::new(channel, session))
         });
-        let opened = timeout(within, open).await.map_err(|_| NotForwarded::TimedOut)?;
+        let opened = timeout(limit, open).await.map_err(|_| TunnelError::TimedOut)?;
         opened.map_err(|error| match error {
             russh::Error::ChannelOpenFailure(
                 reason @ ChannelOpenFailure::AdministrativelyProhibited,
-            ) => NotForwarded::Prohibited(reason.description().into()),
+            ) => TunnelError::Prohibited(reason.description().into()),
             russh::Error::ChannelOpenFailure(reason) => {
-                NotForwarded::Failed(one_line(reason.description()))
+                TunnelError::Failed(one_line(reason.description()))
             }
-            _ => NotForwarded::Broken(self.session.broken()),
+            _ => TunnelError::Disconnected(self.session.disconnect_fault()),
         })
     }
 
@@ -154,39 +158,39 @@ impl Connection {
         &self,
         host: &str,
         port: u16,
-        within: Duration,
-    ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, Fault> {
-        let unreachable = |message| Fault::new(FaultKind::Unreachable, message);
+        limit: Duration,
+    ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + use<>, TransportFault> {
+        let unreachable = |message| TransportFault::new(TransportErrorKind::Unreachable, message);
         let jump = self.name();
-        self.tunnel(host, port, within).await.map_err(|refused| match refused {
-            NotForwarded::Prohibited(why) => Fault::new(
-                FaultKind::Configuration,
+        self.tunnel(host, port, limit).await.map_err(|refused| match refused {
+            TunnelError::Prohibited(why) => TransportFault::new(
+                TransportErrorKind::Configuration,
                 format!("the jump host {jump} does not forward to {host}:{port}: {why}"),
             )
             .hint("its sshd needs AllowTcpForwarding yes, and PermitOpen must allow the node"),
-            NotForwarded::Failed(why) => unreachable(format!(
+            TunnelError::Failed(why) => unreachable(format!(
                 "the jump host {jump} can't connect to {host}:{port}: {why}"
             ))
             .hint("the name is looked up by the jump host, and its firewall counts: try ssh there"),
-            NotForwarded::Broken(fault) => fault,
-            NotForwarded::TimedOut => unreachable(format!(
-                "{TIMED_OUT} through the jump host {jump} from {host}:{port} within {} s",
-                within.as_secs()
+            TunnelError::Disconnected(fault) => fault,
+            TunnelError::TimedOut => unreachable(format!(
+                "{TIMEOUT_PREFIX} through the jump host {jump} from {host}:{port} within {} s",
+                limit.as_secs()
             ))
             .hint("is the host up, and does a firewall between the two let the port through?"),
         })
     }
 
-    /// How many channels the server opens at a time, counted up to as many as are used.
+    /// Counts how many channels the server allows at a time, up to the number that we use.
     ///
     /// # Errors
     /// The connection ended.
-    pub async fn sessions(&self) -> Result<u32, Fault> {
+    pub async fn count_max_sessions(&self) -> Result<u32, TransportFault> {
         let session = self.session.clone();
         detached(async move {
             let (mut open, mut refused) = (Vec::new(), false);
             let counted = loop {
-                if open.len() == CHANNELS {
+                if open.len() == MAX_CHANNELS {
                     break Ok(());
                 }
                 match session.open().await {
@@ -211,31 +215,32 @@ impl Connection {
     }
 }
 
-/// A channel that the server didn't open, and the turns that it had.
-struct Refused {
+/// The server's refusal of a channel, and the permits that were held for it.
+struct ChannelRefusal {
     reason: ChannelOpenFailure,
-    turns: Vec<OwnedSemaphorePermit>,
+    permits: Vec<OwnedSemaphorePermit>,
 }
 
-/// Opens a channel that has its turns, once. Like [`Session::open`], this has to come to its end.
+/// Tries once to open a channel whose permits are held. Like [`SshSession::open`], this must not be
+/// cancelled.
 async fn open(
-    session: Arc<Session>,
+    session: Arc<SshSession>,
     command: String,
-    mut turns: Vec<OwnedSemaphorePermit>,
+    mut permits: Vec<OwnedSemaphorePermit>,
     opened: Arc<Semaphore>,
-) -> Result<Result<Channel, Refused>, Fault> {
+) -> Result<Result<ExecChannel, ChannelRefusal>, TransportFault> {
     Ok(match session.open().await? {
         Ok(channel) => {
-            turns.extend(opened.try_acquire_owned());
-            Ok(Channel::new(channel, &command, session, turns))
+            permits.extend(opened.try_acquire_owned());
+            Ok(ExecChannel::new(channel, &command, session, permits))
         }
-        Err(reason) => Err(Refused { reason, turns }),
+        Err(reason) => Err(ChannelRefusal { reason, permits }),
     })
 }
 
-fn refused(session: &Session, reason: &ChannelOpenFailure) -> Fault {
-    Fault::new(
-        FaultKind::Node,
+fn refusal_fault(session: &SshSession, reason: &ChannelOpenFailure) -> TransportFault {
+    TransportFault::new(
+        TransportErrorKind::Node,
         format!(
             "the SSH server opens no session for {}: {}",
             session.user(),
@@ -245,7 +250,7 @@ fn refused(session: &Session, reason: &ChannelOpenFailure) -> Fault {
     .hint("sshd's MaxSessions should be 10 (its default) or more, and the account must be allowed to run commands")
 }
 
-fn transient(reason: &ChannelOpenFailure) -> bool {
+fn is_transient(reason: &ChannelOpenFailure) -> bool {
     matches!(
         reason,
         ChannelOpenFailure::ConnectFailed

@@ -1,24 +1,24 @@
-//! What goes wrong on the way to a host, told so that a person can act on it.
-use quorate_ports::{FaultKind, TransportError};
+//! The error type of the SSH client: a kind, a message, and a hint for the operator.
+use quorate_ports::{TransportError, TransportErrorKind};
 use std::io;
 
-/// How faults begin that cost their whole time.
-pub(crate) const TIMED_OUT: &str = "no answer";
+/// The start of the message of every fault that used up its whole timeout.
+pub(crate) const TIMEOUT_PREFIX: &str = "no answer";
 
-/// A fault that doesn't know its host yet.
+/// A transport error that does not name its host yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fault {
+pub struct TransportFault {
     /// Its kind.
-    pub kind: FaultKind,
+    pub kind: TransportErrorKind,
     /// What happened, with user, methods and keys where they matter. No secrets.
     pub message: String,
     /// What to do about it; empty where nothing better than the message can be said.
     pub hint: String,
 }
 
-impl Fault {
+impl TransportFault {
     /// A fault without advice.
-    pub fn new(kind: FaultKind, message: impl Into<String>) -> Self {
+    pub fn new(kind: TransportErrorKind, message: impl Into<String>) -> Self {
         Self { kind, message: message.into(), hint: String::new() }
     }
 
@@ -28,8 +28,8 @@ impl Fault {
         self
     }
 
-    /// Names the host, as it was given.
-    pub fn at(self, host: &str) -> TransportError {
+    /// Converts this into a `TransportError` for `host`, as it was given.
+    pub fn at_host(self, host: &str) -> TransportError {
         TransportError {
             host: host.to_owned(),
             kind: self.kind,
@@ -42,18 +42,22 @@ impl Fault {
 /// Text from a node or a server, fit for one line of an error: control characters replaced,
 /// shortened.
 pub fn one_line(text: &str) -> String {
-    const MOST: usize = 600;
-    let mut line: String =
-        text.trim().chars().map(|c| if c.is_control() { ' ' } else { c }).take(MOST + 1).collect();
-    if line.chars().count() > MOST {
+    const MAX_CHARS: usize = 600;
+    let mut line: String = text
+        .trim()
+        .chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .take(MAX_CHARS + 1)
+        .collect();
+    if line.chars().count() > MAX_CHARS {
         line.pop();
         line.push('…');
     }
     line
 }
 
-/// The fault of this machine, where an error is one: no descriptor is left.
-pub(crate) fn local_fault(error: &io::Error) -> Option<Fault> {
+/// Returns a local fault if `error` means that no file descriptor is left.
+pub(crate) fn descriptor_limit_fault(error: &io::Error) -> Option<TransportFault> {
     // EMFILE and ENFILE of Linux.
     let limit = match error.raw_os_error()? {
         24 => "this process may open no more files",
@@ -61,7 +65,7 @@ pub(crate) fn local_fault(error: &io::Error) -> Option<Fault> {
         _ => return None,
     };
     Some(
-        Fault::new(FaultKind::Local, format!("{limit}: {error}"))
+        TransportFault::new(TransportErrorKind::Local, format!("{limit}: {error}"))
             .hint("every connection needs a descriptor: `ulimit -n 65536` in the shell, or nofile in /etc/security/limits.conf"),
     )
 }
@@ -71,12 +75,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_end_of_descriptors_is_this_machines_fault_and_names_the_cure() {
+    fn descriptor_exhaustion_is_local_fault_with_hint() {
         for error in [24, 23] {
-            let fault = local_fault(&io::Error::from_raw_os_error(error)).unwrap();
-            assert_eq!(fault.kind, FaultKind::Local);
+            let fault = descriptor_limit_fault(&io::Error::from_raw_os_error(error)).unwrap();
+            assert_eq!(fault.kind, TransportErrorKind::Local);
             assert!(fault.hint.contains("ulimit -n"), "{}", fault.hint);
         }
-        assert_eq!(local_fault(&io::Error::from_raw_os_error(111)), None);
+        assert_eq!(descriptor_limit_fault(&io::Error::from_raw_os_error(111)), None);
     }
 }

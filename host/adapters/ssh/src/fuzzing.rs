@@ -1,36 +1,40 @@
-//! Parsers of the operator's files, for fuzz targets: they may refuse a text, and must not panic.
-//! No command is run, no file read.
+//! Fuzz entry points for the parsers of the operator's files, which may reject input but must not
+//! panic. They run no command and read no file.
 use crate::{
-    config::{Commands, ConfigFile, Resolver},
-    known_lines::KnownLines,
+    config::{ConfigFile, ConfigResolver, MatchExecCache},
+    known_hosts_parser::KnownHostEntries,
     options::SshOptions,
 };
 use std::path::Path;
 
-/// An `ssh_config`, and the way to a host by it.
+/// Parses an `ssh_config` and resolves some routes with it.
 pub fn ssh_config(text: &str) {
-    if let Ok(file) = ConfigFile::of_text(text) {
+    if let Ok(file) = ConfigFile::from_text(text) {
         let options = SshOptions::new("/nonexistent", "ann");
-        let commands = Commands::forbidden();
-        let resolver = Resolver { files: &[file], options: &options, commands: &commands };
+        let commands = MatchExecCache::disabled();
+        let resolver = ConfigResolver { files: &[file], options: &options, commands: &commands };
         for host in ["n1", "ann@n1.example.com", "::1"] {
             drop(resolver.route(host));
         }
     }
 }
 
-/// A `known_hosts` file.
+/// Parses a `known_hosts` file.
 pub fn known_hosts(text: &str) {
     for name in ["n1", "[n1.example.com]:2222", "::1"] {
         // What isn't text is refused.
-        drop(KnownLines::default().add(Path::new("known_hosts"), text.as_bytes(), name));
+        drop(KnownHostEntries::default().add_from_file(
+            Path::new("known_hosts"),
+            text.as_bytes(),
+            name,
+        ));
     }
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
-    fn what_is_fuzzed_runs_no_command_and_reads_no_file() {
+    fn fuzz_targets_have_no_side_effects() {
         let made = std::env::temp_dir().join(format!("quorate-fuzzing-{}", std::process::id()));
         super::ssh_config(&format!(
             "Match exec \"touch {}\"\nPort 1\nInclude /etc/passwd\n",

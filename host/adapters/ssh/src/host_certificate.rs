@@ -1,43 +1,47 @@
-//! Certificates of hosts (OpenSSH's PROTOCOL.certkeys), checked once a `known_hosts` line names
-//! their authority.
-use crate::{config::glob, fault::Fault, known_lines::Known};
-use quorate_ports::FaultKind;
+//! Checks a host certificate (OpenSSH's PROTOCOL.certkeys) whose authority a `known_hosts` line
+//! names.
+use crate::{config::glob, fault::TransportFault, known_hosts_parser::KnownHostEntry};
+use quorate_ports::TransportErrorKind;
 use russh::keys::{
     Algorithm, HashAlg,
     ssh_key::certificate::{CertType, Certificate},
 };
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Checks everything about a certificate but who signed it, which the caller has looked up.
+/// Checks everything about a certificate except its signer, which the caller has looked up.
 ///
 /// # Errors
-/// What is wrong with it, in words. No policy lets it pass: somebody set the authority up so that
-/// this counts.
-pub(crate) fn check(
+/// The certificate is invalid. No policy overrides this, because the authority was set up for this
+/// check.
+pub(crate) fn check_certificate(
     certificate: &Certificate,
-    authority: &Known,
+    authority: &KnownHostEntry,
     principal: &str,
     signatures: Option<&[String]>,
-) -> Result<(), Fault> {
+) -> Result<(), TransportFault> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    let found = problem(certificate, principal, now)
-        .or_else(|| unwanted_signature(certificate, signatures));
+    let found = find_problem(certificate, principal, now)
+        .or_else(|| disallowed_signature(certificate, signatures));
     let Some((problem, hint)) = found else { return Ok(()) };
     let signer = authority.key.fingerprint(HashAlg::Sha256);
-    Err(Fault::new(
-        FaultKind::HostKey,
+    Err(TransportFault::new(
+        TransportErrorKind::HostKey,
         format!(
             "its host certificate {:?} (serial {}, signed by {signer}, the authority of {}) {problem}",
             certificate.key_id(),
             certificate.serial(),
-            authority.place(),
+            authority.location(),
         ),
     )
     .hint(hint))
 }
 
-/// What is wrong, and what to do about it.
-fn problem(certificate: &Certificate, principal: &str, now: u64) -> Option<(String, &'static str)> {
+/// Returns the certificate's problem and a hint, if it has one.
+fn find_problem(
+    certificate: &Certificate,
+    principal: &str,
+    now: u64,
+) -> Option<(String, &'static str)> {
     let sign = "sign the host's key again: ssh-keygen -s CA -I ID -h -n NAMES -V +52w KEY.pub";
     if certificate.cert_type() != CertType::Host {
         return Some(("is a user's, not a host's".into(), sign));
@@ -57,16 +61,17 @@ fn problem(certificate: &Certificate, principal: &str, now: u64) -> Option<(Stri
     if now < certificate.valid_after() {
         let ahead = certificate.valid_after() - now;
         return Some((
-            format!("is not valid yet, for {}", span(ahead)),
+            format!("is not valid yet, for {}", format_duration(ahead)),
             "compare the clocks of this machine and of the one that signed it",
         ));
     }
     if now >= certificate.valid_before() {
         let ago = now - certificate.valid_before();
-        return Some((format!("is not valid any more, since {} ago", span(ago)), sign));
+        return Some((format!("is not valid any more, since {} ago", format_duration(ago)), sign));
     }
     let names = certificate.valid_principals();
-    // OpenSSH takes patterns here, and a certificate without names for one of every host.
+    // OpenSSH accepts patterns here, and treats a certificate without names as valid for every
+    // host.
     let named = |name: &String| glob(&name.to_lowercase(), principal);
     if !names.is_empty() && !names.iter().any(named) {
         return Some((
@@ -77,8 +82,8 @@ fn problem(certificate: &Certificate, principal: &str, now: u64) -> Option<(Stri
     None
 }
 
-/// The signature, where `CASignatureAlgorithms` doesn't have its algorithm.
-fn unwanted_signature(
+/// Returns a problem and a hint if `CASignatureAlgorithms` lacks the signature's algorithm.
+fn disallowed_signature(
     certificate: &Certificate,
     allowed: Option<&[String]>,
 ) -> Option<(String, &'static str)> {
@@ -91,7 +96,7 @@ fn unwanted_signature(
     })
 }
 
-fn span(seconds: u64) -> String {
+fn format_duration(seconds: u64) -> String {
     match seconds {
         0..120 => format!("{seconds} s"),
         120..7200 => format!("{} min", seconds / 60),

@@ -1,8 +1,8 @@
-//! Files of keys and certificates, read as far as they go.
+//! Reads key and certificate files, as far as possible without a passphrase.
 use crate::{
-    config::Identity,
-    keyring::{Keyring, MOST, private_text},
-    source::{self, Named},
+    bounded_read::{self, PathOrigin},
+    config::IdentityFile,
+    keyring::{Keyring, MAX_KEY_FILE_BYTES, read_private_key_text},
 };
 use russh::keys::{
     Error as KeyError, PrivateKey, PublicKey, decode_secret_key,
@@ -19,67 +19,68 @@ use std::{
 pub(crate) struct KeyFile {
     /// Where it is.
     pub(crate) path: PathBuf,
-    /// Named by somebody.
-    pub(crate) named: bool,
+    /// It was named explicitly.
+    pub(crate) is_explicit: bool,
     /// The public half.
     pub(crate) public: Option<PublicKey>,
     /// The private half.
-    pub(crate) private: Private,
+    pub(crate) private: PrivateKeyState,
     /// `KEY-cert.pub`, where it is there; or why it can't be read.
     pub(crate) certificate: Option<Result<Certificate, String>>,
 }
 
-/// The private half of a key.
-pub(crate) enum Private {
-    /// It is here.
-    Open(Arc<PrivateKey>),
-    /// It wants its passphrase.
-    Locked,
+/// The state of a key's private half.
+pub(crate) enum PrivateKeyState {
+    /// It is ready to sign.
+    Loaded(Arc<PrivateKey>),
+    /// It needs its passphrase.
+    Encrypted,
     /// It can't be used, and why.
     Unusable(String),
 }
 
 impl KeyFile {
-    /// How it is told in errors.
+    /// Returns its name in errors.
     pub(crate) fn label(&self) -> String {
         self.path.display().to_string()
     }
 }
 
-fn beside(path: &Path, ending: &str) -> PathBuf {
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = OsString::from(path);
-    name.push(ending);
+    name.push(suffix);
     name.into()
 }
 
-/// Reads a key file, and what lies beside it. `None`: a default file that isn't there.
-pub(crate) fn read(identity: &Identity, keyring: &Keyring) -> Option<KeyFile> {
+/// Reads a key file with its `.pub` and `-cert.pub` files. Returns `None` for a default file that
+/// does not exist.
+pub(crate) fn read_key_file(identity: &IdentityFile, keyring: &Keyring) -> Option<KeyFile> {
     let path = &identity.path;
     // A public key alone may stand for one that the agent holds.
-    let public = public_key(&beside(path, ".pub")).or_else(|| public_key(path));
+    let public = read_public_key(&with_suffix(path, ".pub")).or_else(|| read_public_key(path));
     let mut file = KeyFile {
         path: path.clone(),
-        named: identity.named,
+        is_explicit: identity.is_explicit,
         public,
-        private: Private::Locked,
-        certificate: certificate(&beside(path, "-cert.pub")),
+        private: PrivateKeyState::Encrypted,
+        certificate: certificate(&with_suffix(path, "-cert.pub")),
     };
-    if let Some(key) = keyring.opened(path) {
+    if let Some(key) = keyring.unlocked(path) {
         file.public = Some(key.public_key().clone());
-        file.private = Private::Open(key);
+        file.private = PrivateKeyState::Loaded(key);
         return Some(file);
     }
-    let text = match private_text(path) {
+    let text = match read_private_key_text(path) {
         Ok(text) => text,
         Err(error)
             if error.kind() == io::ErrorKind::NotFound
                 && file.public.is_none()
-                && !identity.named =>
+                && !identity.is_explicit =>
         {
             return None;
         }
         Err(error) => {
-            file.private = Private::Unusable(format!("can't be read: {error}"));
+            file.private = PrivateKeyState::Unusable(format!("can't be read: {error}"));
             return Some(file);
         }
     };
@@ -92,30 +93,30 @@ pub(crate) fn read(identity: &Identity, keyring: &Keyring) -> Option<KeyFile> {
         Err(_) => false,
     };
     file.private = match decode_secret_key(&text, None) {
-        _ if encrypted => Private::Locked,
+        _ if encrypted => PrivateKeyState::Encrypted,
         Ok(key) => {
             file.public = Some(key.public_key().clone());
-            Private::Open(Arc::new(key))
+            PrivateKeyState::Loaded(Arc::new(key))
         }
         Err(KeyError::KeyIsEncrypted | KeyError::SshKey(ssh_key::Error::Encrypted)) => {
-            Private::Locked
+            PrivateKeyState::Encrypted
         }
-        Err(_) if text.contains("ENCRYPTED") => Private::Locked,
-        // The decoder's own words could repeat parts of the file.
-        Err(_) => Private::Unusable("is not a private key that can be used".to_owned()),
+        Err(_) if text.contains("ENCRYPTED") => PrivateKeyState::Encrypted,
+        // The decoder's message could leak parts of the file.
+        Err(_) => PrivateKeyState::Unusable("is not a private key that can be used".to_owned()),
     };
     Some(file)
 }
 
-/// The text of a file. What stands beside a key may be in any encoding: keys are ASCII.
-fn text(path: &Path) -> io::Result<String> {
-    let bytes = source::read(path, Named::Mentioned, MOST)?;
+/// Reads a file as lossy text. Keys are ASCII, but their comments may be in any encoding.
+fn read_text(path: &Path) -> io::Result<String> {
+    let bytes = bounded_read::read(path, PathOrigin::Config, MAX_KEY_FILE_BYTES)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// The first key of a file of public keys.
-fn public_key(path: &Path) -> Option<PublicKey> {
-    let text = text(path).ok()?;
+fn read_public_key(path: &Path) -> Option<PublicKey> {
+    let text = read_text(path).ok()?;
     let line =
         text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'))?;
     let mut words = line.split_ascii_whitespace();
@@ -124,7 +125,7 @@ fn public_key(path: &Path) -> Option<PublicKey> {
 
 /// The certificate in a file; `None`: there is no such file.
 pub(crate) fn certificate(path: &Path) -> Option<Result<Certificate, String>> {
-    match text(path) {
+    match read_text(path) {
         Ok(text) => Some(
             Certificate::from_openssh(text.trim())
                 .map_err(|_| "is not a certificate that can be read".to_owned()),
@@ -135,8 +136,9 @@ pub(crate) fn certificate(path: &Path) -> Option<Result<Certificate, String>> {
 }
 
 /// Whether a key file is there, encrypted, and not opened yet.
-pub(crate) fn is_locked(identity: &Identity, keyring: &Keyring) -> bool {
-    read(identity, keyring).is_some_and(|file| matches!(file.private, Private::Locked))
+pub(crate) fn is_locked(identity: &IdentityFile, keyring: &Keyring) -> bool {
+    read_key_file(identity, keyring)
+        .is_some_and(|file| matches!(file.private, PrivateKeyState::Encrypted))
 }
 
 #[cfg(test)]
@@ -154,12 +156,12 @@ mod tests {
         assert!(output.status.success(), "{output:?}");
     }
 
-    fn identity(path: PathBuf) -> Identity {
-        Identity { path, named: true }
+    fn identity(path: PathBuf) -> IdentityFile {
+        IdentityFile { path, is_explicit: true }
     }
 
     #[test]
-    fn key_files_of_every_type_and_format_are_read() {
+    fn reads_every_key_type_and_format() {
         let directory = tempfile::tempdir().unwrap();
         for (name, kind, more) in [
             ("ed", "ed25519", &["-N", ""][..]),
@@ -170,14 +172,14 @@ mod tests {
         ] {
             let path = directory.path().join(name);
             keygen(&path, kind, more);
-            let file = read(&identity(path), &Keyring::default()).unwrap();
-            assert!(matches!(file.private, Private::Open(_)), "{name}");
+            let file = read_key_file(&identity(path), &Keyring::default()).unwrap();
+            assert!(matches!(file.private, PrivateKeyState::Loaded(_)), "{name}");
         }
     }
 
     /// ssh-keygen writes one such key in 512. This one was made for the test, and opens nothing.
     #[test]
-    fn an_ecdsa_key_whose_secret_begins_with_a_zero_byte_is_read() {
+    fn reads_ecdsa_key_with_leading_zero_byte() {
         let body = "\
             b3BlbnNzaC1rZXktdjEAAAAABG5vbmUAAAAEbm9uZQAAAAAAAAABAAAAaAAAABNlY2RzYS\n\
             1zaGEyLW5pc3RwMjU2AAAACG5pc3RwMjU2AAAAQQTsdF1Z6u3hGX9IKhStPLaOn2ClLIwv\n\
@@ -193,15 +195,15 @@ mod tests {
     }
 
     fn problem(path: PathBuf) -> String {
-        match read(&identity(path), &Keyring::default()).unwrap().private {
-            Private::Unusable(problem) => problem,
-            Private::Open(_) => "open".into(),
-            Private::Locked => "locked".into(),
+        match read_key_file(&identity(path), &Keyring::default()).unwrap().private {
+            PrivateKeyState::Unusable(problem) => problem,
+            PrivateKeyState::Loaded(_) => "open".into(),
+            PrivateKeyState::Encrypted => "locked".into(),
         }
     }
 
     #[test]
-    fn a_key_that_cannot_be_used_says_why() {
+    fn unusable_key_reports_its_reason() {
         let directory = tempfile::tempdir().unwrap();
         for (name, more) in [
             ("new", &["-N", "secret", "-b", "2048"][..]),
@@ -209,7 +211,12 @@ mod tests {
         ] {
             let path = directory.path().join(name);
             keygen(&path, "rsa", more);
-            assert!(read(&identity(path.clone()), &Keyring::default()).unwrap().public.is_some());
+            assert!(
+                read_key_file(&identity(path.clone()), &Keyring::default())
+                    .unwrap()
+                    .public
+                    .is_some()
+            );
             assert_eq!(problem(path), "locked", "{name}");
         }
         let open = directory.path().join("open");
@@ -219,7 +226,10 @@ mod tests {
 
         let absent = directory.path().join("absent");
         assert!(problem(absent.clone()).contains("can't be read"));
-        assert!(read(&Identity { path: absent, named: false }, &Keyring::default()).is_none());
+        assert!(
+            read_key_file(&IdentityFile { path: absent, is_explicit: false }, &Keyring::default())
+                .is_none()
+        );
 
         let garbage = directory.path().join("garbage");
         fs::write(&garbage, "SECRETSECRET").unwrap();

@@ -1,7 +1,8 @@
-//! Encrypted key files: each one's passphrase is asked for once, whoever needs the key.
+//! Decrypts and caches encrypted key files. Each passphrase is requested once, however many logins
+//! need the key.
 use crate::{
-    options::Ask,
-    source::{self, Named},
+    bounded_read::{self, PathOrigin},
+    options::SecretPrompt,
 };
 use russh::keys::{PrivateKey, decode_secret_key};
 use std::{
@@ -15,57 +16,57 @@ use tokio::sync::Mutex as AsyncMutex;
 use zeroize::Zeroizing;
 
 /// Wrong passphrases until a key is given up, as in OpenSSH.
-const TRIES: u32 = 3;
+const MAX_PASSPHRASE_ATTEMPTS: u32 = 3;
 
-/// Bytes of a key file, or of what lies beside it.
-pub(crate) const MOST: u64 = 1 << 20;
+/// Size limit for a key file, its public key or its certificate.
+pub(crate) const MAX_KEY_FILE_BYTES: u64 = 1 << 20;
 
-/// The keys that were opened. Passphrases aren't kept.
+/// The cache of decrypted keys. Passphrases are not stored.
 #[derive(Default)]
 pub(crate) struct Keyring {
-    ask: Option<Ask>,
-    opened: Arc<Mutex<HashMap<PathBuf, Arc<PrivateKey>>>>,
-    /// Held while somebody is asked: one question at a time. With the files that nobody opened, and
-    /// why.
-    asking: Arc<AsyncMutex<HashMap<PathBuf, String>>>,
+    prompt: Option<SecretPrompt>,
+    unlocked: Arc<Mutex<HashMap<PathBuf, Arc<PrivateKey>>>>,
+    /// Held during a prompt, so that there is one at a time. Guards the files that could not be
+    /// decrypted, with the reasons.
+    prompt_lock: Arc<AsyncMutex<HashMap<PathBuf, String>>>,
 }
 
 impl Keyring {
-    /// A ring without keys, and whom to ask.
-    pub(crate) fn new(ask: Option<Ask>) -> Self {
-        Self { ask, ..Self::default() }
+    /// Creates an empty keyring that uses `prompt` for passphrases.
+    pub(crate) fn new(prompt: Option<SecretPrompt>) -> Self {
+        Self { prompt, ..Self::default() }
     }
 
-    /// A key that was opened before.
-    pub(crate) fn opened(&self, path: &Path) -> Option<Arc<PrivateKey>> {
-        self.opened.lock().unwrap_or_else(PoisonError::into_inner).get(path).cloned()
+    /// Returns a key that was decrypted before.
+    pub(crate) fn unlocked(&self, path: &Path) -> Option<Arc<PrivateKey>> {
+        self.unlocked.lock().unwrap_or_else(PoisonError::into_inner).get(path).cloned()
     }
 
-    /// Opens a key, asking for its passphrase where that hasn't been done.
+    /// Decrypts a key, prompting for its passphrase unless that was done before.
     ///
     /// # Errors
-    /// Nobody can be asked, or nobody knows it: in words, without it.
+    /// There is no prompt, or the passphrases were wrong. The message contains no passphrase.
     pub(crate) async fn unlock(&self, path: &Path) -> Result<Arc<PrivateKey>, String> {
-        let mut shut = self.asking.clone().lock_owned().await;
-        if let Some(key) = self.opened(path) {
+        let mut failed = self.prompt_lock.clone().lock_owned().await;
+        if let Some(key) = self.unlocked(path) {
             return Ok(key);
         }
-        if let Some(problem) = shut.get(path) {
+        if let Some(problem) = failed.get(path) {
             return Err(problem.clone());
         }
-        let Some(ask) = self.ask.clone() else { return Err(NOBODY.to_owned()) };
-        let (file, opened) = (path.to_owned(), self.opened.clone());
-        // The question stays where the login that needed the key is given up: until it is answered
-        // there is no other one, and the answer counts for the next login.
+        let Some(prompt) = self.prompt.clone() else { return Err(NO_PROMPT_MESSAGE.to_owned()) };
+        let (file, unlocked) = (path.to_owned(), self.unlocked.clone());
+        // The prompt stays open if the login that needed the key is cancelled. No other prompt
+        // starts until it is answered, and the answer serves the next login.
         let asked = tokio::task::spawn_blocking(move || {
-            let key = open(&file, &ask).map(Arc::new);
+            let key = prompt_and_decrypt(&file, &prompt).map(Arc::new);
             match &key {
                 Ok(key) => {
-                    let mut opened = opened.lock().unwrap_or_else(PoisonError::into_inner);
-                    opened.insert(file, key.clone());
+                    let mut unlocked = unlocked.lock().unwrap_or_else(PoisonError::into_inner);
+                    unlocked.insert(file, key.clone());
                 }
                 Err(problem) => {
-                    shut.insert(file, problem.clone());
+                    failed.insert(file, problem.clone());
                 }
             }
             key
@@ -74,26 +75,26 @@ impl Keyring {
     }
 }
 
-const NOBODY: &str = "is encrypted, and nobody can be asked for its passphrase here; add it to an agent with ssh-add";
+const NO_PROMPT_MESSAGE: &str = "is encrypted, and nobody can be asked for its passphrase here; add it to an agent with ssh-add";
 
-fn open(path: &Path, ask: &Ask) -> Result<PrivateKey, String> {
-    let text = private_text(path).map_err(|error| format!("can't be read: {error}"))?;
-    for attempt in 0..TRIES {
+fn prompt_and_decrypt(path: &Path, prompt: &SecretPrompt) -> Result<PrivateKey, String> {
+    let text = read_private_key_text(path).map_err(|error| format!("can't be read: {error}"))?;
+    for attempt in 0..MAX_PASSPHRASE_ATTEMPTS {
         let again = if attempt == 0 { "" } else { "wrong; " };
         let question = format!("{again}passphrase of {}: ", path.display());
-        let Some(passphrase) = ask(&question) else { return Err(NOBODY.to_owned()) };
+        let Some(passphrase) = prompt(&question) else { return Err(NO_PROMPT_MESSAGE.to_owned()) };
         let Ok(passphrase) = std::str::from_utf8(passphrase.expose()) else { continue };
         if let Ok(key) = decode_secret_key(&text, Some(passphrase)) {
             return Ok(key);
         }
     }
     Err(format!(
-        "is encrypted, and {TRIES} passphrases were wrong; add it to an agent with ssh-add"
+        "is encrypted, and {MAX_PASSPHRASE_ATTEMPTS} passphrases were wrong; add it to an agent with ssh-add"
     ))
 }
 
-/// The text of a private key, if only its owner can read it.
-pub(crate) fn private_text(path: &Path) -> io::Result<Zeroizing<String>> {
+/// Reads a private key file, if only its owner can read it.
+pub(crate) fn read_private_key_text(path: &Path) -> io::Result<Zeroizing<String>> {
     let mode = fs::metadata(path)?.permissions().mode();
     if mode & 0o077 != 0 {
         return Err(io::Error::other(format!(
@@ -101,7 +102,7 @@ pub(crate) fn private_text(path: &Path) -> io::Result<Zeroizing<String>> {
             mode & 0o777
         )));
     }
-    let bytes = Zeroizing::new(source::read(path, Named::Mentioned, MOST)?);
+    let bytes = Zeroizing::new(bounded_read::read(path, PathOrigin::Config, MAX_KEY_FILE_BYTES)?);
     let text = std::str::from_utf8(&bytes).map_err(|_| io::Error::other("it is not text"))?;
     Ok(Zeroizing::new(text.to_owned()))
 }
@@ -130,15 +131,15 @@ mod tests {
     fn answering(answers: &'static [&'static str]) -> (Keyring, Arc<AtomicUsize>) {
         let asked = Arc::new(AtomicUsize::new(0));
         let count = asked.clone();
-        let ask: Ask = Arc::new(move |question| {
+        let prompt: SecretPrompt = Arc::new(move |question| {
             assert!(question.contains("key: "), "{question}");
             answers.get(count.fetch_add(1, Ordering::SeqCst)).map(|text| Secret::new(*text))
         });
-        (Keyring::new(Some(ask)), asked)
+        (Keyring::new(Some(prompt)), asked)
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_key_is_asked_for_once_however_many_need_it() {
+    async fn concurrent_logins_share_one_prompt() {
         for more in [&["-t", "ed25519"][..], &["-t", "rsa", "-b", "2048", "-m", "PEM"]] {
             let directory = tempfile::tempdir().unwrap();
             let path = locked(directory.path(), more);
@@ -154,12 +155,12 @@ mod tests {
                 assert!(one.await.unwrap());
             }
             assert_eq!(asked.load(Ordering::SeqCst), 2, "{more:?}");
-            assert!(keyring.opened(&path).is_some());
+            assert!(keyring.unlocked(&path).is_some());
         }
     }
 
     #[tokio::test]
-    async fn an_answer_counts_that_comes_when_its_login_was_given_up() {
+    async fn answer_after_cancelled_login_is_used() {
         let directory = tempfile::tempdir().unwrap();
         let path = locked(directory.path(), &["-t", "ed25519"]);
         let (asked, mut questions) = tokio::sync::mpsc::unbounded_channel();
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_key_that_nobody_opens_is_not_asked_for_again() {
+    async fn failed_key_is_not_prompted_again() {
         let directory = tempfile::tempdir().unwrap();
         let path = locked(directory.path(), &["-t", "ed25519"]);
         let (keyring, asked) = answering(&["a", "b", "c", "d"]);

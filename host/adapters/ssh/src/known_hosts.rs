@@ -1,12 +1,13 @@
-//! `known_hosts`: looking keys up, deciding, learning.
+//! Verifies a host's key or certificate against the `known_hosts` files, and records new keys if
+//! the policy allows.
 use crate::{
+    bounded_read::{self, PathOrigin},
     config::{Algorithms, HostConfig, HostKeyPolicy},
-    fault::Fault,
-    known_lines::{Known, KnownLines, Role, hashed, same_type},
+    fault::TransportFault,
+    known_hosts_parser::{KeyRole, KnownHostEntries, KnownHostEntry, hash_name, same_type},
     revoked_keys::refuse_revoked,
-    source::{self, Named},
 };
-use quorate_ports::FaultKind;
+use quorate_ports::TransportErrorKind;
 use russh::keys::{Algorithm, HashAlg, PublicKey, PublicKeyOrCertificate};
 use std::{
     fs::{self, OpenOptions},
@@ -14,50 +15,50 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Under which name a host's keys are known, where, and what to do with others.
+/// Verifies one host's keys: holds the name to look up, the files, and the policy for other keys.
 #[derive(Clone, Debug)]
-pub(crate) struct HostKeys {
+pub(crate) struct HostKeyVerifier {
     /// `host`, `[host]:port`, or the alias.
     name: String,
-    /// Without the port, where that differs: OpenSSH accepts a key that is known for the host on
-    /// its usual port.
-    plain: Option<String>,
-    /// Which a certificate must be for: the name without a port, or the alias.
+    /// The name without the port, if that differs. OpenSSH accepts a key that is known for the host
+    /// on its usual port.
+    name_without_port: Option<String>,
+    /// The name that a certificate must be for: the name without a port, or the alias.
     pub(crate) principal: String,
     /// `RevokedHostKeys`
     revoked_files: Vec<PathBuf>,
-    /// What its keys and certificates may be.
+    /// The algorithms allowed for keys and certificates.
     algorithms: Algorithms,
     /// `NoHostAuthenticationForLocalhost`, at such an address: any key passes that isn't revoked.
-    trusts: bool,
+    skip_verification: bool,
     policy: HostKeyPolicy,
     user_files: Vec<PathBuf>,
     global_files: Vec<PathBuf>,
     hash_names: bool,
 }
 
-/// How a key that a host showed was received.
+/// The ground on which a host's key was accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Accepted {
+pub(crate) enum KeyAcceptance {
     /// It was known.
     Known,
-    /// It was not, and is let through; what to tell.
-    Told(String),
-    /// Another one is known, and it is let through all the same: no password may be sent there.
+    /// It was unknown and is accepted, with this message for the operator.
+    New(String),
+    /// Another key is known, and this one is accepted anyway. No password may be sent to the host.
     Changed {
-        /// What changed, and the cure.
-        change: Fault,
-        /// What to tell, where the configuration doesn't ask for silence.
-        told: Option<String>,
+        /// The fault that describes the change, with its hint.
+        change: TransportFault,
+        /// The message for the operator; `None` if the configuration asks for silence.
+        warning: Option<String>,
     },
 }
 
-impl HostKeys {
-    /// For a host as it is configured. `trusts`: the configuration wants no proof at the address
-    /// that it has.
-    pub(crate) fn new(config: &HostConfig, trusts: bool) -> Self {
+impl HostKeyVerifier {
+    /// Creates the verifier for a host. `skip_verification` means that the configuration requires
+    /// no proof at the host's address.
+    pub(crate) fn new(config: &HostConfig, skip_verification: bool) -> Self {
         let host = config.host_name.to_lowercase();
-        let (name, plain) = match &config.key_alias {
+        let (name, name_without_port) = match &config.key_alias {
             Some(alias) => (alias.to_lowercase(), None),
             None if config.port == 22 => (host, None),
             None => (format!("[{host}]:{}", config.port), Some(host)),
@@ -65,36 +66,43 @@ impl HostKeys {
         let principal = config.key_alias.as_ref().unwrap_or(&config.host_name).to_lowercase();
         Self {
             principal,
-            revoked_files: config.revoked.clone(),
+            revoked_files: config.revoked_key_files.clone(),
             algorithms: config.algorithms.clone(),
-            trusts,
+            skip_verification,
             name,
-            plain,
-            policy: config.policy,
+            name_without_port,
+            policy: config.host_key_policy,
             user_files: config.user_known_hosts.clone(),
             global_files: config.global_known_hosts.clone(),
             hash_names: config.hash_known_hosts,
         }
     }
 
-    /// Algorithms to offer, those of known keys first, so that a server with several keys shows one
-    /// that can be judged. And those for certificates: none where no line names an authority for
-    /// the host, or the server would show what nobody vouches for.
+    /// Returns the algorithms to offer for host keys and for certificates. Those of known keys come
+    /// first, so that a server with several keys presents one that can be verified. There are none
+    /// for certificates unless a line names an authority for the host; otherwise the server would
+    /// present one that nobody vouches for.
     ///
     /// # Errors
-    /// A `known_hosts` file that can't be read.
-    pub(crate) fn preferred(&self) -> Result<(Vec<Algorithm>, Vec<Algorithm>), Fault> {
-        let (named, plain) = self.both()?;
-        let certified = !self.trusts
-            && named.known.iter().chain(&plain.known).any(|known| known.role == Role::Authority);
-        let is_host = |known: &&Known| known.role == Role::Host;
-        let named_it = named.known.iter().any(|known| known.role == Role::Host);
-        let known = if named_it { named.known } else { plain.known };
+    /// A `known_hosts` file cannot be read.
+    pub(crate) fn preferred_algorithms(
+        &self,
+    ) -> Result<(Vec<Algorithm>, Vec<Algorithm>), TransportFault> {
+        let (named, plain) = self.entries_with_and_without_port()?;
+        let certified = !self.skip_verification
+            && named
+                .entries
+                .iter()
+                .chain(&plain.entries)
+                .any(|known| known.role == KeyRole::Authority);
+        let is_host = |known: &&KnownHostEntry| known.role == KeyRole::Host;
+        let named_it = named.entries.iter().any(|known| known.role == KeyRole::Host);
+        let known = if named_it { named.entries } else { plain.entries };
         let mut offered = self.algorithms.host_keys.clone();
         let certificates =
             if certified { self.algorithms.host_certificates.clone() } else { Vec::new() };
         // As in OpenSSH, an order that was given stays.
-        if !self.algorithms.host_keys_given {
+        if !self.algorithms.host_key_order_configured {
             offered.sort_by_key(|algorithm| {
                 !known
                     .iter()
@@ -105,160 +113,177 @@ impl HostKeys {
         Ok((offered, certificates))
     }
 
-    /// Judges what the host has proved to be, and learns a key where the policy says so.
+    /// Verifies the key or certificate that the host presented, and records a new key if the policy
+    /// allows.
     ///
     /// # Errors
-    /// A key that is revoked, too short, differs from the known one, or is unknown under a strict
-    /// policy; a certificate that isn't valid; a file that can't be read.
-    pub(crate) fn judge(&self, shown: &PublicKeyOrCertificate) -> Result<Accepted, Fault> {
-        match shown {
+    /// The key is revoked, too short, different from the known one, or unknown under a strict
+    /// policy; the certificate is invalid; or a file cannot be read.
+    pub(crate) fn verify(
+        &self,
+        presented: &PublicKeyOrCertificate,
+    ) -> Result<KeyAcceptance, TransportFault> {
+        match presented {
             PublicKeyOrCertificate::PublicKey { key, .. } => {
                 self.refuse_short(key)?;
-                match self.trusts {
-                    true => self.judge_trusted(key),
-                    false => self.judge_key(key),
+                match self.skip_verification {
+                    true => self.verify_trusted(key),
+                    false => self.verify_key(key),
                 }
             }
             PublicKeyOrCertificate::Certificate(certificate) => {
-                let (mut known, plain) = self.both()?;
-                known.known.extend(plain.known);
-                known.unread.extend(plain.unread);
+                let (mut known, plain) = self.entries_with_and_without_port()?;
+                known.entries.extend(plain.entries);
+                known.unreadable.extend(plain.unreadable);
                 let key = PublicKey::new(certificate.public_key().clone(), "");
                 let authority = PublicKey::new(certificate.signature_key().clone(), "");
                 for key in [&key, &authority] {
                     self.refuse_short(key)?;
                     self.refuse_revoked(&known, key)?;
                 }
-                let vouches =
-                    |known: &&Known| known.is(Role::Authority, certificate.signature_key());
-                match known.known.iter().find(vouches) {
-                    Some(authority) => crate::host_certificate::check(
+                let vouches = |known: &&KnownHostEntry| {
+                    known.has_key(KeyRole::Authority, certificate.signature_key())
+                };
+                match known.entries.iter().find(vouches) {
+                    Some(authority) => crate::host_certificate::check_certificate(
                         certificate,
                         authority,
                         &self.principal,
                         self.algorithms.authorities.as_deref(),
                     )
-                    .map(|()| Accepted::Known),
-                    // As OpenSSH does where it knows no authority of the certificate's: the key
-                    // alone counts.
-                    None => self.judge_key(&key),
+                    .map(|()| KeyAcceptance::Known),
+                    // As in OpenSSH, only the key counts if the certificate's authority is unknown.
+                    None => self.verify_key(&key),
                 }
             }
         }
     }
 
-    /// What is known of the host with its port, and without.
-    fn both(&self) -> Result<(KnownLines, KnownLines), Fault> {
+    /// Returns the entries for the host with its port, and those without.
+    fn entries_with_and_without_port(
+        &self,
+    ) -> Result<(KnownHostEntries, KnownHostEntries), TransportFault> {
         let plain = self
-            .plain
+            .name_without_port
             .as_deref()
-            .map_or_else(|| Ok(KnownLines::default()), |plain| self.known(plain));
-        Ok((self.known(&self.name)?, plain?))
+            .map_or_else(|| Ok(KnownHostEntries::default()), |plain| self.read_entries(plain));
+        Ok((self.read_entries(&self.name)?, plain?))
     }
 
     /// Refuses an RSA key that is shorter than `RequiredRSASize`.
-    fn refuse_short(&self, key: &PublicKey) -> Result<(), Fault> {
-        let (Some(rsa), least) = (key.key_data().rsa(), self.algorithms.rsa_bits) else {
+    fn refuse_short(&self, key: &PublicKey) -> Result<(), TransportFault> {
+        let (Some(rsa), min_bits) = (key.key_data().rsa(), self.algorithms.min_rsa_bits) else {
             return Ok(());
         };
         let bits = rsa.key_size();
-        if bits >= least {
+        if bits >= min_bits {
             return Ok(());
         }
-        Err(Fault::new(
-            FaultKind::HostKey,
-            format!("its RSA key has {bits} bits, and at least {least} are required (RequiredRSASize)"),
+        Err(TransportFault::new(
+            TransportErrorKind::HostKey,
+            format!("its RSA key has {bits} bits, and at least {min_bits} are required (RequiredRSASize)"),
         )
         .hint("give the host a longer key, or one of another type: ssh-keygen -A, and a HostKey line in its sshd_config"))
     }
 
-    fn refuse_revoked(&self, known: &KnownLines, key: &PublicKey) -> Result<(), Fault> {
+    fn refuse_revoked(
+        &self,
+        known: &KnownHostEntries,
+        key: &PublicKey,
+    ) -> Result<(), TransportFault> {
         for file in &self.revoked_files {
             refuse_revoked(file, key)?;
         }
         if let Some(revoked) =
-            known.known.iter().find(|known| known.is(Role::Revoked, key.key_data()))
+            known.entries.iter().find(|known| known.has_key(KeyRole::Revoked, key.key_data()))
         {
-            return Err(self.revoked(revoked, key));
+            return Err(self.revoked_key_fault(revoked, key));
         }
-        // Which key it means can't be known: it may be this one.
-        match known.unread.iter().find(|(_, role)| *role != Role::Host) {
-            Some((place, _)) => Err(unread(place)),
+        // An unreadable line may refer to this key.
+        match known.unreadable.iter().find(|(_, role)| *role != KeyRole::Host) {
+            Some((location, _)) => Err(unreadable_line_fault(location)),
             None => Ok(()),
         }
     }
 
-    /// Judges a key at an address where the configuration wants no proof: only whether a password
-    /// may be sent there is open.
-    fn judge_trusted(&self, key: &PublicKey) -> Result<Accepted, Fault> {
-        self.refuse_revoked(&KnownLines::default(), key)?;
-        Ok(match self.change(&self.known(&self.name)?, key) {
-            // Nothing is told: warnings of changed keys are what the directive is set against.
-            Some(change) => Accepted::Changed { change, told: None },
-            None => Accepted::Known,
+    /// Verifies a key at an address where the configuration requires no proof. Apart from
+    /// revocation, this only decides whether a password may be sent.
+    fn verify_trusted(&self, key: &PublicKey) -> Result<KeyAcceptance, TransportFault> {
+        self.refuse_revoked(&KnownHostEntries::default(), key)?;
+        Ok(match self.detect_change(&self.read_entries(&self.name)?, key) {
+            // No warning: the directive exists to suppress warnings about changed keys.
+            Some(change) => KeyAcceptance::Changed { change, warning: None },
+            None => KeyAcceptance::Known,
         })
     }
 
-    fn judge_key(&self, key: &PublicKey) -> Result<Accepted, Fault> {
-        let (known, plain) = self.both()?;
-        if let Some(accepted) = self.verdict(&known, key)? {
+    fn verify_key(&self, key: &PublicKey) -> Result<KeyAcceptance, TransportFault> {
+        let (known, plain) = self.entries_with_and_without_port()?;
+        if let Some(accepted) = self.check_entries(&known, key)? {
             return Ok(accepted);
         }
-        if self.plain.is_some() {
+        if self.name_without_port.is_some() {
             self.refuse_revoked(&plain, key)?;
-            if plain.known.iter().any(|known| known.is(Role::Host, key.key_data())) {
-                return Ok(Accepted::Known);
+            if plain.entries.iter().any(|known| known.has_key(KeyRole::Host, key.key_data())) {
+                return Ok(KeyAcceptance::Known);
             }
         }
         match self.policy {
-            HostKeyPolicy::Strict => Err(self.unknown(key)),
+            HostKeyPolicy::Strict => Err(self.unknown_key_fault(key)),
             HostKeyPolicy::AcceptNew | HostKeyPolicy::Off => self.learn(key),
         }
     }
 
-    /// `None`: nothing is known of the host.
-    fn verdict(&self, known: &KnownLines, key: &PublicKey) -> Result<Option<Accepted>, Fault> {
+    /// Checks a key against entries. Returns `None` if they have no key for the host.
+    fn check_entries(
+        &self,
+        known: &KnownHostEntries,
+        key: &PublicKey,
+    ) -> Result<Option<KeyAcceptance>, TransportFault> {
         self.refuse_revoked(known, key)?;
-        if !known.known.iter().any(|known| known.role == Role::Host) {
-            // A host whose only line can't be read isn't a new one; and no unknown one is let in
-            // where all must be known.
-            return match known.unread.first() {
-                Some((place, _)) if self.policy != HostKeyPolicy::Strict => Err(unread(place)),
+        if !known.entries.iter().any(|known| known.role == KeyRole::Host) {
+            // A host whose only line is unreadable is not new, so no key is learnt for it. A strict
+            // policy admits no unknown host anyway.
+            return match known.unreadable.first() {
+                Some((location, _)) if self.policy != HostKeyPolicy::Strict => {
+                    Err(unreadable_line_fault(location))
+                }
                 _ => Ok(None),
             };
         }
-        match (self.change(known, key), self.policy) {
-            (None, _) => Ok(Some(Accepted::Known)),
+        match (self.detect_change(known, key), self.policy) {
+            (None, _) => Ok(Some(KeyAcceptance::Known)),
             (Some(change), HostKeyPolicy::Off) => {
-                let told = format!(
+                let message = format!(
                     "{}; accepted because StrictHostKeyChecking is no, and no password is sent there",
                     change.message
                 );
-                Ok(Some(Accepted::Changed { change, told: Some(told) }))
+                Ok(Some(KeyAcceptance::Changed { change, warning: Some(message) }))
             }
             (Some(change), _) => Err(change),
         }
     }
 
-    /// The fault of a key where others are known, and it isn't among them. Known types are
-    /// negotiated first: a host that shows another one no longer has the key that is known.
-    fn change(&self, known: &KnownLines, key: &PublicKey) -> Option<Fault> {
-        let hosts: Vec<_> = known.known.iter().filter(|known| known.role == Role::Host).collect();
-        let changed =
-            !hosts.is_empty() && !hosts.iter().any(|known| known.is(Role::Host, key.key_data()));
-        changed.then(|| self.changed(&hosts, key))
+    /// Returns a fault if the host has known keys and this is not one of them. Known types are
+    /// negotiated first, so a host that presents another type no longer has the known key.
+    fn detect_change(&self, known: &KnownHostEntries, key: &PublicKey) -> Option<TransportFault> {
+        let hosts: Vec<_> =
+            known.entries.iter().filter(|known| known.role == KeyRole::Host).collect();
+        let changed = !hosts.is_empty()
+            && !hosts.iter().any(|known| known.has_key(KeyRole::Host, key.key_data()));
+        changed.then(|| self.changed_key_fault(&hosts, key))
     }
 
-    /// The lines that name the host, in all files. A file that isn't there knows nothing.
-    fn known(&self, name: &str) -> Result<KnownLines, Fault> {
-        let mut found = KnownLines::default();
+    /// Reads the entries for `name` from all files. A missing file counts as empty.
+    fn read_entries(&self, name: &str) -> Result<KnownHostEntries, TransportFault> {
+        let mut found = KnownHostEntries::default();
         for file in self.user_files.iter().chain(&self.global_files) {
-            let read =
-                source::open(file, Named::Mentioned).and_then(|text| found.add(file, text, name));
+            let read = bounded_read::open(file, PathOrigin::Config)
+                .and_then(|text| found.add_from_file(file, text, name));
             match read {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    return Err(Fault::new(
-                        FaultKind::Configuration,
+                    return Err(TransportFault::new(
+                        TransportErrorKind::Configuration,
                         format!("the known_hosts file {} can't be read: {error}", file.display()),
                     )
                     .hint("without it nobody knows which keys are the host's, or revoked: mend it, or name others with UserKnownHostsFile and GlobalKnownHostsFile"));
@@ -269,53 +294,53 @@ impl HostKeys {
         Ok(found)
     }
 
-    fn learn(&self, key: &PublicKey) -> Result<Accepted, Fault> {
-        let shown = format!("{} key {}", key.algorithm(), key.fingerprint(HashAlg::Sha256));
+    fn learn(&self, key: &PublicKey) -> Result<KeyAcceptance, TransportFault> {
+        let presented = format!("{} key {}", key.algorithm(), key.fingerprint(HashAlg::Sha256));
         let Some(file) = self.user_files.first() else {
-            return Ok(Accepted::Told(format!(
-                "{}: accepted {shown}; no known_hosts file remembers it",
+            return Ok(KeyAcceptance::New(format!(
+                "{}: accepted {presented}; no known_hosts file remembers it",
                 self.name
             )));
         };
-        let told = match self.append(file, key) {
-            Ok(Some(known)) => match self.verdict(&known, key)? {
+        let message = match self.append(file, key) {
+            Ok(Some(known)) => match self.check_entries(&known, key)? {
                 Some(accepted) => return Ok(accepted),
-                None => format!("{}: accepted {shown}", self.name),
+                None => format!("{}: accepted {presented}", self.name),
             },
             Ok(None) => {
-                format!("{}: accepted {shown}, remembered in {}", self.name, file.display())
+                format!("{}: accepted {presented}, remembered in {}", self.name, file.display())
             }
             Err(error) => format!(
-                "{}: accepted {shown}, which can't be remembered in {}: {error}",
+                "{}: accepted {presented}, which can't be remembered in {}: {error}",
                 self.name,
                 file.display()
             ),
         };
-        Ok(Accepted::Told(told))
+        Ok(KeyAcceptance::New(message))
     }
 
-    /// Appends the key under a lock of the file, unless the host has become known meanwhile: its
-    /// lines then.
-    fn append(&self, path: &Path, key: &PublicKey) -> io::Result<Option<KnownLines>> {
+    /// Appends the key while holding a lock on the file. If the host has become known meanwhile,
+    /// returns its entries instead.
+    fn append(&self, path: &Path, key: &PublicKey) -> io::Result<Option<KnownHostEntries>> {
         if let Some(parent) = path.parent() {
-            make_private(parent)?;
+            create_private_dir(parent)?;
         }
         let mut file = OpenOptions::new().read(true).append(true).create(true).open(path)?;
         if !file.metadata()?.is_file() {
-            // /dev/null: nobody wants to remember.
+            // /dev/null: keys are not to be stored.
             return Ok(None);
         }
-        // Connections of this process and of others.
+        // Excludes other connections, of this process and of others.
         file.lock()?;
         let mut bytes = Vec::new();
         file.seek(SeekFrom::Start(0))?;
         file.read_to_end(&mut bytes)?;
-        let mut known = KnownLines::default();
-        known.add(path, bytes.as_slice(), &self.name)?;
-        if known.known.iter().any(|known| known.role == Role::Host) {
+        let mut known = KnownHostEntries::default();
+        known.add_from_file(path, bytes.as_slice(), &self.name)?;
+        if known.entries.iter().any(|known| known.role == KeyRole::Host) {
             return Ok(Some(known));
         }
-        let name = if self.hash_names { hashed(&self.name) } else { self.name.clone() };
+        let name = if self.hash_names { hash_name(&self.name) } else { self.name.clone() };
         let mut line = String::new();
         if bytes.last().is_some_and(|&last| last != b'\n') {
             line.push('\n');
@@ -329,10 +354,10 @@ impl HostKeys {
         Ok(None)
     }
 
-    fn unknown(&self, key: &PublicKey) -> Fault {
-        let host = self.plain.as_deref().unwrap_or(&self.name);
-        Fault::new(
-            FaultKind::HostKey,
+    fn unknown_key_fault(&self, key: &PublicKey) -> TransportFault {
+        let host = self.name_without_port.as_deref().unwrap_or(&self.name);
+        TransportFault::new(
+            TransportErrorKind::HostKey,
             format!(
                 "its host key is not known ({} {}), and StrictHostKeyChecking is yes",
                 key.algorithm(),
@@ -342,17 +367,17 @@ impl HostKeys {
         .hint(format!("compare the fingerprint on the host itself, then log in once by hand: ssh -o StrictHostKeyChecking=ask {host}"))
     }
 
-    fn changed(&self, known: &[&Known], key: &PublicKey) -> Fault {
+    fn changed_key_fault(&self, known: &[&KnownHostEntry], key: &PublicKey) -> TransportFault {
         let nearest = known
             .iter()
             .find(|known| same_type(&known.key.algorithm(), &key.algorithm()))
             .or(known.first())
             .expect("only called where something is known");
-        Fault::new(
-            FaultKind::HostKey,
+        TransportFault::new(
+            TransportErrorKind::HostKey,
             format!(
                 "its host key has CHANGED: {} has {} {}, the host shows {} {}. Somebody may be in between",
-                nearest.place(),
+                nearest.location(),
                 nearest.key.algorithm(),
                 nearest.key.fingerprint(HashAlg::Sha256),
                 key.algorithm(),
@@ -366,29 +391,29 @@ impl HostKeys {
         ))
     }
 
-    fn revoked(&self, known: &Known, key: &PublicKey) -> Fault {
-        Fault::new(
-            FaultKind::HostKey,
+    fn revoked_key_fault(&self, known: &KnownHostEntry, key: &PublicKey) -> TransportFault {
+        TransportFault::new(
+            TransportErrorKind::HostKey,
             format!(
                 "its host key {} is revoked by {}",
                 key.fingerprint(HashAlg::Sha256),
-                known.place()
+                known.location()
             ),
         )
         .hint("a key is revoked when it may have been stolen: give the host a new one")
     }
 }
 
-fn unread(place: &str) -> Fault {
-    Fault::new(
-        FaultKind::HostKey,
-        format!("{place} names the host, and its key or marker can't be read"),
+fn unreadable_line_fault(location: &str) -> TransportFault {
+    TransportFault::new(
+        TransportErrorKind::HostKey,
+        format!("{location} names the host, and its key or marker can't be read"),
     )
     .hint("mend the line, or take it out: until then nobody knows which key it is about")
 }
 
 /// Makes `~/.ssh` as `ssh` would.
-fn make_private(directory: &Path) -> io::Result<()> {
+fn create_private_dir(directory: &Path) -> io::Result<()> {
     use std::os::unix::fs::DirBuilderExt;
     if directory.as_os_str().is_empty() || directory.is_dir() {
         return Ok(());

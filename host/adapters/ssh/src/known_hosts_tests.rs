@@ -10,45 +10,50 @@ fn key(text: &str) -> PublicKey {
     text.parse().unwrap()
 }
 
-impl HostKeys {
-    fn judge_text(&self, shown: &str) -> Result<Accepted, Fault> {
-        self.judge(&PublicKeyOrCertificate::from(key(shown)))
+impl HostKeyVerifier {
+    fn verify_text(&self, presented: &str) -> Result<KeyAcceptance, TransportFault> {
+        self.verify(&PublicKeyOrCertificate::from(key(presented)))
     }
 
     fn offered(&self) -> Vec<Algorithm> {
-        self.preferred().unwrap().0
+        self.preferred_algorithms().unwrap().0
     }
 }
 
-struct Files {
+struct TempFiles {
     _directory: tempfile::TempDir,
     user: PathBuf,
 }
 
 /// Host keys of `name` (and the plain name) with one user's file of this text.
-fn with(text: &str, name: &str, plain: Option<&str>, policy: HostKeyPolicy) -> (Files, HostKeys) {
+fn verifier_for(
+    text: &str,
+    name: &str,
+    plain: Option<&str>,
+    policy: HostKeyPolicy,
+) -> (TempFiles, HostKeyVerifier) {
     let directory = tempfile::tempdir().unwrap();
     let user = directory.path().join("known_hosts");
     if !text.is_empty() {
         fs::write(&user, text).unwrap();
     }
-    let keys = HostKeys {
+    let keys = HostKeyVerifier {
         name: name.into(),
-        plain: plain.map(str::to_owned),
+        name_without_port: plain.map(str::to_owned),
         principal: plain.unwrap_or(name).into(),
         revoked_files: Vec::new(),
-        algorithms: Algorithms::usual(),
-        trusts: false,
+        algorithms: Algorithms::defaults(),
+        skip_verification: false,
         policy,
         user_files: vec![user.clone()],
         global_files: vec![directory.path().join("global")],
         hash_names: false,
     };
-    (Files { _directory: directory, user }, keys)
+    (TempFiles { _directory: directory, user }, keys)
 }
 
 #[test]
-fn a_key_is_found_under_every_form_of_a_name() {
+fn finds_key_under_every_name_form() {
     let hashed_line = "|1|O33ESRMWPVkMYIwJ1Uw+n877jTo=|nuuC5vEqXlEZ/8BXQR7m619W6Ak=";
     for (line, name) in [
         (format!("n1 {ED}"), "n1"),
@@ -59,9 +64,9 @@ fn a_key_is_found_under_every_form_of_a_name() {
         (format!("{hashed_line} {ED}"), "example.com"),
         (format!("# n1 {ED_2}\n\nn1 garbage\n@cert-authority n1 {ED_2}\n  n1   {ED}\n"), "n1"),
     ] {
-        let (_files, keys) = with(&line, name, None, HostKeyPolicy::Strict);
-        assert_eq!(keys.judge_text(ED).unwrap(), Accepted::Known, "{line}");
-        assert_eq!(keys.judge_text(ED_2).unwrap_err().kind, FaultKind::HostKey, "{line}");
+        let (_files, keys) = verifier_for(&line, name, None, HostKeyPolicy::Strict);
+        assert_eq!(keys.verify_text(ED).unwrap(), KeyAcceptance::Known, "{line}");
+        assert_eq!(keys.verify_text(ED_2).unwrap_err().kind, TransportErrorKind::HostKey, "{line}");
     }
     for (line, name) in [
         (format!("n1 {ED}"), "[n1]:2222"),
@@ -70,8 +75,8 @@ fn a_key_is_found_under_every_form_of_a_name() {
         (format!("@cert-authority * {ED}"), "n1"),
         (format!("n1 {ED}").replace("ssh-ed25519", "ssh-unheard"), "n1"),
     ] {
-        let (_files, keys) = with(&line, name, None, HostKeyPolicy::Strict);
-        let fault = keys.judge_text(ED).unwrap_err();
+        let (_files, keys) = verifier_for(&line, name, None, HostKeyPolicy::Strict);
+        let fault = keys.verify_text(ED).unwrap_err();
         assert!(
             fault.message.contains("not known") && fault.message.contains("SHA256:"),
             "{}",
@@ -81,24 +86,25 @@ fn a_key_is_found_under_every_form_of_a_name() {
 }
 
 #[test]
-fn a_key_known_without_the_port_is_accepted_on_another_port() {
-    let (_files, keys) = with(&format!("n1 {ED}"), "[n1]:2222", Some("n1"), HostKeyPolicy::Strict);
-    assert_eq!(keys.judge_text(ED).unwrap(), Accepted::Known);
+fn portless_entry_matches_any_port() {
+    let (_files, keys) =
+        verifier_for(&format!("n1 {ED}"), "[n1]:2222", Some("n1"), HostKeyPolicy::Strict);
+    assert_eq!(keys.verify_text(ED).unwrap(), KeyAcceptance::Known);
     // Another key there is merely unknown: the line is about another server.
-    assert!(keys.judge_text(ED_2).unwrap_err().message.contains("not known"));
+    assert!(keys.verify_text(ED_2).unwrap_err().message.contains("not known"));
 }
 
 #[test]
-fn a_changed_key_names_file_line_both_fingerprints_and_the_cure() {
+fn changed_key_error_names_line_and_fingerprints() {
     for policy in [HostKeyPolicy::AcceptNew, HostKeyPolicy::Strict] {
-        let (files, keys) = with(&format!("other {EC}\n\nn1 {ED}\n"), "n1", None, policy);
-        for shown in [ED_2, EC] {
-            let fault = keys.judge_text(shown).unwrap_err();
+        let (files, keys) = verifier_for(&format!("other {EC}\n\nn1 {ED}\n"), "n1", None, policy);
+        for presented in [ED_2, EC] {
+            let fault = keys.verify_text(presented).unwrap_err();
             let place = format!("{}:3", files.user.display());
             for part in [
                 place,
                 key(ED).fingerprint(HashAlg::Sha256).to_string(),
-                key(shown).fingerprint(HashAlg::Sha256).to_string(),
+                key(presented).fingerprint(HashAlg::Sha256).to_string(),
             ] {
                 assert!(fault.message.contains(&part), "{part}: {}", fault.message);
             }
@@ -117,45 +123,51 @@ fn a_changed_key_names_file_line_both_fingerprints_and_the_cure() {
 }
 
 #[test]
-fn a_changed_key_that_is_let_through_is_marked_and_an_unknown_one_is_not() {
-    let (files, keys) = with(&format!("\nn1 {ED}\n"), "n1", None, HostKeyPolicy::Off);
-    for shown in [ED_2, EC] {
-        let accepted = keys.judge_text(shown).unwrap();
-        let Accepted::Changed { change, told: Some(told) } = accepted else {
+fn tolerated_changed_key_is_marked() {
+    let (files, keys) = verifier_for(&format!("\nn1 {ED}\n"), "n1", None, HostKeyPolicy::Off);
+    for presented in [ED_2, EC] {
+        let accepted = keys.verify_text(presented).unwrap();
+        let KeyAcceptance::Changed { change, warning: Some(message) } = accepted else {
             panic!("not marked: {accepted:?}")
         };
         let place = format!("CHANGED: {}:2 has ", files.user.display());
         assert!(change.message.contains(&place), "{}", change.message);
         assert!(change.hint.contains("ssh-keygen -R 'n1' -f "), "{}", change.hint);
-        assert!(told.starts_with(&change.message) && told.contains("no password"), "{told}");
+        assert!(
+            message.starts_with(&change.message) && message.contains("no password"),
+            "{message}"
+        );
     }
-    assert_eq!(keys.judge_text(ED).unwrap(), Accepted::Known);
+    assert_eq!(keys.verify_text(ED).unwrap(), KeyAcceptance::Known);
     // The line of another port is about another server.
-    let (_files, keys) = with(&format!("n1 {ED}\n"), "[n1]:22022", Some("n1"), HostKeyPolicy::Off);
-    assert!(matches!(keys.judge_text(ED_2).unwrap(), Accepted::Told(_)));
+    let (_files, keys) =
+        verifier_for(&format!("n1 {ED}\n"), "[n1]:22022", Some("n1"), HostKeyPolicy::Off);
+    assert!(matches!(keys.verify_text(ED_2).unwrap(), KeyAcceptance::New(_)));
 }
 
 /// As where two processes meet a host for the first time, and somebody is between one of them and
 /// the host.
 #[test]
-fn a_key_that_another_process_has_just_learnt_is_a_known_one() {
-    let (files, keys) = with("", "n1", None, HostKeyPolicy::Off);
+fn concurrently_learnt_key_counts_as_known() {
+    let (files, keys) = verifier_for("", "n1", None, HostKeyPolicy::Off);
     fs::write(&files.user, format!("n1 {ED}\n")).unwrap();
-    assert!(matches!(keys.learn(&key(ED_2)).unwrap(), Accepted::Changed { .. }));
+    assert!(matches!(keys.learn(&key(ED_2)).unwrap(), KeyAcceptance::Changed { .. }));
 }
 
 #[test]
-fn a_revoked_key_is_refused_whatever_the_policy() {
+fn revoked_key_is_refused_under_every_policy() {
     for policy in [HostKeyPolicy::Off, HostKeyPolicy::AcceptNew, HostKeyPolicy::Strict] {
-        let (_files, keys) = with(&format!("n1 {ED}\n@revoked * {ED}\n"), "n1", None, policy);
-        let fault = keys.judge_text(ED).unwrap_err();
+        let (_files, keys) =
+            verifier_for(&format!("n1 {ED}\n@revoked * {ED}\n"), "n1", None, policy);
+        let fault = keys.verify_text(ED).unwrap_err();
         assert!(
             fault.message.contains("revoked") && fault.message.contains(":2"),
             "{}",
             fault.message
         );
-        let (_files, keys) = with(&format!("@revoked n1 {ED}\n"), "[n1]:22022", Some("n1"), policy);
-        assert!(keys.judge_text(ED).unwrap_err().message.contains("revoked"));
+        let (_files, keys) =
+            verifier_for(&format!("@revoked n1 {ED}\n"), "[n1]:22022", Some("n1"), policy);
+        assert!(keys.verify_text(ED).unwrap_err().message.contains("revoked"));
     }
 }
 
@@ -163,43 +175,45 @@ fn a_revoked_key_is_refused_whatever_the_policy() {
 fn an_unknown_host_is_learnt_and_then_known() {
     // The last line of the file has no end.
     let (files, keys) =
-        with(&format!("other {EC}"), "[n1]:2222", Some("n1"), HostKeyPolicy::AcceptNew);
-    let Accepted::Told(told) = keys.judge_text(ED).unwrap() else { panic!("nothing was told") };
-    assert!(told.contains(&key(ED).fingerprint(HashAlg::Sha256).to_string()), "{told}");
+        verifier_for(&format!("other {EC}"), "[n1]:2222", Some("n1"), HostKeyPolicy::AcceptNew);
+    let KeyAcceptance::New(message) = keys.verify_text(ED).unwrap() else {
+        panic!("nothing was told")
+    };
+    assert!(message.contains(&key(ED).fingerprint(HashAlg::Sha256).to_string()), "{message}");
     assert_eq!(fs::read_to_string(&files.user).unwrap(), format!("other {EC}\n[n1]:2222 {ED}\n"));
-    assert_eq!(keys.judge_text(ED).unwrap(), Accepted::Known);
-    assert!(keys.judge_text(ED_2).unwrap_err().message.contains("CHANGED"));
+    assert_eq!(keys.verify_text(ED).unwrap(), KeyAcceptance::Known);
+    assert!(keys.verify_text(ED_2).unwrap_err().message.contains("CHANGED"));
 }
 
 #[test]
-fn names_are_hashed_where_the_configuration_says_so() {
-    let (files, mut keys) = with("", "n1", None, HostKeyPolicy::AcceptNew);
+fn hashes_names_if_configured() {
+    let (files, mut keys) = verifier_for("", "n1", None, HostKeyPolicy::AcceptNew);
     keys.hash_names = true;
-    keys.judge_text(ED).unwrap();
+    keys.verify_text(ED).unwrap();
     let text = fs::read_to_string(&files.user).unwrap();
     assert!(text.starts_with("|1|") && !text.contains("n1 "), "{text}");
-    assert_eq!(keys.judge_text(ED).unwrap(), Accepted::Known);
+    assert_eq!(keys.verify_text(ED).unwrap(), KeyAcceptance::Known);
 }
 
 #[test]
-fn a_file_that_cannot_be_written_does_not_stop_the_connection_but_is_told() {
-    let (_files, mut keys) = with("", "n1", None, HostKeyPolicy::AcceptNew);
+fn unwritable_file_is_reported_but_not_fatal() {
+    let (_files, mut keys) = verifier_for("", "n1", None, HostKeyPolicy::AcceptNew);
     keys.user_files = vec!["/proc/none/known_hosts".into()];
     assert!(
-        matches!(keys.judge_text(ED).unwrap(), Accepted::Told(text) if text.contains("can't be remembered"))
+        matches!(keys.verify_text(ED).unwrap(), KeyAcceptance::New(text) if text.contains("can't be remembered"))
     );
     keys.user_files = vec!["/dev/null".into()];
-    assert!(matches!(keys.judge_text(ED).unwrap(), Accepted::Told(_)));
+    assert!(matches!(keys.verify_text(ED).unwrap(), KeyAcceptance::New(_)));
 }
 
 #[test]
-fn parallel_connections_learn_a_host_once_and_lines_do_not_mix() {
-    let (files, keys) = with("", "n", None, HostKeyPolicy::AcceptNew);
+fn concurrent_connections_learn_each_host_once() {
+    let (files, keys) = verifier_for("", "n", None, HostKeyPolicy::AcceptNew);
     thread::scope(|scope| {
         for worker in 0..8 {
             let mut keys = keys.clone();
             keys.name = format!("n{}", worker % 4);
-            scope.spawn(move || keys.judge_text(ED).unwrap());
+            scope.spawn(move || keys.verify_text(ED).unwrap());
         }
     });
     let text = fs::read_to_string(&files.user).unwrap();
@@ -210,13 +224,13 @@ fn parallel_connections_learn_a_host_once_and_lines_do_not_mix() {
 
 #[test]
 fn types_of_known_keys_are_negotiated_first() {
-    let (_files, keys) = with(&format!("n1 {EC}\n"), "n1", None, HostKeyPolicy::AcceptNew);
+    let (_files, keys) = verifier_for(&format!("n1 {EC}\n"), "n1", None, HostKeyPolicy::AcceptNew);
     assert_eq!(keys.offered()[0], key(EC).algorithm());
     assert!(!keys.offered().contains(&Algorithm::Rsa { hash: None }));
     let (_files, keys) =
-        with(&format!("n1 {EC}\n"), "[n1]:1", Some("n1"), HostKeyPolicy::AcceptNew);
+        verifier_for(&format!("n1 {EC}\n"), "[n1]:1", Some("n1"), HostKeyPolicy::AcceptNew);
     assert_eq!(keys.offered()[0], key(EC).algorithm());
-    let (_files, keys) = with("", "n1", None, HostKeyPolicy::AcceptNew);
+    let (_files, keys) = verifier_for("", "n1", None, HostKeyPolicy::AcceptNew);
     assert_eq!(keys.offered()[0], Algorithm::Ed25519);
 }
 
@@ -244,30 +258,30 @@ fn certified(directory: &Path, options: &[&str]) -> (PublicKeyOrCertificate, Pub
 }
 
 #[test]
-fn a_certificate_counts_where_its_authority_is_known_for_the_host() {
+fn accepts_certificate_of_known_authority() {
     let directory = tempfile::tempdir().unwrap();
-    let (shown, authority) = certified(directory.path(), &["-h", "-n", "n1.example,10.0.0.1"]);
+    let (presented, authority) = certified(directory.path(), &["-h", "-n", "n1.example,10.0.0.1"]);
     let authority = authority.to_openssh().unwrap();
     for (line, name, plain) in [
         (format!("@cert-authority *.example {authority}"), "n1.example", None),
         (format!("@cert-authority 10.0.0.* {authority}"), "[10.0.0.1]:2222", Some("10.0.0.1")),
         (format!("@cert-authority [*]:2222 {authority}"), "[10.0.0.1]:2222", Some("10.0.0.1")),
-        (format!("@cert-authority {} {authority}", hashed("n1.example")), "n1.example", None),
+        (format!("@cert-authority {} {authority}", hash_name("n1.example")), "n1.example", None),
     ] {
-        let (files, keys) = with(&line, name, plain, HostKeyPolicy::Strict);
-        assert_eq!(keys.judge(&shown).unwrap(), Accepted::Known, "{line}");
-        assert!(!keys.preferred().unwrap().1.is_empty());
+        let (files, keys) = verifier_for(&line, name, plain, HostKeyPolicy::Strict);
+        assert_eq!(keys.verify(&presented).unwrap(), KeyAcceptance::Known, "{line}");
+        assert!(!keys.preferred_algorithms().unwrap().1.is_empty());
         assert_eq!(fs::read_to_string(&files.user).unwrap(), line, "nothing is learnt");
     }
     // An authority of other hosts vouches for nothing here: the key counts.
     let line = format!("@cert-authority *.other {authority}");
-    let (_files, keys) = with(&line, "n1.example", None, HostKeyPolicy::Strict);
-    assert!(keys.judge(&shown).unwrap_err().message.contains("not known"));
-    assert!(keys.preferred().unwrap().1.is_empty(), "no certificate is asked for");
+    let (_files, keys) = verifier_for(&line, "n1.example", None, HostKeyPolicy::Strict);
+    assert!(keys.verify(&presented).unwrap_err().message.contains("not known"));
+    assert!(keys.preferred_algorithms().unwrap().1.is_empty(), "no certificate is asked for");
 }
 
 #[test]
-fn a_certificate_that_is_not_valid_is_refused_whatever_the_policy() {
+fn invalid_certificate_is_refused_under_every_policy() {
     let directory = tempfile::tempdir().unwrap();
     for (options, problem) in [
         (&["-h", "-n", "n2"][..], "is for n2, not for n1"),
@@ -275,12 +289,12 @@ fn a_certificate_that_is_not_valid_is_refused_whatever_the_policy() {
         (&["-h", "-n", "n1", "-V", "+1d:+2d"], "is not valid yet"),
         (&["-n", "n1"], "is a user's"),
     ] {
-        let (shown, authority) = certified(directory.path(), options);
+        let (presented, authority) = certified(directory.path(), options);
         let line = format!("@cert-authority * {}", authority.to_openssh().unwrap());
         for policy in [HostKeyPolicy::Off, HostKeyPolicy::AcceptNew, HostKeyPolicy::Strict] {
-            let (_files, keys) = with(&line, "n1", None, policy);
-            let fault = keys.judge(&shown).unwrap_err();
-            assert_eq!(fault.kind, FaultKind::HostKey);
+            let (_files, keys) = verifier_for(&line, "n1", None, policy);
+            let fault = keys.verify(&presented).unwrap_err();
+            assert_eq!(fault.kind, TransportErrorKind::HostKey);
             assert!(fault.message.contains(problem), "{problem}: {}", fault.message);
             assert!(
                 fault.message.contains(":1)") && fault.message.contains("a host"),
@@ -291,62 +305,66 @@ fn a_certificate_that_is_not_valid_is_refused_whatever_the_policy() {
     }
     // Names may be patterns; no names at all are a certificate for every host, as OpenSSH has it.
     for options in [&["-h", "-n", "n*"][..], &["-h"]] {
-        let (shown, authority) = certified(directory.path(), options);
+        let (presented, authority) = certified(directory.path(), options);
         let line = format!("@cert-authority * {}", authority.to_openssh().unwrap());
-        let (_files, keys) = with(&line, "n1", None, HostKeyPolicy::Strict);
-        assert_eq!(keys.judge(&shown).unwrap(), Accepted::Known);
+        let (_files, keys) = verifier_for(&line, "n1", None, HostKeyPolicy::Strict);
+        assert_eq!(keys.verify(&presented).unwrap(), KeyAcceptance::Known);
     }
 }
 
 #[test]
-fn a_certificate_is_refused_whose_key_or_authority_is_revoked() {
+fn refuses_certificate_with_revoked_key_or_authority() {
     let directory = tempfile::tempdir().unwrap();
-    let (shown, authority) = certified(directory.path(), &["-h", "-n", "n1"]);
+    let (presented, authority) = certified(directory.path(), &["-h", "-n", "n1"]);
     let authority = authority.to_openssh().unwrap();
-    let host = shown.public_key().to_openssh().unwrap();
+    let host = presented.public_key().to_openssh().unwrap();
     for revoked in [&authority, &host] {
         let text = format!("@cert-authority * {authority}\n@revoked * {revoked}\n");
-        let (_files, keys) = with(&text, "n1", None, HostKeyPolicy::Off);
-        let fault = keys.judge(&shown).unwrap_err();
+        let (_files, keys) = verifier_for(&text, "n1", None, HostKeyPolicy::Off);
+        let fault = keys.verify(&presented).unwrap_err();
         assert!(
             fault.message.contains("revoked") && fault.message.contains(":2"),
             "{}",
             fault.message
         );
-        let (files, mut keys) =
-            with(&format!("@cert-authority * {authority}\n"), "n1", None, HostKeyPolicy::Off);
+        let (files, mut keys) = verifier_for(
+            &format!("@cert-authority * {authority}\n"),
+            "n1",
+            None,
+            HostKeyPolicy::Off,
+        );
         let list = files.user.with_extension("list");
         fs::write(&list, revoked).unwrap();
         keys.revoked_files = vec![list];
-        assert!(keys.judge(&shown).unwrap_err().message.contains("revoked"));
+        assert!(keys.verify(&presented).unwrap_err().message.contains("revoked"));
     }
 }
 
 #[test]
-fn whatever_its_encoding_a_file_knows_its_hosts() {
+fn reads_entries_in_any_encoding() {
     for bytes in [
         [b"# K\xf6ln\nk\xf6ln,n1 ", ED.as_bytes(), b" K\xf6ln\n"].concat(),
         [b"# Windows\r\nn1 ", ED.as_bytes(), b"\r\n"].concat(),
         [b"\xef\xbb\xbfn1 ", ED.as_bytes(), b"\n"].concat(),
         [b"n1\t", ED.as_bytes()].concat(),
     ] {
-        let (files, keys) = with("", "n1", None, HostKeyPolicy::Strict);
+        let (files, keys) = verifier_for("", "n1", None, HostKeyPolicy::Strict);
         fs::write(&files.user, &bytes).unwrap();
-        assert_eq!(keys.judge_text(ED), Ok(Accepted::Known), "{bytes:?}");
+        assert_eq!(keys.verify_text(ED), Ok(KeyAcceptance::Known), "{bytes:?}");
     }
 }
 
-/// Each of these was taken for a file that knows nobody: any key was learnt.
+/// Regression: each of these was treated as an empty file, so any key was learnt.
 #[test]
-fn a_file_that_cannot_be_read_refuses_every_key_under_every_policy() {
+fn unreadable_file_refuses_every_key() {
     for policy in [HostKeyPolicy::Strict, HostKeyPolicy::AcceptNew, HostKeyPolicy::Off] {
         for global in [false, true] {
-            let (files, mut keys) = with("", "n1", None, policy);
-            let refused = |keys: &HostKeys, words: &str| {
-                let fault = keys.judge_text(ED).unwrap_err();
-                assert_eq!(fault.kind, FaultKind::Configuration);
+            let (files, mut keys) = verifier_for("", "n1", None, policy);
+            let refused = |keys: &HostKeyVerifier, words: &str| {
+                let fault = keys.verify_text(ED).unwrap_err();
+                assert_eq!(fault.kind, TransportErrorKind::Configuration);
                 assert!(fault.message.contains(words), "{words}: {}", fault.message);
-                assert!(keys.preferred().is_err());
+                assert!(keys.preferred_algorithms().is_err());
             };
             let wide: Vec<u8> = format!("n1 {ED_2}\n").bytes().flat_map(|byte| [byte, 0]).collect();
             let text = files.user.with_file_name("wide");
@@ -370,14 +388,14 @@ fn a_file_that_cannot_be_read_refuses_every_key_under_every_policy() {
             }
             let list = if global { &mut keys.global_files } else { &mut keys.user_files };
             *list = vec!["/dev/null".into()];
-            assert_eq!(keys.judge_text(ED).is_ok(), policy != HostKeyPolicy::Strict);
+            assert_eq!(keys.verify_text(ED).is_ok(), policy != HostKeyPolicy::Strict);
         }
     }
 }
 
-/// These lines were passed over, and another key was learnt beside them.
+/// Regression: these lines were ignored, and another key was learnt next to them.
 #[test]
-fn a_line_that_names_the_host_and_cannot_be_read_lets_nobody_in() {
+fn unreadable_line_for_host_refuses_key() {
     for line in [
         "n1 ssh-ed25519 AAAAx".to_owned(),
         "n1".to_owned(),
@@ -386,33 +404,36 @@ fn a_line_that_names_the_host_and_cannot_be_read_lets_nobody_in() {
         format!("@revokd n1 {ED}"),
         "@cert-authority *1 ssh-ed25519 AAAAx".to_owned(),
     ] {
-        let (_files, keys) = with(&format!("{line}\n"), "n1", None, HostKeyPolicy::AcceptNew);
-        let fault = keys.judge_text(ED).unwrap_err();
-        assert_eq!(fault.kind, FaultKind::HostKey);
+        let (_files, keys) =
+            verifier_for(&format!("{line}\n"), "n1", None, HostKeyPolicy::AcceptNew);
+        let fault = keys.verify_text(ED).unwrap_err();
+        assert_eq!(fault.kind, TransportErrorKind::HostKey);
         assert!(fault.message.contains("known_hosts:1 names the host"), "{}", fault.message);
         // Others don't mind.
-        let (_files, keys) = with(&format!("{line}\n"), "m2", None, HostKeyPolicy::AcceptNew);
-        assert!(keys.judge_text(ED).is_ok(), "{line}");
+        let (_files, keys) =
+            verifier_for(&format!("{line}\n"), "m2", None, HostKeyPolicy::AcceptNew);
+        assert!(keys.verify_text(ED).is_ok(), "{line}");
     }
     // A revocation that can't be read counts also where a key is known.
     let text = format!("n1 {ED}\n@revoked n1 ssh-ed25519 AAAAx\n");
-    let (_files, keys) = with(&text, "n1", None, HostKeyPolicy::AcceptNew);
-    assert!(keys.judge_text(ED).is_err());
+    let (_files, keys) = verifier_for(&text, "n1", None, HostKeyPolicy::AcceptNew);
+    assert!(keys.verify_text(ED).is_err());
 }
 
 #[test]
-fn at_a_loopback_address_that_needs_no_proof_every_key_passes_that_is_not_revoked() {
-    let (files, mut keys) = with(&format!("n1 {ED_2}\n"), "n1", None, HostKeyPolicy::Strict);
-    assert!(keys.judge_text(ED).is_err());
-    keys.trusts = true;
-    assert_eq!(keys.judge_text(ED_2), Ok(Accepted::Known));
+fn trusted_loopback_accepts_any_unrevoked_key() {
+    let (files, mut keys) =
+        verifier_for(&format!("n1 {ED_2}\n"), "n1", None, HostKeyPolicy::Strict);
+    assert!(keys.verify_text(ED).is_err());
+    keys.skip_verification = true;
+    assert_eq!(keys.verify_text(ED_2), Ok(KeyAcceptance::Known));
     // It passes in silence, and gets no password.
-    assert!(matches!(keys.judge_text(ED), Ok(Accepted::Changed { told: None, .. })));
+    assert!(matches!(keys.verify_text(ED), Ok(KeyAcceptance::Changed { warning: None, .. })));
     assert_eq!(keys.offered()[0], Algorithm::Ed25519);
     keys.name = "n2".into();
-    assert_eq!(keys.judge_text(ED), Ok(Accepted::Known));
+    assert_eq!(keys.verify_text(ED), Ok(KeyAcceptance::Known));
     let list = files.user.with_file_name("revoked");
     fs::write(&list, format!("{ED}\n")).unwrap();
     keys.revoked_files = vec!["/dev/null".into(), list];
-    assert!(keys.judge_text(ED).is_err());
+    assert!(keys.verify_text(ED).is_err());
 }

@@ -1,47 +1,47 @@
-//! An OpenSSH-compatible client: a command runs on a host, bytes go to it and come back.
+//! An OpenSSH-compatible client: runs a command on a host and exchanges bytes with it.
 //!
-//! [`Connections`] keeps one [`Connection`] per host, with many [`Channel`]s: host keys are checked
-//! against `known_hosts`, logins made by agent, key files and password, `~/.ssh/config` is
-//! honoured, jump hosts included. What runs at the other end is the caller's affair: no script, no
-//! mark and no directory of quorate's belongs here.
+//! [`SshConnectionPool`] keeps one [`SshConnection`] per host, with many [`ExecChannel`]s. It
+//! checks host keys against `known_hosts`, logs in by agent, key file or password, and honours
+//! `~/.ssh/config`, including jump hosts. The caller decides what runs at the other end: quorate's
+//! scripts, marks and directories do not belong here.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod attempts;
 mod backoff;
+mod bounded_read;
 mod channel;
-mod client;
 mod config;
-mod connect;
 mod connection;
-mod connections;
 mod detached;
 mod dial;
+mod establish;
 mod fault;
 #[doc(hidden)]
 pub mod fuzzing;
-mod handshake;
+mod guarded_stream;
+mod handler;
+mod handshake_errors;
 mod host_certificate;
-mod identity;
+mod key_candidates;
 mod key_file;
 mod keyring;
 mod known_hosts;
-mod known_lines;
+mod known_hosts_parser;
 mod login;
+mod login_attempts;
 mod options;
-mod proxied;
+mod pool;
+mod proxy_streams;
 mod revoked_keys;
+mod routes;
 mod session;
 mod sign;
-mod source;
-mod tether;
-mod ways;
 
 pub use backoff::Backoff;
-pub use channel::{Channel, Output};
+pub use channel::{ChannelOutput, ExecChannel};
 pub use config::matters as directive_matters;
 pub use config::{glob, list_matches_with_case};
-pub use connection::{Connection, NotForwarded, Stay};
-pub use connections::Connections;
-pub use fault::{Fault, one_line};
-pub use options::{Ask, Notice, SshOptions, local_user};
-pub use ways::check_jump;
+pub use connection::{ChannelLifetime, SshConnection, TunnelError};
+pub use fault::{TransportFault, one_line};
+pub use options::{MessageSink, SecretPrompt, SshOptions, local_user};
+pub use pool::SshConnectionPool;
+pub use routes::check_jump_hosts;

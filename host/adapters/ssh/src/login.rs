@@ -1,15 +1,17 @@
-//! Logging in: keys, then the password, in the order that the configuration wants; an error that
-//! says what was tried.
+//! Authenticates a session with keys and the password, in the configured order. A failure lists
+//! what was tried.
 use crate::{
-    attempts::{Attempts, Outcome},
-    client::{ChangedKey, Client, Farewell},
-    config::{HostConfig, Method},
-    fault::{Fault, one_line},
-    identity::{AgentConnection, Candidate, Candidates, Signer, candidates},
+    config::{AuthMethod, HostConfig},
+    fault::{TransportFault, one_line},
+    handler::{ClientHandler, CloseReason, HostKeyChange},
+    key_candidates::{
+        AgentConnection, KeyCandidate, KeyCandidates, SigningSource, collect_candidates,
+    },
     keyring::Keyring,
-    sign::{Hand, Unsigned},
+    login_attempts::{AuthOutcome, LoginAttempts},
+    sign::{KeySigner, SignError},
 };
-use quorate_ports::{FaultKind, Secret};
+use quorate_ports::{Secret, TransportErrorKind};
 use russh::{
     MethodKind,
     client::{AuthResult, Handle, KeyboardInteractiveAuthResponse},
@@ -18,126 +20,134 @@ use russh::{
 use std::{future::Future, time::Duration};
 use tokio::time::timeout;
 
-/// For one step. A person may have to touch a token or confirm in a dialog.
-const STEP: Duration = Duration::from_secs(60);
-/// For a step in which somebody may be asked for a passphrase.
-const PERSON: Duration = Duration::from_secs(600);
+/// Time limit for one step. The operator may have to touch a token or confirm in a dialog.
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Time limit for a step that may prompt for a passphrase.
+const PASSPHRASE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// How many questions a server may have for one login.
-const QUESTIONS: usize = 10;
+const MAX_PROMPT_ROUNDS: usize = 10;
 
-/// sshd's words when `MaxAuthTries` is reached.
-const TOO_MANY: &str = "Too many authentication failures";
+/// sshd's message when `MaxAuthTries` is reached.
+const MAX_AUTH_TRIES_MESSAGE: &str = "Too many authentication failures";
 
-/// What logins are made with, beside what the configuration names.
-pub(crate) struct Means {
+/// Credentials for logins, in addition to those that the configuration names.
+pub(crate) struct LoginCredentials {
     /// The encrypted keys.
     pub(crate) keyring: Keyring,
-    /// The password, where there is one.
+    /// The password, if there is one.
     pub(crate) password: Option<Secret>,
 }
 
 /// One login.
 struct Login<'a> {
-    session: &'a mut Handle<Client>,
+    session: &'a mut Handle<ClientHandler>,
     config: &'a HostConfig,
-    means: &'a Means,
-    changed: &'a ChangedKey,
-    /// Not offered yet, the first one last.
-    keys: Vec<Candidate>,
+    credentials: &'a LoginCredentials,
+    key_change: &'a HostKeyChange,
+    /// Keys not yet offered, in reverse order.
+    keys: Vec<KeyCandidate>,
     agent: Option<AgentConnection>,
-    attempts: Attempts,
+    attempts: LoginAttempts,
 }
 
-/// Logs in over a connection whose host key was accepted. Where it isn't the known one no password
-/// is sent, by either method, as in OpenSSH: whoever is in between could keep it. A signature is of
-/// no use to anybody else.
+/// Logs in over a connection whose host key was accepted. If the key is not the known one, no
+/// password is sent by either method, as in OpenSSH: an attacker in between could keep it. A
+/// signature is of no use to anybody else.
 ///
 /// # Errors
 /// Nothing was accepted, or the connection ended meanwhile.
 pub(crate) async fn login(
-    session: &mut Handle<Client>,
+    session: &mut Handle<ClientHandler>,
     config: &HostConfig,
-    means: &Means,
-    changed: &ChangedKey,
-    farewell: &Farewell,
-) -> Result<(), Fault> {
+    credentials: &LoginCredentials,
+    key_change: &HostKeyChange,
+    close_reason: &CloseReason,
+) -> Result<(), TransportFault> {
     let binding = session.agent_session_binding().cloned();
-    let mut candidates = match config.methods.contains(&Method::PublicKey) {
-        true => candidates(config, &means.keyring, binding.as_ref()).await,
-        false => Candidates::default(),
+    let mut candidates = match config.methods.contains(&AuthMethod::PublicKey) {
+        true => collect_candidates(config, &credentials.keyring, binding.as_ref()).await,
+        false => KeyCandidates::default(),
     };
     candidates.keys.reverse();
-    let attempts = Attempts { notes: candidates.skipped, ..Attempts::default() };
-    let Candidates { keys, agent, .. } = Candidates { skipped: Vec::new(), ..candidates };
-    let mut login = Login { session, config, means, changed, keys, agent, attempts };
+    let attempts = LoginAttempts { notes: candidates.skipped, ..LoginAttempts::default() };
+    let KeyCandidates { keys, agent, .. } = KeyCandidates { skipped: Vec::new(), ..candidates };
+    let mut login = Login { session, config, credentials, key_change, keys, agent, attempts };
     match login.run().await {
         true => Ok(()),
-        false => Err(login.fault(farewell)),
+        false => Err(login.into_fault(close_reason)),
     }
 }
 
 impl Login<'_> {
     async fn run(&mut self) -> bool {
         if self.keys.is_empty() {
-            // Tells which methods there are; and some servers want none.
-            let result = step(STEP, self.session.authenticate_none(&self.config.user)).await;
-            if matches!(self.attempts.note(None, result), Outcome::In) {
+            // This returns the server's methods, and some servers require none.
+            let result =
+                with_timeout(STEP_TIMEOUT, self.session.authenticate_none(&self.config.user)).await;
+            if matches!(self.attempts.record_result(None, result), AuthOutcome::Success) {
                 return true;
             }
         }
         loop {
-            let mut further = false;
+            let mut needs_more = false;
             for method in self.config.methods.clone() {
-                if self.session.is_closed() || !self.attempts.takes(method) {
+                if self.session.is_closed() || !self.attempts.server_accepts(method) {
                     continue;
                 }
                 tracing::trace!(host = %self.config.host_name, ?method, "trying a login method");
                 match self.try_method(method).await {
-                    Outcome::In => return true,
-                    // Which methods are left is for the server to say.
-                    Outcome::Partial => {
-                        further = true;
+                    AuthOutcome::Success => return true,
+                    // The server decides which methods remain.
+                    AuthOutcome::Partial => {
+                        needs_more = true;
                         break;
                     }
-                    Outcome::Out => {}
+                    AuthOutcome::Failure => {}
                 }
             }
-            if !further {
+            if !needs_more {
                 return false;
             }
         }
     }
 
-    async fn try_method(&mut self, method: Method) -> Outcome {
+    async fn try_method(&mut self, method: AuthMethod) -> AuthOutcome {
         match method {
-            Method::PublicKey => self.offer_keys().await,
-            Method::Password | Method::KeyboardInteractive => {
-                let Some(password) = self.means.password.clone() else { return Outcome::Out };
+            AuthMethod::PublicKey => self.offer_keys().await,
+            AuthMethod::Password | AuthMethod::KeyboardInteractive => {
+                let Some(password) = self.credentials.password.clone() else {
+                    return AuthOutcome::Failure;
+                };
                 if self.config.is_jump {
-                    return Outcome::Out;
+                    return AuthOutcome::Failure;
                 }
                 let attempts = &self.attempts;
-                let was_told = attempts.password_refused || attempts.given.contains(&method);
-                if was_told || self.changed.get().is_some() {
-                    return Outcome::Out;
+                let already_sent =
+                    attempts.password_refused || attempts.password_accepted_by.contains(&method);
+                if already_sent || self.key_change.get().is_some() {
+                    return AuthOutcome::Failure;
                 }
                 let outcome = match method {
-                    Method::Password => self.offer_password(&password).await,
-                    _ => self.answer(&password).await,
+                    AuthMethod::Password => self.offer_password(&password).await,
+                    _ => self.try_keyboard_interactive(&password).await,
                 };
-                if matches!(outcome, Outcome::Partial) {
-                    self.attempts.given.push(method);
+                if matches!(outcome, AuthOutcome::Partial) {
+                    self.attempts.password_accepted_by.push(method);
                 }
                 outcome
             }
         }
     }
 
-    async fn offer_keys(&mut self) -> Outcome {
+    async fn offer_keys(&mut self) -> AuthOutcome {
         while let Some(key) = self.keys.pop() {
-            self.attempts.tries("publickey");
-            let limit = if matches!(key.signer, Signer::Locked(_)) { PERSON } else { STEP };
+            self.attempts.record_method("publickey");
+            let limit = if matches!(key.signer, SigningSource::Locked(_)) {
+                PASSPHRASE_TIMEOUT
+            } else {
+                STEP_TIMEOUT
+            };
             let result = match timeout(limit, self.offer_key(&key)).await {
                 Ok(result) => result,
                 Err(_) => Err(format!(
@@ -145,20 +155,21 @@ impl Login<'_> {
                     limit.as_secs()
                 )),
             };
-            match self.attempts.note(Some(&key), result) {
-                Outcome::Out
-                    if self.session.is_closed() || !self.attempts.takes(Method::PublicKey) =>
+            match self.attempts.record_result(Some(&key), result) {
+                AuthOutcome::Failure
+                    if self.session.is_closed()
+                        || !self.attempts.server_accepts(AuthMethod::PublicKey) =>
                 {
                     break;
                 }
-                Outcome::Out => {}
+                AuthOutcome::Failure => {}
                 outcome => return outcome,
             }
         }
-        Outcome::Out
+        AuthOutcome::Failure
     }
 
-    async fn offer_key(&mut self, key: &Candidate) -> Result<AuthResult, String> {
+    async fn offer_key(&mut self, key: &KeyCandidate) -> Result<AuthResult, String> {
         let user = self.config.user.as_str();
         let hash = match key.public.algorithm().is_rsa() {
             true => {
@@ -167,55 +178,64 @@ impl Login<'_> {
             }
             false => None,
         };
-        if let (Signer::File(private), None) = (&key.signer, &key.certificate) {
+        if let (SigningSource::File(private), None) = (&key.signer, &key.certificate) {
             let key = PrivateKeyWithHashAlg::new(private.clone(), hash);
             let result = self.session.authenticate_publickey(user, key).await;
             return result.map_err(|error| one_line(&error.to_string()));
         }
-        let mut hand = Hand::new(key, self.agent.as_mut(), &self.means.keyring);
+        let mut signer = KeySigner::new(key, self.agent.as_mut(), &self.credentials.keyring);
         let result = match &key.certificate {
             Some(certificate) => {
                 let certificate = (**certificate).clone();
-                self.session.authenticate_certificate_with(user, certificate, hash, &mut hand).await
+                self.session
+                    .authenticate_certificate_with(user, certificate, hash, &mut signer)
+                    .await
             }
             None => {
                 let public = key.public.clone();
-                self.session.authenticate_publickey_with(user, public, hash, &mut hand).await
+                self.session.authenticate_publickey_with(user, public, hash, &mut signer).await
             }
         };
-        self.attempts.asked |= hand.asked;
-        result.map_err(|Unsigned(problem)| problem)
+        self.attempts.prompted_passphrase |= signer.prompted_passphrase;
+        result.map_err(|SignError(problem)| problem)
     }
 
-    async fn offer_password(&mut self, password: &Secret) -> Outcome {
-        self.attempts.tries("password");
-        let Ok(text) = std::str::from_utf8(password.expose()) else { return Outcome::Out };
-        let result = step(STEP, self.session.authenticate_password(&self.config.user, text)).await;
-        let outcome = self.attempts.note(None, result);
-        self.attempts.password_refused = matches!(outcome, Outcome::Out);
+    async fn offer_password(&mut self, password: &Secret) -> AuthOutcome {
+        self.attempts.record_method("password");
+        let Ok(text) = std::str::from_utf8(password.expose()) else { return AuthOutcome::Failure };
+        let result =
+            with_timeout(STEP_TIMEOUT, self.session.authenticate_password(&self.config.user, text))
+                .await;
+        let outcome = self.attempts.record_result(None, result);
+        self.attempts.password_refused = matches!(outcome, AuthOutcome::Failure);
         outcome
     }
 
-    /// Answers the server's question, if it has one and doesn't let the answer be seen: it is for
-    /// the password then.
-    async fn answer(&mut self, password: &Secret) -> Outcome {
+    /// Tries keyboard-interactive. Answers a single prompt without echo, which is taken to ask for
+    /// the password.
+    async fn try_keyboard_interactive(&mut self, password: &Secret) -> AuthOutcome {
         use KeyboardInteractiveAuthResponse as Response;
-        self.attempts.tries("keyboard-interactive");
-        let Ok(text) = std::str::from_utf8(password.expose()) else { return Outcome::Out };
+        self.attempts.record_method("keyboard-interactive");
+        let Ok(text) = std::str::from_utf8(password.expose()) else { return AuthOutcome::Failure };
         let mut answered = false;
-        let (user, devices) = (self.config.user.clone(), self.config.devices.clone());
-        let mut response =
-            step(STEP, self.session.authenticate_keyboard_interactive_start(user, devices)).await;
-        for _ in 0..=QUESTIONS {
+        let (user, devices) =
+            (self.config.user.clone(), self.config.kbd_interactive_devices.clone());
+        let mut response = with_timeout(
+            STEP_TIMEOUT,
+            self.session.authenticate_keyboard_interactive_start(user, devices),
+        )
+        .await;
+        for _ in 0..=MAX_PROMPT_ROUNDS {
             let answers = match response {
-                Ok(Response::Success) => return Outcome::In,
+                Ok(Response::Success) => return AuthOutcome::Success,
                 Ok(Response::Failure { remaining_methods, partial_success }) => {
                     let result = AuthResult::Failure { remaining_methods, partial_success };
-                    let outcome = self.attempts.note(None, Ok(result));
-                    self.attempts.password_refused = answered && matches!(outcome, Outcome::Out);
+                    let outcome = self.attempts.record_result(None, Ok(result));
+                    self.attempts.password_refused =
+                        answered && matches!(outcome, AuthOutcome::Failure);
                     return outcome;
                 }
-                Err(problem) => return self.attempts.note(None, Err(problem)),
+                Err(problem) => return self.attempts.record_result(None, Err(problem)),
                 Ok(Response::InfoRequest { prompts, .. }) => match prompts.as_slice() {
                     [] => Vec::new(),
                     [prompt] if !prompt.echo && !answered => {
@@ -229,26 +249,30 @@ impl Login<'_> {
                             "keyboard-interactive: the server asks for more than a password: {}",
                             asked.join(", ")
                         ));
-                        return Outcome::Out;
+                        return AuthOutcome::Failure;
                     }
                 },
             };
-            response =
-                step(STEP, self.session.authenticate_keyboard_interactive_respond(answers)).await;
+            response = with_timeout(
+                STEP_TIMEOUT,
+                self.session.authenticate_keyboard_interactive_respond(answers),
+            )
+            .await;
         }
         let problem =
-            format!("keyboard-interactive: the server has more than {QUESTIONS} questions");
-        self.attempts.note(None, Err(problem))
+            format!("keyboard-interactive: the server has more than {MAX_PROMPT_ROUNDS} questions");
+        self.attempts.record_result(None, Err(problem))
     }
 
-    fn fault(self, farewell: &Farewell) -> Fault {
-        let left_out = self.changed.get().filter(|_| {
+    fn into_fault(self, close_reason: &CloseReason) -> TransportFault {
+        let left_out = self.key_change.get().filter(|_| {
             let methods = &self.config.methods;
-            methods.contains(&Method::Password) || methods.contains(&Method::KeyboardInteractive)
+            methods.contains(&AuthMethod::Password)
+                || methods.contains(&AuthMethod::KeyboardInteractive)
         });
-        let fault = self.refusal(farewell);
+        let fault = self.refusal_fault(close_reason);
         match left_out {
-            Some(change) if fault.kind == FaultKind::Authentication => Fault {
+            Some(change) if fault.kind == TransportErrorKind::Authentication => TransportFault {
                 message: format!(
                     "{}; password and keyboard-interactive were left out, because {}",
                     fault.message, change.message
@@ -260,30 +284,35 @@ impl Login<'_> {
         }
     }
 
-    fn refusal(self, farewell: &Farewell) -> Fault {
+    fn refusal_fault(self, close_reason: &CloseReason) -> TransportFault {
         let (mut attempts, config) = (self.attempts, self.config);
-        if attempts.asked && self.session.is_closed() {
+        if attempts.prompted_passphrase && self.session.is_closed() {
             // sshd's LoginGraceTime. The key is open now, and the next try is quick.
-            return Fault::new(
-                FaultKind::Disconnected,
-                format!("the server did not wait for the passphrase: {}", farewell.text()),
+            return TransportFault::new(
+                TransportErrorKind::Disconnected,
+                format!("the server did not wait for the passphrase: {}", close_reason.text()),
             );
         }
-        if self.session.is_closed() && attempts.tried.contains(&"publickey") {
-            attempts.left = self.keys.iter().rev().map(|key| key.label.clone()).collect();
+        if self.session.is_closed() && attempts.tried_methods.contains(&"publickey") {
+            attempts.unoffered_keys = self.keys.iter().rev().map(|key| key.label.clone()).collect();
         }
-        if !attempts.left.is_empty() || farewell.text().contains(TOO_MANY) {
+        if !attempts.unoffered_keys.is_empty()
+            || close_reason.text().contains(MAX_AUTH_TRIES_MESSAGE)
+        {
             let hint = format!(
                 "the server lets only so many keys be tried (MaxAuthTries in its sshd_config): name the right one with --ssh-identity-file, which offers it first, or with IdentityFile and `IdentitiesOnly yes` in the ssh_config for {}",
                 config.host_name
             );
-            return Fault::new(FaultKind::Authentication, attempts.told(config, farewell))
-                .hint(hint);
+            return TransportFault::new(
+                TransportErrorKind::Authentication,
+                attempts.failure_message(config, close_reason),
+            )
+            .hint(hint);
         }
         let wants_password = !config.is_jump
-            && self.means.password.is_none()
-            && self.changed.get().is_none()
-            && (attempts.methods.as_ref()).is_some_and(|methods| {
+            && self.credentials.password.is_none()
+            && self.key_change.get().is_none()
+            && (attempts.server_methods.as_ref()).is_some_and(|methods| {
                 methods.contains(&MethodKind::Password)
                     || methods.contains(&MethodKind::KeyboardInteractive)
             });
@@ -295,20 +324,20 @@ impl Login<'_> {
             false if wants_password => ", or a password (--ask-ssh-password)",
             false => "",
         };
-        // Flags are about nodes.
+        // The flags apply only to nodes.
         let (user, key) = match config.is_jump {
             true => ("User in the ssh_config", "IdentityFile there"),
             false => ("--ssh-username", "--ssh-identity-file"),
         };
-        Fault::new(FaultKind::Authentication, attempts.told(config, farewell)).hint(format!(
+        TransportFault::new(TransportErrorKind::Authentication, attempts.failure_message(config, close_reason)).hint(format!(
             "check the user ({user}) and the key ({key}, ssh-add -l){password}; more: ssh -v{port} {}@{}",
             config.user, config.host_name
         ))
     }
 }
 
-/// One step of a login within its time.
-async fn step<T>(
+/// Runs one step of a login within `limit`.
+async fn with_timeout<T>(
     limit: Duration,
     what: impl Future<Output = Result<T, russh::Error>>,
 ) -> Result<T, String> {
@@ -321,7 +350,7 @@ async fn step<T>(
 /// The hash for a signature with an RSA key, of those that the configuration allows. SHA-1 is not
 /// made any more.
 async fn rsa_hash(
-    session: &Handle<Client>,
+    session: &Handle<ClientHandler>,
     allowed: &[HashAlg],
 ) -> Result<Option<HashAlg>, String> {
     let best = match session.best_supported_rsa_hash().await {
@@ -329,8 +358,8 @@ async fn rsa_hash(
         Ok(Some(None)) => {
             return Err("the server takes RSA signatures with SHA-1 only, which is not safe, and OpenSSH has switched off; use a key of another type".to_owned());
         }
-        // It doesn't tell (RFC 8308 came later than RFC 8332's signatures did): the more common
-        // one.
+        // The server does not list its algorithms (RFC 8308 is newer than RFC 8332's signatures).
+        // Use the more common one.
         Ok(None) => HashAlg::Sha256,
         Err(error) => return Err(one_line(&error.to_string())),
     };

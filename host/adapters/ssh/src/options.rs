@@ -1,16 +1,16 @@
-//! What the operator sets for all connections.
-use quorate_ports::{FaultKind, Secret, TransportError};
+//! The operator's options for all SSH connections.
+use quorate_ports::{Secret, TransportError, TransportErrorKind};
 use std::{env, fmt, path::PathBuf, sync::Arc};
 
-/// Told one line at a time what a person should see once: fingerprints accepted, directives
-/// ignored.
-pub type Notice = Arc<dyn Fn(&str) + Send + Sync>;
+/// Receives one-line messages that the operator should see once, such as accepted fingerprints and
+/// ignored directives.
+pub type MessageSink = Arc<dyn Fn(&str) + Send + Sync>;
 
-/// Asks the person a question whose answer isn't shown; `None`: nobody is there to be asked, or
-/// nobody answers.
-pub type Ask = Arc<dyn Fn(&str) -> Option<Secret> + Send + Sync>;
+/// Prompts the operator for a secret, without echo. Returns `None` if there is no operator or no
+/// answer.
+pub type SecretPrompt = Arc<dyn Fn(&str) -> Option<Secret> + Send + Sync>;
 
-/// How to reach hosts. What is set here wins over `~/.ssh/config`.
+/// Options for reaching hosts. They override `~/.ssh/config`.
 #[derive(Clone)]
 pub struct SshOptions {
     /// Read instead of `~/.ssh/config` and the system's file; `none` reads no file.
@@ -25,21 +25,21 @@ pub struct SshOptions {
     pub port: Option<u16>,
     /// Offered first, before what the configuration names and the agent holds.
     pub identity_files: Vec<PathBuf>,
-    /// Tried where the keys don't lead in.
+    /// Tried if no key is accepted.
     pub password: Option<Secret>,
-    /// Asked for the passphrases of encrypted keys, each once and only if a host takes the key.
-    /// `None`: nobody is asked.
-    pub ask: Option<Ask>,
-    /// Handshakes at the same time.
-    pub handshakes: usize,
+    /// Prompts for the passphrases of encrypted keys, once each and only if a host accepts the key.
+    /// `None` disables prompting.
+    pub passphrase_prompt: Option<SecretPrompt>,
+    /// Limit for concurrent handshakes.
+    pub max_handshakes: usize,
     /// The operator's home directory: `~` in the configuration, and where `.ssh` is.
     pub home: PathBuf,
-    /// The operator's user name, where nothing names another.
+    /// The operator's user name, used if nothing names another.
     pub local_user: String,
-    /// The agent's socket, where `IdentityAgent` names no other.
+    /// The agent's socket, used unless `IdentityAgent` names another.
     pub agent_socket: Option<PathBuf>,
-    /// Takes the lines for people.
-    pub notice: Notice,
+    /// Receives messages for the operator.
+    pub notice: MessageSink,
 }
 
 impl SshOptions {
@@ -54,8 +54,8 @@ impl SshOptions {
             port: None,
             identity_files: Vec::new(),
             password: None,
-            ask: None,
-            handshakes: 64,
+            passphrase_prompt: None,
+            max_handshakes: 64,
             home: home.into(),
             local_user: local_user.into(),
             agent_socket: None,
@@ -71,7 +71,7 @@ impl SshOptions {
     pub fn from_env() -> Result<Self, TransportError> {
         let missing = |message: &str, hint: &str| TransportError {
             host: "ssh".into(),
-            kind: FaultKind::Configuration,
+            kind: TransportErrorKind::Configuration,
             message: message.into(),
             hint: hint.into(),
         };

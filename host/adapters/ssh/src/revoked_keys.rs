@@ -1,9 +1,9 @@
-//! `RevokedHostKeys`: a file of public keys that no host may show.
+//! Checks a host key against a `RevokedHostKeys` file.
 use crate::{
-    fault::Fault,
-    source::{self, Named},
+    bounded_read::{self, PathOrigin},
+    fault::TransportFault,
 };
-use quorate_ports::FaultKind;
+use quorate_ports::TransportErrorKind;
 use russh::keys::{HashAlg, PublicKey};
 use std::path::Path;
 
@@ -15,14 +15,14 @@ const KRL: &[u8] = b"SSHKRL\n\0";
 /// # Errors
 /// The key is listed; or the file can't be read as a list: every key is refused then, as in
 /// OpenSSH.
-pub(crate) fn refuse_revoked(file: &Path, key: &PublicKey) -> Result<(), Fault> {
+pub(crate) fn refuse_revoked(file: &Path, key: &PublicKey) -> Result<(), TransportFault> {
     let wrong = |message: String| {
-        Fault::new(
-            FaultKind::Configuration,
+        TransportFault::new(
+            TransportErrorKind::Configuration,
             format!("RevokedHostKeys {}: {message}", file.display()),
         )
     };
-    let bytes = source::read(file, Named::Mentioned, source::MOST)
+    let bytes = bounded_read::read(file, PathOrigin::Config, bounded_read::MAX_CONFIG_BYTES)
         .map_err(|error| wrong(error.to_string()))?;
     if bytes.starts_with(KRL) {
         return Err(wrong("is a binary list (KRL), which is not supported".into()).hint(
@@ -32,7 +32,7 @@ pub(crate) fn refuse_revoked(file: &Path, key: &PublicKey) -> Result<(), Fault> 
     if bytes.contains(&0) {
         return Err(wrong("has NUL bytes in it: is it UTF-16?".into()));
     }
-    // Remarks may be in any encoding; keys are ASCII.
+    // Comments may be in any encoding; keys are ASCII.
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice()).unwrap_or(&bytes);
     let text = String::from_utf8_lossy(bytes);
     for (at, line) in text.lines().enumerate() {
@@ -43,8 +43,8 @@ pub(crate) fn refuse_revoked(file: &Path, key: &PublicKey) -> Result<(), Fault> 
         let listed: PublicKey =
             line.parse().map_err(|_| wrong(format!("line {} is not a public key", at + 1)))?;
         if listed.key_data() == key.key_data() {
-            return Err(Fault::new(
-                FaultKind::HostKey,
+            return Err(TransportFault::new(
+                TransportErrorKind::HostKey,
                 format!(
                     "its host key {} is revoked by {}:{}",
                     key.fingerprint(HashAlg::Sha256),
@@ -69,7 +69,7 @@ mod tests {
         "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA6rWI3G1sz07DnfFlrouTcysQlj2P+jpNSOEWD9OJ3X";
 
     #[test]
-    fn a_listed_key_is_refused_and_so_is_every_key_where_the_list_is_unreadable() {
+    fn rejects_listed_key_and_unreadable_list() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("revoked");
         let kind = |text: &[u8], key: &str| {
@@ -78,15 +78,18 @@ mod tests {
         };
         let list = format!("# stolen\n\n{ONE} a host\n");
         assert_eq!(kind(list.as_bytes(), OTHER), Ok(()));
-        assert_eq!(kind(list.as_bytes(), ONE), Err(FaultKind::HostKey));
+        assert_eq!(kind(list.as_bytes(), ONE), Err(TransportErrorKind::HostKey));
         let latin = [b"# K\xf6ln\r\n", ONE.as_bytes(), b" K\xf6ln\r\n"].concat();
         assert_eq!(kind(&latin, OTHER), Ok(()));
-        assert_eq!(kind(&latin, ONE), Err(FaultKind::HostKey));
-        assert_eq!(kind(&[b"\xef\xbb\xbf", ONE.as_bytes()].concat(), ONE), Err(FaultKind::HostKey));
-        assert_eq!(kind(b"\xff\xfes\0s\0h\0", OTHER), Err(FaultKind::Configuration));
-        assert_eq!(kind(b"garbage", OTHER), Err(FaultKind::Configuration));
-        assert_eq!(kind(b"SSHKRL\n\0\0\0", OTHER), Err(FaultKind::Configuration));
+        assert_eq!(kind(&latin, ONE), Err(TransportErrorKind::HostKey));
+        assert_eq!(
+            kind(&[b"\xef\xbb\xbf", ONE.as_bytes()].concat(), ONE),
+            Err(TransportErrorKind::HostKey)
+        );
+        assert_eq!(kind(b"\xff\xfes\0s\0h\0", OTHER), Err(TransportErrorKind::Configuration));
+        assert_eq!(kind(b"garbage", OTHER), Err(TransportErrorKind::Configuration));
+        assert_eq!(kind(b"SSHKRL\n\0\0\0", OTHER), Err(TransportErrorKind::Configuration));
         let absent = refuse_revoked(&directory.path().join("absent"), &ONE.parse().unwrap());
-        assert_eq!(absent.unwrap_err().kind, FaultKind::Configuration);
+        assert_eq!(absent.unwrap_err().kind, TransportErrorKind::Configuration);
     }
 }

@@ -1,12 +1,11 @@
-//! A session with a server: logged in, with nothing on it yet. Whatever is opened over a session
-//! keeps it.
+//! An authenticated session with a server. Every channel opened over a session keeps it alive.
 use crate::{
-    client::{Client, Farewell},
-    config::{HostConfig, name_of},
-    fault::Fault,
-    tether::Tether,
+    config::{HostConfig, host_label},
+    fault::TransportFault,
+    guarded_stream::StreamGuard,
+    handler::{ClientHandler, CloseReason},
 };
-use quorate_ports::FaultKind;
+use quorate_ports::TransportErrorKind;
 use russh::{
     Channel, ChannelOpenFailure,
     client::{Handle, Msg},
@@ -17,27 +16,27 @@ use std::{
 };
 use tokio::time::timeout;
 
-/// A server that answers nothing for this long to a request for a channel is as good as gone.
-const OPENS: Duration = Duration::from_secs(30);
+/// A server that does not answer a channel request within this time counts as gone.
+const CHANNEL_OPEN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A session that is logged in. It ends when it is dropped.
-pub(crate) struct Session {
-    /// russh's.
-    pub(crate) handle: Handle<Client>,
+pub(crate) struct SshSession {
+    /// The russh handle.
+    pub(crate) handle: Handle<ClientHandler>,
     /// How the server was reached.
     pub(crate) config: HostConfig,
     /// Why it ended, when it has.
-    pub(crate) farewell: Farewell,
-    /// Set when it answers nothing: nobody takes it up again, and those who have it see it end.
-    pub(crate) given_up: AtomicBool,
+    pub(crate) close_reason: CloseReason,
+    /// Set when the server stops answering. The session is not reused, and its users see it end.
+    pub(crate) unresponsive: AtomicBool,
     /// Ends the session's task when dropped.
-    pub(crate) _tether: Tether,
+    pub(crate) _stream_guard: StreamGuard,
 }
 
-impl Session {
+impl SshSession {
     /// The server's name in errors.
     pub(crate) fn name(&self) -> String {
-        name_of(&self.config)
+        host_label(&self.config)
     }
 
     /// The user that is logged in.
@@ -45,31 +44,39 @@ impl Session {
         &self.config.user
     }
 
-    /// Opens a channel for a command, or gives the server's reason not to. A server that answers
-    /// nothing is given up. Whoever asks has to wait for the end: russh doesn't close what it opens
-    /// for nobody, and the server counts it for as long as the session lasts.
+    /// Opens a channel for a command, or returns the server's reason for refusing. A server that
+    /// does not answer is marked unresponsive. The caller must not cancel this: russh does not
+    /// close a channel that nobody receives, and the server counts it for the rest of the session.
     ///
     /// # Errors
-    /// The session ended, or is given up.
-    pub(crate) async fn open(&self) -> Result<Result<Channel<Msg>, ChannelOpenFailure>, Fault> {
-        match timeout(OPENS, self.handle.channel_open_session()).await {
+    /// The session ended, or the server is unresponsive.
+    pub(crate) async fn open(
+        &self,
+    ) -> Result<Result<Channel<Msg>, ChannelOpenFailure>, TransportFault> {
+        match timeout(CHANNEL_OPEN_TIMEOUT, self.handle.channel_open_session()).await {
             Ok(Ok(channel)) => Ok(Ok(channel)),
             Ok(Err(russh::Error::ChannelOpenFailure(reason))) => Ok(Err(reason)),
-            Ok(Err(_)) => Err(self.broken()),
+            Ok(Err(_)) => Err(self.disconnect_fault()),
             Err(_) => {
-                self.given_up.store(true, Ordering::Release);
-                Err(Fault::new(
-                    FaultKind::Disconnected,
-                    format!("the SSH server opened no session in {} s", OPENS.as_secs()),
+                self.unresponsive.store(true, Ordering::Release);
+                Err(TransportFault::new(
+                    TransportErrorKind::Disconnected,
+                    format!(
+                        "the SSH server opened no session in {} s",
+                        CHANNEL_OPEN_TIMEOUT.as_secs()
+                    ),
                 ))
             }
         }
     }
 
     /// The fault of a session that ended.
-    pub(crate) fn broken(&self) -> Fault {
-        let said = self.farewell.text();
-        let why = if said.is_empty() { String::new() } else { format!(": {said}") };
-        Fault::new(FaultKind::Disconnected, format!("the connection as {} ended{why}", self.user()))
+    pub(crate) fn disconnect_fault(&self) -> TransportFault {
+        let reason = self.close_reason.text();
+        let why = if reason.is_empty() { String::new() } else { format!(": {reason}") };
+        TransportFault::new(
+            TransportErrorKind::Disconnected,
+            format!("the connection as {} ended{why}", self.user()),
+        )
     }
 }

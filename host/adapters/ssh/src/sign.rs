@@ -1,7 +1,7 @@
-//! Signing for a login: with a key of ours, or by the agent.
+//! Signs authentication requests, with a key file or through the agent.
 use crate::{
     fault::one_line,
-    identity::{AgentConnection, Candidate, Signer},
+    key_candidates::{AgentConnection, KeyCandidate, SigningSource},
     keyring::Keyring,
 };
 use russh::{
@@ -16,34 +16,34 @@ use russh::{
 };
 use std::future::Future;
 
-/// Why nothing was signed, in words.
+/// The message that explains why nothing was signed.
 #[derive(Debug)]
-pub(crate) struct Unsigned(pub(crate) String);
+pub(crate) struct SignError(pub(crate) String);
 
-impl From<SendError> for Unsigned {
+impl From<SendError> for SignError {
     fn from(error: SendError) -> Self {
         Self(error.to_string())
     }
 }
 
-/// Signs with one key. russh asks only when the server has said that it takes the key: nobody is
-/// asked for a passphrase in vain.
-pub(crate) struct Hand<'a> {
-    key: &'a Candidate,
+/// Signs with one key. russh calls it only after the server has accepted the key, so no passphrase
+/// is requested in vain.
+pub(crate) struct KeySigner<'a> {
+    key: &'a KeyCandidate,
     agent: Option<&'a mut AgentConnection>,
     keyring: &'a Keyring,
     /// A passphrase was needed.
-    pub(crate) asked: bool,
+    pub(crate) prompted_passphrase: bool,
 }
 
-impl<'a> Hand<'a> {
-    /// For a key.
+impl<'a> KeySigner<'a> {
+    /// Creates a signer for `key`.
     pub(crate) fn new(
-        key: &'a Candidate,
+        key: &'a KeyCandidate,
         agent: Option<&'a mut AgentConnection>,
         keyring: &'a Keyring,
     ) -> Self {
-        Self { key, agent, keyring, asked: false }
+        Self { key, agent, keyring, prompted_passphrase: false }
     }
 
     async fn sign(
@@ -51,29 +51,31 @@ impl<'a> Hand<'a> {
         identity: &AgentIdentity,
         hash: Option<HashAlg>,
         text: Vec<u8>,
-    ) -> Result<Vec<u8>, Unsigned> {
+    ) -> Result<Vec<u8>, SignError> {
         let plain = AgentIdentity::from(self.key.public.clone());
         let identity = match &self.key.signer {
-            Signer::File(private) => return with(private, hash, text),
-            Signer::Locked(path) => {
-                self.asked = true;
-                let private = self.keyring.unlock(path).await.map_err(Unsigned)?;
-                return with(&private, hash, text);
+            SigningSource::File(private) => return append_signature(private, hash, text),
+            SigningSource::Locked(path) => {
+                self.prompted_passphrase = true;
+                let private = self.keyring.unlock(path).await.map_err(SignError)?;
+                return append_signature(&private, hash, text);
             }
             // An agent knows nothing of a certificate that lies in a file.
-            Signer::Agent => &plain,
-            Signer::AgentCertificate => identity,
+            SigningSource::Agent => &plain,
+            SigningSource::AgentCertificate => identity,
         };
-        let Some(agent) = &mut self.agent else { return Err(Unsigned("the agent is gone".into())) };
+        let Some(agent) = &mut self.agent else {
+            return Err(SignError("the agent is gone".into()));
+        };
         let signed = agent.sign_request(identity, hash, text).await;
         signed.map_err(|error| {
-            Unsigned(format!("the agent did not sign: {}", one_line(&error.to_string())))
+            SignError(format!("the agent did not sign: {}", one_line(&error.to_string())))
         })
     }
 }
 
-impl russh::Signer for Hand<'_> {
-    type Error = Unsigned;
+impl russh::Signer for KeySigner<'_> {
+    type Error = SignError;
 
     fn auth_sign(
         &mut self,
@@ -85,8 +87,12 @@ impl russh::Signer for Hand<'_> {
     }
 }
 
-/// The text with its signature behind it, as a string of RFC 4251.
-fn with(key: &PrivateKey, hash: Option<HashAlg>, mut text: Vec<u8>) -> Result<Vec<u8>, Unsigned> {
+/// Appends the signature of `text` to it, as a string of RFC 4251.
+fn append_signature(
+    key: &PrivateKey,
+    hash: Option<HashAlg>,
+    mut text: Vec<u8>,
+) -> Result<Vec<u8>, SignError> {
     let signed: Result<Signature, _> = match key.key_data() {
         KeypairData::Rsa(pair) => (pair, hash).try_sign(&text),
         pair => pair.try_sign(&text),
@@ -99,6 +105,6 @@ fn with(key: &PrivateKey, hash: Option<HashAlg>, mut text: Vec<u8>) -> Result<Ve
             .map_err(|error| error.to_string())?;
         blob.as_slice().encode(&mut text).map_err(|error| error.to_string())
     };
-    encode().map_err(|error: String| Unsigned(format!("it can't sign: {}", one_line(&error))))?;
+    encode().map_err(|error: String| SignError(format!("it can't sign: {}", one_line(&error))))?;
     Ok(text)
 }

@@ -1,5 +1,5 @@
-//! The database: its schema, its way from earlier ones, and what its errors mean.
-use crate::home::{open_private, storage};
+//! Opens the SQLite database: its schema, migrations, file permissions and error classification.
+use crate::home::{open_private, storage_error};
 use quorate_ports::StoreError;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior, ffi};
 use std::{
@@ -12,12 +12,12 @@ use std::{
 };
 
 /// The version of the schema, as `user_version` has it.
-const VERSION: i64 = 3;
+const SCHEMA_VERSION: i64 = 3;
 
 /// How long a statement waits for another process that writes.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
-const RECORDS: &str = "
+const CREATE_RECORDS: &str = "
     CREATE TABLE record (
         job  TEXT    NOT NULL,
         seq  INTEGER NOT NULL,
@@ -26,9 +26,9 @@ const RECORDS: &str = "
         PRIMARY KEY (job, seq)
     ) WITHOUT ROWID, STRICT;";
 
-/// Who may append: the process that knows the newest epoch, which rises with each that takes the
-/// job over. A job that is being removed has no owner.
-const OWNERS: &str = "
+/// The owner of each job. Only the process that knows the latest epoch may append, and each
+/// takeover raises the epoch. A job that is being removed has no owner.
+const CREATE_OWNERS: &str = "
     CREATE TABLE owner (
         job      TEXT    NOT NULL PRIMARY KEY,
         epoch    INTEGER NOT NULL,
@@ -36,8 +36,8 @@ const OWNERS: &str = "
     ) WITHOUT ROWID, STRICT;
     INSERT INTO owner (job, epoch) SELECT job, 0 FROM record WHERE seq = 0;";
 
-/// What people ask of jobs that other processes run.
-const INSTRUCTIONS: &str = "
+/// Operators' instructions for jobs that other processes run.
+const CREATE_INSTRUCTIONS: &str = "
     CREATE TABLE instruction (
         job  TEXT    NOT NULL,
         id   INTEGER NOT NULL,
@@ -47,12 +47,13 @@ const INSTRUCTIONS: &str = "
         PRIMARY KEY (job, id)
     ) WITHOUT ROWID, STRICT;";
 
-/// What makes each version of the schema of the one before it.
-const STEPS: [&str; VERSION as usize] = [RECORDS, OWNERS, INSTRUCTIONS];
+/// The statements that lead from each version of the schema to the next.
+const MIGRATIONS: [&str; SCHEMA_VERSION as usize] =
+    [CREATE_RECORDS, CREATE_OWNERS, CREATE_INSTRUCTIONS];
 
-/// What SQLite says of an error: whether it passes by itself.
-pub(crate) fn fault(path: &Path, error: &rusqlite::Error) -> StoreError {
-    let passes = match error {
+/// Converts an SQLite error. Transient errors become [`StoreError::Unavailable`].
+pub(crate) fn sqlite_error(path: &Path, error: &rusqlite::Error) -> StoreError {
+    let is_transient = match error {
         rusqlite::Error::SqliteFailure(error, _) => match error.code {
             ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,
             // No room for the shared memory; nor, where a quota is used up, for what is written,
@@ -62,29 +63,30 @@ pub(crate) fn fault(path: &Path, error: &rusqlite::Error) -> StoreError {
         },
         _ => false,
     };
-    match passes {
+    match is_transient {
         true => {
             StoreError::Unavailable { path: path.display().to_string(), message: error.to_string() }
         }
-        false => storage(path, error),
+        false => storage_error(path, error),
     }
 }
 
-/// Makes the database's file where there is none, and takes from others the right to read it and
-/// what SQLite keeps beside it. SQLite gives new files beside it the mode of the database.
-pub(crate) fn keep_private(path: &Path) -> io::Result<()> {
-    // Never opened by hand once it is there: closing it would free the locks that SQLite has on it
+/// Creates the database file if it is missing, and makes it and SQLite's side files private to the
+/// user. SQLite gives new side files the mode of the database.
+pub(crate) fn make_private(path: &Path) -> io::Result<()> {
+    // Never open an existing file here: closing it would release the locks that SQLite holds on it
     // in this process.
     match open_private(File::options().write(true).create_new(true), path) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
-    let beside = |suffix: &str| {
+    let with_suffix = |suffix: &str| {
         let mut name = path.as_os_str().to_owned();
         name.push(suffix);
         PathBuf::from(name)
     };
-    for path in [path.to_owned(), beside("-wal"), beside("-shm"), beside("-journal")] {
+    for path in [path.to_owned(), with_suffix("-wal"), with_suffix("-shm"), with_suffix("-journal")]
+    {
         match fs::metadata(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error),
@@ -95,36 +97,36 @@ pub(crate) fn keep_private(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A connection to the database, which has this version's schema then.
-pub(crate) fn connect(path: &Path, patience: Duration) -> Result<Connection, StoreError> {
-    let fault = |e: rusqlite::Error| fault(path, &e);
+/// Opens a connection, and migrates the database to the current schema.
+pub(crate) fn connect(path: &Path, busy_timeout: Duration) -> Result<Connection, StoreError> {
+    let to_error = |e: rusqlite::Error| sqlite_error(path, &e);
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE
         | OpenFlags::SQLITE_OPEN_CREATE
         | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let mut connection = Connection::open_with_flags(path, flags).map_err(fault)?;
-    connection.busy_timeout(PATIENCE).map_err(fault)?;
-    match version(&connection).map_err(fault)? {
-        VERSION => {}
+    let mut connection = Connection::open_with_flags(path, flags).map_err(to_error)?;
+    connection.busy_timeout(BUSY_TIMEOUT).map_err(to_error)?;
+    match schema_version(&connection).map_err(to_error)? {
+        SCHEMA_VERSION => {}
         0 => {
-            begin_wal(&connection).map_err(fault)?;
-            migrate(&mut connection).map_err(fault)?;
+            enable_wal(&connection).map_err(to_error)?;
+            migrate(&mut connection).map_err(to_error)?;
         }
-        1..VERSION => migrate(&mut connection).map_err(fault)?,
+        1..SCHEMA_VERSION => migrate(&mut connection).map_err(to_error)?,
         newer => {
             let what = format!("written by a newer version of quorate (schema {newer})");
-            return Err(storage(path, &what));
+            return Err(storage_error(path, &what));
         }
     }
     // What was appended must survive a power cut: WAL alone doesn't flush at every commit.
-    connection.pragma_update(None, "synchronous", "FULL").map_err(fault)?;
-    connection.busy_timeout(patience).map_err(fault)?;
+    connection.pragma_update(None, "synchronous", "FULL").map_err(to_error)?;
+    connection.busy_timeout(busy_timeout).map_err(to_error)?;
     Ok(connection)
 }
 
-/// Makes SQLite keep what is appended in a file beside the database, for good. SQLite itself waits
-/// for no other process that does the same just then.
-fn begin_wal(connection: &Connection) -> rusqlite::Result<()> {
-    let end = Instant::now() + PATIENCE;
+/// Switches the database to WAL mode permanently. Retries, because SQLite does not wait for another
+/// process that does the same.
+fn enable_wal(connection: &Connection) -> rusqlite::Result<()> {
+    let end = Instant::now() + BUSY_TIMEOUT;
     loop {
         match connection.pragma_update(None, "journal_mode", "WAL") {
             Err(error)
@@ -138,19 +140,19 @@ fn begin_wal(connection: &Connection) -> rusqlite::Result<()> {
     }
 }
 
-fn version(connection: &Connection) -> rusqlite::Result<i64> {
+fn schema_version(connection: &Connection) -> rusqlite::Result<i64> {
     connection.query_row("PRAGMA user_version", [], |row| row.get(0))
 }
 
-/// Brings an empty database, or one of an earlier version, up to this one: all of it or nothing.
+/// Migrates an empty or older database to the current schema, in one transaction.
 fn migrate(connection: &mut Connection) -> rusqlite::Result<()> {
     let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
     // Another process may have come first.
-    let from = version(&transaction)?;
-    for step in STEPS.iter().skip(from as usize) {
+    let from = schema_version(&transaction)?;
+    for step in MIGRATIONS.iter().skip(from as usize) {
         transaction.execute_batch(step)?;
     }
-    transaction.pragma_update(None, "user_version", VERSION.max(from))?;
+    transaction.pragma_update(None, "user_version", SCHEMA_VERSION.max(from))?;
     transaction.commit()
 }
 
@@ -159,35 +161,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_passes_is_told_from_what_is_broken() {
+    fn transient_errors_differ_from_permanent_ones() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("state.db");
-        let fault = |error: rusqlite::Error| super::fault(&path, &error);
-        let passes = |error: StoreError| matches!(error, StoreError::Unavailable { .. });
+        let to_error = |error: rusqlite::Error| super::sqlite_error(&path, &error);
+        let is_transient = |error: StoreError| matches!(error, StoreError::Unavailable { .. });
         let connection = connect(&path, Duration::ZERO).unwrap();
         let insert = "INSERT INTO record VALUES ('a', 0, 0, hex(zeroblob(99999)))";
-        // Full: as it is where the disk is.
+        // The same error as on a full disk.
         let pages: i64 = connection.query_row("PRAGMA page_count", [], |row| row.get(0)).unwrap();
         connection.pragma_update(None, "max_page_count", pages).unwrap();
         let full = connection.execute(insert, []).unwrap_err();
-        assert!(passes(fault(full)));
+        assert!(is_transient(to_error(full)));
         connection.pragma_update(None, "max_page_count", 1_000_000).unwrap();
         connection.execute(insert, []).unwrap();
         // Another process writes.
         let other = connect(&path, Duration::ZERO).unwrap();
         other.execute_batch("BEGIN IMMEDIATE").unwrap();
         let busy = connection.execute("DELETE FROM record", []).unwrap_err();
-        assert!(passes(fault(busy)));
+        assert!(is_transient(to_error(busy)));
         other.execute_batch("ROLLBACK").unwrap();
         // No room that shows later, and a disk that can't be read.
         let failed = |code| rusqlite::Error::SqliteFailure(ffi::Error::new(code), None);
-        let passing = [ffi::SQLITE_IOERR_SHMSIZE, ffi::SQLITE_IOERR_WRITE, ffi::SQLITE_IOERR_FSYNC];
-        assert!(passing.into_iter().all(|code| passes(fault(failed(code)))));
-        assert!(!passes(fault(failed(ffi::SQLITE_IOERR_READ))));
+        let transient =
+            [ffi::SQLITE_IOERR_SHMSIZE, ffi::SQLITE_IOERR_WRITE, ffi::SQLITE_IOERR_FSYNC];
+        assert!(transient.into_iter().all(|code| is_transient(to_error(failed(code)))));
+        assert!(!is_transient(to_error(failed(ffi::SQLITE_IOERR_READ))));
         // Read-only, corrupt, no database at all.
         connection.pragma_update(None, "query_only", true).unwrap();
         let read_only = connection.execute("DELETE FROM record", []).unwrap_err();
-        assert!(!passes(fault(read_only)));
+        assert!(!is_transient(to_error(read_only)));
         let garbage = dir.path().join("garbage.db");
         fs::write(&garbage, [b'x'; 8192]).unwrap();
         let error = connect(&garbage, Duration::ZERO).unwrap_err();
@@ -195,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn many_make_a_database_at_the_same_time() {
+    fn concurrent_database_creation_succeeds() {
         for _ in 0..40 {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("state.db");
@@ -204,7 +207,7 @@ mod tests {
                 for _ in 0..8 {
                     scope.spawn(|| {
                         together.wait();
-                        connect(&path, PATIENCE).unwrap();
+                        connect(&path, BUSY_TIMEOUT).unwrap();
                     });
                 }
             });
@@ -212,26 +215,29 @@ mod tests {
     }
 
     #[test]
-    fn a_database_of_a_newer_version_is_refused() {
+    fn rejects_newer_schema_version() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("state.db");
-        connect(&path, PATIENCE).unwrap().pragma_update(None, "user_version", VERSION + 1).unwrap();
-        let error = connect(&path, PATIENCE).unwrap_err().to_string();
-        let newer = format!("newer version of quorate (schema {})", VERSION + 1);
+        connect(&path, BUSY_TIMEOUT)
+            .unwrap()
+            .pragma_update(None, "user_version", SCHEMA_VERSION + 1)
+            .unwrap();
+        let error = connect(&path, BUSY_TIMEOUT).unwrap_err().to_string();
+        let newer = format!("newer version of quorate (schema {})", SCHEMA_VERSION + 1);
         assert!(error.contains(&newer), "{error}");
     }
 
     #[test]
-    fn the_database_and_what_lies_beside_it_are_private() {
+    fn database_and_side_files_are_private() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("state.db");
         let mode = |name: &str| {
             let file = fs::metadata(dir.path().join(name)).unwrap();
             file.permissions().mode() & 0o777
         };
-        keep_private(&path).unwrap();
+        make_private(&path).unwrap();
         assert_eq!(mode("state.db"), 0o600);
-        let connection = connect(&path, PATIENCE).unwrap();
+        let connection = connect(&path, BUSY_TIMEOUT).unwrap();
         connection.execute("INSERT INTO record VALUES ('a', 0, 0, 'x')", []).unwrap();
         let all = ["state.db", "state.db-wal", "state.db-shm"];
         assert_eq!(all.map(mode), [0o600; 3]);
@@ -239,7 +245,7 @@ mod tests {
         for name in all {
             fs::set_permissions(dir.path().join(name), Permissions::from_mode(0o644)).unwrap();
         }
-        keep_private(&path).unwrap();
+        make_private(&path).unwrap();
         assert_eq!(all.map(mode), [0o600; 3]);
     }
 }

@@ -1,11 +1,11 @@
-//! Writing a job into a file, to go on with it on another machine.
+//! Exports a job to a file, so that it can continue on another machine.
 use crate::{
     Home, PinnedComponents, SqliteStore,
-    exported::{Line, Name, OutputFile, Writing, components},
-    home::storage,
-    outputs::directory,
+    export_format::{ExportLine, ExportWriter, OutputFile, OutputKind, component_digests},
+    home::storage_error,
+    outputs::node_directory,
 };
-use quorate_journal::{Created, Record, Stamped, decode, encode};
+use quorate_journal::{JobDefinition, JournalEntry, Record, decode, encode};
 use quorate_ports::{JobId, StoreError as Error};
 use rusqlite::OptionalExtension;
 use std::{
@@ -15,91 +15,95 @@ use std::{
 };
 
 /// The tag of [`Record::ComponentReplaced`] in a record's text.
-const REPLACED: &str = "\"component-replaced\"";
+const COMPONENT_REPLACED_TAG: &str = "\"component-replaced\"";
 
 impl SqliteStore {
-    /// The newest record of a job.
+    /// Returns the last entry of a job's journal.
     ///
     /// # Errors
-    /// There is no such job, or it can't be read.
-    pub fn newest(&self, job: &JobId) -> Result<Stamped, Error> {
+    /// There is no such job, or it cannot be read.
+    pub fn last_entry(&self, job: &JobId) -> Result<JournalEntry, Error> {
         let connection = self.connect()?;
         let query = "SELECT body FROM record WHERE job = ?1 ORDER BY seq DESC LIMIT 1";
         let body = connection.query_row(query, [&job.0], |row| row.get(0)).optional();
-        let body: Option<String> = body.map_err(self.fault())?;
+        let body: Option<String> = body.map_err(self.error_mapper())?;
         let body = body.ok_or_else(|| Error::NoSuchJob(job.0.clone()))?;
-        decode(&body).map_err(|error| storage(&self.path, &error))
+        decode(&body).map_err(|error| storage_error(&self.path, &error))
     }
 
-    /// Writes a job: its journal as it is at one moment, with one more record if that is given, the
-    /// components that it runs with, and its outputs if wanted. Those may be newer than the
-    /// journal. `name`: where it is written to, for people.
+    /// Exports a job: a snapshot of its journal followed by `extra` if given, its components, and
+    /// its outputs if wanted. The outputs may be newer than the journal. `name` names the
+    /// destination in errors.
     ///
     /// # Errors
-    /// There is no such job, or something can't be read or written.
+    /// There is no such job, or something cannot be read or written.
     pub fn export(
         &self,
         home: &Home,
         job: &JobId,
-        more: Option<&Stamped>,
+        extra: Option<&JournalEntry>,
         outputs: bool,
         (to, name): (&mut dyn Write, &Path),
     ) -> Result<(), Error> {
-        let fault = |error: io::Error| storage(name, &error);
-        // One statement reads as of one moment, whoever appends meanwhile.
+        let to_error = |error: io::Error| storage_error(name, &error);
+        // A single statement reads a consistent snapshot, even during appends.
         let connection = self.connect()?;
         let mut query = connection
             .prepare("SELECT body FROM record WHERE job = ?1 ORDER BY seq")
-            .map_err(self.fault())?;
-        let mut rows = query.query([&job.0]).map_err(self.fault())?;
+            .map_err(self.error_mapper())?;
+        let mut rows = query.query([&job.0]).map_err(self.error_mapper())?;
         let mut to = BufWriter::new(to);
-        let mut writing = Writing::begin(&mut to, job).map_err(fault)?;
-        let mut created: Option<Box<Created>> = None;
-        while let Some(row) = rows.next().map_err(self.fault())? {
-            let body = row.get_ref(0).map_err(self.fault())?;
-            let body = body.as_str().map_err(|error| storage(&self.path, &error))?;
+        let mut writer = ExportWriter::begin(&mut to, job).map_err(to_error)?;
+        let mut created: Option<Box<JobDefinition>> = None;
+        while let Some(row) = rows.next().map_err(self.error_mapper())? {
+            let body = row.get_ref(0).map_err(self.error_mapper())?;
+            let body = body.as_str().map_err(|error| storage_error(&self.path, &error))?;
             if created.is_none() {
-                let record = decode(body).map_err(|error| storage(&self.path, &error))?;
+                let record = decode(body).map_err(|error| storage_error(&self.path, &error))?;
                 let Record::Created(first) = record.record else {
                     return Err(Error::Removing(job.clone()));
                 };
                 created = Some(first);
             }
             // The search spares decoding every record of a long journal.
-            if let Some(created) = created.as_mut().filter(|_| body.contains(REPLACED)) {
-                let record = decode(body).map_err(|error| storage(&self.path, &error))?;
+            if let Some(created) =
+                created.as_mut().filter(|_| body.contains(COMPONENT_REPLACED_TAG))
+            {
+                let record = decode(body).map_err(|error| storage_error(&self.path, &error))?;
                 if let Record::ComponentReplaced(replacement) = record.record {
                     replacement.apply_to(created);
                 }
             }
-            writing.record(body).map_err(fault)?;
+            writer.record(body).map_err(to_error)?;
         }
         let created = created.ok_or_else(|| Error::NoSuchJob(job.0.clone()))?;
-        if let Some(more) = more {
-            let body = encode(more).map_err(|error| storage(name, &error))?;
-            writing.record(&body).map_err(fault)?;
+        if let Some(extra) = extra {
+            let body = encode(extra).map_err(|error| storage_error(name, &error))?;
+            writer.record(&body).map_err(to_error)?;
         }
         let pinned = PinnedComponents::new(home);
-        for digest in components(&created) {
-            // Where it isn't kept, the quorate that goes on may have it.
+        for digest in component_digests(&created) {
+            // If it is not stored, the importing quorate may have it.
             if let Some(bytes) = pinned.read(digest)? {
-                writing.line(&Line::Component(digest.clone())).map_err(fault)?;
-                writing.data(&*bytes).map_err(fault)?;
+                writer.line(&ExportLine::Component(digest.clone())).map_err(to_error)?;
+                writer.data(&*bytes).map_err(to_error)?;
             }
         }
         for host in created.hosts.iter().filter(|_| outputs) {
-            let dir = home.jobs().join(&job.0).join(directory(&host.key));
-            for (file, text) in [(Name::Out, "out"), (Name::Err, "err"), (Name::Status, "status")] {
+            let dir = home.jobs().join(&job.0).join(node_directory(&host.key));
+            for (file, text) in
+                [(OutputKind::Out, "out"), (OutputKind::Err, "err"), (OutputKind::Status, "status")]
+            {
                 let path = dir.join(text);
                 let from = match File::open(&path) {
                     Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                    from => from.map_err(|error| storage(&path, &error))?,
+                    from => from.map_err(|error| storage_error(&path, &error))?,
                 };
                 let output = OutputFile { node: host.key.clone(), file };
-                writing.line(&Line::Output(output)).map_err(fault)?;
-                writing.data(from).map_err(fault)?;
+                writer.line(&ExportLine::Output(output)).map_err(to_error)?;
+                writer.data(from).map_err(to_error)?;
             }
         }
-        writing.end().map_err(fault)
+        writer.end().map_err(to_error)
     }
 }

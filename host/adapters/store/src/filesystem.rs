@@ -1,9 +1,9 @@
-//! Which file systems several machines share. A database in WAL mode needs memory that all its
-//! processes share, and locks that hold; between machines there is neither.
+//! Detects file systems that several machines may share. A database in WAL mode needs shared memory
+//! and reliable locks, and neither works between machines.
 use std::{io, path::Path};
 
-/// File systems by the number that `statfs` gives, as Linux numbers them.
-const SHARED: [(u32, &str); 20] = [
+/// Shared file systems, by the magic number that Linux's `statfs` returns.
+const SHARED_FILESYSTEMS: [(u32, &str); 20] = [
     (0x6969, "NFS"),
     (0xFF53_4D42, "CIFS"),
     (0xFE53_4D42, "SMB"),
@@ -26,16 +26,16 @@ const SHARED: [(u32, &str); 20] = [
     (0x7C7C_6013, "a folder of Parallels"),
 ];
 
-/// The name of a file system that several machines may share; none for one of this machine.
-pub(crate) fn shared(number: u32) -> Option<&'static str> {
-    SHARED.iter().find(|(known, _)| *known == number).map(|(_, name)| *name)
+/// Returns the name of a file system that several machines may share, or `None` for a local one.
+pub(crate) fn shared_name(number: u32) -> Option<&'static str> {
+    SHARED_FILESYSTEMS.iter().find(|(known, _)| *known == number).map(|(_, name)| *name)
 }
 
-/// The number of the file system that a path is on, or would be on once it is made.
-pub(crate) fn number(path: &Path) -> io::Result<u32> {
-    let there = path.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
+/// Returns the magic number of the file system that a path is on, or would be on once created.
+pub(crate) fn magic_number(path: &Path) -> io::Result<u32> {
+    let existing = path.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
     // Negative where a kernel's word is narrow: the number is its lower half either way.
-    Ok(rustix::fs::statfs(there)?.f_type as u32)
+    Ok(rustix::fs::statfs(existing)?.f_type as u32)
 }
 
 #[cfg(test)]
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_machines_share_is_told_from_what_is_this_ones() {
+    fn distinguishes_shared_from_local_filesystems() {
         // As linux/magic.h has them: ext4, XFS, Btrfs, tmpfs, overlayfs, ZFS, F2FS, bcachefs.
         let own = [
             0xEF53,
@@ -56,19 +56,19 @@ mod tests {
             0xCA45_1A4E,
         ];
         for number in own {
-            assert_eq!(shared(number), None, "{number:x}");
+            assert_eq!(shared_name(number), None, "{number:x}");
         }
-        assert_eq!(shared(0x6969), Some("NFS"));
-        assert_eq!(shared(0xFF53_4D42_u32.cast_signed() as u32), Some("CIFS"));
+        assert_eq!(shared_name(0x6969), Some("NFS"));
+        assert_eq!(shared_name(0xFF53_4D42_u32.cast_signed() as u32), Some("CIFS"));
     }
 
     #[test]
-    fn a_path_that_does_not_exist_yet_is_on_the_file_system_of_its_folder() {
+    fn missing_path_uses_filesystem_of_its_ancestor() {
         let dir = tempfile::tempdir().unwrap();
-        let known = number(dir.path()).unwrap();
+        let known = magic_number(dir.path()).unwrap();
         assert_ne!(known, 0);
-        assert_eq!(number(&dir.path().join("a/b")).unwrap(), known);
-        // The one that every Linux has and that is another.
-        assert_eq!(number(Path::new("/proc/self")).unwrap(), 0x9FA0);
+        assert_eq!(magic_number(&dir.path().join("a/b")).unwrap(), known);
+        // Every Linux has this second file system.
+        assert_eq!(magic_number(Path::new("/proc/self")).unwrap(), 0x9FA0);
     }
 }

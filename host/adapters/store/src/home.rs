@@ -1,4 +1,5 @@
-//! The one directory of everything that is kept.
+//! The home directory, which holds everything that quorate stores, and helpers for its private
+//! files.
 use crate::filesystem;
 use quorate_ports::StoreError;
 use std::{
@@ -15,40 +16,40 @@ pub struct Home {
 }
 
 impl Home {
-    /// Opens the directory; makes it, with mode 0700, where it doesn't exist. One that others may
-    /// read is left so: whoever made it may want its `commands` read. What is private in it has a
-    /// mode of its own.
+    /// Opens the directory, creating it with mode 0700 if it is missing. An existing directory that
+    /// others may read stays so: its owner may want to share its `commands`. The private files in
+    /// it have their own modes.
     ///
     /// # Errors
-    /// It can't be made, others own it or may write to it, or other machines may share it.
+    /// It cannot be created, others own it or may write to it, or other machines may share it.
     pub fn open(root: &Path) -> Result<Self, StoreError> {
-        let number = filesystem::number(root).map_err(|e| storage(root, &e))?;
+        let number = filesystem::magic_number(root).map_err(|e| storage_error(root, &e))?;
         refuse_shared(root, number)?;
         fs::DirBuilder::new()
             .recursive(true)
             .mode(0o700)
             .create(root)
-            .map_err(|e| storage(root, &e))?;
-        let metadata = fs::metadata(root).map_err(|e| storage(root, &e))?;
+            .map_err(|e| storage_error(root, &e))?;
+        let metadata = fs::metadata(root).map_err(|e| storage_error(root, &e))?;
         if metadata.uid() != rustix::process::geteuid().as_raw() {
             let what = format!(
                 "it belongs to another user (uid {}): name one of your own with QUORATE_HOME",
                 metadata.uid()
             );
-            return Err(storage(root, &what));
+            return Err(storage_error(root, &what));
         }
         if metadata.permissions().mode() & 0o022 != 0 {
             let what = format!(
                 "others may write to it: chmod go-w {}, or name another with QUORATE_HOME",
                 root.display()
             );
-            return Err(storage(root, &what));
+            return Err(storage_error(root, &what));
         }
-        let root = fs::canonicalize(root).map_err(|e| storage(root, &e))?;
+        let root = fs::canonicalize(root).map_err(|e| storage_error(root, &e))?;
         Ok(Self { root })
     }
 
-    /// The directory itself. What runs on this machine for nodes keeps its state below it.
+    /// Returns the directory itself. Local actions keep their state below it.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -63,27 +64,26 @@ impl Home {
         self.root.join("jobs")
     }
 
-    /// What can be made again.
+    /// Returns the directory of files that can be regenerated.
     pub fn cache(&self) -> PathBuf {
         self.root.join("cache")
     }
 }
 
 fn refuse_shared(root: &Path, number: u32) -> Result<(), StoreError> {
-    let Some(name) = filesystem::shared(number) else { return Ok(()) };
+    let Some(name) = filesystem::shared_name(number) else { return Ok(()) };
     let what = format!(
         "it is on {name}, which other machines may share: journals need a disk of this machine. \
          Name a directory on one with QUORATE_HOME"
     );
-    Err(storage(root, &what))
+    Err(storage_error(root, &what))
 }
 
-pub(crate) fn storage(path: &Path, error: &dyn std::fmt::Display) -> StoreError {
+pub(crate) fn storage_error(path: &Path, error: &dyn std::fmt::Display) -> StoreError {
     StoreError::Storage { path: path.display().to_string(), message: error.to_string() }
 }
 
-/// Opens a file that its owner alone can read and write, whatever the umask says and whoever made
-/// it.
+/// Opens a file and makes it private to its owner, whatever the umask or its earlier mode.
 pub(crate) fn open_private(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     let file = options.mode(0o600).open(path)?;
     if file.metadata()?.permissions().mode() & 0o777 != 0o600 {
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_home_that_others_may_write_to_is_refused() {
+    fn rejects_home_writable_by_others() {
         let dir = tempfile::tempdir().unwrap();
         fs::set_permissions(dir.path(), Permissions::from_mode(0o777)).unwrap();
         let error = Home::open(dir.path()).unwrap_err().to_string();
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_home_of_another_user_is_refused() {
+    fn rejects_home_of_another_user() {
         let dir = tempfile::tempdir().unwrap();
         let foreign = match rustix::process::geteuid().is_root() {
             true => {
@@ -124,11 +124,11 @@ mod tests {
     }
 
     #[test]
-    fn a_home_that_other_machines_may_share_is_refused() {
+    fn rejects_home_on_shared_filesystem() {
         let dir = tempfile::tempdir().unwrap();
         let error = refuse_shared(dir.path(), 0x6969).unwrap_err().to_string();
         assert!(error.contains("NFS") && error.contains("QUORATE_HOME"), "{error}");
-        let own = filesystem::number(dir.path()).unwrap();
+        let own = filesystem::magic_number(dir.path()).unwrap();
         refuse_shared(dir.path(), own).unwrap();
     }
 }

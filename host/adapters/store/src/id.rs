@@ -1,5 +1,5 @@
 //! Job ids.
-use crate::home::storage;
+use crate::home::storage_error;
 use quorate_ports::{JobId, Nonce, StoreError, UnixMs};
 use std::{fs::File, io::Read, path::Path};
 
@@ -7,28 +7,28 @@ const DIGITS: &[u8; 36] = b"0123456789abcdefghijklmnopqrstuvwxyz";
 /// 2020-01-01 UTC, so that ids stay at eight characters until 2109.
 const EPOCH_MS: u64 = 1_577_836_800_000;
 
-/// An id that sorts by time of creation: milliseconds in base 36, eight characters.
+/// Returns an id that sorts by time of creation: milliseconds in base 36, eight characters.
 pub fn new_job_id(now: UnixMs) -> JobId {
     let mut rest = now.saturating_sub(EPOCH_MS);
     let mut id = [b'0'; 8];
-    for place in id.iter_mut().rev() {
-        *place = DIGITS[(rest % 36) as usize];
+    for digit in id.iter_mut().rev() {
+        *digit = DIGITS[(rest % 36) as usize];
         rest /= 36;
     }
     JobId(id.iter().map(|b| char::from(*b)).collect())
 }
 
 /// Where random bits come from.
-const RANDOM: &str = "/dev/urandom";
+const RANDOM_SOURCE: &str = "/dev/urandom";
 
-/// Random bits that no other job has, whatever its id.
+/// Returns random bits that distinguish a job from all others, whatever its id.
 ///
 /// # Errors
-/// The system gives none.
+/// The system's random source cannot be read.
 pub fn new_nonce() -> Result<Nonce, StoreError> {
     let mut bits = [0; 8];
-    let read = File::open(RANDOM).and_then(|mut source| source.read_exact(&mut bits));
-    read.map_err(|error| storage(Path::new(RANDOM), &error))?;
+    let read = File::open(RANDOM_SOURCE).and_then(|mut source| source.read_exact(&mut bits));
+    read.map_err(|error| storage_error(Path::new(RANDOM_SOURCE), &error))?;
     Ok(Nonce(u64::from_le_bytes(bits)))
 }
 

@@ -1,38 +1,46 @@
-//! Instructions for jobs: left by any process, read by the one that runs the job.
-use crate::{SqliteStore, database::fault, home::storage};
-use quorate_ports::{BoxFuture, Control, Instructed, Instruction, JobId, StoreError};
+//! The queue of instructions for jobs. Any process may add one; the process that runs the job reads
+//! them.
+use crate::{SqliteStore, database::sqlite_error, home::storage_error};
+use quorate_ports::{
+    BoxFuture, Instruction, InstructionSource, IssuedInstruction, JobId, StoreError,
+};
 use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params};
 use std::{path::Path, time::Duration};
 
-/// How often somebody looks whether there are new ones: who gives one waits for its answer.
-const GLANCE: Duration = Duration::from_millis(200);
+/// How often to poll for new instructions. The sender of one waits for its answer.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 impl SqliteStore {
-    /// Leaves an instruction for a job: `by` whom, and `at` which time in milliseconds since 1970.
-    /// Its number is above `answered`, the newest that the job's journal knows.
+    /// Stores an instruction for a job, given `by` an operator `at` a time in milliseconds since
+    /// 1970. Its number is above `answered`, the latest that the job's journal knows.
     ///
     /// # Errors
-    /// There is no such job any more, or the database can't be written.
+    /// The job no longer exists, or the database cannot be written.
     pub fn instruct(
         &self,
         job: &JobId,
         answered: u64,
         by: &str,
         at: u64,
-        what: Instruction,
-    ) -> Result<Instructed, StoreError> {
-        let text = serde_json::to_string(&what).map_err(|e| storage(&self.path, &e))?;
-        let id =
-            insert(&mut self.connect()?, job, answered, by, at, &text).map_err(self.fault())?;
+        instruction: Instruction,
+    ) -> Result<IssuedInstruction, StoreError> {
+        let text =
+            serde_json::to_string(&instruction).map_err(|e| storage_error(&self.path, &e))?;
+        let id = insert(&mut self.connect()?, job, answered, by, at, &text)
+            .map_err(self.error_mapper())?;
         let id = id.ok_or_else(|| StoreError::NoSuchJob(job.0.clone()))?;
-        Ok(Instructed { id: id as u64, at, by: by.to_owned(), what })
+        Ok(IssuedInstruction { id: id as u64, at, by: by.to_owned(), instruction })
     }
 
-    /// The instructions for a job with numbers above this one, in order.
+    /// Returns the job's instructions with numbers above `above`, in order.
     ///
     /// # Errors
-    /// They can't be read, or a newer version gave one.
-    pub fn instructions(&self, job: &JobId, above: u64) -> Result<Vec<Instructed>, StoreError> {
+    /// They cannot be read, or a newer version wrote one.
+    pub fn instructions(
+        &self,
+        job: &JobId,
+        above: u64,
+    ) -> Result<Vec<IssuedInstruction>, StoreError> {
         read(&self.connect()?, &self.path, job, above)
     }
 }
@@ -69,42 +77,43 @@ fn read(
     path: &Path,
     job: &JobId,
     above: u64,
-) -> Result<Vec<Instructed>, StoreError> {
-    let fault = |error| fault(path, &error);
+) -> Result<Vec<IssuedInstruction>, StoreError> {
+    let to_error = |error| sqlite_error(path, &error);
     let mut query = connection
         .prepare("SELECT id, at, by, what FROM instruction WHERE job = ?1 AND id > ?2 ORDER BY id")
-        .map_err(fault)?;
+        .map_err(to_error)?;
     let row = |row: &rusqlite::Row<'_>| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?));
-    let rows = query.query_map(params![job.0, above as i64], row).map_err(fault)?;
+    let rows = query.query_map(params![job.0, above as i64], row).map_err(to_error)?;
     let mut read = Vec::new();
     for row in rows {
-        let (id, at, by, what): (i64, i64, String, String) = row.map_err(fault)?;
-        let what = serde_json::from_str(&what).map_err(|error| {
-            storage(path, &format!("instruction {id} for job {job} can't be read: {error}"))
+        let (id, at, by, instruction): (i64, i64, String, String) = row.map_err(to_error)?;
+        let instruction = serde_json::from_str(&instruction).map_err(|error| {
+            storage_error(path, &format!("instruction {id} for job {job} can't be read: {error}"))
         })?;
-        read.push(Instructed { id: id as u64, at: at as u64, by, what });
+        read.push(IssuedInstruction { id: id as u64, at: at as u64, by, instruction });
     }
     Ok(read)
 }
 
-impl Control for SqliteStore {
-    fn instructions<'a>(
+impl InstructionSource for SqliteStore {
+    fn next_instructions<'a>(
         &'a self,
         job: &'a JobId,
         above: u64,
-    ) -> BoxFuture<'a, Result<Vec<Instructed>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<IssuedInstruction>, StoreError>> {
         Box::pin(async move {
             let mut connection = self.connect()?;
             loop {
                 let (path, job) = (self.path.clone(), job.clone());
-                let looked = tokio::task::spawn_blocking(move || {
+                let polled = tokio::task::spawn_blocking(move || {
                     let found = read(&connection, &path, &job, above);
                     (connection, found)
                 });
-                let (back, found) = looked.await.map_err(|error| storage(&self.path, &error))?;
+                let (back, found) =
+                    polled.await.map_err(|error| storage_error(&self.path, &error))?;
                 connection = back;
                 match found {
-                    Ok(found) if found.is_empty() => tokio::time::sleep(GLANCE).await,
+                    Ok(found) if found.is_empty() => tokio::time::sleep(POLL_INTERVAL).await,
                     found => return found,
                 }
             }
@@ -116,30 +125,30 @@ impl Control for SqliteStore {
 mod tests {
     use super::*;
     use crate::Home;
-    use quorate_journal::{Record, Stamped};
+    use quorate_journal::{JournalEntry, Record};
     use quorate_ports::Store;
     use quorate_schedule::Policy;
 
     #[tokio::test]
-    async fn who_runs_a_job_hears_what_another_process_asks_and_each_thing_once() {
+    async fn runner_receives_each_instruction_once() {
         let dir = tempfile::tempdir().unwrap();
         let home = Home::open(&dir.path().join("home")).unwrap();
         let [runs, asks] = [(); 2].map(|()| SqliteStore::open(&home).unwrap());
         let job = JobId("aa1".into());
         let ask = |answered, what| asks.instruct(&job, answered, "anna@bastion", 7, what);
         assert!(matches!(ask(0, Instruction::Pause), Err(StoreError::NoSuchJob(_))));
-        let cluster = quorate_fixtures::Cluster::new("dc1 r1 1").keyspace("shop", "dc1=1");
-        let created = quorate_fixtures::created(cluster.topology(), Policy::default());
-        let record = Stamped { at: 0, record: Record::Created(Box::new(created)) };
+        let cluster = quorate_fixtures::ClusterFixture::new("dc1 r1 1").keyspace("shop", "dc1=1");
+        let created = quorate_fixtures::created_record(cluster.topology(), Policy::default());
+        let record = JournalEntry { at: 0, record: Record::Created(Box::new(created)) };
         runs.append(&job, vec![record]).await.unwrap();
 
-        let heard = Control::instructions(&runs, &job, 0);
+        let heard = InstructionSource::next_instructions(&runs, &job, 0);
         let (heard, given) = tokio::join!(heard, async { ask(0, Instruction::Pause).unwrap() });
         assert_eq!((given.id, given.at, &*given.by), (1, 7, "anna@bastion"));
         assert_eq!(heard.unwrap(), [given]);
         let stop = ask(0, Instruction::Stop).unwrap();
         assert_eq!(runs.instructions(&job, 1).unwrap(), [stop]);
-        // A journal that came from elsewhere has answered more than were ever left here.
+        // An imported journal has answered more instructions than were ever stored here.
         assert_eq!(ask(40, Instruction::Resume).unwrap().id, 41);
         runs.remove(&job).unwrap();
         assert_eq!(runs.instructions(&job, 0).unwrap(), []);
@@ -151,9 +160,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = SqliteStore::open(&Home::open(&dir.path().join("home")).unwrap()).unwrap();
         let job = JobId("aa1".into());
-        let cluster = quorate_fixtures::Cluster::new("dc1 r1 1").keyspace("shop", "dc1=1");
-        let created = quorate_fixtures::created(cluster.topology(), Policy::default());
-        let record = Stamped { at: 0, record: Record::Created(Box::new(created)) };
+        let cluster = quorate_fixtures::ClusterFixture::new("dc1 r1 1").keyspace("shop", "dc1=1");
+        let created = quorate_fixtures::created_record(cluster.topology(), Policy::default());
+        let record = JournalEntry { at: 0, record: Record::Created(Box::new(created)) };
         store.append(&job, vec![record]).await.unwrap();
         let trap = "CREATE TABLE parent (id INTEGER PRIMARY KEY);
             CREATE TABLE child (id REFERENCES parent DEFERRABLE INITIALLY DEFERRED);

@@ -21,7 +21,7 @@
 mod components;
 mod database;
 mod export;
-mod exported;
+mod export_format;
 mod filesystem;
 mod follow;
 mod home;
@@ -34,10 +34,13 @@ mod owners;
 mod sqlite;
 
 pub use components::PinnedComponents;
-pub use follow::Follow;
+pub use follow::JournalFollower;
 pub use home::Home;
 pub use id::{new_job_id, new_nonce};
 pub use import::Import;
 pub use lock::JobLock;
-pub use outputs::{FileOutputs, job_log, no_outputs, output_path, place_outputs, remove_outputs};
+pub use outputs::{
+    FileOutputs, ensure_no_outputs, open_background_log, output_path, redirect_outputs,
+    remove_outputs,
+};
 pub use sqlite::SqliteStore;

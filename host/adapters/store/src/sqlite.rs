@@ -1,10 +1,11 @@
-//! Journals in one SQLite database, written by one thread that commits what has gathered together.
+//! Stores all journals in one SQLite database. A single writer thread commits concurrent appends
+//! together.
 use crate::{
-    database::{PATIENCE, connect, fault, keep_private},
-    home::{Home, storage},
-    owners::{FIRST_EPOCH, disown, is_known, mark, raise, refuse},
+    database::{BUSY_TIMEOUT, connect, make_private, sqlite_error},
+    home::{Home, storage_error},
+    owners::{FIRST_EPOCH, append_refusal, disown, job_exists, mark_removing, raise_epoch},
 };
-use quorate_journal::{Record, Stamped, encode};
+use quorate_journal::{JournalEntry, Record, encode};
 use quorate_ports::{BoxFuture, JobId, Store, StoreError};
 use rusqlite::{Connection, TransactionBehavior, params};
 use std::{
@@ -17,31 +18,32 @@ use std::{
 use tokio::sync::{mpsc, oneshot};
 
 /// Most appends in one transaction.
-const GROUP: usize = 512;
+const MAX_GROUP_SIZE: usize = 512;
 
-/// How long an append waits for another process that writes, until it tells of it.
-const SHORT: Duration = Duration::from_secs(1);
+/// How long an append waits for another writing process before it reports the database as
+/// unavailable.
+const APPEND_BUSY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Records that are removed in one transaction: nobody who appends meanwhile waits for more.
-const PIECE: usize = 1_000;
+/// How many records are removed in one transaction, which limits the delay of concurrent appends.
+const REMOVAL_BATCH_SIZE: usize = 1_000;
 
-/// The pause between two of these, in which others get their turn.
-const PAUSE: Duration = Duration::from_millis(10);
+/// The pause between two batches, in which other writers get their turn.
+const REMOVAL_PAUSE: Duration = Duration::from_millis(10);
 
-type Done = oneshot::Sender<Result<(), StoreError>>;
+type AppendReply = oneshot::Sender<Result<(), StoreError>>;
 
-struct Append {
+struct AppendRequest {
     job: JobId,
-    /// The epoch that this process knows; none where the records make the job.
+    /// The epoch that this process knows; `None` if the records create the job.
     epoch: Option<i64>,
     lines: Vec<(u64, String)>,
-    done: Done,
+    done: AppendReply,
 }
 
 /// The journals of all jobs.
 pub struct SqliteStore {
     pub(crate) path: PathBuf,
-    writer: Option<mpsc::UnboundedSender<Append>>,
+    writer: Option<mpsc::UnboundedSender<AppendRequest>>,
     thread: Option<JoinHandle<()>>,
     /// The epochs of the jobs that this process made or took over.
     epochs: Mutex<BTreeMap<JobId, i64>>,
@@ -54,8 +56,8 @@ impl SqliteStore {
     /// It can't be opened, or a newer version wrote it.
     pub fn open(home: &Home) -> Result<Self, StoreError> {
         let path = home.database();
-        keep_private(&path).map_err(|e| storage(&path, &e))?;
-        let connection = connect(&path, SHORT)?;
+        make_private(&path).map_err(|e| storage_error(&path, &e))?;
+        let connection = connect(&path, APPEND_BUSY_TIMEOUT)?;
         let (sender, receiver) = mpsc::unbounded_channel();
         let thread = std::thread::Builder::new()
             .name("journal".into())
@@ -63,47 +65,48 @@ impl SqliteStore {
                 let path = path.clone();
                 move || write_loop(connection, &path, receiver)
             })
-            .map_err(|e| storage(&path, &e))?;
+            .map_err(|e| storage_error(&path, &e))?;
         let (writer, thread) = (Some(sender), Some(thread));
         Ok(Self { path, writer, thread, epochs: Mutex::default() })
     }
 
     pub(crate) fn connect(&self) -> Result<Connection, StoreError> {
-        connect(&self.path, PATIENCE)
+        connect(&self.path, BUSY_TIMEOUT)
     }
 
-    pub(crate) fn fault(&self) -> impl Fn(rusqlite::Error) -> StoreError + '_ {
-        |error| fault(&self.path, &error)
+    pub(crate) fn error_mapper(&self) -> impl Fn(rusqlite::Error) -> StoreError + '_ {
+        |error| sqlite_error(&self.path, &error)
     }
 
     fn epochs(&self) -> MutexGuard<'_, BTreeMap<JobId, i64>> {
         self.epochs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Every job, oldest first, but for those that are being removed.
+    /// Returns all jobs, oldest first, except those that are being removed.
     ///
     /// # Errors
-    /// The database can't be read.
+    /// The database cannot be read.
     pub fn jobs(&self) -> Result<Vec<JobId>, StoreError> {
-        self.ids(
+        self.query_ids(
             "SELECT job FROM record WHERE seq = 0
              AND job NOT IN (SELECT job FROM owner WHERE removing = 1) ORDER BY at, job",
         )
     }
 
-    /// Jobs whose removal was begun and not ended. Some have all of their records still.
+    /// Returns the jobs whose removal has started and not finished. Some still have all their
+    /// records.
     ///
     /// # Errors
-    /// The database can't be read.
-    pub fn half_removed(&self) -> Result<Vec<JobId>, StoreError> {
-        self.ids("SELECT job FROM owner WHERE removing = 1 ORDER BY job")
+    /// The database cannot be read.
+    pub fn jobs_being_removed(&self) -> Result<Vec<JobId>, StoreError> {
+        self.query_ids("SELECT job FROM owner WHERE removing = 1 ORDER BY job")
     }
 
     /// Digests of the components that any job names.
     ///
     /// # Errors
     /// The database can't be read.
-    pub fn components(&self) -> Result<BTreeSet<String>, StoreError> {
+    pub fn used_components(&self) -> Result<BTreeSet<String>, StoreError> {
         let connection = self.connect()?;
         let mut query = connection
             .prepare(
@@ -114,19 +117,19 @@ impl SqliteStore {
                  SELECT json_extract(body, '$.record.\"component-replaced\".digest'), NULL
                  FROM record WHERE instr(body, '\"component-replaced\"') AND json_valid(body)",
             )
-            .map_err(self.fault())?;
+            .map_err(self.error_mapper())?;
         let digests = |row: &rusqlite::Row<'_>| Ok([row.get(0)?, row.get(1)?]);
-        let rows = query.query_map([], digests).map_err(self.fault())?;
+        let rows = query.query_map([], digests).map_err(self.error_mapper())?;
         let rows: Vec<[Option<String>; 2]> =
-            rows.collect::<Result<_, _>>().map_err(self.fault())?;
+            rows.collect::<Result<_, _>>().map_err(self.error_mapper())?;
         Ok(rows.into_iter().flatten().flatten().collect())
     }
 
-    fn ids(&self, query: &str) -> Result<Vec<JobId>, StoreError> {
+    fn query_ids(&self, query: &str) -> Result<Vec<JobId>, StoreError> {
         let connection = self.connect()?;
-        let mut query = connection.prepare(query).map_err(self.fault())?;
-        let rows = query.query_map([], |row| row.get(0).map(JobId)).map_err(self.fault())?;
-        rows.collect::<Result<_, _>>().map_err(self.fault())
+        let mut query = connection.prepare(query).map_err(self.error_mapper())?;
+        let rows = query.query_map([], |row| row.get(0).map(JobId)).map_err(self.error_mapper())?;
+        rows.collect::<Result<_, _>>().map_err(self.error_mapper())
     }
 
     /// Whether a job's removal was begun and not ended.
@@ -134,25 +137,25 @@ impl SqliteStore {
     /// # Errors
     /// The database can't be read.
     pub fn is_removing(&self, job: &JobId) -> Result<bool, StoreError> {
-        Ok(self.half_removed()?.contains(job))
+        Ok(self.jobs_being_removed()?.contains(job))
     }
 
-    /// Whether anything is kept under this id, be it a job that is being removed.
+    /// Returns `true` if anything is stored under this id, even a job that is being removed.
     ///
     /// # Errors
-    /// The database can't be read.
+    /// The database cannot be read.
     pub fn contains(&self, job: &JobId) -> Result<bool, StoreError> {
-        is_known(&self.connect()?, job).map_err(self.fault())
+        job_exists(&self.connect()?, job).map_err(self.error_mapper())
     }
 
-    /// The one job whose id begins so.
+    /// Returns the one job whose id starts with `prefix`.
     ///
     /// # Errors
-    /// None does, or more than one; or it is being removed.
+    /// No job or several match, or the job is being removed.
     pub fn find(&self, prefix: &str) -> Result<JobId, StoreError> {
         let mut found = self.jobs()?;
-        // Looked for afterwards: no removal that begins meanwhile hides its job.
-        let removing = self.half_removed()?;
+        // Query these second, so that a removal that starts meanwhile cannot hide its job.
+        let removing = self.jobs_being_removed()?;
         found.retain(|job| !removing.contains(job));
         found.extend(removing.iter().cloned());
         found.retain(|job| job.0.starts_with(prefix));
@@ -173,13 +176,14 @@ impl SqliteStore {
         }
     }
 
-    /// Makes this process the one that appends to a job: whoever did before is refused from now on.
+    /// Makes this process the owner of a job. Appends of the previous owner are refused from now
+    /// on.
     ///
     /// # Errors
-    /// There is no such job, it is being removed, or the database can't be written.
+    /// There is no such job, it is being removed, or the database cannot be written.
     pub fn take_over(&self, job: &JobId) -> Result<(), StoreError> {
         let mut connection = self.connect()?;
-        let epoch = raise(&mut connection, job).map_err(self.fault())?;
+        let epoch = raise_epoch(&mut connection, job).map_err(self.error_mapper())?;
         match epoch {
             Some(epoch) => self.epochs().insert(job.clone(), epoch),
             None if self.is_removing(job)? => return Err(StoreError::Removing(job.clone())),
@@ -188,41 +192,41 @@ impl SqliteStore {
         Ok(())
     }
 
-    /// How often a job was taken over: another number later means that somebody else has it.
+    /// Returns the job's epoch, which rises with each takeover.
     ///
     /// # Errors
-    /// The database can't be read.
+    /// The database cannot be read.
     pub fn epoch(&self, job: &JobId) -> Result<i64, StoreError> {
         let connection = self.connect()?;
         let query = "SELECT coalesce(max(epoch), 0) FROM owner WHERE job = ?1";
-        connection.query_row(query, [&job.0], |row| row.get(0)).map_err(self.fault())
+        connection.query_row(query, [&job.0], |row| row.get(0)).map_err(self.error_mapper())
     }
 
-    /// Begins a job's removal, unless somebody has taken it over since this `epoch`: from here on
-    /// nobody takes the job over or appends to it. Its records stay readable until
-    /// [`remove`](Self::remove). Whether it was begun.
+    /// Starts a job's removal, unless the job was taken over since this `epoch`. From here on
+    /// nobody can take it over or append to it. Its records stay readable until
+    /// [`remove`](Self::remove). Returns `true` if the removal has started.
     ///
     /// # Errors
-    /// The database can't be written.
+    /// The database cannot be written.
     pub fn begin_removal(&self, job: &JobId, epoch: i64) -> Result<bool, StoreError> {
-        mark(&self.connect()?, job, Some(epoch)).map_err(self.fault())
+        mark_removing(&self.connect()?, job, Some(epoch)).map_err(self.error_mapper())
     }
 
-    /// Removes a job's journal, in pieces. From the first on there is no such job any more, and
-    /// nobody appends to it.
+    /// Removes a job's journal in batches. From the first step on, the job no longer exists and
+    /// nobody can append to it.
     ///
     /// # Errors
-    /// The database can't be written. What is left is among the
-    /// [`half_removed`](Self::half_removed).
+    /// The database cannot be written. The job then stays among the
+    /// [`jobs_being_removed`](Self::jobs_being_removed).
     pub fn remove(&self, job: &JobId) -> Result<(), StoreError> {
         let mut connection = self.connect()?;
-        disown(&mut connection, job).map_err(self.fault())?;
-        while remove_piece(&connection, job).map_err(self.fault())? == PIECE {
-            std::thread::sleep(PAUSE);
+        disown(&mut connection, job).map_err(self.error_mapper())?;
+        while remove_batch(&connection, job).map_err(self.error_mapper())? == REMOVAL_BATCH_SIZE {
+            std::thread::sleep(REMOVAL_PAUSE);
         }
         for table in ["instruction", "owner"] {
             let rest = format!("DELETE FROM {table} WHERE job = ?1");
-            connection.execute(&rest, [&job.0]).map_err(self.fault())?;
+            connection.execute(&rest, [&job.0]).map_err(self.error_mapper())?;
         }
         Ok(())
     }
@@ -231,8 +235,8 @@ impl SqliteStore {
     ///
     /// # Errors
     /// There is no such job, or a record can't be read.
-    pub fn read(&self, job: &JobId) -> Result<Vec<Stamped>, StoreError> {
-        let records = self.follow(job)?.news()?;
+    pub fn read(&self, job: &JobId) -> Result<Vec<JournalEntry>, StoreError> {
+        let records = self.follow(job)?.read_new()?;
         if records.is_empty() {
             return Err(StoreError::NoSuchJob(job.0.clone()));
         }
@@ -254,11 +258,11 @@ impl Store for SqliteStore {
     fn append<'a>(
         &'a self,
         job: &'a JobId,
-        records: Vec<Stamped>,
+        records: Vec<JournalEntry>,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
-            let fault = |what: &dyn std::fmt::Display| storage(&self.path, what);
-            let creates = |record: &Stamped| matches!(record.record, Record::Created(_));
+            let to_error = |what: &dyn std::fmt::Display| storage_error(&self.path, what);
+            let creates = |record: &JournalEntry| matches!(record.record, Record::Created(_));
             if records.iter().skip(1).any(creates) {
                 return Err(StoreError::Exists(job.clone()));
             }
@@ -266,21 +270,21 @@ impl Store for SqliteStore {
                 true => None,
                 false => {
                     let known = self.epochs().get(job).copied();
-                    Some(known.ok_or_else(|| StoreError::Deposed(job.clone()))?)
+                    Some(known.ok_or_else(|| StoreError::OwnershipLost(job.clone()))?)
                 }
             };
             let lines = records
                 .iter()
-                .map(|record| Ok((record.at, encode(record).map_err(|e| fault(&e))?)))
+                .map(|record| Ok((record.at, encode(record).map_err(|e| to_error(&e))?)))
                 .collect::<Result<_, StoreError>>()?;
             let (done, written) = oneshot::channel();
-            let append = Append { job: job.clone(), epoch, lines, done };
+            let append = AppendRequest { job: job.clone(), epoch, lines, done };
             let sent = self.writer.as_ref().is_some_and(|writer| writer.send(append).is_ok());
             if !sent {
-                return Err(fault(&"the journal's writer has ended"));
+                return Err(to_error(&"the journal's writer has ended"));
             }
             let written =
-                written.await.unwrap_or_else(|_| Err(fault(&"the journal's writer has ended")));
+                written.await.unwrap_or_else(|_| Err(to_error(&"the journal's writer has ended")));
             if written.is_ok() && epoch.is_none() {
                 self.epochs().insert(job.clone(), FIRST_EPOCH);
             }
@@ -292,27 +296,29 @@ impl Store for SqliteStore {
 fn write_loop(
     mut connection: Connection,
     path: &Path,
-    mut receiver: mpsc::UnboundedReceiver<Append>,
+    mut receiver: mpsc::UnboundedReceiver<AppendRequest>,
 ) {
-    let mut group = Vec::with_capacity(GROUP);
-    while receiver.blocking_recv_many(&mut group, GROUP) > 0 {
-        let mut results =
-            write_group(&mut connection, &group).map_err(|e| fault(path, &e)).map(Vec::into_iter);
+    let mut group = Vec::with_capacity(MAX_GROUP_SIZE);
+    while receiver.blocking_recv_many(&mut group, MAX_GROUP_SIZE) > 0 {
+        let mut results = write_group(&mut connection, &group)
+            .map_err(|e| sqlite_error(path, &e))
+            .map(Vec::into_iter);
         for append in group.drain(..) {
             let result = match &mut results {
                 Ok(results) => results.next().unwrap_or(Ok(())),
                 Err(error) => Err(error.clone()),
             };
-            // Whoever asked may be gone; the records are written all the same.
+            // The caller may be gone; the records are written all the same.
             let _ = append.done.send(result);
         }
     }
 }
 
-/// Writes a group, all of it or nothing, but for appends that are refused: what became of each.
+/// Writes a group of appends in one transaction, skipping those that are refused. Returns the
+/// result of each.
 fn write_group(
     connection: &mut Connection,
-    group: &[Append],
+    group: &[AppendRequest],
 ) -> rusqlite::Result<Vec<Result<(), StoreError>>> {
     let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
     let mut results = Vec::with_capacity(group.len());
@@ -322,7 +328,7 @@ fn write_group(
              VALUES (?1, (SELECT coalesce(max(seq) + 1, 0) FROM record WHERE job = ?1), ?2, ?3)",
         )?;
         for append in group {
-            let refused = refuse(&transaction, &append.job, append.epoch)?;
+            let refused = append_refusal(&transaction, &append.job, append.epoch)?;
             if refused.is_none() {
                 for (at, body) in &append.lines {
                     insert.execute(params![append.job.0, *at as i64, body])?;
@@ -335,19 +341,19 @@ fn write_group(
     Ok(results)
 }
 
-/// Removes so many records at most; how many they were.
-fn remove_piece(connection: &Connection, job: &JobId) -> rusqlite::Result<usize> {
+/// Removes one batch of records, and returns how many it removed.
+fn remove_batch(connection: &Connection, job: &JobId) -> rusqlite::Result<usize> {
     connection.execute(
         "DELETE FROM record WHERE job = ?1 AND seq IN
          (SELECT seq FROM record WHERE job = ?1 ORDER BY seq LIMIT ?2)",
-        params![job.0, PIECE as i64],
+        params![job.0, REMOVAL_BATCH_SIZE as i64],
     )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_fixtures::Cluster;
+    use quorate_fixtures::ClusterFixture;
     use quorate_schedule::Policy;
 
     fn home() -> (tempfile::TempDir, Home) {
@@ -356,14 +362,14 @@ mod tests {
         (dir, home)
     }
 
-    fn warning(at: u64) -> Stamped {
-        Stamped { at, record: Record::Warning { text: format!("at {at}") } }
+    fn warning(at: u64) -> JournalEntry {
+        JournalEntry { at, record: Record::Warning { text: format!("at {at}") } }
     }
 
-    fn created(at: u64) -> Stamped {
-        let cluster = Cluster::new("dc1 r1 1").keyspace("shop", "dc1=1");
-        let created = quorate_fixtures::created(cluster.topology(), Policy::default());
-        Stamped { at, record: Record::Created(Box::new(created)) }
+    fn created(at: u64) -> JournalEntry {
+        let cluster = ClusterFixture::new("dc1 r1 1").keyspace("shop", "dc1=1");
+        let created = quorate_fixtures::created_record(cluster.topology(), Policy::default());
+        JournalEntry { at, record: Record::Created(Box::new(created)) }
     }
 
     fn times(store: &SqliteStore, job: &JobId) -> Vec<u64> {
@@ -371,7 +377,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn records_come_back_in_the_order_of_their_appends() {
+    async fn records_are_read_in_append_order() {
         let (_dir, home) = home();
         let (one, two) = (JobId("aa1".into()), JobId("aa2".into()));
         {
@@ -401,7 +407,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn jobs_come_by_their_time_whatever_they_are_called() {
+    async fn jobs_are_listed_by_creation_time() {
         let (_dir, home) = home();
         let store = SqliteStore::open(&home).unwrap();
         let jobs = [JobId("zz".into()), JobId("aa".into()), JobId("OPS-1".into())];
@@ -412,7 +418,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_two_processes_that_make_one_job_exactly_one_goes_on() {
+    async fn concurrent_job_creation_has_one_winner() {
         let (_dir, home) = home();
         let (one, two) = (SqliteStore::open(&home).unwrap(), SqliteStore::open(&home).unwrap());
         let job = JobId("weekly".into());
@@ -432,7 +438,7 @@ mod tests {
         assert_eq!(times(first, &job), [1, 2]);
         // The other one owns nothing of it, and the first goes on.
         let error = second.0.append(&job, vec![warning(3)]).await.unwrap_err();
-        assert_eq!(error, StoreError::Deposed(job.clone()));
+        assert_eq!(error, StoreError::OwnershipLost(job.clone()));
         first.append(&job, vec![warning(4)]).await.unwrap();
         let again = first.append(&job, vec![warning(5), created(5)]).await.unwrap_err();
         assert_eq!(again, StoreError::Exists(job.clone()));
@@ -440,37 +446,37 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_was_deposed_writes_nothing_more() {
+    async fn deposed_process_cannot_append() {
         let (_dir, home) = home();
         let (old, new) = (SqliteStore::open(&home).unwrap(), SqliteStore::open(&home).unwrap());
         let (job, other) = (JobId("aa".into()), JobId("bb".into()));
         old.append(&job, vec![created(1)]).await.unwrap();
         old.append(&other, vec![created(1)]).await.unwrap();
         new.take_over(&job).unwrap();
-        // What it owns still is written, though it comes in one group with what it doesn't.
+        // The append to the job that it still owns succeeds, although both are in one group.
         let both =
             tokio::join!(old.append(&job, vec![warning(2)]), old.append(&other, vec![warning(2)]));
-        assert_eq!(both.0, Err(StoreError::Deposed(job.clone())));
+        assert_eq!(both.0, Err(StoreError::OwnershipLost(job.clone())));
         assert_eq!(both.1, Ok(()));
         new.append(&job, vec![warning(3)]).await.unwrap();
         // Each that takes it over deposes the one before.
         old.take_over(&job).unwrap();
         old.append(&job, vec![warning(4)]).await.unwrap();
         let deposed = new.append(&job, vec![warning(5)]).await.unwrap_err();
-        assert_eq!(deposed, StoreError::Deposed(job.clone()));
+        assert_eq!(deposed, StoreError::OwnershipLost(job.clone()));
         assert_eq!(times(&new, &job), [1, 3, 4]);
         assert_eq!(times(&new, &other), [1, 2]);
         // Removing it deposes as well: a journal never begins anew without a creation.
         new.remove(&job).unwrap();
         let removed = old.append(&job, vec![warning(6)]).await.unwrap_err();
-        assert_eq!(removed, StoreError::Deposed(job.clone()));
+        assert_eq!(removed, StoreError::OwnershipLost(job.clone()));
         assert_eq!(old.take_over(&job), Err(StoreError::NoSuchJob("aa".into())));
         old.append(&job, vec![created(7)]).await.unwrap();
         assert_eq!(times(&old, &job), [7]);
     }
 
     #[tokio::test]
-    async fn a_busy_database_is_no_broken_one() {
+    async fn busy_database_is_unavailable_not_broken() {
         let (_dir, home) = home();
         let store = SqliteStore::open(&home).unwrap();
         let job = JobId("aa".into());
@@ -487,7 +493,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_large_job_is_removed_in_pieces() {
+    async fn large_job_is_removed_in_batches() {
         let (_dir, home) = home();
         let store = SqliteStore::open(&home).unwrap();
         let (job, other) = (JobId("aa".into()), JobId("bb".into()));
@@ -498,24 +504,24 @@ mod tests {
         disown(&mut connection, &job).unwrap();
         // From here on there is no such job, for nobody; nor can another have its id.
         assert_eq!(store.jobs().unwrap(), std::slice::from_ref(&other));
-        assert_eq!(store.half_removed().unwrap(), std::slice::from_ref(&job));
+        assert_eq!(store.jobs_being_removed().unwrap(), std::slice::from_ref(&job));
         let appended = store.append(&job, vec![warning(1)]).await;
-        assert_eq!(appended, Err(StoreError::Deposed(job.clone())));
+        assert_eq!(appended, Err(StoreError::OwnershipLost(job.clone())));
         let made = store.append(&job, vec![created(1)]).await;
         assert_eq!(made, Err(StoreError::Exists(job.clone())));
         assert!(store.take_over(&job).is_err() && store.contains(&job).unwrap());
         // An earlier version reads what is left, and finds no job in it.
         assert_eq!(times(&store, &job)[0], 1);
-        assert_eq!(remove_piece(&connection, &job).unwrap(), 1_000);
-        // Whoever comes next ends it.
+        assert_eq!(remove_batch(&connection, &job).unwrap(), 1_000);
+        // The next removal finishes it.
         store.remove(&job).unwrap();
         assert!(!store.contains(&job).unwrap());
-        assert!(store.half_removed().unwrap().is_empty());
+        assert!(store.jobs_being_removed().unwrap().is_empty());
         assert_eq!(times(&store, &other), [0]);
     }
 
     #[tokio::test]
-    async fn a_job_whose_removal_was_begun_is_whole_and_nobodys() {
+    async fn job_being_removed_is_readable_and_unowned() {
         let (_dir, home) = home();
         let store = SqliteStore::open(&home).unwrap();
         let (job, other) = (JobId("aa1".into()), JobId("aa2".into()));
@@ -535,11 +541,11 @@ mod tests {
         assert!(matches!(store.find("aa"), Err(StoreError::Ambiguous { .. })));
         assert_eq!(store.find("aa2"), Ok(other.clone()));
         let appended = store.append(&job, vec![warning(2)]).await;
-        assert_eq!(appended, Err(StoreError::Deposed(job.clone())));
+        assert_eq!(appended, Err(StoreError::OwnershipLost(job.clone())));
         assert_eq!(store.jobs().unwrap(), std::slice::from_ref(&other));
-        assert_eq!(store.half_removed().unwrap(), std::slice::from_ref(&job));
+        assert_eq!(store.jobs_being_removed().unwrap(), std::slice::from_ref(&job));
         assert!(store.is_removing(&job).unwrap() && !store.is_removing(&other).unwrap());
-        // Whoever ends it knows which nodes it was on.
+        // The process that finishes the removal can still read which nodes the job used.
         assert_eq!(times(&store, &job), [0, 1, 2]);
         store.remove(&job).unwrap();
         assert_eq!(store.find("aa1"), Err(StoreError::NoSuchJob("aa1".into())));
@@ -557,7 +563,7 @@ mod tests {
     PRAGMA user_version = 1;";
 
     #[tokio::test]
-    async fn a_database_of_the_first_version_is_taken_over_whole() {
+    async fn migrates_first_schema_version_without_loss() {
         let (_dir, home) = home();
         let old = Connection::open(home.database()).unwrap();
         old.pragma_update(None, "journal_mode", "WAL").unwrap();
@@ -565,7 +571,7 @@ mod tests {
         let jobs = [JobId("aa".into()), JobId("bb".into())];
         let mut written = BTreeMap::new();
         for (job, many) in jobs.iter().zip([3_u64, 300]) {
-            let records: Vec<Stamped> =
+            let records: Vec<JournalEntry> =
                 [created(0)].into_iter().chain((1..many).map(warning)).collect();
             for (seq, record) in records.iter().enumerate() {
                 let values = params![job.0, seq as i64, record.at as i64, encode(record).unwrap()];

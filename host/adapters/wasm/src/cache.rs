@@ -1,11 +1,11 @@
-//! Compiled components on disk.
+//! The on-disk cache of compiled components.
 //!
-//! A compiled component is machine code that this process jumps into, so it is only ever read from
-//! a directory that belongs to this user alone, and only where its digest is the one that was noted
-//! when it was written here. Whatever else is found is compiled again and replaced.
+//! A compiled component is machine code that this process runs. It is therefore read only from a
+//! directory that belongs to this user alone, and only if its digest is the one recorded when it
+//! was written. Anything else is compiled again and replaced.
 use crate::{
-    digest::{sha256, sha256_of},
-    manifest::{self, Described},
+    digest::{sha256, sha256_of_hash},
+    manifest::{self, ComponentManifest},
 };
 use cap_std::{
     ambient_authority,
@@ -23,23 +23,24 @@ use std::{
 };
 use wasmtime::{Engine, component::Component};
 
-/// Changes with the layout of the files; entries of another one are compiled again.
+/// The version of the files' layout. Entries of another version are compiled again.
 const FORMAT: u32 = 2;
 
-/// Entries that nobody used for so long are removed.
-const UNUSED: Duration = Duration::from_secs(30 * 86_400);
-/// So are those of another wasmtime or processor, which may share the directory with this one,
-/// after this time. The use of an entry is noted once in it.
+/// Entries that were not used for this long are removed.
+const MAX_UNUSED: Duration = Duration::from_secs(30 * 86_400);
+/// Entries for another wasmtime or processor, which may share the directory, are removed after this
+/// time. An entry's use is recorded at most once in this time.
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// How the cache served when a component was loaded.
+/// The role that the cache played in loading a component.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheUse {
     /// The compiled form was there: nothing was compiled and no guest code ran.
     Hit,
     /// It was compiled and stored for the next time.
     Stored,
-    /// What was there couldn't be trusted, for this reason; it was compiled again and replaced.
+    /// The entry could not be trusted, for this reason. The component was compiled again and the
+    /// entry replaced.
     Replaced(String),
     /// It was compiled and couldn't be stored, for this reason.
     NotStored(String),
@@ -47,35 +48,35 @@ pub enum CacheUse {
     None,
 }
 
-/// A component that was compiled before, and what it said of itself then.
-pub(crate) struct Cached<M> {
+/// A component from the cache, with its stored manifest.
+pub(crate) struct CachedComponent<M> {
     pub(crate) component: Component,
     pub(crate) manifest: M,
 }
 
-/// A component, and what the cache knew of it.
-pub(crate) struct Compiled<M> {
+/// A compiled component, with its manifest if the cache had it.
+pub(crate) struct CompiledComponent<M> {
     pub(crate) digest: String,
     pub(crate) component: Component,
     pub(crate) manifest: Option<M>,
-    /// What the host keeps for an instance of its heaviest module.
+    /// The host memory needed for an instance of its heaviest module.
     pub(crate) instance_bytes: u64,
     pub(crate) cache: CacheUse,
 }
 
-/// What was found for a component.
-pub(crate) enum Found<M> {
-    Entry(Box<Cached<M>>),
-    Nothing,
+/// The result of a cache lookup.
+pub(crate) enum CacheLookup<M> {
+    Hit(Box<CachedComponent<M>>),
+    Miss,
     Untrusted(String),
 }
 
-/// The file beside the compiled form.
+/// The JSON file next to the compiled form.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Note {
+struct EntryMetadata {
     format: u32,
-    /// What it was loaded as: `command` or `strategy`. A manifest is one of that kind.
+    /// The kind that it was loaded as: `command` or `strategy`. The manifest is of that kind.
     kind: String,
     /// SHA-256 of the component.
     component: String,
@@ -87,13 +88,13 @@ struct Note {
     check: String,
 }
 
-impl Note {
+impl EntryMetadata {
     fn new(kind: ComponentKind, component: &str, compiled: String, manifest: String) -> Self {
         let (kind, component) = (kind.to_string(), component.to_owned());
-        let mut note =
+        let mut entry_metadata =
             Self { format: FORMAT, kind, component, compiled, manifest, check: String::new() };
-        note.check = note.digest();
-        note
+        entry_metadata.check = entry_metadata.digest();
+        entry_metadata
     }
 
     fn digest(&self) -> String {
@@ -102,33 +103,35 @@ impl Note {
     }
 }
 
-/// The directory.
-pub(crate) struct Cache {
+/// An open cache directory.
+pub(crate) struct ComponentCache {
     path: PathBuf,
     dir: Dir,
     /// This user.
     uid: u32,
-    /// What compiled forms have to fit: wasmtime's version, its settings, the processor.
+    /// A digest of what compiled forms depend on: wasmtime's version, its settings and the
+    /// processor.
     compatibility: String,
 }
 
-impl Cache {
-    /// Opens the directory, and makes it where it doesn't exist.
+impl ComponentCache {
+    /// Opens the directory, and creates it if it does not exist.
     ///
     /// # Errors
-    /// It can't be made or written, or others may write or read it; for people.
+    /// A message for the operator, if the directory cannot be created or written, or if others have
+    /// access to it.
     pub(crate) fn open(path: &Path, engine: &Engine) -> Result<Self, String> {
-        let say = |error: io::Error| format!("{}: {error}", path.display());
+        let describe = |error: io::Error| format!("{}: {error}", path.display());
         let mut builder = DirBuilder::new();
-        builder.recursive(true).mode(0o700).create(path).map_err(say)?;
-        let dir = Dir::open_ambient_dir(path, ambient_authority()).map_err(say)?;
+        builder.recursive(true).mode(0o700).create(path).map_err(describe)?;
+        let dir = Dir::open_ambient_dir(path, ambient_authority()).map_err(describe)?;
         // A file that this process makes belongs to the user that it runs as.
         let probe = temporary_name("probe");
-        let uid = create(&dir, &probe).and_then(|file| Ok(file.metadata()?.uid()));
+        let uid = create_private_file(&dir, &probe).and_then(|file| Ok(file.metadata()?.uid()));
         let removed = dir.remove_file(&probe);
-        let uid = uid.map_err(say)?;
-        removed.map_err(say)?;
-        let metadata = dir.dir_metadata().map_err(say)?;
+        let uid = uid.map_err(describe)?;
+        removed.map_err(describe)?;
+        let metadata = dir.dir_metadata().map_err(describe)?;
         if metadata.uid() != uid {
             return Err(format!(
                 "{}: belongs to another user (uid {}); compiled components are run from there, so it \
@@ -145,77 +148,81 @@ impl Cache {
                 metadata.mode() & 0o777
             ));
         }
-        let compatibility = sha256_of(engine.precompile_compatibility_hash());
+        let compatibility = sha256_of_hash(engine.precompile_compatibility_hash());
         Ok(Self { path: path.to_owned(), dir, uid, compatibility })
     }
 
-    /// Looks a component up by its digest and what it is to be loaded as.
-    pub(crate) fn find<M: Described>(&self, engine: &Engine, component: &str) -> Found<M> {
+    /// Looks up a component by its digest and kind.
+    pub(crate) fn find<M: ComponentManifest>(
+        &self,
+        engine: &Engine,
+        component: &str,
+    ) -> CacheLookup<M> {
         let key = self.key(M::KIND, component);
-        let note = match self.read(&format!("{key}.json")) {
-            Ok(note) => note,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Found::Nothing,
-            Err(error) => return Found::Untrusted(self.says(&key, "json", error)),
+        let entry_metadata = match self.read(&format!("{key}.json")) {
+            Ok(entry_metadata) => entry_metadata,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return CacheLookup::Miss,
+            Err(error) => return CacheLookup::Untrusted(self.file_error(&key, "json", error)),
         };
-        let entry = self
-            .verified(&key, component, &note)
-            .and_then(|(compiled, manifest)| Ok((load(engine, &compiled)?, manifest)));
+        let entry = self.read_verified(&key, component, &entry_metadata).and_then(
+            |(compiled, manifest)| Ok((deserialize_component(engine, &compiled)?, manifest)),
+        );
         match entry {
             Ok((component, manifest)) => {
-                self.note_use(&key);
-                Found::Entry(Box::new(Cached { component, manifest }))
+                self.record_use(&key);
+                CacheLookup::Hit(Box::new(CachedComponent { component, manifest }))
             }
-            Err(why) => Found::Untrusted(why),
+            Err(reason) => CacheLookup::Untrusted(reason),
         }
     }
 
-    /// Keeps a compiled component.
+    /// Stores a compiled component.
     ///
     /// # Errors
-    /// What couldn't be written; for people.
-    pub(crate) fn store<M: Described>(
+    /// A message for the operator that names the file that could not be written.
+    pub(crate) fn store<M: ComponentManifest>(
         &self,
         component: &str,
         compiled: &[u8],
         manifest: &M,
     ) -> Result<(), String> {
         let key = self.key(M::KIND, component);
-        let note = serde_json::to_string(manifest)
-            .map(|manifest| Note::new(M::KIND, component, sha256(compiled), manifest))
-            .and_then(|note| serde_json::to_vec(&note))
-            .map_err(|error| self.says(&key, "json", error))?;
-        // The note is last: without it there is no entry.
-        for (suffix, bytes) in [("cwasm", compiled), ("json", &note)] {
+        let entry_metadata = serde_json::to_string(manifest)
+            .map(|manifest| EntryMetadata::new(M::KIND, component, sha256(compiled), manifest))
+            .and_then(|entry_metadata| serde_json::to_vec(&entry_metadata))
+            .map_err(|error| self.file_error(&key, "json", error))?;
+        // Write the metadata last: without it there is no entry.
+        for (suffix, bytes) in [("cwasm", compiled), ("json", &entry_metadata)] {
             self.write(&format!("{key}.{suffix}"), bytes)
-                .map_err(|error| self.says(&key, suffix, error))?;
+                .map_err(|error| self.file_error(&key, suffix, error))?;
         }
         Ok(())
     }
 
-    /// Removes entries that weren't used for long, those of other versions of wasmtime, and what
-    /// was never written to its end. Whoever still needs one compiles it again.
+    /// Removes long-unused entries, entries of other wasmtime versions, and unfinished temporary
+    /// files. A removed entry is compiled again when needed.
     ///
     /// # Errors
-    /// What couldn't be read or removed; for people.
+    /// A message for the operator, if the directory cannot be read or a file cannot be removed.
     pub(crate) fn clean(&self) -> Result<(), String> {
-        let say = |error: io::Error| format!("{}: {error}", self.path.display());
+        let describe = |error: io::Error| format!("{}: {error}", self.path.display());
         let own = format!("-{}", &self.compatibility[..16]);
-        for entry in self.dir.entries().map_err(say)? {
-            let entry = entry.map_err(say)?;
+        for entry in self.dir.entries().map_err(describe)? {
+            let entry = entry.map_err(describe)?;
             let name = entry.file_name().to_string_lossy().into_owned();
             let key = name.strip_suffix(".json").or(name.strip_suffix(".cwasm"));
-            let most = match key {
-                Some(key) if key.ends_with(&own) => UNUSED,
+            let max_unused = match key {
+                Some(key) if key.ends_with(&own) => MAX_UNUSED,
                 Some(_) => DAY,
                 None if name.starts_with('.') => DAY,
-                // What else is there isn't ours.
+                // Other files are not ours.
                 None => continue,
             };
             // Another process may remove the same.
-            if self.unused_for(&name).is_some_and(|unused| unused > most) {
+            if self.unused_for(&name).is_some_and(|unused| unused > max_unused) {
                 match self.dir.remove_file(&name) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                        return Err(say(error));
+                        return Err(describe(error));
                     }
                     _ => {}
                 }
@@ -224,53 +231,56 @@ impl Cache {
         Ok(())
     }
 
-    fn note_use(&self, key: &str) {
+    fn record_use(&self, key: &str) {
         for name in ["json", "cwasm"].map(|suffix| format!("{key}.{suffix}")) {
             if self.unused_for(&name).is_some_and(|unused| unused > DAY) {
                 let file = self.dir.open(&name).map(cap_std::fs::File::into_std);
-                // Where it can't be noted, the entry is compiled again some day.
+                // If this fails, the entry is only compiled again some day.
                 let _ = file.and_then(|file| file.set_modified(SystemTime::now()));
             }
         }
     }
 
-    /// None where it isn't there, or is newer than the clock.
+    /// Returns how long a file has been unused. Returns `None` if it does not exist, or its time is
+    /// in the future.
     fn unused_for(&self, name: &str) -> Option<Duration> {
         let used = self.dir.symlink_metadata(name).and_then(|metadata| metadata.modified()).ok()?;
         used.into_std().elapsed().ok()
     }
 
-    fn verified<M: Described>(
+    fn read_verified<M: ComponentManifest>(
         &self,
         key: &str,
         component: &str,
-        note: &[u8],
+        entry_metadata: &[u8],
     ) -> Result<(Vec<u8>, M), String> {
-        let note: Note =
-            serde_json::from_slice(note).map_err(|error| self.says(key, "json", error))?;
-        let asked = note.format == FORMAT
-            && note.kind == M::KIND.to_string()
-            && note.component == component;
-        if !asked || note.check != note.digest() {
-            return Err(self.says(key, "json", "it isn't what was written"));
+        let entry_metadata: EntryMetadata = serde_json::from_slice(entry_metadata)
+            .map_err(|error| self.file_error(key, "json", error))?;
+        let is_expected = entry_metadata.format == FORMAT
+            && entry_metadata.kind == M::KIND.to_string()
+            && entry_metadata.component == component;
+        if !is_expected || entry_metadata.check != entry_metadata.digest() {
+            return Err(self.file_error(key, "json", "it isn't what was written"));
         }
-        let manifest =
-            manifest::read(&note.manifest).map_err(|error| self.says(key, "json", error))?;
-        let compiled =
-            self.read(&format!("{key}.cwasm")).map_err(|error| self.says(key, "cwasm", error))?;
-        if sha256(&compiled) != note.compiled {
-            return Err(self.says(key, "cwasm", "its digest isn't the one that was noted"));
+        let manifest = manifest::parse(&entry_metadata.manifest)
+            .map_err(|error| self.file_error(key, "json", error))?;
+        let compiled = self
+            .read(&format!("{key}.cwasm"))
+            .map_err(|error| self.file_error(key, "cwasm", error))?;
+        if sha256(&compiled) != entry_metadata.compiled {
+            return Err(self.file_error(key, "cwasm", "its digest isn't the one that was noted"));
         }
         Ok((compiled, manifest))
     }
 
-    /// The kind is in it: what is read for a strategy was never written for a command.
+    /// Returns an entry's key. It includes the kind, so that a command's entry is never read for a
+    /// strategy.
     fn key(&self, kind: ComponentKind, component: &str) -> String {
         format!("{component}-{kind}-{}", &self.compatibility[..16])
     }
 
-    fn says(&self, key: &str, suffix: &str, what: impl std::fmt::Display) -> String {
-        format!("{}: {what}", self.path.join(format!("{key}.{suffix}")).display())
+    fn file_error(&self, key: &str, suffix: &str, error: impl std::fmt::Display) -> String {
+        format!("{}: {error}", self.path.join(format!("{key}.{suffix}")).display())
     }
 
     /// Reads a file of this user that nobody else may write.
@@ -289,21 +299,21 @@ impl Cache {
         Ok(bytes)
     }
 
-    /// Writes a file whole or not at all.
+    /// Writes a file atomically.
     fn write(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let temporary = temporary_name(name);
-        let written = create(&self.dir, &temporary)
+        let written = create_private_file(&self.dir, &temporary)
             .and_then(|mut file| file.write_all(bytes))
             .and_then(|()| self.dir.rename(&temporary, &self.dir, name));
         if written.is_err() {
-            // The first error is the one to tell.
+            // Report the first error, not this one.
             let _ = self.dir.remove_file(&temporary);
         }
         written
     }
 }
 
-fn create(dir: &Dir, name: &str) -> io::Result<cap_std::fs::File> {
+fn create_private_file(dir: &Dir, name: &str) -> io::Result<cap_std::fs::File> {
     dir.open_with(name, OpenOptions::new().write(true).create_new(true).mode(0o600))
 }
 
@@ -313,14 +323,15 @@ fn temporary_name(name: &str) -> String {
     format!(".{name}.{}.{count}", std::process::id())
 }
 
-/// Loads what [`Cache::verified`] gave, or this program itself in another process.
+/// Loads a compiled form. It must come from [`ComponentCache::read_verified`], or from this program
+/// in another process.
 #[allow(unsafe_code)]
-pub(crate) fn load(engine: &Engine, compiled: &[u8]) -> Result<Component, String> {
-    // SAFETY: `deserialize` trusts its input to come from wasmtime unchanged. These bytes, in
-    // memory and out of anybody's reach now, have the digest that this program noted when it had
-    // compiled them, in files of this user in a directory that only this user may enter. Whoever
-    // could change both could change this program as well. wasmtime itself checks version, settings
-    // and processor.
+pub(crate) fn deserialize_component(engine: &Engine, compiled: &[u8]) -> Result<Component, String> {
+    // SAFETY: `deserialize` trusts its input to come from wasmtime unchanged. These bytes are now
+    // in memory, where nobody else can change them. They have the digest that this program recorded
+    // when it compiled them, in files of this user in a directory that only this user may enter.
+    // Whoever could change both could change this program as well. wasmtime itself checks version,
+    // settings and processor.
     unsafe { Component::deserialize(engine, compiled) }
         .map_err(|error| format!("the compiled component can't be loaded: {error}"))
 }
@@ -331,15 +342,15 @@ mod tests {
     use quorate_contract::{Manifest, StrategyManifest};
 
     #[test]
-    fn what_nobody_uses_is_removed() {
+    fn clean_removes_unused_entries() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("cache");
         let engine = Engine::default();
-        let cache = Cache::open(&path, &engine).unwrap();
+        let cache = ComponentCache::open(&path, &engine).unwrap();
         let empty = Component::from_binary(&engine, b"\0asm\x0d\0\x01\0").unwrap();
         let compiled = empty.serialize().unwrap();
         let manifest: StrategyManifest =
-            manifest::read(r#"{"name": "rack", "version": "0.1.0", "summary": "s"}"#).unwrap();
+            manifest::parse(r#"{"name": "rack", "version": "0.1.0", "summary": "s"}"#).unwrap();
         for digest in ["used", "unused"] {
             cache.store(digest, &compiled, &manifest).unwrap();
         }
@@ -353,11 +364,11 @@ mod tests {
         assert!(is_there(&of("used")) && is_there(&of("unused")) && is_there(other));
         for entry in std::fs::read_dir(&path).unwrap() {
             let file = std::fs::File::open(entry.unwrap().path()).unwrap();
-            file.set_modified(SystemTime::now() - 2 * UNUSED).unwrap();
+            file.set_modified(SystemTime::now() - 2 * MAX_UNUSED).unwrap();
         }
-        assert!(matches!(cache.find::<StrategyManifest>(&engine, "used"), Found::Entry(_)));
+        assert!(matches!(cache.find::<StrategyManifest>(&engine, "used"), CacheLookup::Hit(_)));
         cache.clean().unwrap();
-        assert!(matches!(cache.find::<StrategyManifest>(&engine, "used"), Found::Entry(_)));
+        assert!(matches!(cache.find::<StrategyManifest>(&engine, "used"), CacheLookup::Hit(_)));
         let mut left: Vec<_> = std::fs::read_dir(&path).unwrap().collect();
         left.retain(|entry| {
             !entry.as_ref().unwrap().file_name().to_string_lossy().contains("used-")
@@ -367,30 +378,30 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_of_one_kind_is_not_taken_for_the_other() {
+    fn entries_are_separate_per_kind() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("cache");
         let engine = Engine::default();
-        let cache = Cache::open(&path, &engine).unwrap();
+        let cache = ComponentCache::open(&path, &engine).unwrap();
         let empty = Component::from_binary(&engine, b"\0asm\x0d\0\x01\0").unwrap();
         let manifest: StrategyManifest =
-            manifest::read(r#"{"name": "rack", "version": "0.1.0", "summary": "s"}"#).unwrap();
+            manifest::parse(r#"{"name": "rack", "version": "0.1.0", "summary": "s"}"#).unwrap();
         cache.store("digest", &empty.serialize().unwrap(), &manifest).unwrap();
-        let Found::Entry(entry) = cache.find::<StrategyManifest>(&engine, "digest") else {
+        let CacheLookup::Hit(entry) = cache.find::<StrategyManifest>(&engine, "digest") else {
             panic!("it isn't found");
         };
         assert_eq!(entry.manifest, manifest);
-        assert!(matches!(cache.find::<Manifest>(&engine, "digest"), Found::Nothing));
+        assert!(matches!(cache.find::<Manifest>(&engine, "digest"), CacheLookup::Miss));
 
-        // Where it has got into the other's place.
+        // Move the strategy's entry to the command's key.
         for suffix in ["json", "cwasm"] {
             let place = |kind| path.join(format!("{}.{suffix}", cache.key(kind, "digest")));
             let (from, to) = (place(ComponentKind::Strategy), place(ComponentKind::Command));
             std::fs::rename(from, to).unwrap();
         }
-        let Found::Untrusted(why) = cache.find::<Manifest>(&engine, "digest") else {
+        let CacheLookup::Untrusted(reason) = cache.find::<Manifest>(&engine, "digest") else {
             panic!("it is taken for a command");
         };
-        assert!(why.contains("it isn't what was written"), "{why}");
+        assert!(reason.contains("it isn't what was written"), "{reason}");
     }
 }

@@ -1,15 +1,15 @@
-//! What a component may do, read from what it imports. No code of it runs for that.
-use crate::ended::printable;
+//! Derives a component's capabilities from its imports, without running any of its code.
+use crate::guest_error::printable;
 use quorate_ports::ComponentKind;
 use std::fmt;
 use wasmtime::{Engine, component::Component};
 
-/// The version of `quorate:plugin` that this host serves: all of 0.1, since what is in it never
-/// changes, and further interfaces only add to it.
-const SERVED: &str = "0.1.";
+/// The version of `quorate:plugin` that this host serves. All of 0.1 is supported, because existing
+/// interfaces never change and new ones are only added.
+const SUPPORTED_VERSION_PREFIX: &str = "0.1.";
 const PACKAGE: &str = "quorate:plugin";
-/// Packages of WASI 0.2 that are stubs here; standard libraries import them unasked.
-const WASI: [&str; 6] =
+/// The WASI 0.2 packages that are stubbed here. Standard libraries import them even if unused.
+const STUBBED_WASI_PACKAGES: [&str; 6] =
     ["wasi:cli", "wasi:clocks", "wasi:filesystem", "wasi:io", "wasi:random", "wasi:sockets"];
 
 /// A permission beyond what every command has.
@@ -26,10 +26,10 @@ pub enum Capability {
 }
 
 impl Capability {
-    /// Each of them.
+    /// All capabilities.
     pub const ALL: [Self; 4] = [Self::Nodetool, Self::Shell, Self::Script, Self::Files];
 
-    /// The interface that stands for it, as `--grant` takes it.
+    /// Returns the name of its interface, as `--grant` takes it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Nodetool => "nodetool",
@@ -40,7 +40,7 @@ impl Capability {
     }
 }
 
-/// What the person who installs it reads.
+/// The description that the operator reads at installation.
 impl fmt::Display for Capability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -54,7 +54,7 @@ impl fmt::Display for Capability {
 
 /// An interface of the contract that a component imports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Interface {
+pub(crate) enum ContractInterface {
     Types,
     Log,
     Flow,
@@ -64,16 +64,17 @@ pub(crate) enum Interface {
     Granted(Capability),
 }
 
-/// What a component imports, all of it known to this host.
+/// A component's imports, all of which this host supports.
 #[derive(Debug)]
-pub(crate) struct Imports(Vec<Interface>);
+pub(crate) struct CheckedImports(Vec<ContractInterface>);
 
-impl Imports {
-    /// Reads the type of a component that is to be used as this.
+impl CheckedImports {
+    /// Checks the imports and exports of a component that is to be used as `kind`.
     ///
     /// # Errors
-    /// That it is something else, or the name of what this host doesn't serve to it; for people.
-    pub(crate) fn read(
+    /// A message for the operator, if the component is of another kind or imports something that
+    /// this host does not offer it.
+    pub(crate) fn from_component(
         kind: ComponentKind,
         engine: &Engine,
         component: &Component,
@@ -81,33 +82,33 @@ impl Imports {
         let ty = component.component_type();
         let exports: Vec<&str> = ty.exports(engine).map(|(name, _)| name).collect();
         let imports: Vec<&str> = ty.imports(engine).map(|(name, _)| name).collect();
-        Self::of(kind, &exports, &imports)
+        Self::from_names(kind, &exports, &imports)
     }
 
-    /// The same from the names of what it exports and imports.
-    pub(crate) fn of(
+    /// Like [`Self::from_component`], from the names of exports and imports.
+    pub(crate) fn from_names(
         kind: ComponentKind,
         exports: &[&str],
         imports: &[&str],
     ) -> Result<Self, String> {
-        // Names are the component's own words, and nobody has checked them before it is compiled.
-        let shown = |error: String| printable(&error, 400);
-        // First, for what it is says more than what it wants.
-        check_exports(kind, exports).map_err(shown)?;
-        let interfaces = known(imports).map_err(shown)?;
+        // The names come from the component, and are unchecked before it is compiled.
+        let sanitise = |error: String| printable(&error, 400);
+        // Check the exports first: a wrong kind explains more than a wrong import.
+        check_exports(kind, exports).map_err(sanitise)?;
+        let interfaces = parse_imports(imports).map_err(sanitise)?;
         if kind == ComponentKind::Strategy {
-            check_strategy(&interfaces)?;
+            check_strategy_imports(&interfaces)?;
         }
         Ok(Self(interfaces))
     }
 
-    /// The permissions among them, in order and each once.
+    /// Returns the capabilities among the imports, sorted and without duplicates.
     pub(crate) fn capabilities(&self) -> Vec<Capability> {
         let mut all: Vec<Capability> = self
             .0
             .iter()
             .filter_map(|interface| match interface {
-                Interface::Granted(capability) => Some(*capability),
+                ContractInterface::Granted(capability) => Some(*capability),
                 _ => None,
             })
             .collect();
@@ -116,8 +117,8 @@ impl Imports {
         all
     }
 
-    /// All of them.
-    pub(crate) fn interfaces(&self) -> &[Interface] {
+    /// Returns all imported interfaces.
+    pub(crate) fn interfaces(&self) -> &[ContractInterface] {
         &self.0
     }
 }
@@ -132,8 +133,10 @@ fn check_exports(kind: ComponentKind, exports: &[&str]) -> Result<(), String> {
         exports.iter().find_map(|name| Some((*name, name.strip_prefix(&prefix)?)))
     };
     match exported(kind) {
-        Some((_, version)) if version.starts_with(SERVED) => return Ok(()),
-        Some((other, _)) => return Err(format!("it exports {other}, and {}", served())),
+        Some((_, version)) if version.starts_with(SUPPORTED_VERSION_PREFIX) => return Ok(()),
+        Some((other, _)) => {
+            return Err(format!("it exports {other}, and {}", supported_version_hint()));
+        }
         None => {}
     }
     let another = match kind {
@@ -146,38 +149,38 @@ fn check_exports(kind: ComponentKind, exports: &[&str]) -> Result<(), String> {
     })
 }
 
-fn served() -> String {
+fn supported_version_hint() -> String {
     format!(
-        "this quorate runs version {SERVED}x of {PACKAGE}: build it against that version, or use a \
+        "this quorate runs version {SUPPORTED_VERSION_PREFIX}x of {PACKAGE}: build it against that version, or use a \
          quorate of its version"
     )
 }
 
-fn known(imports: &[&str]) -> Result<Vec<Interface>, String> {
+fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
     let mut interfaces = Vec::new();
     for &import in imports {
         let (name, version) = import.split_once('@').unwrap_or((import, ""));
         let (package, interface) = name.split_once('/').unwrap_or((name, ""));
-        if WASI.contains(&package) && version.starts_with("0.2.") {
+        if STUBBED_WASI_PACKAGES.contains(&package) && version.starts_with("0.2.") {
             continue;
         }
         if package != PACKAGE {
             return Err(format!("it imports {import}, which this quorate doesn't offer"));
         }
-        if !version.starts_with(SERVED) {
-            return Err(format!("it imports {import}, and {}", served()));
+        if !version.starts_with(SUPPORTED_VERSION_PREFIX) {
+            return Err(format!("it imports {import}, and {}", supported_version_hint()));
         }
         interfaces.push(match interface {
-            "types" => Interface::Types,
-            "log" => Interface::Log,
-            "flow" => Interface::Flow,
-            "cluster" => Interface::Cluster,
-            "replicas" => Interface::Replicas,
-            "tunables" => Interface::Tunables,
-            "nodetool" => Interface::Granted(Capability::Nodetool),
-            "shell" => Interface::Granted(Capability::Shell),
-            "script" => Interface::Granted(Capability::Script),
-            "files" => Interface::Granted(Capability::Files),
+            "types" => ContractInterface::Types,
+            "log" => ContractInterface::Log,
+            "flow" => ContractInterface::Flow,
+            "cluster" => ContractInterface::Cluster,
+            "replicas" => ContractInterface::Replicas,
+            "tunables" => ContractInterface::Tunables,
+            "nodetool" => ContractInterface::Granted(Capability::Nodetool),
+            "shell" => ContractInterface::Granted(Capability::Shell),
+            "script" => ContractInterface::Granted(Capability::Script),
+            "files" => ContractInterface::Granted(Capability::Files),
             _ => {
                 return Err(format!(
                     "it imports {import}, which this quorate doesn't offer; a newer one may"
@@ -188,16 +191,16 @@ fn known(imports: &[&str]) -> Result<Vec<Interface>, String> {
     Ok(interfaces)
 }
 
-/// Looks for what a strategy may not have among what this host serves.
-fn check_strategy(interfaces: &[Interface]) -> Result<(), String> {
+/// Rejects the interfaces that this host serves to commands but not to strategies.
+fn check_strategy_imports(interfaces: &[ContractInterface]) -> Result<(), String> {
     let refused = interfaces.iter().find_map(|interface| match interface {
-        // Shapes come along with what uses them.
-        Interface::Types | Interface::Log => None,
-        Interface::Flow => Some("flow"),
-        Interface::Cluster => Some("cluster"),
-        Interface::Replicas => Some("replicas"),
-        Interface::Tunables => Some("tunables"),
-        Interface::Granted(capability) => Some(capability.name()),
+        // `types` is imported along with any interface that uses it.
+        ContractInterface::Types | ContractInterface::Log => None,
+        ContractInterface::Flow => Some("flow"),
+        ContractInterface::Cluster => Some("cluster"),
+        ContractInterface::Replicas => Some("replicas"),
+        ContractInterface::Tunables => Some("tunables"),
+        ContractInterface::Granted(capability) => Some(capability.name()),
     });
     match refused {
         None => Ok(()),
@@ -220,12 +223,12 @@ mod tests {
             "quorate:plugin/script@0.1.0",
             "quorate:plugin/nodetool@0.1.0",
         ];
-        let imports = Imports(known(&imports).unwrap());
+        let imports = CheckedImports(parse_imports(&imports).unwrap());
         assert_eq!(imports.capabilities(), [Capability::Nodetool, Capability::Script]);
     }
 
     #[test]
-    fn everything_else_is_refused_by_its_name() {
+    fn unknown_imports_are_rejected_by_name() {
         for refused in [
             "quorate:plugin/secrets@0.1.0",
             "quorate:plugin/shell@0.2.0",
@@ -236,14 +239,14 @@ mod tests {
             "wasi:cli-more/x@0.2.0",
             "exec",
         ] {
-            let why = known(&[refused]).unwrap_err();
-            assert!(why.contains(refused), "{why}");
+            let error = parse_imports(&[refused]).unwrap_err();
+            assert!(error.contains(refused), "{error}");
         }
     }
 
     #[test]
-    fn a_strategy_gets_lines_and_stubs_and_nothing_else() {
-        let check = |imports: &[&str]| check_strategy(&known(imports).unwrap());
+    fn strategy_may_import_only_log_and_stubs() {
+        let check = |imports: &[&str]| check_strategy_imports(&parse_imports(imports).unwrap());
         // Python's standard library names them all; none leads anywhere.
         let harmless = [
             "wasi:cli/environment@0.2.6",
@@ -254,39 +257,48 @@ mod tests {
         assert_eq!(check(&harmless), Ok(()));
         for served in ["flow", "cluster", "nodetool", "shell", "script", "files"] {
             let import = format!("quorate:plugin/{served}@0.1.0");
-            let why = check(&[harmless[2], harmless[3], &import]).unwrap_err();
+            let error = check(&[harmless[2], harmless[3], &import]).unwrap_err();
             let name = format!("quorate:plugin/{served}, and a strategy may import");
-            assert!(why.contains(&name), "{why}");
+            assert!(error.contains(&name), "{error}");
         }
     }
 
     #[test]
-    fn later_versions_of_what_is_known_are_known() {
-        assert_eq!(known(&["quorate:plugin/log@0.1.7"]), Ok(vec![Interface::Log]));
-        let why = known(&["quorate:plugin/tuning@0.1.7"]).unwrap_err();
+    fn later_patch_versions_are_accepted() {
+        assert_eq!(parse_imports(&["quorate:plugin/log@0.1.7"]), Ok(vec![ContractInterface::Log]));
+        let error = parse_imports(&["quorate:plugin/tuning@0.1.7"]).unwrap_err();
         assert!(
-            why.contains("quorate:plugin/tuning@0.1.7") && why.contains("a newer one"),
-            "{why}"
+            error.contains("quorate:plugin/tuning@0.1.7") && error.contains("a newer one"),
+            "{error}"
         );
         let later = ["quorate:plugin/command-plugin@0.1.7"];
         assert_eq!(check_exports(ComponentKind::Command, &later), Ok(()));
     }
 
     #[test]
-    fn what_is_exported_says_what_it_is() {
+    fn exports_determine_the_kind() {
         let (command, strategy) =
             ("quorate:plugin/command-plugin@0.1.0", "quorate:plugin/strategy-plugin@0.1.0");
         let check = |kind, exports: &[&str]| check_exports(kind, exports);
         assert_eq!(check(ComponentKind::Strategy, &[strategy]), Ok(()));
         assert_eq!(check(ComponentKind::Command, &[strategy, command]), Ok(()));
-        let why = check(ComponentKind::Strategy, &[command]).unwrap_err();
-        assert!(why.contains("it is a command and no strategy") && why.contains(command), "{why}");
-        let why = check(ComponentKind::Command, &[strategy]).unwrap_err();
-        assert!(why.contains("it is a strategy and no command") && why.contains(strategy), "{why}");
+        let error = check(ComponentKind::Strategy, &[command]).unwrap_err();
+        assert!(
+            error.contains("it is a command and no strategy") && error.contains(command),
+            "{error}"
+        );
+        let error = check(ComponentKind::Command, &[strategy]).unwrap_err();
+        assert!(
+            error.contains("it is a strategy and no command") && error.contains(strategy),
+            "{error}"
+        );
         let newer = "quorate:plugin/strategy-plugin@0.2.0";
-        let why = check(ComponentKind::Strategy, &[newer]).unwrap_err();
-        assert!(why.contains(newer) && why.contains("a quorate of its version"), "{why}");
-        let why = check(ComponentKind::Strategy, &["oracle"]).unwrap_err();
-        assert!(why.contains("it is no strategy") && why.contains("strategy-plugin"), "{why}");
+        let error = check(ComponentKind::Strategy, &[newer]).unwrap_err();
+        assert!(error.contains(newer) && error.contains("a quorate of its version"), "{error}");
+        let error = check(ComponentKind::Strategy, &["oracle"]).unwrap_err();
+        assert!(
+            error.contains("it is no strategy") && error.contains("strategy-plugin"),
+            "{error}"
+        );
     }
 }

@@ -1,41 +1,41 @@
-//! A loaded command.
+//! [`WasmCommand`]: a loaded command component, which implements [`CommandHost`].
 use crate::{
-    cache::{CacheUse, Compiled},
+    cache::{CacheUse, CompiledComponent},
     capability::Capability,
-    ended::{self, printable},
-    limits::Limits,
+    guest_error::{self, printable},
+    guest_state::GuestPurpose,
+    limits::GuestLimits,
     linked::LinkedComponent,
-    manifest::Described as _,
+    manifest::ComponentManifest as _,
     permissions::Permissions,
-    state::Purpose,
-    ticker::Ticking,
-    v0_1::{CommandPlugin, Refused},
+    ticker::WithTicks,
+    v0_1::{CommandPlugin, GuestRefusal},
 };
 use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
 use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
 use std::sync::Arc;
 use wasmtime::Engine;
 
-/// More characters of what a guest says about its end aren't kept.
-const MESSAGE_CHARS: usize = 4_000;
+/// The maximum length of a guest's final message. The rest is dropped.
+const MAX_MESSAGE_CHARS: usize = 4_000;
 
-/// A component that exports a command. Runs are independent of each other and may be as many as
-/// wanted.
-pub struct Command {
+/// A component that exports a command. Its runs are independent of each other, and their number is
+/// unlimited.
+pub struct WasmCommand {
     component: LinkedComponent<CommandPlugin>,
     capabilities: Vec<Capability>,
     permissions: Permissions,
     pub(crate) manifest: Manifest,
     pub(crate) digest: String,
-    pub(crate) cache: CacheUse,
+    pub(crate) cache_use: CacheUse,
 }
 
-impl Command {
+impl WasmCommand {
     /// Checks and links a component, and asks it for its manifest where that isn't known yet.
     pub(crate) async fn new(
         engine: &Engine,
-        compiled: &Compiled<Manifest>,
-        limits: Limits,
+        compiled: &CompiledComponent<Manifest>,
+        limits: GuestLimits,
         permissions: Permissions,
         name: &str,
     ) -> Result<Self, CommandError> {
@@ -46,40 +46,41 @@ impl Command {
             component,
             manifest,
             digest: compiled.digest.clone(),
-            cache: CacheUse::None,
+            cache_use: CacheUse::None,
         })
     }
 
-    /// What it may do beyond what every command may: what it imports.
+    /// Returns the capabilities that it imports, beyond what every command may do.
     pub fn capabilities(&self) -> &[Capability] {
         &self.capabilities
     }
 
-    /// How the cache served when it was loaded.
-    pub fn cache(&self) -> &CacheUse {
-        &self.cache
+    /// Returns the role that the cache played in loading it.
+    pub fn cache_use(&self) -> &CacheUse {
+        &self.cache_use
     }
 
-    /// As messages about a run call it.
-    fn who(&self) -> String {
+    /// Returns the name used for it in messages about a run.
+    fn label(&self) -> String {
         format!("{} {}", Manifest::KIND, self.manifest.name)
     }
 
-    async fn planned(&self, context: PlanContext) -> Result<PlanDocument, String> {
+    async fn call_plan(&self, context: PlanContext) -> Result<PlanDocument, String> {
         let context = serde_json::to_string(&context).map_err(|error| error.to_string())?;
-        let mut store = self.component.store(Purpose::Sandbox("plan"));
+        let mut store = self.component.store(GuestPurpose::Sandbox("plan"));
         let answer = async {
             let answer = self.component.exports.plan(&mut store, &context).await?;
-            store.data().fits(answer.as_ref().map_or(0, String::len))?;
+            store.data().check_size(answer.as_ref().map_or(0, String::len))?;
             Ok(answer)
         };
-        let answer = answer.await.map_err(|error| store.data().why_ended(&error))?;
-        let text = answer.map_err(|refused| printable(&refused.message, MESSAGE_CHARS))?;
-        wishes::read(&text)
-            .map_err(|error| printable(&format!("its plan can't be read: {error}"), MESSAGE_CHARS))
+        let answer = answer.await.map_err(|error| store.data().describe_failure(&error))?;
+        let text = answer.map_err(|refused| printable(&refused.message, MAX_MESSAGE_CHARS))?;
+        wishes::read(&text).map_err(|error| {
+            printable(&format!("its plan can't be read: {error}"), MAX_MESSAGE_CHARS)
+        })
     }
 
-    async fn ran(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> Outcome {
+    async fn call_run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> Outcome {
         let RunInput { seed, now_ms, node, context } = input;
         let rules = self.permissions.rules(&self.manifest, &context.arguments);
         let documents = serde_json::to_string(&node)
@@ -91,24 +92,24 @@ impl Command {
                 return Outcome::Failed { code: "plugin".into(), message };
             }
         };
-        let purpose = Purpose::Run { seed, now_ms, rules, calls };
+        let purpose = GuestPurpose::Run { seed, now_ms, rules, calls };
         let mut store = self.component.store(purpose);
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
         match end {
-            Ok(Ok(text)) => outcome(&text),
-            Ok(Err(Refused { code, message })) => {
+            Ok(Ok(text)) => parse_outcome(&text),
+            Ok(Err(GuestRefusal { code, message })) => {
                 let code = match code.trim() {
                     "" => "failed".to_owned(),
                     code => printable(code, 40),
                 };
-                Outcome::Failed { code, message: printable(&message, MESSAGE_CHARS) }
+                Outcome::Failed { code, message: printable(&message, MAX_MESSAGE_CHARS) }
             }
             Err(error) => {
                 let (code, mut message) =
-                    ended::describe(&error, &self.who(), &self.component.limits);
+                    guest_error::describe_failure(&error, &self.label(), &self.component.limits);
                 if code == "trap" {
-                    message = store.data().log.with_last_words(message);
+                    message = store.data().log.with_last_warning(message);
                 }
                 Outcome::Failed { code: code.into(), message }
             }
@@ -116,7 +117,7 @@ impl Command {
     }
 }
 
-impl CommandHost for Command {
+impl CommandHost for WasmCommand {
     fn manifest(&self) -> &Manifest {
         &self.manifest
     }
@@ -126,8 +127,8 @@ impl CommandHost for Command {
     }
 
     fn plan(&self, context: PlanContext) -> BoxFuture<'_, Result<PlanDocument, CommandError>> {
-        Box::pin(Ticking::new(async move {
-            let planned = self.planned(context).await;
+        Box::pin(WithTicks::new(async move {
+            let planned = self.call_plan(context).await;
             planned.map_err(|message| CommandError {
                 kind: Manifest::KIND,
                 command: self.manifest.name.clone(),
@@ -137,18 +138,25 @@ impl CommandHost for Command {
     }
 
     fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
-        Box::pin(Ticking::new(self.ran(input, calls)))
+        Box::pin(WithTicks::new(self.call_run(input, calls)))
     }
 }
 
-/// How a guest says that its run ended well.
-fn outcome(text: &str) -> Outcome {
+/// Parses the outcome of a run that ended without an error.
+fn parse_outcome(text: &str) -> Outcome {
     match serde_json::from_str(text) {
-        Ok(contract::Outcome::Done(what)) => Outcome::Done(printable(&what, MESSAGE_CHARS)),
-        Ok(contract::Outcome::Skipped(why)) => Outcome::Skipped(printable(&why, MESSAGE_CHARS)),
+        Ok(contract::Outcome::Done(summary)) => {
+            Outcome::Done(printable(&summary, MAX_MESSAGE_CHARS))
+        }
+        Ok(contract::Outcome::Skipped(reason)) => {
+            Outcome::Skipped(printable(&reason, MAX_MESSAGE_CHARS))
+        }
         Err(error) => {
             let message = format!("its run ended with what is no outcome: {error}");
-            Outcome::Failed { code: "plugin".into(), message: printable(&message, MESSAGE_CHARS) }
+            Outcome::Failed {
+                code: "plugin".into(),
+                message: printable(&message, MAX_MESSAGE_CHARS),
+            }
         }
     }
 }

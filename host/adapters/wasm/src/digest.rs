@@ -9,10 +9,10 @@ pub(crate) fn sha256(bytes: &[u8]) -> String {
 
 /// The digest of what a value feeds to a hasher. Equal within one build of this program and, as far
 /// as the value allows, beyond.
-pub(crate) fn sha256_of(value: impl std::hash::Hash) -> String {
-    struct Feed(Sha256);
+pub(crate) fn sha256_of_hash(value: impl std::hash::Hash) -> String {
+    struct Sha256Hasher(Sha256);
 
-    impl std::hash::Hasher for Feed {
+    impl std::hash::Hasher for Sha256Hasher {
         fn write(&mut self, bytes: &[u8]) {
             self.0.update(bytes);
         }
@@ -23,9 +23,9 @@ pub(crate) fn sha256_of(value: impl std::hash::Hash) -> String {
         }
     }
 
-    let mut feed = Feed(Sha256::new());
-    value.hash(&mut feed);
-    hex(feed.0.finalize().as_slice())
+    let mut hasher = Sha256Hasher(Sha256::new());
+    value.hash(&mut hasher);
+    hex(hasher.0.finalize().as_slice())
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn different_values_have_different_digests() {
-        assert_eq!(sha256_of("a"), sha256_of("a"));
-        assert_ne!(sha256_of("a"), sha256_of("b"));
+        assert_eq!(sha256_of_hash("a"), sha256_of_hash("a"));
+        assert_ne!(sha256_of_hash("a"), sha256_of_hash("b"));
     }
 }

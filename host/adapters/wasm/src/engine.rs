@@ -1,37 +1,38 @@
-//! Loads components.
+//! [`WasmEngine`]: compiles, caches and loads components.
 use crate::{
-    cache::{self, Cache, CacheUse, Compiled, Found},
-    command::Command,
-    compile::{Compiler, from_binary},
+    cache::{self, CacheLookup, CacheUse, CompiledComponent, ComponentCache},
+    command::WasmCommand,
+    compile::{CompilerProcess, compile_in_process},
     digest::sha256,
-    ended,
+    guest_error,
     instance_size::instance_bytes,
-    limits::Limits,
-    manifest::Described,
+    limits::GuestLimits,
+    manifest::ComponentManifest,
     permissions::Permissions,
-    settings::config,
-    strategy::Strategy,
+    strategy::WasmStrategy,
     ticker,
+    wasmtime_config::config,
 };
 use quorate_ports::CommandError;
 use std::{path::PathBuf, sync::Arc};
 use wasmtime::component::Component;
 
-/// What an engine is made from.
+/// The options of a [`WasmEngine`].
 #[derive(Clone, Debug, Default)]
-pub struct EngineOptions {
-    /// Where compiled components are kept: a directory of this user with mode 0700, made where it
-    /// doesn't exist. None: they are compiled at every start.
+pub struct WasmEngineOptions {
+    /// The directory for compiled components. It must belong to this user and have mode 0700, and
+    /// is created if missing. With `None`, components are compiled at every start.
     pub cache_dir: Option<PathBuf>,
     /// The limits of every guest.
-    pub limits: Limits,
-    /// Compiles what isn't trusted; none: this process does it, and nothing bounds it.
-    pub compiler: Option<Compiler>,
+    pub limits: GuestLimits,
+    /// The process that compiles untrusted components. With `None`, this process compiles them
+    /// without limits.
+    pub compiler: Option<CompilerProcess>,
 }
 
-/// An engine can't be made.
+/// A failure to create an engine or to clean its cache.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EngineError {
+pub enum WasmEngineError {
     /// The directory of compiled components can't be used.
     #[error("compiled components can't be kept: {0}")]
     Cache(String),
@@ -42,67 +43,67 @@ pub enum EngineError {
 
 /// Compiles and loads components. One for a process; clones are the same engine.
 #[derive(Clone)]
-pub struct Engine {
-    shared: Arc<Shared>,
+pub struct WasmEngine {
+    inner: Arc<EngineInner>,
 }
 
-struct Shared {
+struct EngineInner {
     engine: wasmtime::Engine,
-    cache: Option<Cache>,
-    limits: Limits,
-    compiler: Option<Compiler>,
+    cache: Option<ComponentCache>,
+    limits: GuestLimits,
+    compiler: Option<CompilerProcess>,
 }
 
-impl Engine {
+impl WasmEngine {
     /// Makes an engine.
     ///
     /// # Errors
     /// The cache's directory isn't this user's alone, or the machine can't run WebAssembly.
-    pub fn new(options: EngineOptions) -> Result<Self, EngineError> {
-        let machine = |error: &dyn std::fmt::Display| EngineError::Machine(error.to_string());
+    pub fn new(options: WasmEngineOptions) -> Result<Self, WasmEngineError> {
+        let machine = |error: &dyn std::fmt::Display| WasmEngineError::Machine(error.to_string());
         let engine = wasmtime::Engine::new(&config()).map_err(|error| machine(&error))?;
         ticker::register(&engine).map_err(|error| machine(&error))?;
-        let cache = options.cache_dir.as_ref().map(|path| Cache::open(path, &engine)).transpose();
-        let cache = cache.map_err(EngineError::Cache)?;
-        let EngineOptions { limits, compiler, .. } = options;
-        Ok(Self { shared: Arc::new(Shared { engine, cache, limits, compiler }) })
+        let cache =
+            options.cache_dir.as_ref().map(|path| ComponentCache::open(path, &engine)).transpose();
+        let cache = cache.map_err(WasmEngineError::Cache)?;
+        let WasmEngineOptions { limits, compiler, .. } = options;
+        Ok(Self { inner: Arc::new(EngineInner { engine, cache, limits, compiler }) })
     }
 
-    /// Loads a command's component. `name` is what errors call it until its manifest is known: a
-    /// file's name, say.
+    /// Loads a command's component. Errors call it `name`, such as a file name, until its manifest
+    /// is known.
     ///
-    /// Has to be called within a tokio runtime; compiling takes place on a thread for blocking
-    /// work.
+    /// Must be called within a tokio runtime. Compiles on a blocking thread.
     ///
     /// # Errors
-    /// It is no component, no command, wants what this host doesn't offer, or describes itself
-    /// wrongly.
+    /// The bytes are not a command component, import something that this host does not offer, or
+    /// have an invalid manifest.
     pub async fn load(
         &self,
         name: &str,
         bytes: impl Into<Vec<u8>>,
-    ) -> Result<Arc<Command>, CommandError> {
-        self.load_with(name, bytes, Permissions::default()).await
+    ) -> Result<Arc<WasmCommand>, CommandError> {
+        self.load_with_permissions(name, bytes, Permissions::default()).await
     }
 
     /// Loads a command that may do more than its manifest says.
     ///
     /// # Errors
-    /// As [`Engine::load`].
-    pub async fn load_with(
+    /// As [`WasmEngine::load`].
+    pub async fn load_with_permissions(
         &self,
         name: &str,
         bytes: impl Into<Vec<u8>>,
         permissions: Permissions,
-    ) -> Result<Arc<Command>, CommandError> {
-        let compiled = self.open(name, bytes.into()).await?;
-        let (engine, limits) = (&self.shared.engine, self.shared.limits);
-        let mut command = Command::new(engine, &compiled, limits, permissions, name).await?;
-        command.cache = self.keep(compiled, &command.manifest).await;
+    ) -> Result<Arc<WasmCommand>, CommandError> {
+        let compiled = self.load_or_compile(name, bytes.into()).await?;
+        let (engine, limits) = (&self.inner.engine, self.inner.limits);
+        let mut command = WasmCommand::new(engine, &compiled, limits, permissions, name).await?;
+        command.cache_use = self.store_in_cache(compiled, &command.manifest).await;
         Ok(Arc::new(command))
     }
 
-    /// Loads a strategy's component, as [`Engine::load`] does a command's.
+    /// Loads a strategy's component, as [`WasmEngine::load`] does a command's.
     ///
     /// # Errors
     /// It is no component, no strategy, imports anything but `log` (the error names it), or
@@ -111,61 +112,66 @@ impl Engine {
         &self,
         name: &str,
         bytes: impl Into<Vec<u8>>,
-    ) -> Result<Arc<Strategy>, CommandError> {
-        let compiled = self.open(name, bytes.into()).await?;
-        let (engine, limits) = (&self.shared.engine, self.shared.limits);
-        let mut strategy = Strategy::new(engine, &compiled, limits, name).await?;
-        strategy.cache = self.keep(compiled, &strategy.manifest).await;
+    ) -> Result<Arc<WasmStrategy>, CommandError> {
+        let compiled = self.load_or_compile(name, bytes.into()).await?;
+        let (engine, limits) = (&self.inner.engine, self.inner.limits);
+        let mut strategy = WasmStrategy::new(engine, &compiled, limits, name).await?;
+        strategy.cache_use = self.store_in_cache(compiled, &strategy.manifest).await;
         Ok(Arc::new(strategy))
     }
 
-    /// Removes compiled components that weren't used for 30 days, and those that another version of
-    /// wasmtime left. Whoever needs one again waits until it is compiled.
+    /// Removes compiled components that were not used for 30 days, and those left by another
+    /// version of wasmtime. A removed one is compiled again when needed.
     ///
     /// # Errors
-    /// What couldn't be removed.
-    pub fn clean_cache(&self) -> Result<(), EngineError> {
-        let cache = self.shared.cache.as_ref();
-        cache.map_or(Ok(()), Cache::clean).map_err(EngineError::Cache)
+    /// A file could not be removed.
+    pub fn clean_cache(&self) -> Result<(), WasmEngineError> {
+        let cache = self.inner.cache.as_ref();
+        cache.map_or(Ok(()), ComponentCache::clean).map_err(WasmEngineError::Cache)
     }
 
     /// Takes a component from the cache, or compiles it.
-    async fn open<M: Described>(
+    async fn load_or_compile<M: ComponentManifest>(
         &self,
         name: &str,
         bytes: Vec<u8>,
-    ) -> Result<Compiled<M>, CommandError> {
-        let say =
+    ) -> Result<CompiledComponent<M>, CommandError> {
+        let command_error =
             |message: String| CommandError { kind: M::KIND, command: name.to_owned(), message };
-        let shared = Arc::clone(&self.shared);
-        tokio::task::spawn_blocking(move || shared.compile(&bytes))
+        let inner = Arc::clone(&self.inner);
+        tokio::task::spawn_blocking(move || inner.compile(&bytes))
             .await
-            .map_err(|error| say(format!("compiling it ended early: {error}")))?
-            .map_err(say)
+            .map_err(|error| command_error(format!("compiling it ended early: {error}")))?
+            .map_err(command_error)
     }
 
-    /// Keeps a component that was compiled now for the next time; how the cache served.
-    async fn keep<M: Described>(&self, compiled: Compiled<M>, manifest: &M) -> CacheUse {
-        let Compiled { digest, component, manifest: known, cache, instance_bytes: _ } = compiled;
+    /// Stores a newly compiled component in the cache. Returns the role that the cache played.
+    async fn store_in_cache<M: ComponentManifest>(
+        &self,
+        compiled: CompiledComponent<M>,
+        manifest: &M,
+    ) -> CacheUse {
+        let CompiledComponent { digest, component, manifest: known, cache, instance_bytes: _ } =
+            compiled;
         if known.is_some() {
             return cache;
         }
-        let (shared, manifest) = (Arc::clone(&self.shared), manifest.clone());
+        let (inner, manifest) = (Arc::clone(&self.inner), manifest.clone());
         let stored =
-            tokio::task::spawn_blocking(move || shared.store(&digest, &component, &manifest));
+            tokio::task::spawn_blocking(move || inner.store(&digest, &component, &manifest));
         match stored.await.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(()) => cache,
-            Err(why) => CacheUse::NotStored(why),
+            Err(reason) => CacheUse::NotStored(reason),
         }
     }
 }
 
-impl Shared {
-    fn compile<M: Described>(&self, bytes: &[u8]) -> Result<Compiled<M>, String> {
+impl EngineInner {
+    fn compile<M: ComponentManifest>(&self, bytes: &[u8]) -> Result<CompiledComponent<M>, String> {
         let (digest, instance_bytes) = (sha256(bytes), instance_bytes(bytes));
         let cache = match self.cache.as_ref().map(|cache| cache.find(&self.engine, &digest)) {
-            Some(Found::Entry(cached)) => {
-                return Ok(Compiled {
+            Some(CacheLookup::Hit(cached)) => {
+                return Ok(CompiledComponent {
                     digest,
                     component: cached.component,
                     manifest: Some(cached.manifest),
@@ -173,25 +179,27 @@ impl Shared {
                     cache: CacheUse::Hit,
                 });
             }
-            Some(Found::Nothing) => CacheUse::Stored,
-            Some(Found::Untrusted(why)) => CacheUse::Replaced(why),
+            Some(CacheLookup::Miss) => CacheUse::Stored,
+            Some(CacheLookup::Untrusted(reason)) => CacheUse::Replaced(reason),
             None => CacheUse::None,
         };
         let component = match &self.compiler {
-            None => from_binary(&self.engine, bytes)?,
-            Some(compiler) => cache::load(&self.engine, &compiler.run(bytes, &self.limits)?)?,
+            None => compile_in_process(&self.engine, bytes)?,
+            Some(compiler) => {
+                cache::deserialize_component(&self.engine, &compiler.run(bytes, &self.limits)?)?
+            }
         };
-        Ok(Compiled { digest, component, manifest: None, instance_bytes, cache })
+        Ok(CompiledComponent { digest, component, manifest: None, instance_bytes, cache })
     }
 
-    fn store<M: Described>(
+    fn store<M: ComponentManifest>(
         &self,
         digest: &str,
         component: &Component,
         manifest: &M,
     ) -> Result<(), String> {
         let Some(cache) = &self.cache else { return Ok(()) };
-        let compiled = component.serialize().map_err(|error| ended::first_line(&error))?;
+        let compiled = component.serialize().map_err(|error| guest_error::first_line(&error))?;
         cache.store(digest, &compiled, manifest)
     }
 }

@@ -1,21 +1,20 @@
-//! Reads what a component is and what it wants, before any of its code is compiled or run.
-use crate::{Capability, capability::Imports};
+//! Reads a component's kind and capabilities before any of its code is compiled or run.
+use crate::{Capability, capability::CheckedImports};
 use quorate_ports::ComponentKind;
 use wasmparser::{BinaryReaderError, Encoding, Parser, Payload};
 
-/// What the outside of a component says.
+/// The facts that follow from a component's imports and exports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Inspected {
+pub struct ComponentInfo {
     /// Whether it is a command or a strategy.
     pub kind: ComponentKind,
-    /// The permissions that it wants, in order and each once: those of its imports. A host links
-    /// nothing else.
+    /// The capabilities that it imports, sorted and without duplicates. A host links nothing else.
     pub capabilities: Vec<Capability>,
 }
 
-/// Names at a component's outside.
+/// The names of a component's top-level imports and exports.
 #[derive(Default)]
-struct Outside<'a> {
+struct ExternalNames<'a> {
     imports: Vec<&'a str>,
     exports: Vec<&'a str>,
 }
@@ -23,11 +22,11 @@ struct Outside<'a> {
 /// Inspects a component.
 ///
 /// # Errors
-/// It is none, is neither a command nor a strategy, or wants what this host doesn't offer; for
-/// people.
-pub fn inspect(bytes: &[u8]) -> Result<Inspected, String> {
-    let outside = Outside::read(bytes)?;
-    let is = |interface: &str| outside.exports.iter().any(|name| name.contains(interface));
+/// A message for the operator, if the bytes are not a component, are neither a command nor a
+/// strategy, or import something that this host does not offer.
+pub fn inspect(bytes: &[u8]) -> Result<ComponentInfo, String> {
+    let names = ExternalNames::read(bytes)?;
+    let is = |interface: &str| names.exports.iter().any(|name| name.contains(interface));
     let kind = match (is("/command-plugin@"), is("/strategy-plugin@")) {
         (true, true) => {
             return Err(
@@ -37,17 +36,17 @@ pub fn inspect(bytes: &[u8]) -> Result<Inspected, String> {
         (false, true) => ComponentKind::Strategy,
         (_, false) => ComponentKind::Command,
     };
-    let imports = Imports::of(kind, &outside.exports, &outside.imports)?;
-    Ok(Inspected { kind, capabilities: imports.capabilities() })
+    let imports = CheckedImports::from_names(kind, &names.exports, &names.imports)?;
+    Ok(ComponentInfo { kind, capabilities: imports.capabilities() })
 }
 
-impl<'a> Outside<'a> {
+impl<'a> ExternalNames<'a> {
     fn read(bytes: &'a [u8]) -> Result<Self, String> {
         let fault = |error: BinaryReaderError| {
             let what = error.message().lines().next().unwrap_or_default();
             format!("it is no WebAssembly component: {}", what.trim_end_matches(['[', '=', ' ']))
         };
-        let mut outside = Self::default();
+        let mut names = Self::default();
         // Components lie within components; the outermost is the first that begins.
         let mut depth = 0;
         for payload in Parser::new(0).parse_all(bytes) {
@@ -59,17 +58,17 @@ impl<'a> Outside<'a> {
                 Payload::End(_) => depth -= 1,
                 Payload::ComponentImportSection(section) if depth == 1 => {
                     for import in section {
-                        outside.imports.push(import.map_err(fault)?.name.name);
+                        names.imports.push(import.map_err(fault)?.name.name);
                     }
                 }
                 Payload::ComponentExportSection(section) if depth == 1 => {
                     for export in section {
-                        outside.exports.push(export.map_err(fault)?.name.name);
+                        names.exports.push(export.map_err(fault)?.name.name);
                     }
                 }
                 _ => {}
             }
         }
-        Ok(outside)
+        Ok(names)
     }
 }

@@ -1,17 +1,17 @@
-//! Runs the components of commands and strategies.
+//! Runs the components of commands and strategies with wasmtime.
 //!
-//! The room for wasmtime, and for nothing else that does I/O: what a component asks for becomes a
-//! call of [`HostCalls`](quorate_ports::HostCalls), and nothing is decided here. A component gets
-//! no files, no network, no environment, and a time and a chance that repeat; what it imports is
-//! all that is linked.
+//! Every request of a component becomes a call of [`HostCalls`](quorate_ports::HostCalls); this
+//! crate decides nothing and does no other I/O for it. A component gets no files, no network and no
+//! environment. Its time and randomness are repeatable. Only the interfaces that it imports are
+//! linked.
 //!
-//! - [`Engine`] loads components: compiles them once, keeps the compiled form, asks for the
-//!   manifest.
-//! - [`Command`] is a loaded one. Every run has an instance of its own, which is gone at the run's
-//!   end or when its future is dropped.
-//! - [`Strategy`] is the same for a strategy: it is linked to `log` and nothing else.
+//! - [`WasmEngine`] loads components: it compiles them once, caches the compiled form, and asks for
+//!   the manifest.
+//! - [`WasmCommand`] is a loaded command. Every run has its own instance, which ends with the run
+//!   or when its future is dropped.
+//! - [`WasmStrategy`] is the same for a strategy, which is linked to `log` only.
 //! - [`Permissions`] say which programs, variables and nodetool words a command may use.
-//! - [`Limits`] end a guest that takes too much. They trap: the guest can't see one coming.
+//! - [`GuestLimits`] end a guest that uses too much. They trap, so the guest cannot react to them.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -20,8 +20,9 @@ mod capability;
 mod command;
 mod compile;
 mod digest;
-mod ended;
 mod engine;
+mod guest_error;
+mod guest_state;
 mod inspect;
 mod instance_size;
 mod limits;
@@ -30,20 +31,19 @@ mod log;
 mod manifest;
 mod permissions;
 mod random;
-mod settings;
-mod state;
 mod strategy;
 mod ticker;
 mod v0_1;
 mod wasi;
 mod wasi_imports;
+mod wasmtime_config;
 
 pub use cache::CacheUse;
 pub use capability::Capability;
-pub use command::Command;
-pub use compile::{Compiler, compile};
-pub use engine::{Engine, EngineError, EngineOptions};
-pub use inspect::{Inspected, inspect};
-pub use limits::Limits;
+pub use command::WasmCommand;
+pub use compile::{CompilerProcess, compile_stdin};
+pub use engine::{WasmEngine, WasmEngineError, WasmEngineOptions};
+pub use inspect::{ComponentInfo, inspect};
+pub use limits::GuestLimits;
 pub use permissions::{Permissions, program_of};
-pub use strategy::Strategy;
+pub use strategy::WasmStrategy;

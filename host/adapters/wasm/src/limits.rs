@@ -1,17 +1,17 @@
-//! What a guest may use.
+//! The resource limits of a guest.
 
-/// Limits of every component that an engine loads. Passing one ends the guest with a trap: it never
-/// sees an error that it could act upon, so that replay can't differ by a machine's speed.
+/// The limits of every component that an engine loads. Exceeding one traps the guest. It never sees
+/// an error that it could act on, so a replay cannot depend on a machine's speed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct GuestLimits {
     /// Milliseconds of processor time between two calls that are journalled. Time in which the
     /// guest is suspended, and time that it waits for a processor, doesn't count. Counted in ticks
     /// of 10 ms.
     pub cpu_ms: u64,
     /// Bytes of memory of one instance, its tables included.
     pub memory_bytes: u64,
-    /// Calls of one run: actions, waits, refreshed facts. A thousand sleeps or readings of the
-    /// clock count as one.
+    /// Calls per run: actions, waits and refreshed facts. A thousand sleeps or clock readings count
+    /// as one.
     pub actions: u64,
     /// Bytes of one request (arguments, environment, standard input, script), of a plan and of a
     /// proposal.
@@ -22,14 +22,14 @@ pub struct Limits {
     pub log_lines: u64,
     /// Bytes that one run may log.
     pub log_bytes: u64,
-    /// Milliseconds of processor time that compiling it may take, where it isn't trusted. Counted
-    /// in seconds.
+    /// Milliseconds of processor time for compiling an untrusted component. Counted in whole
+    /// seconds.
     pub compile_ms: u64,
-    /// Bytes of memory that compiling it may take, where it isn't trusted.
+    /// Bytes of memory for compiling an untrusted component.
     pub compile_bytes: u64,
 }
 
-impl Default for Limits {
+impl Default for GuestLimits {
     fn default() -> Self {
         Self {
             cpu_ms: 2_000,
@@ -45,8 +45,8 @@ impl Default for Limits {
     }
 }
 
-impl Limits {
-    /// The names that [`Limits::set`] takes.
+impl GuestLimits {
+    /// The names that [`GuestLimits::set`] takes.
     pub const NAMES: [&'static str; 9] = [
         "cpu-ms",
         "memory-bytes",
@@ -59,10 +59,10 @@ impl Limits {
         "journal-bytes",
     ];
 
-    /// Sets a limit by an assignment such as `cpu-ms=5000`, as messages about limits ask for.
+    /// Sets a limit from an assignment such as `cpu-ms=5000`, the form that limit errors suggest.
     ///
     /// # Errors
-    /// What is wrong with it, for people.
+    /// A message for the operator, if the assignment is invalid.
     pub fn set(&mut self, assignment: &str) -> Result<(), String> {
         let (name, value) =
             assignment.split_once('=').ok_or_else(|| format!("'{assignment}' isn't NAME=VALUE"))?;
@@ -85,7 +85,7 @@ impl Limits {
         Ok(())
     }
 
-    /// Every limit as [`Limits::set`] takes it.
+    /// Every limit as [`GuestLimits::set`] takes it.
     pub fn assignments(&self) -> Vec<String> {
         let Self { cpu_ms, memory_bytes, actions, request_bytes, .. } = *self;
         let Self { log_lines, log_bytes, compile_ms, compile_bytes, journal_bytes, .. } = *self;
@@ -95,9 +95,9 @@ impl Limits {
     }
 }
 
-/// A limit that was passed.
+/// A limit that a guest or its compiler exceeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Breach {
+pub(crate) enum ExceededLimit {
     Cpu,
     Memory,
     Actions,
@@ -109,8 +109,8 @@ pub(crate) enum Breach {
     Journal,
 }
 
-impl Breach {
-    /// The code of the run's end.
+impl ExceededLimit {
+    /// Returns the failure code of the run.
     pub(crate) fn code(self) -> &'static str {
         match self {
             Self::Cpu => "cpu-limit",
@@ -121,9 +121,9 @@ impl Breach {
         }
     }
 
-    /// What the guest did, which limit that passed, its value, and how to raise it. `who` is the
-    /// component, such as `command restart`.
-    pub(crate) fn message(self, who: &str, limits: &Limits) -> String {
+    /// Describes what the guest did, the limit and its value, and how to raise it. `component`
+    /// names it, such as `command restart`.
+    pub(crate) fn message(self, component: &str, limits: &GuestLimits) -> String {
         let (what, unit, name, value) = match self {
             Self::Cpu => ("computed too long without asking for anything", " ms", 0, limits.cpu_ms),
             Self::Memory => ("wanted too much memory", " bytes", 1, limits.memory_bytes),
@@ -137,9 +137,9 @@ impl Breach {
             }
             Self::Journal => ("asked for too much in one run", " bytes", 8, limits.journal_bytes),
         };
-        let name = Limits::NAMES[name];
+        let name = GuestLimits::NAMES[name];
         format!(
-            "{who} {what}: its limit {name} is {value}{unit} \
+            "{component} {what}: its limit {name} is {value}{unit} \
              (--plugin-limit {name}=VALUE raises it)"
         )
     }
@@ -150,12 +150,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_limit_can_be_set_by_its_name() {
-        let mut limits = Limits::default();
-        for name in Limits::NAMES {
+    fn every_limit_can_be_set_by_name() {
+        let mut limits = GuestLimits::default();
+        for name in GuestLimits::NAMES {
             limits.set(&format!("{name}=7")).unwrap();
         }
-        let seven = Limits {
+        let seven = GuestLimits {
             cpu_ms: 7,
             memory_bytes: 7,
             actions: 7,
@@ -174,19 +174,19 @@ mod tests {
     }
 
     #[test]
-    fn a_breach_says_what_to_raise() {
-        for (breach, name) in [
-            (Breach::Cpu, "cpu-ms"),
-            (Breach::Memory, "memory-bytes"),
-            (Breach::Actions, "actions"),
-            (Breach::Request, "request-bytes"),
-            (Breach::LogLines, "log-lines"),
-            (Breach::LogBytes, "log-bytes"),
-            (Breach::CompileTime, "compile-ms"),
-            (Breach::CompileMemory, "compile-bytes"),
-            (Breach::Journal, "journal-bytes"),
+    fn limit_error_names_the_flag_to_raise() {
+        for (exceeded, name) in [
+            (ExceededLimit::Cpu, "cpu-ms"),
+            (ExceededLimit::Memory, "memory-bytes"),
+            (ExceededLimit::Actions, "actions"),
+            (ExceededLimit::Request, "request-bytes"),
+            (ExceededLimit::LogLines, "log-lines"),
+            (ExceededLimit::LogBytes, "log-bytes"),
+            (ExceededLimit::CompileTime, "compile-ms"),
+            (ExceededLimit::CompileMemory, "compile-bytes"),
+            (ExceededLimit::Journal, "journal-bytes"),
         ] {
-            let message = breach.message("command restart", &Limits::default());
+            let message = exceeded.message("command restart", &GuestLimits::default());
             assert!(message.contains("command restart"), "{message}");
             assert!(message.contains(&format!("--plugin-limit {name}=VALUE")), "{message}");
         }

@@ -1,100 +1,106 @@
-//! Checks what a component says of itself.
+//! Parses and validates a component's manifest.
 use crate::{
-    ended,
-    limits::{Breach, Limits},
+    guest_error,
+    limits::{ExceededLimit, GuestLimits},
     permissions::first_word,
-    ticker::Ticking,
+    ticker::WithTicks,
     v0_1::convert::is_variable_name,
 };
 use quorate_contract::{Argument, ArgumentKind, Manifest, StrategyManifest, wishes};
 use quorate_ports::ComponentKind;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-/// More programs than these can't be agreed to one by one.
-const MOST_PROGRAMS: usize = 50;
+/// An operator cannot be expected to review more programs than this.
+const MAX_PROGRAMS: usize = 50;
 
-/// Bytes of a manifest. Those of all that is installed are read whenever quorate starts.
-const MOST_BYTES: usize = 256 << 10;
+/// The size limit of a manifest. quorate reads the manifests of all installed plugins at every
+/// start.
+const MAX_MANIFEST_BYTES: usize = 256 << 10;
 /// Arguments are compared with each other, and each is an option of the command line.
-const MOST_ARGUMENTS: usize = 200;
+const MAX_ARGUMENTS: usize = 200;
 
-/// What a component of some kind says of itself.
-pub(crate) trait Described: Clone + Send + Serialize + DeserializeOwned + 'static {
-    /// The kind that says this.
+/// The manifest of one kind of component.
+pub(crate) trait ComponentManifest:
+    Clone + Send + Serialize + DeserializeOwned + 'static
+{
+    /// The kind of component that has this manifest.
     const KIND: ComponentKind;
 
-    /// What is wrong with it, for people.
-    fn check(&self) -> Result<(), String>;
+    /// Validates the manifest. The error is a message for the operator.
+    fn validate(&self) -> Result<(), String>;
 }
 
-/// What is read of a manifest that may be of a later day.
+/// The one field that is read first, in case the manifest is for a newer host.
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct Newer {
+struct HostRequirement {
     minimum_host: String,
 }
 
-/// What a guest answers that is asked to describe itself.
+/// Awaits a guest's `describe` call and parses its manifest.
 ///
 /// # Errors
-/// It was ended, or what is wrong with its answer; for people.
-pub(crate) async fn told<M: Described>(
+/// A message for the operator, if the guest was ended or its manifest is invalid.
+pub(crate) async fn from_describe<M: ComponentManifest>(
     describe: impl Future<Output = wasmtime::Result<String>> + Send,
-    limits: &Limits,
+    limits: &GuestLimits,
 ) -> Result<M, String> {
-    let text = Ticking::new(describe).await;
-    let text = text.map_err(|error| ended::describe(&error, "it", limits).1)?;
+    let text = WithTicks::new(describe).await;
+    let text = text.map_err(|error| guest_error::describe_failure(&error, "it", limits).1)?;
     if text.len() as u64 > limits.request_bytes {
-        return Err(Breach::Request.message("it", limits));
+        return Err(ExceededLimit::Request.message("it", limits));
     }
-    read(&text)
+    parse(&text)
 }
 
-/// Reads and checks the answer of `describe`.
+/// Parses and validates the result of `describe`.
 ///
 /// # Errors
-/// What is wrong with it, for people.
-pub(crate) fn read<M: Described>(text: &str) -> Result<M, String> {
-    if text.len() > MOST_BYTES {
+/// A message for the operator, if the manifest is invalid.
+pub(crate) fn parse<M: ComponentManifest>(text: &str) -> Result<M, String> {
+    if text.len() > MAX_MANIFEST_BYTES {
         let size = text.len();
-        return Err(format!("its manifest has {size} bytes, and {MOST_BYTES} are the most"));
+        return Err(format!(
+            "its manifest has {size} bytes, and {MAX_MANIFEST_BYTES} are the most"
+        ));
     }
-    // First, since what a newer host knows besides makes the rest unreadable here.
-    if let Ok(Newer { minimum_host }) = serde_json::from_str(text) {
-        check_host(Some(&minimum_host)).map_err(|what| format!("its manifest is wrong: {what}"))?;
+    // Check the host version first: fields for a newer host make the rest unreadable.
+    if let Ok(HostRequirement { minimum_host }) = serde_json::from_str(text) {
+        check_minimum_host(Some(&minimum_host))
+            .map_err(|problem| format!("its manifest is wrong: {problem}"))?;
     }
     let manifest: M = wishes::read(text).map_err(|error| {
-        crate::ended::printable(&format!("its describe answers no manifest: {error}"), 400)
+        crate::guest_error::printable(&format!("its describe answers no manifest: {error}"), 400)
     })?;
-    manifest.check().map_err(|what| format!("its manifest is wrong: {what}"))?;
+    manifest.validate().map_err(|problem| format!("its manifest is wrong: {problem}"))?;
     Ok(manifest)
 }
 
-impl Described for Manifest {
+impl ComponentManifest for Manifest {
     const KIND: ComponentKind = ComponentKind::Command;
 
-    fn check(&self) -> Result<(), String> {
-        check_who(Self::KIND, &self.name, &self.version, &self.summary)?;
-        if self.programs.len() > MOST_PROGRAMS {
+    fn validate(&self) -> Result<(), String> {
+        check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
+        if self.programs.len() > MAX_PROGRAMS {
             return Err(format!(
                 "it names {} programs, more than anybody reads: leave them out, which means any",
                 self.programs.len()
             ));
         }
         for text in self.programs.iter().chain(&self.strategy).chain(&self.lighter_stages) {
-            printable(text)?;
+            check_printable(text)?;
         }
         if let Some(name) = self.variables.iter().find(|name| !is_variable_name(name)) {
-            return Err(format!("'{}' can't be the name of a variable", shown(name)));
+            return Err(format!("'{}' can't be the name of a variable", excerpt(name)));
         }
-        check_host(self.minimum_host.as_deref())?;
+        check_minimum_host(self.minimum_host.as_deref())?;
         check_arguments(&self.arguments)?;
         self.arguments.iter().try_for_each(|argument| check_default(argument, &self.programs))
     }
 }
 
-/// Refuses a default that would add a program: a default is the component's word, not the
-/// operator's.
+/// Rejects a default that would add a program. A default comes from the component, not from the
+/// operator.
 fn check_default(argument: &Argument, programs: &[String]) -> Result<(), String> {
     let Some(default) = argument.default.as_deref().filter(|_| argument.program) else {
         return Ok(());
@@ -106,16 +112,16 @@ fn check_default(argument: &Argument, programs: &[String]) -> Result<(), String>
     Err(format!(
         "the default of the argument '{}' runs '{}', which `programs` has to name",
         argument.name,
-        shown(program)
+        excerpt(program)
     ))
 }
 
-impl Described for StrategyManifest {
+impl ComponentManifest for StrategyManifest {
     const KIND: ComponentKind = ComponentKind::Strategy;
 
-    fn check(&self) -> Result<(), String> {
-        check_who(Self::KIND, &self.name, &self.version, &self.summary)?;
-        check_host(self.minimum_host.as_deref())?;
+    fn validate(&self) -> Result<(), String> {
+        check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
+        check_minimum_host(self.minimum_host.as_deref())?;
         check_arguments(&self.arguments)?;
         match self.arguments.iter().find(|argument| argument.trailing) {
             Some(argument) => Err(format!(
@@ -127,29 +133,35 @@ impl Described for StrategyManifest {
     }
 }
 
-fn check_who(kind: ComponentKind, name: &str, version: &str, summary: &str) -> Result<(), String> {
+fn check_identity(
+    kind: ComponentKind,
+    name: &str,
+    version: &str,
+    summary: &str,
+) -> Result<(), String> {
     if !is_name(name) {
         return Err(format!(
             "'{}' can't be the name of a {kind}: letters, digits, - and _ can, a letter first",
-            shown(name)
+            excerpt(name)
         ));
     }
-    numbers(version).ok_or_else(|| format!("its version '{}' isn't like 1.2.3", shown(version)))?;
-    printable(version)?;
-    printable(summary)
+    parse_version(version)
+        .ok_or_else(|| format!("its version '{}' isn't like 1.2.3", excerpt(version)))?;
+    check_printable(version)?;
+    check_printable(summary)
 }
 
 fn check_arguments(arguments: &[Argument]) -> Result<(), String> {
-    if arguments.len() > MOST_ARGUMENTS {
+    if arguments.len() > MAX_ARGUMENTS {
         return Err(format!(
-            "it has {} arguments, and {MOST_ARGUMENTS} are the most",
+            "it has {} arguments, and {MAX_ARGUMENTS} are the most",
             arguments.len()
         ));
     }
-    for (place, argument) in arguments.iter().enumerate() {
+    for (index, argument) in arguments.iter().enumerate() {
         check_argument(argument, arguments)
-            .map_err(|what| format!("the argument '{}' {what}", shown(&argument.name)))?;
-        if arguments[..place].iter().any(|other| other.name == argument.name) {
+            .map_err(|problem| format!("the argument '{}' {problem}", excerpt(&argument.name)))?;
+        if arguments[..index].iter().any(|other| other.name == argument.name) {
             return Err(format!("there are two arguments '{}'", argument.name));
         }
     }
@@ -159,11 +171,11 @@ fn check_arguments(arguments: &[Argument]) -> Result<(), String> {
     Ok(())
 }
 
-fn check_host(minimum: Option<&str>) -> Result<(), String> {
+fn check_minimum_host(minimum: Option<&str>) -> Result<(), String> {
     let Some(minimum) = minimum else { return Ok(()) };
     let host = env!("CARGO_PKG_VERSION");
-    match (numbers(minimum), numbers(host)) {
-        (None, _) => Err(format!("minimum-host '{}' isn't like 1.2.3", shown(minimum))),
+    match (parse_version(minimum), parse_version(host)) {
+        (None, _) => Err(format!("minimum-host '{}' isn't like 1.2.3", excerpt(minimum))),
         (Some(needed), Some(own)) if needed > own => {
             Err(format!("it needs quorate {minimum}, and this is {host}"))
         }
@@ -175,9 +187,9 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     if !is_name(&argument.name) {
         return Err("has a name that can't be typed as an option".into());
     }
-    printable(&argument.help)?;
+    check_printable(&argument.help)?;
     let default = argument.default.as_deref().unwrap_or_default();
-    if default.split('\n').any(|line| crate::ended::printable(line, usize::MAX) != line) {
+    if default.split('\n').any(|line| crate::guest_error::printable(line, usize::MAX) != line) {
         return Err("has a default that can't be printed".into());
     }
     let given_without_name = argument.trailing && !argument.repeated;
@@ -214,7 +226,7 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     for other in &argument.conflicts {
         let known = all.iter().any(|argument| argument.name == *other);
         if !known || *other == argument.name {
-            return Err(format!("conflicts with '{}', which is no other argument", shown(other)));
+            return Err(format!("conflicts with '{}', which is no other argument", excerpt(other)));
         }
     }
     Ok(())
@@ -231,23 +243,24 @@ fn is_name(name: &str) -> bool {
 }
 
 /// `1.2.3` as numbers; what follows a `-` or `+` doesn't count.
-fn numbers(version: &str) -> Option<[u64; 3]> {
+fn parse_version(version: &str) -> Option<[u64; 3]> {
     let core = version.split(['-', '+']).next()?;
     let mut parts = core.split('.').map(|part| part.parse().ok());
     let all = [parts.next()??, parts.next()??, parts.next()??];
     parts.next().is_none().then_some(all)
 }
 
-fn printable(text: &str) -> Result<(), String> {
-    // Nor marks that reverse the order of text: this is read by who grants something.
-    if text.contains('\t') || crate::ended::printable(text, 1_000) != text {
-        return Err(format!("a text isn't one printable line: '{}'", shown(text)));
+fn check_printable(text: &str) -> Result<(), String> {
+    // Also reject marks that reverse the text's direction: the operator reads this before granting
+    // anything.
+    if text.contains('\t') || crate::guest_error::printable(text, 1_000) != text {
+        return Err(format!("a text isn't one printable line: '{}'", excerpt(text)));
     }
     Ok(())
 }
 
-fn shown(text: &str) -> String {
-    crate::ended::printable(text, 60)
+fn excerpt(text: &str) -> String {
+    crate::guest_error::printable(text, 60)
 }
 
 #[cfg(test)]
@@ -255,7 +268,7 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn with(changes: Value) -> Result<Manifest, String> {
+    fn manifest_with(changes: Value) -> Result<Manifest, String> {
         let mut manifest = json!({
             "name": "restart", "version": "0.1.0", "summary": "s", "impact": "down",
             "arguments": [
@@ -269,22 +282,26 @@ mod tests {
                 None => manifest[key] = value.clone(),
             }
         }
-        read(&manifest.to_string())
+        parse(&manifest.to_string())
     }
 
     #[test]
-    fn a_manifest_is_read() {
-        assert_eq!(with(json!({})).unwrap().arguments.len(), 2);
-        assert!(with(json!({"programs": ["ls"], "a.program": true, "a.default": "ls -l"})).is_ok());
-        assert!(with(json!({"minimum-host": env!("CARGO_PKG_VERSION")})).is_ok());
+    fn valid_manifest_is_parsed() {
+        assert_eq!(manifest_with(json!({})).unwrap().arguments.len(), 2);
         assert!(
-            with(json!({"a.trailing": true, "a.repeated": true, "a.conflicts": ["b"]})).is_ok()
+            manifest_with(json!({"programs": ["ls"], "a.program": true, "a.default": "ls -l"}))
+                .is_ok()
+        );
+        assert!(manifest_with(json!({"minimum-host": env!("CARGO_PKG_VERSION")})).is_ok());
+        assert!(
+            manifest_with(json!({"a.trailing": true, "a.repeated": true, "a.conflicts": ["b"]}))
+                .is_ok()
         );
     }
 
     #[test]
-    fn a_wrong_manifest_is_refused_with_what_is_wrong() {
-        for (changes, what) in [
+    fn invalid_manifest_is_rejected_with_reason() {
+        for (changes, problem) in [
             (json!({"name": "Re start"}), "name of a command"),
             (json!({"name": "-x"}), "name of a command"),
             (json!({"version": "1"}), "isn't like 1.2.3"),
@@ -319,21 +336,21 @@ mod tests {
             (json!({"a.kind": "file", "a.default": "/etc/passwd"}), "is a file"),
             (json!({"a.conflicts": ["c"]}), "no other argument"),
         ] {
-            let why = with(changes.clone()).unwrap_err();
-            assert!(why.contains(what), "{changes}: {why}");
+            let error = manifest_with(changes.clone()).unwrap_err();
+            assert!(error.contains(problem), "{changes}: {error}");
         }
-        assert!(read::<Manifest>("hello").unwrap_err().contains("no manifest"));
+        assert!(parse::<Manifest>("hello").unwrap_err().contains("no manifest"));
     }
 
     #[test]
-    fn a_manifest_of_a_strategy_is_checked_alike() {
+    fn strategy_manifest_is_validated() {
         let with = |key: &str, value: Value| {
             let mut manifest = json!({
                 "name": "rack", "version": "0.1.0", "summary": "s", "dynamic": true,
                 "arguments": [{"name": "first", "kind": "text", "help": "h"}],
             });
             manifest[key] = value;
-            read::<StrategyManifest>(&manifest.to_string())
+            parse::<StrategyManifest>(&manifest.to_string())
         };
         assert!(with("summary", json!("One rack at a time")).unwrap().dynamic);
         let argument = |changes: Value| {
@@ -341,7 +358,7 @@ mod tests {
             argument.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
             json!([argument])
         };
-        for (key, value, what) in [
+        for (key, value, problem) in [
             ("name", json!("rack 1"), "name of a strategy"),
             ("version", json!("1"), "isn't like 1.2.3"),
             ("summary", json!("a\nb"), "printable line"),
@@ -354,16 +371,16 @@ mod tests {
                 "belongs to the command",
             ),
         ] {
-            let why = with(key, value).unwrap_err();
-            assert!(why.contains(what), "{key}: {why}");
+            let error = with(key, value).unwrap_err();
+            assert!(error.contains(problem), "{key}: {error}");
         }
     }
 
     #[test]
     fn versions_compare_by_number() {
-        assert!(numbers("0.10.0") > numbers("0.9.9"));
-        assert_eq!(numbers("1.2.3-rc1"), Some([1, 2, 3]));
-        assert_eq!(numbers("1.2"), None);
-        assert_eq!(numbers("1.2.3.4"), None);
+        assert!(parse_version("0.10.0") > parse_version("0.9.9"));
+        assert_eq!(parse_version("1.2.3-rc1"), Some([1, 2, 3]));
+        assert_eq!(parse_version("1.2"), None);
+        assert_eq!(parse_version("1.2.3.4"), None);
     }
 }

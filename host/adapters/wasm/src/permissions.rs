@@ -5,7 +5,7 @@
 mod nodetool;
 
 use quorate_contract::Manifest;
-use quorate_ports::{CallError, Work, WorkKind};
+use quorate_ports::{ActionKind, ActionRequest, CallError};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,15 +36,15 @@ impl Permissions {
         &self,
         manifest: &Manifest,
         arguments: &BTreeMap<String, Value>,
-    ) -> Option<Rules> {
+    ) -> Option<ActionRules> {
         let Self::Plugin { programs, variables } = self else { return None };
         if manifest.programs.is_empty() {
-            return Some(Rules { programs: None, variables: BTreeSet::new() });
+            return Some(ActionRules { programs: None, variables: BTreeSet::new() });
         }
         let marked = manifest.arguments.iter().filter(|argument| argument.program);
         let named = marked.filter_map(|argument| program_of(arguments.get(&argument.name)?));
         let granted = manifest.programs.iter().chain(programs).map(String::as_str);
-        Some(Rules {
+        Some(ActionRules {
             programs: Some(granted.chain(named).map(str::to_owned).collect()),
             variables: manifest.variables.iter().chain(variables).cloned().collect(),
         })
@@ -53,22 +53,22 @@ impl Permissions {
 
 /// The limits on the actions of one run of a plugin.
 #[derive(Debug)]
-pub(crate) struct Rules {
+pub(crate) struct ActionRules {
     /// `None`: any program, with any variables.
     programs: Option<BTreeSet<String>>,
     variables: BTreeSet<String>,
 }
 
-impl Rules {
+impl ActionRules {
     /// Checks an action.
     ///
     /// # Errors
     /// `Denied`, with the grant that the action needs.
-    pub(crate) fn check(&self, work: &Work) -> Result<(), CallError> {
+    pub(crate) fn check(&self, work: &ActionRequest) -> Result<(), CallError> {
         match &work.kind {
-            WorkKind::Shell(argv) => self.check_shell(argv, &work.env),
-            WorkKind::Nodetool(args) => nodetool::check(args),
-            WorkKind::Script { .. } | WorkKind::Files(_) => Ok(()),
+            ActionKind::Shell(argv) => self.check_shell(argv, &work.env),
+            ActionKind::Nodetool(args) => nodetool::check(args),
+            ActionKind::Script { .. } | ActionKind::Files(_) => Ok(()),
         }
         .map_err(CallError::Denied)
     }
@@ -175,8 +175,10 @@ mod tests {
         let rules = Permissions::default().rules(&manifest(), &BTreeMap::new()).unwrap();
         assert_eq!(rules.check_shell(&["sync".into()], &[]), Ok(()));
         for other in ["rm", "/bin/sync", "syncs"] {
-            let why = rules.check_shell(&[other.into()], &[]).unwrap_err();
-            assert!(why.contains(&format!("`shell` for {other},")) && why.contains("are sync:"));
+            let error = rules.check_shell(&[other.into()], &[]).unwrap_err();
+            assert!(
+                error.contains(&format!("`shell` for {other},")) && error.contains("are sync:")
+            );
         }
     }
 

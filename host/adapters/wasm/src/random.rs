@@ -1,9 +1,9 @@
-//! Random numbers that repeat.
+//! A seeded random number generator, so that a guest's randomness is repeatable.
 use rand_core::TryRng;
 use std::convert::Infallible;
 
-/// Steele, Lea and Flood's generator: small, fast, and the same for ever. Nothing secret hangs on
-/// it; a guest's random numbers have to repeat.
+/// The generator of Steele, Lea and Flood: small, fast and stable for ever. It protects no secret;
+/// a guest's random numbers must be repeatable.
 #[derive(Clone, Debug)]
 pub(crate) struct SplitMix64(u64);
 

@@ -1,7 +1,7 @@
-//! The clock that takes the processor from guests.
+//! The epoch ticker, which preempts guests and measures their processor time.
 //!
-//! Guests yield and are counted by ticks of their engine's epoch. One thread for the process makes
-//! the ticks, and only while some guest is being polled: a process whose guests all wait is idle.
+//! One thread per process advances the engines' epochs, and only while some guest is being polled.
+//! A process whose guests all wait is idle.
 use std::{
     future::Future,
     pin::Pin,
@@ -16,25 +16,26 @@ use wasmtime::{Engine, EngineWeak};
 pub(crate) const TICK_MS: u64 = 10;
 
 static TICKER: Ticker = Ticker {
-    state: Mutex::new(State { polled: 0, parked: false, engines: Vec::new() }),
+    state: Mutex::new(TickerState { polled: 0, parked: false, engines: Vec::new() }),
     work: Condvar::new(),
 };
 
 struct Ticker {
-    state: Mutex<State>,
+    state: Mutex<TickerState>,
     work: Condvar,
 }
 
-struct State {
+struct TickerState {
     /// Guests that are being polled now.
     polled: usize,
-    /// The thread waits for guests; set by itself, so that they needn't wake it for nothing.
+    /// The thread is waiting for guests. It sets this itself, so that guests do not wake it
+    /// needlessly.
     parked: bool,
     engines: Vec<EngineWeak>,
 }
 
 impl Ticker {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, TickerState> {
         // Nothing in here is left half done by a panic.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -78,27 +79,27 @@ pub(crate) fn register(engine: &Engine) -> std::io::Result<()> {
 }
 
 /// A future that runs guest code: ticks are made while it is polled.
-pub(crate) struct Ticking<F>(Pin<Box<F>>);
+pub(crate) struct WithTicks<F>(Pin<Box<F>>);
 
-impl<F: Future> Ticking<F> {
+impl<F: Future> WithTicks<F> {
     pub(crate) fn new(future: F) -> Self {
         Self(Box::pin(future))
     }
 }
 
-impl<F: Future> Future for Ticking<F> {
+impl<F: Future> Future for WithTicks<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
-        let _polled = Polled::begin();
+        let _polled = PollGuard::begin();
         self.0.as_mut().poll(context)
     }
 }
 
-/// Counts a poll; by its drop also where the poll panics.
-struct Polled;
+/// Counts a poll in progress. Dropping it ends the count, also if the poll panics.
+struct PollGuard;
 
-impl Polled {
+impl PollGuard {
     fn begin() -> Self {
         let mut state = TICKER.state();
         state.polled += 1;
@@ -110,7 +111,7 @@ impl Polled {
     }
 }
 
-impl Drop for Polled {
+impl Drop for PollGuard {
     fn drop(&mut self) {
         TICKER.state().polled -= 1;
     }

@@ -1,10 +1,10 @@
-//! WASI for guests: stubs whose answers repeat.
+//! WASI stubs for guests, with repeatable results.
 //!
-//! Standard libraries name WASI's interfaces even where a program uses none of them. Clocks stand
-//! at the run's beginning, random sources are seeded by the run, there are no arguments, no
-//! environment, no directories and no sockets; what is printed becomes log lines.
+//! Standard libraries import WASI's interfaces even if a program uses none of them. Clocks are
+//! fixed at the run's start, and random sources are seeded by the run. There are no arguments,
+//! environment, directories or sockets. Printed output becomes log lines.
 use crate::{
-    ended::Ended,
+    guest_error::GuestAbort,
     log::{GuestLog, GuestStream},
     random::SplitMix64,
 };
@@ -24,9 +24,9 @@ use wasmtime_wasi::{
 };
 
 /// More bytes than this from one call for random bytes trap.
-const RANDOM_BYTES: u64 = 1 << 20;
+const MAX_RANDOM_BYTES: u64 = 1 << 20;
 /// What a guest may print in one write.
-const WRITE_BYTES: usize = 64 << 10;
+const MAX_WRITE_BYTES: usize = 64 << 10;
 
 /// The context of one run.
 pub(crate) fn context(seed: u64, now_ms: u64, log: &Arc<GuestLog>) -> WasiCtx {
@@ -38,12 +38,12 @@ pub(crate) fn context(seed: u64, now_ms: u64, log: &Arc<GuestLog>) -> WasiCtx {
         .secure_random(SplitMix64::new(seeds.next()))
         .insecure_random(SplitMix64::new(seeds.next()))
         .insecure_random_seed(insecure_seed)
-        .max_random_size(RANDOM_BYTES)
+        .max_random_size(MAX_RANDOM_BYTES)
         .allow_tcp(false)
         .allow_udp(false)
         .allow_ip_name_lookup(false)
-        .stdout(Printed { stream: GuestStream::Stdout, log: Arc::clone(log) })
-        .stderr(Printed { stream: GuestStream::Stderr, log: Arc::clone(log) })
+        .stdout(GuestOutput { stream: GuestStream::Stdout, log: Arc::clone(log) })
+        .stderr(GuestOutput { stream: GuestStream::Stderr, log: Arc::clone(log) })
         .build()
 }
 
@@ -72,18 +72,18 @@ impl HostMonotonicClock for StoppedClock {
 }
 
 /// Standard output or standard error of a guest.
-struct Printed {
+struct GuestOutput {
     stream: GuestStream,
     log: Arc<GuestLog>,
 }
 
-impl IsTerminal for Printed {
+impl IsTerminal for GuestOutput {
     fn is_terminal(&self) -> bool {
         false
     }
 }
 
-impl StdoutStream for Printed {
+impl StdoutStream for GuestOutput {
     fn async_stream(&self) -> Box<dyn AsyncWrite + Send + Sync> {
         Box::new(Self { stream: self.stream, log: Arc::clone(&self.log) })
     }
@@ -93,11 +93,11 @@ impl StdoutStream for Printed {
     }
 }
 
-impl OutputStream for Printed {
+impl OutputStream for GuestOutput {
     fn write(&mut self, bytes: Bytes) -> StreamResult<()> {
         self.log
             .print(self.stream, &bytes)
-            .map_err(|breach| StreamError::Trap(Ended::Limit(breach).into()))
+            .map_err(|exceeded| StreamError::Trap(GuestAbort::Limit(exceeded).into()))
     }
 
     fn flush(&mut self) -> StreamResult<()> {
@@ -105,11 +105,11 @@ impl OutputStream for Printed {
     }
 
     fn check_write(&mut self) -> StreamResult<usize> {
-        Ok(WRITE_BYTES)
+        Ok(MAX_WRITE_BYTES)
     }
 }
 
-impl Pollable for Printed {
+impl Pollable for GuestOutput {
     fn ready<'a, 'b>(&'a mut self) -> Pin<Box<dyn Future<Output = ()> + Send + 'b>>
     where
         'a: 'b,
@@ -119,7 +119,7 @@ impl Pollable for Printed {
     }
 }
 
-impl AsyncWrite for Printed {
+impl AsyncWrite for GuestOutput {
     fn poll_write(
         self: Pin<&mut Self>,
         _: &mut Context<'_>,
@@ -127,7 +127,7 @@ impl AsyncWrite for Printed {
     ) -> Poll<std::io::Result<usize>> {
         let printed = self.log.print(self.stream, bytes);
         Poll::Ready(
-            printed.map(|()| bytes.len()).map_err(|b| std::io::Error::other(Ended::Limit(b))),
+            printed.map(|()| bytes.len()).map_err(|b| std::io::Error::other(GuestAbort::Limit(b))),
         )
     }
 
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_generator_is_the_published_one() {
+    fn generator_matches_reference_values() {
         // The first values of the reference implementation for the seed 1234567.
         let mut random = SplitMix64::new(1_234_567);
         let first: Vec<u64> = (0..3).map(|_| random.next()).collect();

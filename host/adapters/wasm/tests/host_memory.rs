@@ -1,14 +1,14 @@
-//! What a guest can make the host allocate. Alone in its process, whose memory it measures.
+//! Measures what a guest can make the host allocate. This test needs its own process.
 #![allow(clippy::unwrap_used)]
 
 mod support;
 
 use quorate_ports::Outcome;
-use quorate_wasm::Limits;
-use support::{Fake, engine, hostile, load, made, plain, run};
+use quorate_wasm::GuestLimits;
+use support::{FakeCalls, default_input, engine, hostile, load, made, run};
 
 /// The most memory that this process had since the peak was forgotten, in bytes.
-fn peak() -> u64 {
+fn peak_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
     let kib: u64 = line.trim().trim_end_matches(" kB").parse().unwrap();
@@ -16,17 +16,17 @@ fn peak() -> u64 {
 }
 
 /// Forgets the peak: it is what there is now.
-fn forget_peak() -> u64 {
+fn reset_peak() -> u64 {
     std::fs::write("/proc/self/clear_refs", "5").unwrap();
-    peak()
+    peak_bytes()
 }
 
 #[tokio::test]
-async fn no_guest_makes_the_host_take_more_than_twice_its_limit() {
+async fn host_memory_stays_below_twice_guest_limit() {
     // On a busy machine anything may take its time.
-    let limits = Limits { cpu_ms: 60_000, ..Limits::default() };
+    let limits = GuestLimits { cpu_ms: 60_000, ..GuestLimits::default() };
     let engine = engine(limits);
-    for (name, end, most) in [
+    for (name, end, max_bytes) in [
         // A request of 120 MiB that is one text, told many times.
         ("aliases", "request-bytes is 8388608 bytes", 40 << 20),
         ("requests", "request-bytes is 8388608 bytes", 100 << 20),
@@ -34,14 +34,14 @@ async fn no_guest_makes_the_host_take_more_than_twice_its_limit() {
         ("logs", "log-lines is 10000 lines", 40 << 20),
         ("prints", "log-bytes is 4194304 bytes", 40 << 20),
     ] {
-        let (command, calls) = (load(&engine, name).await, Fake::new());
-        let before = forget_peak();
-        let ended = run(&command, plain(), &calls).await;
-        let grown = peak() - before;
+        let (command, calls) = (load(&engine, name).await, FakeCalls::new());
+        let before = reset_peak();
+        let ended = run(&command, default_input(), &calls).await;
+        let grown = peak_bytes() - before;
         let Outcome::Failed { message, .. } = ended else { panic!("{name}: {ended:?}") };
         assert!(message.contains(end), "{message}");
         assert_eq!(calls.calls(), [""; 0]);
-        assert!(grown < most, "{name} took {grown} bytes of the host");
+        assert!(grown < max_bytes, "{name} took {grown} bytes of the host");
     }
     let behaves = hostile("behaves");
     for (name, module, instances) in [
@@ -50,9 +50,9 @@ async fn no_guest_makes_the_host_take_more_than_twice_its_limit() {
         ("grows", made::grows_its_table(), 1),
     ] {
         let bytes = made::with_module(&behaves, &module, instances);
-        let before = forget_peak();
+        let before = reset_peak();
         let error = engine.load(name, bytes).await.err().unwrap();
-        let grown = peak() - before;
+        let grown = peak_bytes() - before;
         assert!(error.message.contains("memory-bytes is"), "{error}");
         assert!(grown < 2 * limits.memory_bytes, "{name} took {grown} bytes of the host");
     }

@@ -1,12 +1,13 @@
-//! What waiting guests cost. Alone in its process: it counts threads and memory.
+//! Measures the cost of waiting guests. This test needs its own process, because it counts threads
+//! and memory.
 #![allow(clippy::unwrap_used)]
 
 mod support;
 
 use quorate_ports::CommandHost;
-use quorate_wasm::Limits;
+use quorate_wasm::GuestLimits;
 use std::sync::Arc;
-use support::{Fake, engine, load, plain, resident_bytes};
+use support::{FakeCalls, default_input, engine, load, resident_bytes};
 
 const GUESTS: usize = 1_000;
 
@@ -16,15 +17,15 @@ fn threads() -> usize {
 
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_thousand_guests_wait_without_a_thread_and_little_memory() {
-    let engine = engine(Limits::default());
+async fn waiting_guests_need_no_threads_and_little_memory() {
+    let engine = engine(GuestLimits::default());
     let command = load(&engine, "waits").await;
-    let calls = Fake::sleeping();
+    let calls = FakeCalls::sleeping();
     let start = |count: usize| {
         (0..count)
             .map(|_| {
-                let (command, calls) = (Arc::clone(&command), Arc::<Fake>::clone(&calls));
-                tokio::spawn(async move { command.run(plain(), calls).await })
+                let (command, calls) = (Arc::clone(&command), Arc::<FakeCalls>::clone(&calls));
+                tokio::spawn(async move { command.run(default_input(), calls).await })
             })
             .collect::<Vec<_>>()
     };

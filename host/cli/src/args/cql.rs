@@ -1,10 +1,10 @@
-//! Whether and how nodes are asked over CQL.
-use super::duration;
+//! Flags that say whether and how nodes are queried over CQL.
+use super::parse_duration;
 use clap::{
     Args,
     builder::{PossibleValuesParser, TypedValueParser},
 };
-use quorate_spec::{Cql, Verify, Via};
+use quorate_spec::{CqlSettings, QueryVia, TlsVerify};
 use std::path::PathBuf;
 
 /// How CQL ports are reached. A job that goes on may be given all of it again.
@@ -13,8 +13,8 @@ use std::path::PathBuf;
 pub(crate) struct CqlArgs {
     /// What asks the nodes; who is up always comes from nodetool [default: auto, which is CQL where
     /// it answers]
-    #[arg(long, value_parser = one_of([Via::Auto, Via::Cql, Via::Nodetool], Via::name))]
-    via: Option<Via>,
+    #[arg(long, value_parser = choice_parser([QueryVia::Auto, QueryVia::CqlOnly, QueryVia::NodetoolOnly], QueryVia::name))]
+    via: Option<QueryVia>,
     /// Connect to the CQL ports from this machine, instead of through each node's SSH
     #[arg(long)]
     cql_direct: bool,
@@ -22,7 +22,7 @@ pub(crate) struct CqlArgs {
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     cql_port: Option<u16>,
     /// After this long a CQL port counts as mute [default: 5s]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     cql_timeout: Option<u64>,
     /// The role; its password comes from the next flag, QUORATE_CQL_PASSWORD, or a question
     #[arg(long, value_name = "NAME")]
@@ -47,11 +47,11 @@ pub(crate) struct CqlArgs {
     cql_key: Option<PathBuf>,
     /// Whether a certificate has to name its node (full) or only be signed (ca) [default: ca
     /// through SSH with --cql-ca, else full]
-    #[arg(long, value_name = "HOW", value_parser = one_of([Verify::Full, Verify::Ca], Verify::name))]
-    cql_verify: Option<Verify>,
+    #[arg(long, value_name = "HOW", value_parser = choice_parser([TlsVerify::Full, TlsVerify::Ca], TlsVerify::name))]
+    cql_verify: Option<TlsVerify>,
 }
 
-fn one_of<T: Copy + Send + Sync + 'static, const N: usize>(
+fn choice_parser<T: Copy + Send + Sync + 'static, const N: usize>(
     all: [T; N],
     name: fn(T) -> &'static str,
 ) -> impl TypedValueParser<Value = T> {
@@ -59,7 +59,7 @@ fn one_of<T: Copy + Send + Sync + 'static, const N: usize>(
         .try_map(move |given| all.into_iter().find(|it| name(*it) == given).ok_or(given))
 }
 
-impl From<CqlArgs> for Cql {
+impl From<CqlArgs> for CqlSettings {
     fn from(args: CqlArgs) -> Self {
         Self {
             via: args.via,

@@ -1,11 +1,11 @@
-//! Flags of cstar that change nothing here. They are accepted, so that lines that worked go on
-//! working, and each that was given is named once.
+//! cstar flags that have no effect in quorate. They are accepted so that existing command lines
+//! keep working, and each one that is given is reported once.
 use clap::Args;
 use std::path::PathBuf;
 
 /// With a command.
 #[derive(Clone, Debug, Default, Args)]
-pub(crate) struct CstarArgs {
+pub(crate) struct IgnoredCommandArgs {
     /// Connections are made as fast as --ssh-handshakes allows
     #[arg(long, hide = true, value_name = "SECONDS")]
     ssh_pause_time: Option<f64>,
@@ -16,7 +16,7 @@ pub(crate) struct CstarArgs {
 
 /// With `continue` and `cleanup-jobs`: what the job itself remembers.
 #[derive(Clone, Debug, Default, Args)]
-pub(crate) struct RememberedArgs {
+pub(crate) struct IgnoredJobArgs {
     #[arg(long, hide = true, value_name = "DIR")]
     output_directory: Option<PathBuf>,
     #[arg(long, hide = true)]
@@ -29,8 +29,8 @@ pub(crate) struct RememberedArgs {
     ssh_identity_file: Vec<PathBuf>,
 }
 
-impl CstarArgs {
-    /// What to say of flags that were given and change nothing.
+impl IgnoredCommandArgs {
+    /// Returns a note for each given flag that has no effect.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if self.ssh_pause_time.is_some_and(|seconds| seconds > 0.0) {
@@ -49,8 +49,8 @@ impl CstarArgs {
     }
 }
 
-impl RememberedArgs {
-    /// What to say of flags that were given and change nothing.
+impl IgnoredJobArgs {
+    /// Returns a note for each given flag that has no effect.
     pub(crate) fn notes(&self) -> Vec<String> {
         let given = [
             ("--output-directory", self.output_directory.is_some()),

@@ -1,4 +1,4 @@
-//! Which nodes.
+//! Flags that select nodes, say how to reach them, and set per-host variables.
 use clap::{ArgGroup, Args};
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use std::path::PathBuf;
 #[command(group(
     ArgGroup::new("hosts").required(true).multiple(true).args(["seed_host", "host", "host_file", "inventory"])
 ))]
-pub(crate) struct HostSpec {
+pub(crate) struct HostArgs {
     /// A node to ask for the ring, or several: of one cluster, in case one doesn't answer, or of
     /// several clusters. All nodes of these are targets, unless --host or --host-file names some
     #[arg(long, value_name = "HOST", value_delimiter = ',', num_args = 1..)]
@@ -33,7 +33,7 @@ pub(crate) struct HostSpec {
 /// How nodes are reached, and called.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Hosts")]
-pub(crate) struct ReachArgs {
+pub(crate) struct AddressingArgs {
     /// Nodes that aren't reached by the addresses that gossip shows: lines `NODE HOST`, or a JSON
     /// object; NODE is a host id, an address or a name, HOST what ssh is given:
     /// `[USER@]HOST[:PORT]`

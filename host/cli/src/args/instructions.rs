@@ -1,7 +1,7 @@
-//! What is asked of a job that runs, or will go on.
-use super::{duration, order::failures, windows::WindowArgs};
+//! Arguments of the verbs that send an instruction to an existing job.
+use super::{order::parse_failure_budget, parse_duration, windows::WindowArgs};
 use clap::{ArgGroup, Args};
-use quorate_schedule::{FailureBudget, Setting, Windows};
+use quorate_schedule::{FailureBudget, JobSetting, Windows};
 
 /// One job.
 #[derive(Clone, Debug, Args)]
@@ -41,16 +41,16 @@ pub(crate) struct SetArgs {
     #[arg(long, value_name = "STAGE")]
     yes_through: Option<String>,
     /// The length of the soak that comes next
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     soak: Option<u64>,
     /// Most nodes at a time
     #[arg(short = 'j', long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     max_concurrency: Option<u32>,
     /// Go on after so many failures (`3` or `10%`)
-    #[arg(long, value_name = "N|N%", value_parser = failures)]
+    #[arg(long, value_name = "N|N%", value_parser = parse_failure_budget)]
     max_failures: Option<FailureBudget>,
     /// Pause between a node and its successor
-    #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", value_parser = duration)]
+    #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", value_parser = parse_duration)]
     node_done_pause: Option<u64>,
     #[command(flatten)]
     windows: WindowArgs,
@@ -60,17 +60,17 @@ pub(crate) struct SetArgs {
 }
 
 impl SetArgs {
-    /// What is given.
-    pub(crate) fn settings(&self) -> Vec<Setting> {
+    /// Returns the settings that were given.
+    pub(crate) fn settings(&self) -> Vec<JobSetting> {
         let windows = Windows::from(self.windows.clone());
         [
-            // First: where they are refused, nothing else is changed.
-            (self.any_time || !windows.is_empty()).then_some(Setting::Windows(windows)),
-            self.yes_through.clone().map(Setting::YesThrough),
-            self.soak.map(Setting::Soak),
-            self.max_concurrency.map(Setting::MaxConcurrency),
-            self.max_failures.map(Setting::MaxFailures),
-            self.node_done_pause.map(Setting::NodeDonePause),
+            // Windows go first: if they are refused, nothing else is changed.
+            (self.any_time || !windows.is_empty()).then_some(JobSetting::Windows(windows)),
+            self.yes_through.clone().map(JobSetting::YesThrough),
+            self.soak.map(JobSetting::Soak),
+            self.max_concurrency.map(JobSetting::MaxConcurrency),
+            self.max_failures.map(JobSetting::MaxFailures),
+            self.node_done_pause.map(JobSetting::NodeDonePause),
         ]
         .into_iter()
         .flatten()

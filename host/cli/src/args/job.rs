@@ -1,4 +1,4 @@
-//! What a job is called, and where its outputs go.
+//! Flags for a job's id and output directory.
 use clap::Args;
 use std::path::PathBuf;
 
@@ -10,10 +10,10 @@ pub(crate) struct JobArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) output_directory: Option<PathBuf>,
     /// The job's id, for those who keep track elsewhere: letters, digits, `-`, `_` and `.`
-    #[arg(long, value_name = "ID", value_parser = job_id)]
+    #[arg(long, value_name = "ID", value_parser = parse_job_id)]
     pub(crate) enforced_job_id: Option<String>,
 }
 
-fn job_id(text: &str) -> Result<String, String> {
+fn parse_job_id(text: &str) -> Result<String, String> {
     quorate_spec::check_job_id(text).map(|()| text.to_owned())
 }

@@ -1,5 +1,5 @@
-//! What `jobs` takes.
-use super::Output;
+//! Arguments of `jobs` and its subcommands.
+use super::OutputFormat;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 
@@ -7,8 +7,8 @@ use std::path::PathBuf;
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct JobsArgs {
     /// In which form
-    #[arg(long, value_enum, value_name = "FORM", default_value_t = Output::Text)]
-    pub(crate) output: Output,
+    #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+    pub(crate) output: OutputFormat,
     #[command(subcommand)]
     pub(crate) verb: Option<JobsVerb>,
 }

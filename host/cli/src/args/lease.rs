@@ -1,6 +1,6 @@
-//! How the job stands to jobs of others.
+//! Flags for the cluster lease, which keeps concurrent jobs apart.
 use clap::Args;
-use quorate_spec::LeaseWish;
+use quorate_spec::LeaseOptions;
 
 /// How the job stands to jobs of others.
 #[derive(Clone, Debug, Default, Args)]
@@ -16,7 +16,7 @@ pub(crate) struct LeaseArgs {
     pub(crate) accept_missing_leases: bool,
 }
 
-impl From<LeaseArgs> for LeaseWish {
+impl From<LeaseArgs> for LeaseOptions {
     fn from(args: LeaseArgs) -> Self {
         Self { steal: args.steal_lease, accept_missing: args.accept_missing_leases }
     }

@@ -1,6 +1,7 @@
-//! The command line, but for what commands bring themselves.
+//! The clap definition of the command line, without the arguments that commands declare themselves.
 mod cql;
 mod cstar;
+mod display;
 mod hosts;
 mod instructions;
 mod job;
@@ -11,36 +12,35 @@ mod notify;
 mod order;
 mod plugin;
 mod shorthand;
-mod show;
 mod ssh;
 mod verbs;
 mod windows;
 
 pub(crate) use cql::CqlArgs;
-pub(crate) use cstar::{CstarArgs, RememberedArgs};
-pub(crate) use hosts::{HostSpec, ReachArgs, VariablesArgs};
+pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
+pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, OutputFormat};
+pub(crate) use hosts::{AddressingArgs, HostArgs, VariablesArgs};
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};
 pub(crate) use job::JobArgs;
 pub(crate) use jobs::{ExportArgs, ImportArgs, JobsArgs, JobsVerb};
 pub(crate) use lease::LeaseArgs;
-pub(crate) use nodetool::{CallArgs, NodetoolArgs};
+pub(crate) use nodetool::{NodetoolArgs, NodetoolCallArgs};
 pub(crate) use notify::NotifyArgs;
 pub(crate) use order::{KeepArgs, OrderArgs};
 pub(crate) use plugin::{
     AddArgs, BuildArgs, ConsentArgs, InfoArgs, NewArgs, PluginArgs, PluginVerb, PushArgs, TestArgs,
     UpdateArgs, WrapArgs,
 };
-pub(crate) use shorthand::Shorthand;
-pub(crate) use show::{Colour, DetachArgs, Output, ShowArgs};
+pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};
 pub(crate) use verbs::{
     CleanupArgs, CompileArgs, CompletionsArgs, ContinueArgs, DemoArgs, DoctorArgs, ExplainArgs,
-    HealthArgs, LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyOutput, WatchArgs,
+    HealthArgs, LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyFormat, WatchArgs,
 };
 
-use crate::program::{COMPILER, SUCCESSOR};
+use crate::program::{COMPILER_VERB, SUCCESSOR_VERB};
 use clap::{Args, Parser, Subcommand};
-pub(crate) use quorate_spec::duration;
+pub(crate) use quorate_spec::parse_duration;
 
 /// Runs operations on Apache Cassandra clusters: one node to ask, the whole ring discovered, and no
 /// two nodes that share a range taken at a time.
@@ -63,17 +63,17 @@ pub(crate) enum Verb {
         /// The job's id, or how it begins
         job: String,
         /// In which form
-        #[arg(long, value_enum, value_name = "FORM", default_value_t = Output::Text)]
-        output: Output,
+        #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+        output: OutputFormat,
     },
     /// Shows jobs while they run, also in another terminal; keys as on the board of the job itself
     Watch(WatchArgs),
     /// Takes a job over from the process that started this one.
-    #[command(hide = true, name = SUCCESSOR)]
+    #[command(hide = true, name = SUCCESSOR_VERB)]
     Successor(JobArg),
     /// Compiles a component for the process that started this one, which trusts it less than
     /// itself.
-    #[command(hide = true, name = COMPILER)]
+    #[command(hide = true, name = COMPILER_VERB)]
     Compile(CompileArgs),
     /// Prints what nodes printed
     Logs(LogsArgs),
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_consistent() {
+    fn clap_definition_is_consistent() {
         use clap::CommandFactory;
         Cli::command().debug_assert();
     }

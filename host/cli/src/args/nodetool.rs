@@ -1,5 +1,5 @@
-//! How nodetool is called on the nodes.
-use super::duration;
+//! Flags that say how nodetool is called on the nodes.
+use super::parse_duration;
 use clap::Args;
 use quorate_ports::Secret;
 use std::{convert::Infallible, path::PathBuf};
@@ -9,16 +9,16 @@ use std::{convert::Infallible, path::PathBuf};
 #[command(next_help_heading = "Nodetool")]
 pub(crate) struct NodetoolArgs {
     /// After this long a nodetool that only reads is given up
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     pub(crate) nodetool_timeout: u64,
     #[command(flatten)]
-    pub(crate) call: CallArgs,
+    pub(crate) call: NodetoolCallArgs,
 }
 
 /// What comes before nodetool's command. A job that goes on may be given all of it again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 #[command(next_help_heading = "Nodetool")]
-pub(crate) struct CallArgs {
+pub(crate) struct NodetoolCallArgs {
     /// nodetool's name or path on the nodes, or a command line that ends in it, quoted as for a
     /// shell: 'docker exec cassandra nodetool' [default: nodetool]
     #[arg(long, value_name = "COMMAND")]
@@ -37,13 +37,13 @@ pub(crate) struct CallArgs {
     #[arg(long, value_name = "PATH", conflicts_with = "jmx_password")]
     pub(crate) jmx_passwordfile: Option<String>,
     /// The JMX password itself: others on this machine see it in the list of processes
-    #[arg(long, value_name = "PASSWORD", value_parser = secret)]
+    #[arg(long, value_name = "PASSWORD", value_parser = parse_secret)]
     pub(crate) jmx_password: Option<Secret>,
     /// More words for nodetool, before its command, quoted as for a shell: '--ssl -Dname=value'
     #[arg(long, value_name = "WORDS", allow_hyphen_values = true, visible_aliases = ["jmx-addlargs", "addl-jmx-args"])]
     pub(crate) jmx_args: Option<String>,
 }
 
-fn secret(text: &str) -> Result<Secret, Infallible> {
+fn parse_secret(text: &str) -> Result<Secret, Infallible> {
     Ok(Secret::new(text))
 }

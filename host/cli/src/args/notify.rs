@@ -1,6 +1,6 @@
-//! Who is told of a job without watching it.
+//! Flags that name the receivers of a job's notices.
 use clap::Args;
-use quorate_spec::{Renotify, WebAddress, duration};
+use quorate_spec::{NotifyChanges, WebAddress, parse_duration};
 use std::{convert::Infallible, path::PathBuf};
 
 /// Who is told of a job without watching it.
@@ -14,24 +14,24 @@ pub(crate) struct NotifyArgs {
     pub(crate) notify: Vec<String>,
     /// Send the notice there, by POST. Others on this machine see it in the list of processes. May
     /// be given several times
-    #[arg(long, value_name = "URL", value_parser = address)]
+    #[arg(long, value_name = "URL", value_parser = accept_address)]
     pub(crate) notify_url: Vec<WebAddress>,
     /// The same for an address that is secret: a file that holds it, read whenever there is
     /// something to tell
     #[arg(long, value_name = "FILE")]
     pub(crate) notify_url_file: Vec<PathBuf>,
     /// How long a node is held until that is told [default: 10m]
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(crate) notify_after: Option<u64>,
 }
 
-/// Whether it is an address is checked later: clap would repeat one that isn't, and it may be
-/// secret.
-fn address(text: &str) -> Result<WebAddress, Infallible> {
-    Ok(WebAddress::given(text))
+/// Accepts any text. The address is validated later, because clap would echo an invalid one and it
+/// may be secret.
+fn accept_address(text: &str) -> Result<WebAddress, Infallible> {
+    Ok(WebAddress::new_unchecked(text))
 }
 
-impl From<NotifyArgs> for Renotify {
+impl From<NotifyArgs> for NotifyChanges {
     fn from(args: NotifyArgs) -> Self {
         let NotifyArgs { notify: commands, notify_url: urls, notify_url_file, notify_after } = args;
         Self { commands, urls, url_files: notify_url_file, after_ms: notify_after }

@@ -1,9 +1,9 @@
-//! In which order, how many at a time, and what must go on working.
-use super::{Shorthand, duration, windows::WindowArgs};
+//! Flags for order, concurrency, gates and the consistency guarantee.
+use super::{ShorthandArgs, parse_duration, windows::WindowArgs};
 use clap::{Args, ValueEnum};
 use quorate_ring::Keyspace;
 use quorate_schedule::{FailureBudget, Gate, Impact, MaxOut, UnknownConsistency};
-use quorate_spec::Keep;
+use quorate_spec::KeepLevel;
 
 /// In which order, and how many at a time.
 #[derive(Clone, Debug, Args)]
@@ -29,7 +29,7 @@ pub(crate) struct OrderArgs {
     #[arg(long)]
     pub(crate) dc_serial: bool,
     #[command(flatten)]
-    pub(crate) shorthand: Shorthand,
+    pub(crate) shorthand: ShorthandArgs,
     /// Only this data center; may be repeated
     #[arg(long, value_name = "DC", value_delimiter = ',')]
     pub(crate) dc_filter: Vec<String>,
@@ -43,10 +43,10 @@ pub(crate) struct OrderArgs {
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
     /// Go on after so many failures (`3` or `10%`)
-    #[arg(long, value_name = "N|N%", default_value = "0", value_parser = failures)]
+    #[arg(long, value_name = "N|N%", default_value = "0", value_parser = parse_failure_budget)]
     pub(crate) max_failures: FailureBudget,
     /// Pause between a node and its successor
-    #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", default_value = "0s", value_parser = duration)]
+    #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", default_value = "0s", value_parser = parse_duration)]
     pub(crate) node_done_pause: u64,
     #[command(flatten)]
     pub(crate) windows: WindowArgs,
@@ -71,13 +71,13 @@ pub(crate) struct OrderArgs {
     #[arg(long, value_name = "NAME")]
     pub(crate) no_gate: Vec<String>,
     /// Time for a node from its start to its confirmation; then it has failed and stays out
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(crate) timeout: Option<u64>,
     /// How long a node must be healthy before it counts as back
-    #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
+    #[arg(long, value_name = "TIME", default_value = "5s", value_parser = parse_duration)]
     pub(crate) stable: u64,
     /// Pause between two rounds of observation while a node is waited for
-    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = duration)]
+    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_duration)]
     pub(crate) round_pause: u64,
     /// Allow what would otherwise be refused: strategy `all`, or a lower --impact, for a command
     /// that takes nodes down
@@ -86,9 +86,9 @@ pub(crate) struct OrderArgs {
 }
 
 impl OrderArgs {
-    /// The same with a short name spelled out.
-    pub(crate) fn spelled_out(mut self) -> Self {
-        if let Some((strategy, dc_parallel)) = self.shorthand.spelled_out() {
+    /// Replaces a cstar shorthand flag with the strategy and data center order that it stands for.
+    pub(crate) fn expand_shorthand(mut self) -> Self {
+        if let Some((strategy, dc_parallel)) = self.shorthand.expand() {
             self.strategy = Some(strategy.to_owned());
             (self.dc_parallel, self.dc_serial) = (dc_parallel, !dc_parallel);
         }
@@ -122,7 +122,7 @@ pub(crate) struct KeepArgs {
     /// or QUORUM; KEYSPACE=LEVEL for one keyspace, which is guarded then whatever it is [default:
     /// LOCAL_QUORUM]
     #[arg(long, value_name = "[KEYSPACE=]LEVEL", value_delimiter = ',', value_parser = keep)]
-    pub(crate) keep: Vec<Keep>,
+    pub(crate) keep: Vec<KeepLevel>,
     /// Guard only this keyspace; may be repeated
     #[arg(long, visible_alias = "key-space", value_name = "KEYSPACE", value_delimiter = ',')]
     pub(crate) keyspace: Vec<String>,
@@ -135,17 +135,17 @@ pub(crate) struct KeepArgs {
     pub(crate) accept_outage: Vec<String>,
 }
 
-fn keep(text: &str) -> Result<Keep, String> {
+fn keep(text: &str) -> Result<KeepLevel, String> {
     let (keyspace, level) = match text.rsplit_once('=') {
         Some((keyspace, level)) => (Some(keyspace.to_owned()), level),
         None => (None, text),
     };
     let level = level.parse().map_err(|error: UnknownConsistency| error.to_string())?;
-    Ok(Keep { keyspace, level })
+    Ok(KeepLevel { keyspace, level })
 }
 
 fn rf(text: &str) -> Result<Keyspace, String> {
-    quorate_ring::parse::replication_by_hand(text)
+    quorate_ring::parse::replication_from_flag(text)
 }
 
 fn max_out(text: &str) -> Result<MaxOut, String> {
@@ -182,7 +182,7 @@ impl From<ImpactName> for Impact {
     }
 }
 
-pub(super) fn failures(text: &str) -> Result<FailureBudget, String> {
+pub(super) fn parse_failure_budget(text: &str) -> Result<FailureBudget, String> {
     let wrong = |_| "a number of nodes, or a percentage such as 10%".to_owned();
     match text.strip_suffix('%') {
         Some(percent) => match percent.parse().map_err(wrong)? {
@@ -198,10 +198,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failures_are_a_number_or_a_percentage() {
-        assert_eq!(failures("3"), Ok(FailureBudget::Nodes(3)));
-        assert_eq!(failures("10%"), Ok(FailureBudget::Percent(10)));
-        assert!(failures("101%").is_err());
-        assert!(failures("many").is_err());
+    fn parses_failure_budget_as_number_or_percentage() {
+        assert_eq!(parse_failure_budget("3"), Ok(FailureBudget::Nodes(3)));
+        assert_eq!(parse_failure_budget("10%"), Ok(FailureBudget::Percent(10)));
+        assert!(parse_failure_budget("101%").is_err());
+        assert!(parse_failure_budget("many").is_err());
     }
 }

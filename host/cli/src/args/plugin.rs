@@ -1,5 +1,5 @@
-//! What `plugin` takes.
-use super::{LimitArgs, Output};
+//! Arguments of `plugin` and its subcommands.
+use super::{LimitArgs, OutputFormat};
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 
@@ -17,8 +17,8 @@ pub(crate) enum PluginVerb {
     /// Lists what is installed
     List {
         /// In which form
-        #[arg(long, value_enum, value_name = "FORM", default_value_t = Output::Text)]
-        output: Output,
+        #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+        output: OutputFormat,
     },
     /// Shows what a plugin is, what it may do, and who said so
     Info(InfoArgs),
@@ -44,8 +44,8 @@ pub(crate) enum PluginVerb {
         /// The job's id, or how it begins
         job: String,
         /// In which form
-        #[arg(long, value_enum, value_name = "FORM", default_value_t = Output::Text)]
-        output: Output,
+        #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+        output: OutputFormat,
     },
 }
 
@@ -153,8 +153,8 @@ pub(crate) struct InfoArgs {
     /// The name of an installed one, or a component that isn't installed, as `add` takes it
     pub(crate) plugin: String,
     /// In which form
-    #[arg(long, value_enum, value_name = "FORM", default_value_t = Output::Text)]
-    pub(crate) output: Output,
+    #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+    pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) limits: LimitArgs,
 }

@@ -1,11 +1,11 @@
-//! cstar's short names of a strategy and of how data centers follow each other, in one flag.
+//! cstar's shorthand flags. Each sets both a strategy and the order of data centers.
 use clap::Args;
 
 /// One flag for a strategy and for how data centers follow each other.
 #[derive(Clone, Copy, Debug, Default, Args)]
 #[command(next_help_heading = "Order")]
 #[group(multiple = false, conflicts_with_all = ["strategy", "dc_parallel", "dc_serial"])]
-pub(crate) struct Shorthand {
+pub(crate) struct ShorthandArgs {
     /// As --strategy one --dc-serial
     #[arg(long)]
     pub(crate) one: bool,
@@ -23,9 +23,10 @@ pub(crate) struct Shorthand {
     pub(crate) all: bool,
 }
 
-impl Shorthand {
-    /// The strategy that it stands for, and whether data centers run at the same time.
-    pub(crate) fn spelled_out(self) -> Option<(&'static str, bool)> {
+impl ShorthandArgs {
+    /// Returns the strategy and whether data centers run in parallel, or `None` if no shorthand
+    /// flag was given.
+    pub(crate) fn expand(self) -> Option<(&'static str, bool)> {
         let Self { one, one_per_dc, topology, topology_per_dc, all } = self;
         let strategy = match () {
             () if one || one_per_dc => "one",

@@ -1,4 +1,4 @@
-//! How to log in.
+//! Flags for SSH logins, sudo and the directories used on the nodes.
 use clap::Args;
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ pub(crate) struct SshArgs {
     pub(crate) ssh_identity_file: Vec<PathBuf>,
     /// Reach the nodes through these jump hosts, one after the other: `[USER@]HOST[:PORT],…`;
     /// `none`: through no one, whatever the ssh_config says
-    #[arg(short = 'J', long, value_name = "HOSTS", value_parser = jump_hosts)]
+    #[arg(short = 'J', long, value_name = "HOSTS", value_parser = parse_jump_hosts)]
     pub(crate) ssh_jump: Option<String>,
     #[command(flatten)]
     pub(crate) password: PasswordArgs,
@@ -39,8 +39,8 @@ pub(crate) struct SshArgs {
     pub(crate) sudo_args: Option<String>,
 }
 
-fn jump_hosts(text: &str) -> Result<String, String> {
-    quorate_engine::check_jump(text).map(|()| text.to_owned())
+fn parse_jump_hosts(text: &str) -> Result<String, String> {
+    quorate_engine::check_jump_hosts(text).map(|()| text.to_owned())
 }
 
 fn remote_dir(text: &str) -> Result<String, String> {
@@ -68,7 +68,7 @@ pub(crate) struct PasswordArgs {
     pub(crate) ask_ssh_password: bool,
 }
 
-/// Without the password.
+/// Omits the password.
 impl std::fmt::Debug for PasswordArgs {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("PasswordArgs")

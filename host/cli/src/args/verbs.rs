@@ -1,7 +1,8 @@
-//! What the verbs beside commands take.
+//! Arguments of the built-in verbs that have no file of their own.
 use super::{
-    CallArgs, CqlArgs, DetachArgs, HostSpec, KeepArgs, LeaseArgs, NodetoolArgs, NotifyArgs, Output,
-    PasswordArgs, ReachArgs, RememberedArgs, ShowArgs, SshArgs, VariablesArgs,
+    AddressingArgs, CqlArgs, DetachArgs, DisplayArgs, HostArgs, IgnoredJobArgs, KeepArgs,
+    LeaseArgs, NodetoolArgs, NodetoolCallArgs, NotifyArgs, OutputFormat, PasswordArgs, SshArgs,
+    VariablesArgs,
 };
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
@@ -32,7 +33,7 @@ pub(crate) struct DemoArgs {
     #[arg(long)]
     pub(crate) keep_running: bool,
     #[command(flatten)]
-    pub(crate) show: ShowArgs,
+    pub(crate) show: DisplayArgs,
 }
 
 /// What the compiler may take.
@@ -49,7 +50,7 @@ pub(crate) struct WatchArgs {
     /// The jobs' ids, or how they begin; without one: every job that runs on this machine
     pub(crate) job: Vec<String>,
     #[command(flatten)]
-    pub(crate) show: ShowArgs,
+    pub(crate) show: DisplayArgs,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -67,9 +68,9 @@ pub(crate) struct LogsArgs {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SurveyArgs {
     #[command(flatten)]
-    pub(crate) hosts: HostSpec,
+    pub(crate) hosts: HostArgs,
     #[command(flatten)]
-    pub(crate) reach: ReachArgs,
+    pub(crate) reach: AddressingArgs,
     #[command(flatten)]
     pub(crate) kept: KeepArgs,
     #[command(flatten)]
@@ -83,8 +84,8 @@ pub(crate) struct SurveyArgs {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TopologyArgs {
     /// In which form
-    #[arg(long, value_enum, default_value_t = TopologyOutput::Text)]
-    pub(crate) output: TopologyOutput,
+    #[arg(long, value_enum, default_value_t = TopologyFormat::Text)]
+    pub(crate) output: TopologyFormat,
     /// The ranges of this keyspace instead, each with its replicas
     #[arg(long, value_name = "KEYSPACE")]
     pub(crate) ranges: Option<String>,
@@ -94,7 +95,7 @@ pub(crate) struct TopologyArgs {
 
 /// The form of a topology.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum TopologyOutput {
+pub(crate) enum TopologyFormat {
     /// For people
     #[default]
     Text,
@@ -111,8 +112,8 @@ pub(crate) struct DoctorArgs {
     #[arg(long, value_name = "COMMAND")]
     pub(crate) service: Option<String>,
     /// In which form
-    #[arg(long, value_enum, default_value_t = Output::Text)]
-    pub(crate) output: Output,
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) look: SurveyArgs,
 }
@@ -120,10 +121,10 @@ pub(crate) struct DoctorArgs {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct HealthArgs {
     /// In which form
-    #[arg(long, value_enum, default_value_t = Output::Text)]
-    pub(crate) output: Output,
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) output: OutputFormat,
     /// A CQL port that takes so long to answer is SLOW
-    #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = super::duration)]
+    #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = super::parse_duration)]
     pub(crate) max_latency: u64,
     /// Leave out what takes a nodetool on every node, such as the pending compactions
     #[arg(long)]
@@ -132,7 +133,7 @@ pub(crate) struct HealthArgs {
     #[arg(long)]
     pub(crate) watch: bool,
     /// Pause between two looks
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = super::duration, requires = "watch")]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = super::parse_duration, requires = "watch")]
     pub(crate) interval: u64,
     #[command(flatten)]
     pub(crate) look: SurveyArgs,
@@ -145,8 +146,8 @@ pub(crate) struct ExplainArgs {
     /// The node
     pub(crate) node: String,
     /// In which form
-    #[arg(long, value_enum, default_value_t = Output::Text)]
-    pub(crate) output: Output,
+    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    pub(crate) output: OutputFormat,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -190,7 +191,7 @@ pub(crate) struct ContinueArgs {
     #[arg(long)]
     pub(crate) take_over: bool,
     /// Refuse a job that was made longer ago: days, or a number with d or h
-    #[arg(long, value_name = "AGE", value_parser = age)]
+    #[arg(long, value_name = "AGE", value_parser = parse_age_ms)]
     pub(crate) max_job_age: Option<u64>,
     /// How nodes are reached by now that aren't reached as before: lines `NODE HOST`, or a JSON
     /// object, as when the job began; it remembers them
@@ -201,7 +202,7 @@ pub(crate) struct ContinueArgs {
     #[command(flatten)]
     pub(crate) password: PasswordArgs,
     #[command(flatten)]
-    pub(crate) call: CallArgs,
+    pub(crate) call: NodetoolCallArgs,
     #[command(flatten)]
     pub(crate) cql: CqlArgs,
     #[command(flatten)]
@@ -211,15 +212,15 @@ pub(crate) struct ContinueArgs {
     #[command(flatten)]
     pub(crate) notify: NotifyArgs,
     #[command(flatten)]
-    pub(crate) show: ShowArgs,
+    pub(crate) show: DisplayArgs,
     #[command(flatten)]
-    pub(crate) remembered: RememberedArgs,
+    pub(crate) remembered: IgnoredJobArgs,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CleanupArgs {
     /// Jobs that ended longer ago are removed: days, or a number with d or h
-    #[arg(long, value_name = "AGE", default_value = "7", value_parser = age)]
+    #[arg(long, value_name = "AGE", default_value = "7", value_parser = parse_age_ms)]
     pub(crate) max_job_age: u64,
     /// Say what would be removed, and remove nothing
     #[arg(long)]
@@ -243,11 +244,11 @@ pub(crate) struct CleanupArgs {
     #[command(flatten)]
     pub(crate) password: PasswordArgs,
     #[command(flatten)]
-    pub(crate) remembered: RememberedArgs,
+    pub(crate) remembered: IgnoredJobArgs,
 }
 
-/// An age: days, or a number with `d` or `h`; in milliseconds.
-fn age(text: &str) -> Result<u64, String> {
+/// Parses an age (days, or a number with `d` or `h`) into milliseconds.
+fn parse_age_ms(text: &str) -> Result<u64, String> {
     let (digits, hours) = match (text.strip_suffix('d'), text.strip_suffix('h')) {
         (Some(days), _) => (days, 24),
         (None, Some(hours)) => (hours, 1),
@@ -287,10 +288,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_age_is_in_days_unless_it_says_otherwise() {
-        assert_eq!(age("7"), Ok(7 * 86_400_000));
-        assert_eq!(age("7d"), Ok(7 * 86_400_000));
-        assert_eq!(age("12h"), Ok(12 * 3_600_000));
-        assert!(age("7w").is_err() && age("").is_err() && age("-1").is_err());
+    fn age_defaults_to_days() {
+        assert_eq!(parse_age_ms("7"), Ok(7 * 86_400_000));
+        assert_eq!(parse_age_ms("7d"), Ok(7 * 86_400_000));
+        assert_eq!(parse_age_ms("12h"), Ok(12 * 3_600_000));
+        assert!(
+            parse_age_ms("7w").is_err() && parse_age_ms("").is_err() && parse_age_ms("-1").is_err()
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! When nodes may start.
+//! Flags for the time windows in which nodes may start.
 use clap::Args;
 use quorate_schedule::{Window, Windows};
 

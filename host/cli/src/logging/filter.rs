@@ -1,5 +1,5 @@
 //! The choice of events to log, from `QUORATE_LOG` or the number of `-v` flags.
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
 /// The environment variable that overrides the flags.
@@ -28,7 +28,7 @@ pub(super) fn is_ours(target: &str) -> bool {
 ///
 /// # Errors
 /// `variable` names an unknown level or target.
-pub(super) fn targets(variable: &str, verbosity: u8) -> Result<Option<Targets>, Error> {
+pub(super) fn targets(variable: &str, verbosity: u8) -> Result<Option<Targets>, EngineError> {
     if !variable.trim().is_empty() {
         return variable.split(',').map(directive).collect::<Result<_, _>>().map(Some);
     }
@@ -43,19 +43,19 @@ pub(super) fn targets(variable: &str, verbosity: u8) -> Result<Option<Targets>, 
 
 /// Parses `LEVEL` or `TARGET=LEVEL`. The parser of [`Targets`] would take a mistyped level for a
 /// target, and log nothing.
-fn directive(text: &str) -> Result<(&str, LevelFilter), Error> {
+fn directive(text: &str) -> Result<(&str, LevelFilter), EngineError> {
     let (target, level) = text.split_once('=').unwrap_or((ALL, text));
     let (target, level) = (target.trim(), level.trim());
     // `LevelFilter` also accepts numbers and the empty string.
     let is_word = level.starts_with(char::is_alphabetic);
     let Some(level) = level.parse().ok().filter(|_| is_word) else {
-        return Err(Error::usage(format!("invalid {VARIABLE}: unknown level {level:?}"))
+        return Err(EngineError::usage(format!("invalid {VARIABLE}: unknown level {level:?}"))
             .hint("the levels are off, error, warn, info, debug and trace")
             .hint(format!("for example: {VARIABLE}=debug, or {VARIABLE}=info,quorate_ssh=trace")));
     };
     let krate = target.split("::").next().unwrap_or(target);
     if target != ALL && !CRATES.contains(&krate) {
-        return Err(Error::usage(format!("invalid {VARIABLE}: unknown target {target:?}"))
+        return Err(EngineError::usage(format!("invalid {VARIABLE}: unknown target {target:?}"))
             .hint(format!("the targets are {}", CRATES.join(", "))));
     }
     Ok((target, level))

@@ -1,5 +1,5 @@
 //! The way of log lines to standard error, held back while the board covers the terminal.
-use crate::printing;
+use crate::ui::printing;
 use quorate_views::counted;
 use std::{
     collections::VecDeque,

@@ -1,34 +1,38 @@
-//! `cleanup-jobs`: removes what is kept of old jobs that have ended, here and on the nodes.
+//! `cleanup-jobs`: removes the data of old finished jobs, locally and on the nodes.
 use crate::{
-    args::{CallArgs, CleanupArgs, ShowArgs},
-    printing::{complain, say},
+    args::{CleanupArgs, DisplayArgs, NodetoolCallArgs},
+    client::open_session,
     spec,
-    terminal::session,
+    ui::printing::{eprint_line, print_line},
 };
-use quorate_engine::{Cleanup, Error, Removed};
+use quorate_engine::{CleanupRequest, EngineError, RemovedJob};
 use quorate_views::{counted, duration};
 
-/// Removes old jobs. Gives the exit code.
-pub(crate) async fn cleanup(args: CleanupArgs) -> Result<u8, Error> {
-    args.remembered.notes().iter().for_each(|note| complain(&format!("quorate: {note}")));
-    let passwords = spec::passwords(&args.password, &CallArgs::default());
-    let what = Cleanup {
+/// Removes old jobs. Returns the exit code.
+pub(crate) async fn cleanup(args: CleanupArgs) -> Result<u8, EngineError> {
+    args.remembered.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
+    let passwords = spec::passwords(&args.password, &NodetoolCallArgs::default());
+    let options = CleanupRequest {
         max_age_ms: args.max_job_age,
         dry_run: args.dry_run,
         local: args.local,
-        password: spec::password(&args.password),
+        password: spec::password_source(&args.password),
     };
-    let each = |removed: &Removed| tell(removed, args.dry_run, args.verbose > 0);
-    let removed = session(ShowArgs::default(), passwords)?.cleanup(&what, each).await?;
+    let each = |removed: &RemovedJob| report_removed(removed, args.dry_run, args.verbose > 0);
+    let removed = open_session(DisplayArgs::default(), passwords)?.cleanup(&options, each).await?;
     if removed == 0 {
-        say(&format!("no job that has ended is older than {}", duration(args.max_job_age)));
+        print_line(&format!("no job that has ended is older than {}", duration(args.max_job_age)));
     }
     Ok(0)
 }
 
-fn tell(Removed { job, age_ms, unstarted, left }: &Removed, dry_run: bool, each: bool) {
+fn report_removed(
+    RemovedJob { job, age_ms, unstarted, leftovers }: &RemovedJob,
+    dry_run: bool,
+    each: bool,
+) {
     let done = if dry_run { "would be removed" } else { "removed" };
-    say(&match age_ms {
+    print_line(&match age_ms {
         Some(age) => {
             let never = match unstarted {
                 0 => String::new(),
@@ -38,14 +42,14 @@ fn tell(Removed { job, age_ms, unstarted, left }: &Removed, dry_run: bool, each:
         }
         None => format!("job {job} {done}: that was begun and cut short"),
     });
-    tell_left(left, each);
+    report_leftovers(leftovers, each);
 }
 
-fn tell_left(left: &[(String, String)], each: bool) {
+fn report_leftovers(left: &[(String, String)], each: bool) {
     let Some((node, why)) = left.first() else { return };
     if each {
         for (node, why) in left {
-            complain(&format!("quorate: its files on {node} stay: {why}"));
+            eprint_line(&format!("quorate: its files on {node} stay: {why}"));
         }
         return;
     }
@@ -53,5 +57,5 @@ fn tell_left(left: &[(String, String)], each: bool) {
         0 => String::new(),
         more => format!(", and on {more} more (-v names them)"),
     };
-    complain(&format!("quorate: its files on {node} stay: {why}{others}"));
+    eprint_line(&format!("quorate: its files on {node} stay: {why}{others}"));
 }

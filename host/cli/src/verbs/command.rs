@@ -1,14 +1,18 @@
-//! Any command: starts its jobs, and stays until they are over.
+//! Any command: starts its jobs and waits until they have finished.
 use crate::{
-    args::ShowArgs,
-    exit_code::code_of_request,
-    terminal::{Passwords, session},
+    args::DisplayArgs,
+    client::{Passwords, open_session},
+    exit_code::request_exit_code,
 };
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use quorate_spec::Spec;
 
-/// Runs the command. Gives the exit code.
-pub(crate) async fn run(spec: Spec, passwords: Passwords, show: ShowArgs) -> Result<u8, Error> {
-    let launched = session(show, passwords)?.launch(spec).await?;
-    Ok(code_of_request(&launched))
+/// Runs the command. Returns the exit code.
+pub(crate) async fn run(
+    spec: Spec,
+    passwords: Passwords,
+    show: DisplayArgs,
+) -> Result<u8, EngineError> {
+    let launched = open_session(show, passwords)?.launch(spec).await?;
+    Ok(request_exit_code(&launched))
 }

@@ -1,20 +1,20 @@
-//! `continue`: takes a job up again.
+//! `continue`: continues a stopped, failed or interrupted job.
 use crate::{
-    args::{ContinueArgs, ShowArgs},
-    exit_code::code_of_all,
-    printing::complain,
+    args::{ContinueArgs, DisplayArgs},
+    client::open_session,
+    exit_code::combined_exit_code,
     spec,
-    terminal::session,
+    ui::printing::eprint_line,
 };
-use quorate_engine::{Continue, Error};
+use quorate_engine::{ContinueRequest, EngineError};
 
-/// Runs what wasn't started. Gives the exit code.
-pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, Error> {
-    args.remembered.notes().iter().for_each(|note| complain(&format!("quorate: {note}")));
+/// Runs the rest of a job. Returns the exit code.
+pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
+    args.remembered.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
     let passwords = spec::passwords(&args.password, &args.call);
-    let how = Continue {
-        password: spec::password(&args.password),
-        nodetool: spec::call(&args.call),
+    let options = ContinueRequest {
+        password: spec::password_source(&args.password),
+        nodetool: spec::nodetool_options(&args.call),
         cql: args.cql.into(),
         job: args.job,
         lease: args.lease.into(),
@@ -34,6 +34,6 @@ pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, Error> {
         hosts_variables: args.variables.hosts_variables,
         notify: args.notify.into(),
     };
-    let show = ShowArgs { detach: args.detach.detach, ..args.show };
-    Ok(code_of_all(&session(show, passwords)?.go_on(&how).await?))
+    let show = DisplayArgs { detach: args.detach.detach, ..args.show };
+    Ok(combined_exit_code(&open_session(show, passwords)?.continue_job(&options).await?))
 }

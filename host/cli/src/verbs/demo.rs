@@ -1,21 +1,23 @@
 //! `demo`: a simulated cluster in this process, and a rolling restart of it.
 use crate::{
-    args::{DemoArgs, Output, ShowArgs},
-    error::Code,
-    leaving,
-    printing::{complain, say},
-    signals::{Signals, asked_for_the_end},
+    args::{DemoArgs, DisplayArgs, OutputFormat},
+    control::{
+        detach,
+        signals::{SignalReceiver, stop_requested},
+    },
+    error::ExitStatus,
+    ui::printing::{eprint_line, print_line},
 };
 use clap::ValueEnum;
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimSpec};
 use quorate_views::counted;
 use std::ffi::OsString;
 
-/// Runs the demo. Gives the exit code.
-pub(crate) async fn demo(args: DemoArgs) -> Result<u8, Error> {
+/// Runs the demo. Returns the exit code.
+pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     if args.rf > args.racks * args.nodes {
-        return Err(Error::usage(format!(
+        return Err(EngineError::usage(format!(
             "--rf {} needs as many nodes in a data center; each has {}",
             args.rf,
             counted((args.racks * args.nodes).into(), "node")
@@ -35,14 +37,14 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, Error> {
     let factors: Vec<_> = names.iter().map(|name| (name.as_str(), usize::from(args.rf))).collect();
     spec.keyspaces = KeyspaceSpec::stock();
     spec.keyspaces.push(KeyspaceSpec::network_topology("shop", &factors));
-    // Whoever took the job over would find no cluster.
-    leaving::anchor();
-    // As long as the cluster is up, whatever asks for the end goes by its end.
-    let mut asked = Signals::new();
-    let sim = Sim::start(spec).await.map_err(Error::not_started)?;
+    // A successor process would find no cluster.
+    detach::forbid_detach();
+    // While the cluster is up, a stop signal must shut it down first.
+    let mut signals = SignalReceiver::new();
+    let sim = Sim::start(spec).await.map_err(EngineError::not_started)?;
     let config = sim.ssh_config().to_path_buf();
-    // Standard output is the job's where a program reads it.
-    let say = if args.show.output == Output::Json { complain } else { say };
+    // With JSON output, standard output belongs to the job.
+    let say = if args.show.output == OutputFormat::Json { eprint_line } else { print_line };
     say(&format!(
         "A simulated cluster: {} x {} x {}, an SSH server each, in this process.",
         counted(args.dcs.into(), "data center"),
@@ -56,30 +58,30 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, Error> {
         "--stable".into(),
         "2s".into(),
     ]);
-    say(&format!("$ {} {}", program(), line.join(" ")));
+    say(&format!("$ {} {}", invoked_path(), line.join(" ")));
     line.insert(0, "quorate".into());
-    line.extend(shown(&args.show));
-    // The command line that was printed is the one that runs. While it has a job, that hears what
-    // is asked, and this doesn't.
+    line.extend(display_flags(&args.show));
+    // Run exactly the printed command line. While its job runs, signals go to that job and not to
+    // this listener.
     let code = tokio::select! {
         code = Box::pin(crate::run(line.into_iter().map(OsString::from).collect())) => code?,
-        _ = asked.next() => Code::Stopped as u8,
+        _ = signals.next() => ExitStatus::Stopped as u8,
     };
     let losses = sim.quorum_losses();
     say(&verdict(&losses));
-    if args.keep_running && !asked_for_the_end() {
-        tell_next(&sim, say);
-        asked.next().await;
+    if args.keep_running && !stop_requested() {
+        print_suggestions(&sim, say);
+        signals.next().await;
     }
-    sim.stop().await.map_err(Error::lost)?;
+    sim.stop().await.map_err(EngineError::lost)?;
     match (code, losses.is_empty()) {
-        (0, false) => Ok(Code::NodeFailed as u8),
+        (0, false) => Ok(ExitStatus::NodeFailed as u8),
         _ => Ok(code),
     }
 }
 
-/// The flags of how to show, passed on.
-fn shown(show: &ShowArgs) -> Vec<String> {
+/// Returns the display flags to pass on.
+fn display_flags(show: &DisplayArgs) -> Vec<String> {
     let mut flags = vec!["-v".to_owned(); usize::from(show.verbose)];
     if show.plain {
         flags.push("--plain".into());
@@ -91,7 +93,7 @@ fn shown(show: &ShowArgs) -> Vec<String> {
     flags
 }
 
-/// What the simulator itself saw, computed by the oracle that it places replicas with.
+/// Describes the quorum losses that the simulator found with its own placement oracle.
 fn verdict(losses: &[String]) -> String {
     match losses.first() {
         None => "The simulator watched every token range: none ever lost its LOCAL_QUORUM.".into(),
@@ -102,15 +104,15 @@ fn verdict(losses: &[String]) -> String {
     }
 }
 
-/// How this program is called from where it stands.
-fn program() -> String {
+/// Returns the path that this program was invoked by.
+fn invoked_path() -> String {
     std::env::args().next().unwrap_or_else(|| "quorate".into())
 }
 
-/// What can be done with a cluster that stays up.
-fn tell_next(sim: &Sim, say: fn(&str)) {
+/// Prints example commands for a cluster that stays up.
+fn print_suggestions(sim: &Sim, say: fn(&str)) {
     let (seed, config) = (sim.seed(), sim.ssh_config().display().to_string());
-    let program = program();
+    let program = invoked_path();
     say("");
     say("The cluster stays up until Ctrl-C or SIGTERM. In another terminal, type for example:");
     for words in [

@@ -1,41 +1,41 @@
-//! `doctor`: looks at every node of a cluster, and says what would be in the way of a job.
+//! `doctor`: runs the preflight checks on every node and reports what would block a job.
 use crate::{
-    args::{DoctorArgs, Output},
+    args::{DoctorArgs, OutputFormat},
+    client::SurveyClient,
     clock::now,
-    error::Code,
-    printing::say,
+    error::ExitStatus,
     spec,
-    terminal::Looker,
-    verbs::topology::only_for_jobs,
+    ui::printing::print_line,
+    verbs::topology::reject_job_only_flags,
 };
-use quorate_engine::{Caller, Error, Examined, Survey};
+use quorate_engine::{Caller, ClusterSurvey, DoctorReport, EngineError};
 use quorate_views::DoctorView;
 
-/// Prints what was found. Gives the exit code.
-pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, Error> {
-    only_for_jobs(&args.look, "table")?;
-    let (spec, passwords) = spec::survey(&args.look);
-    let survey = Survey::read(&Caller::new(Looker::new(passwords)), &spec).await?;
+/// Prints the findings. Returns the exit code.
+pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, EngineError> {
+    reject_job_only_flags(&args.look, "table")?;
+    let (spec, passwords) = spec::for_survey(&args.look);
+    let survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
     let mut fine = true;
-    for (place, cluster) in survey.clusters().enumerate() {
-        if place > 0 && args.output == Output::Text {
-            say("");
+    for (index, cluster) in survey.clusters().enumerate() {
+        if index > 0 && args.output == OutputFormat::Text {
+            print_line("");
         }
-        let Examined { keys, look, troubles, unsettled, notes } =
-            survey.examine(place, now(), args.service.as_deref()).await?;
+        let DoctorReport { keys, preflight, issues, unsettled, notes } =
+            survey.doctor(index, now(), args.service.as_deref()).await?;
         let view = DoctorView {
             topology: &cluster.topology,
             keys: &keys,
-            look: &look,
-            troubles: &troubles,
+            preflight: &preflight,
+            issues: &issues,
             unsettled: &unsettled,
             notes: &notes,
         };
         match args.output {
-            Output::Text => say(view.text().trim_end()),
-            Output::Json => say(&view.json().to_string()),
+            OutputFormat::Text => print_line(view.text().trim_end()),
+            OutputFormat::Json => print_line(&view.json().to_string()),
         }
         fine &= view.is_fine();
     }
-    Ok(if fine { 0 } else { Code::NodeFailed as u8 })
+    Ok(if fine { 0 } else { ExitStatus::NodeFailed as u8 })
 }

@@ -1,86 +1,89 @@
-//! `health`: how well every node is, once or again and again. Starts nothing.
+//! `health`: reports the health of every node, once or repeatedly. Starts nothing.
 use crate::{
-    args::{HealthArgs, Output},
+    args::{HealthArgs, OutputFormat},
+    client::SurveyClient,
     clock::now,
-    error::{self, Code},
-    printing::{draw, has_reader, say},
-    signals::Signals,
+    control::signals::SignalReceiver,
+    error::{self, ExitStatus},
     spec,
-    terminal::Looker,
-    verbs::topology::only_for_jobs,
+    ui::printing::{has_reader, print_line, print_raw},
+    verbs::topology::reject_job_only_flags,
 };
 use crossterm::{
     cursor::MoveTo,
     terminal::{Clear, ClearType},
 };
-use quorate_engine::{Caller, Error, Survey};
+use quorate_engine::{Caller, ClusterSurvey, EngineError};
 use quorate_views::HealthView;
 use std::{io::IsTerminal, time::Duration};
 
-/// Prints what was found. Gives the exit code: under `--watch` that of the last whole look.
-pub(crate) async fn health(args: HealthArgs) -> Result<u8, Error> {
-    only_for_jobs(&args.look, "table")?;
+/// Prints the findings. Returns the exit code; with `--watch`, that of the last complete check.
+pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
+    reject_job_only_flags(&args.look, "table")?;
     if args.interval < 1000 {
-        return Err(Error::usage(
+        return Err(EngineError::usage(
             "--interval: 1s at least, since each look runs nodetool on some nodes",
         ));
     }
-    let (spec, passwords) = spec::survey(&args.look);
-    let mut survey = Survey::read(&Caller::new(Looker::new(passwords)), &spec).await?;
-    let (mut code, text) = look(&survey, &args).await?;
+    let (spec, passwords) = spec::for_survey(&args.look);
+    let mut survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
+    let (mut code, text) = check_clusters(&survey, &args).await?;
     if !args.watch {
-        say(&text);
+        print_line(&text);
         return Ok(code);
     }
-    let mut signals = Signals::new();
-    show(&args, &text);
+    let mut signals = SignalReceiver::new();
+    print_report(&args, &text);
     while has_reader() {
         let again = async {
             tokio::time::sleep(Duration::from_millis(args.interval)).await;
-            survey.read_anew().await?;
-            look(&survey, &args).await
+            survey.reload().await?;
+            check_clusters(&survey, &args).await
         };
         let found = tokio::select! {
             found = again => found,
             _ = signals.next() => break,
         };
         let text;
-        // A cluster that can't be read now may be back at the next look.
+        // An unreadable cluster may be back at the next check.
         (code, text) = found.unwrap_or_else(|failed| match args.output {
-            Output::Text => (error::code(&failed) as u8, error::text(&failed)),
-            Output::Json => (error::code(&failed) as u8, error::json(&failed, now())),
+            OutputFormat::Text => (error::exit_status(&failed) as u8, error::text(&failed)),
+            OutputFormat::Json => (error::exit_status(&failed) as u8, error::json(&failed, now())),
         });
-        show(&args, &text);
+        print_report(&args, &text);
     }
     Ok(code)
 }
 
-/// On a terminal each table replaces the one before.
-fn show(args: &HealthArgs, text: &str) {
+/// Prints one report. On a terminal, each table replaces the previous one.
+fn print_report(args: &HealthArgs, text: &str) {
     match args.output {
-        Output::Text if std::io::stdout().is_terminal() => {
-            draw(format!("{}{}", MoveTo(0, 0), Clear(ClearType::FromCursorDown)).into_bytes());
-            say(text);
+        OutputFormat::Text if std::io::stdout().is_terminal() => {
+            print_raw(format!("{}{}", MoveTo(0, 0), Clear(ClearType::FromCursorDown)).into_bytes());
+            print_line(text);
         }
-        Output::Text => say(&format!("{text}\n")),
-        Output::Json => say(text),
+        OutputFormat::Text => print_line(&format!("{text}\n")),
+        OutputFormat::Json => print_line(text),
     }
 }
 
-/// The exit code and the text of one look at all clusters.
-async fn look(survey: &Survey, args: &HealthArgs) -> Result<(u8, String), Error> {
+/// Checks all clusters once. Returns the exit code and the text.
+async fn check_clusters(
+    survey: &ClusterSurvey,
+    args: &HealthArgs,
+) -> Result<(u8, String), EngineError> {
     let (mut code, mut texts) = (0, Vec::new());
-    for (place, cluster) in survey.clusters().enumerate() {
+    for (index, cluster) in survey.clusters().enumerate() {
         let at = now();
-        let found = survey.health(place, args.max_latency, args.quick || args.watch, at).await?;
+        let found = survey.health(index, args.max_latency, args.quick || args.watch, at).await?;
         let (keys, health, notes) = (&found.keys, &found.health, &found.notes);
         let view = HealthView { topology: &cluster.topology, keys, health, notes, at };
         texts.push(match args.output {
-            Output::Text => view.text(),
-            Output::Json => view.json().to_string(),
+            OutputFormat::Text => view.text(),
+            OutputFormat::Json => view.json().to_string(),
         });
-        if !health.is_fine() {
-            code = Code::NodeFailed as u8;
+        if !health.is_healthy() {
+            code = ExitStatus::NodeFailed as u8;
         }
     }
     Ok((code, texts.join("\n").trim_end().to_owned()))

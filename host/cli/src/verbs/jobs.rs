@@ -1,12 +1,12 @@
-//! `jobs`: lists what is kept of jobs, and takes one to another machine.
+//! `jobs`: lists stored jobs, and exports or imports one.
 use crate::{
-    args::{ExportArgs, ImportArgs, JobsArgs, JobsVerb, Output, ShowArgs},
+    args::{DisplayArgs, ExportArgs, ImportArgs, JobsArgs, JobsVerb, OutputFormat},
+    client::{Passwords, open_session},
     error,
-    printing::{TerminalFilter, complain, say},
-    terminal::{Passwords, session},
+    ui::printing::{TerminalFilter, eprint_line, print_line},
 };
-use quorate_engine::{Error, Export, Session, Transferred};
-use quorate_schedule::End;
+use quorate_engine::{EngineError, ExportRequest, Session, TransferredJob};
+use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
 use quorate_views::{JobRow, jobs_json, jobs_table};
 use std::{
@@ -19,9 +19,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Does what is asked for. Gives the exit code.
-pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, Error> {
-    let session = session(ShowArgs::default(), Passwords::default())?;
+/// Runs the subcommand. Returns the exit code.
+pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, EngineError> {
+    let session = open_session(DisplayArgs::default(), Passwords::default())?;
     match args.verb {
         None => list(&session, args.output),
         Some(JobsVerb::Export(args)) => export(&session, args).await,
@@ -29,10 +29,10 @@ pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, Error> {
     }
 }
 
-async fn export(session: &Session, args: ExportArgs) -> Result<u8, Error> {
+async fn export(session: &Session, args: ExportArgs) -> Result<u8, EngineError> {
     let job = session.store.find(&args.job)?;
     let path = args.file.unwrap_or_else(|| PathBuf::from(format!("quorate-{job}.jsonl")));
-    let fault = |error| Error::unreadable(format!("{}: {error}", path.display()));
+    let fault = |error| EngineError::unreadable(format!("{}: {error}", path.display()));
     let is_pipe = path == Path::new("-");
     let mut to_terminal = None;
     let mut file = match is_pipe {
@@ -49,72 +49,73 @@ async fn export(session: &Session, args: ExportArgs) -> Result<u8, Error> {
             options.write(true).create_new(true).mode(0o600).open(&path).map_err(fault)?
         }
     };
-    let how = Export { job: job.0.clone(), copy: args.copy, outputs: !args.without_outputs };
+    let how = ExportRequest { job: job.0.clone(), copy: args.copy, outputs: !args.without_outputs };
     let exported = session.export(&how, &mut file, &path).await;
     drop(file);
     if let Some(Ok(Err(error))) = to_terminal.map(|copy| copy.join()) {
         return Err(fault(error));
     }
     if exported.is_err() && !is_pipe {
-        // The first error says more.
+        // The export error matters more than this one.
         let _ = fs::remove_file(&path);
     }
     let what = match exported? {
-        Transferred { is_copy: true, .. } => {
+        TransferredJob { is_copy: true, .. } => {
             "it is a copy: the job stays here, too. Where both go on, a node that one has begun refuses the other"
         }
-        Transferred { view, .. } if view.job.end() == Some(&End::Completed) => "the job is done",
-        // Whoever reads a pipe may refuse the job, and nobody hears of that here.
+        TransferredJob { view, .. } if view.job.end() == Some(&JobEnd::Completed) => {
+            "the job is done"
+        }
+        // The reader of the pipe may refuse the job, and this process would not learn of it.
         _ if is_pipe => &format!(
             "the job doesn't go on here any more; if the import failed: quorate continue {job} --take-over"
         ),
         _ => "the job doesn't go on here any more",
     };
-    complain(&format!("quorate: job {job} is in {}; {what}", path.display()));
+    eprint_line(&format!("quorate: job {job} is in {}; {what}", path.display()));
     Ok(0)
 }
 
-fn import(session: &Session, args: &ImportArgs) -> Result<u8, Error> {
+fn import(session: &Session, args: &ImportArgs) -> Result<u8, EngineError> {
     let mut from: Box<dyn Read> = match args.file == Path::new("-") {
         true => Box::new(io::stdin()),
-        false => Box::new(
-            File::open(&args.file)
-                .map_err(|error| Error::unreadable(format!("{}: {error}", args.file.display())))?,
-        ),
+        false => Box::new(File::open(&args.file).map_err(|error| {
+            EngineError::unreadable(format!("{}: {error}", args.file.display()))
+        })?),
     };
-    let Transferred { view, is_copy, tells } = session.import(&mut *from, &args.file)?;
-    let job = &view.created.job;
+    let TransferredJob { view, is_copy, receivers } = session.import(&mut *from, &args.file)?;
+    let job = &view.definition.job;
     if is_copy {
-        complain(&format!(
+        eprint_line(&format!(
             "quorate: it is a copy: job {job} may have gone on elsewhere since. Nodes where it did refuse this one, and count as failed here"
         ));
     }
-    if !tells.is_empty() {
-        complain(&format!(
+    if !receivers.is_empty() {
+        eprint_line(&format!(
             "quorate: `quorate continue {job}` tells of it from this machine, and runs the commands among these here, also where nothing is left to do: {}. The file has them in full; --notify and its like name others instead",
-            tells.join(", ")
+            receivers.join(", ")
         ));
     }
-    say(&format!("job {job} is here; `quorate continue {job}` goes on with it"));
+    print_line(&format!("job {job} is here; `quorate continue {job}` goes on with it"));
     Ok(0)
 }
 
-/// Prints the jobs. Gives the exit code.
-fn list(session: &Session, output: Output) -> Result<u8, Error> {
+/// Prints the jobs. Returns the exit code.
+fn list(session: &Session, output: OutputFormat) -> Result<u8, EngineError> {
     let mut views = Vec::new();
     for job in session.store.jobs()? {
         let running = JobLock::is_held(&session.home, &job)?;
         match session.view(&job) {
             Ok(view) => views.push((view, running)),
-            Err(error) => complain(&error::text(&error)),
+            Err(error) => eprint_line(&error::text(&error)),
         }
     }
     let rows: Vec<_> =
         views.iter().map(|(view, running)| JobRow { view, running: *running }).collect();
     match output {
-        Output::Json => say(&jobs_json(&rows).to_string()),
-        Output::Text if rows.is_empty() => say("there are no jobs yet"),
-        Output::Text => say(jobs_table(&rows).trim_end()),
+        OutputFormat::Json => print_line(&jobs_json(&rows).to_string()),
+        OutputFormat::Text if rows.is_empty() => print_line("there are no jobs yet"),
+        OutputFormat::Text => print_line(jobs_table(&rows).trim_end()),
     }
     Ok(0)
 }

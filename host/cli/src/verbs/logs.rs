@@ -1,12 +1,14 @@
-//! `logs`: what nodes printed.
+//! `logs`: prints the output of a job's nodes.
 use crate::{
-    args::{LogsArgs, ShowArgs},
-    printing::{TerminalFilter, complain, has_reader, say},
-    shown_job::Shown,
-    terminal::{Passwords, session},
+    args::{DisplayArgs, LogsArgs},
+    client::{Passwords, open_session},
+    ui::{
+        displayed_job::DisplayedJob,
+        printing::{TerminalFilter, eprint_line, has_reader, print_line},
+    },
 };
-use quorate_engine::{Error, Live, Session};
-use quorate_ports::{JobId, NodeKey, Stream};
+use quorate_engine::{EngineError, RunnerEvent, Session};
+use quorate_ports::{JobId, NodeKey, OutputStream};
 use quorate_store::{JobLock, output_path};
 use std::{
     fs::File,
@@ -16,98 +18,109 @@ use std::{
 };
 use tokio::time::interval;
 
-/// How often it is looked whether there is more, and whether anybody still reads.
-const GLANCE: Duration = Duration::from_millis(300);
+/// How often to check for new output and for a closed reader.
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// Prints outputs. Gives the exit code.
-pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, Error> {
-    let session = session(ShowArgs::default(), Passwords::default())?;
+/// Prints outputs. Returns the exit code.
+pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, EngineError> {
+    let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(&args.job)?;
     let view = session.view(&job)?;
     if let Some(name) = &args.node {
-        let node = Session::node_of(&view, name)?;
-        return one(&session, &job, view.key(node), args.follow);
+        let node = Session::find_node(&view, name)?;
+        return print_node(&session, &job, view.key(node), args.follow);
     }
     if args.follow {
-        return all(&session, job).await;
+        return follow_all(&session, job).await;
     }
     let mut silent = true;
-    for node in &view.created.targets {
+    for node in &view.definition.targets {
         let key = view.key(*node);
-        for (stream, name) in [(Stream::Stdout, "out"), (Stream::Stderr, "err")] {
+        for (stream, name) in [(OutputStream::Stdout, "out"), (OutputStream::Stderr, "err")] {
             let path = output_path(&session.home, &job, key, stream);
             if path.metadata().is_ok_and(|m| m.len() > 0) {
-                say(&format!("==> {key} {name} <=="));
+                print_line(&format!("==> {key} {name} <=="));
                 copy(&path, 0, &mut TerminalFilter::new(io::stdout()))?;
                 silent = false;
             }
         }
     }
     if silent {
-        complain("no node printed anything");
+        eprint_line("no node printed anything");
     }
     Ok(0)
 }
 
-/// What nodes print from now on, line by line.
-async fn all(session: &Session, job: JobId) -> Result<u8, Error> {
+/// Prints the new output of all nodes, line by line.
+async fn follow_all(session: &Session, job: JobId) -> Result<u8, EngineError> {
     let (views, mut events) = session.watch(&[job])?;
-    let Some(mut shown) = views.into_iter().next().map(Shown::new) else { return Ok(0) };
-    let mut glances = interval(GLANCE);
+    let Some(mut displayed) = views.into_iter().next().map(DisplayedJob::new) else { return Ok(0) };
+    let mut polls = interval(POLL_INTERVAL);
     loop {
         let event = tokio::select! {
             event = events.recv() => event,
-            _ = glances.tick() => match has_reader() {
+            _ = polls.tick() => match has_reader() {
                 true => continue,
                 false => return Ok(0),
             },
         };
         let Some((_, event)) = event else { return Ok(0) };
         match event {
-            Live::Output { node, stream, skipped, bytes } => {
-                let lines = shown.lines_of(node, stream, skipped, &bytes);
-                shown.output_lines(node, skipped, &lines).iter().for_each(|line| say(line));
+            RunnerEvent::Output { node, stream, skipped, bytes } => {
+                let lines = displayed.push_output(node, stream, skipped, &bytes);
+                displayed
+                    .render_output(node, skipped, &lines)
+                    .iter()
+                    .for_each(|line| print_line(line));
             }
-            Live::Record(record) => {
-                shown.apply(&record);
-                for (node, _, line) in shown.rest(&record) {
-                    shown.output_lines(node, 0, &[line]).iter().for_each(|line| say(line));
+            RunnerEvent::Record(record) => {
+                displayed.apply(&record);
+                for (node, _, line) in displayed.take_partial_lines(&record) {
+                    displayed
+                        .render_output(node, 0, &[line])
+                        .iter()
+                        .for_each(|line| print_line(line));
                 }
             }
-            Live::Holds(_) | Live::JournalWaits(_) => {}
+            RunnerEvent::Holds(_) | RunnerEvent::JournalStalled(_) => {}
         }
     }
 }
 
-/// One node's outputs, each on its own stream.
-fn one(session: &Session, job: &JobId, key: &NodeKey, follow: bool) -> Result<u8, Error> {
-    let out = output_path(&session.home, job, key, Stream::Stdout);
-    let err = output_path(&session.home, job, key, Stream::Stderr);
+/// Prints one node's standard output and standard error, each on the matching stream.
+fn print_node(
+    session: &Session,
+    job: &JobId,
+    key: &NodeKey,
+    follow: bool,
+) -> Result<u8, EngineError> {
+    let out = output_path(&session.home, job, key, OutputStream::Stdout);
+    let err = output_path(&session.home, job, key, OutputStream::Stderr);
     let (mut out_at, mut err_at) = (0, 0);
     let mut stdout = TerminalFilter::new(io::stdout());
     let mut stderr = TerminalFilter::new(io::stderr());
     loop {
-        // Looked at before the copy: what is written before the job's end is copied after it.
+        // Check before copying, so that everything written before the job's end is still copied.
         let running = JobLock::is_held(&session.home, job)?;
         out_at += copy(&out, out_at, &mut stdout)?;
         err_at += copy(&err, err_at, &mut stderr)?;
         if !follow || !running || !has_reader() {
             return Ok(0);
         }
-        std::thread::sleep(GLANCE);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
 /// Copies a file from an offset on; one that doesn't exist is empty.
-fn copy(path: &Path, from: u64, to: &mut dyn Write) -> Result<u64, Error> {
-    let fault = |error: io::Error| Error::unreadable(error).at(path.display());
+fn copy(path: &Path, from: u64, to: &mut dyn Write) -> Result<u64, EngineError> {
+    let fault = |error: io::Error| EngineError::unreadable(error).at(path.display());
     let mut file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
         file => file.map_err(fault)?,
     };
     file.seek(SeekFrom::Start(from)).map_err(fault)?;
     match io::copy(&mut file, to).and_then(|copied| to.flush().map(|()| copied)) {
-        // Whoever read this has seen enough.
+        // The reader closed the pipe, which is not an error.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(0),
         copied => copied.map_err(fault),
     }

@@ -1,35 +1,35 @@
-//! `man`: manual pages, made from the command line as it is, with every command that is there.
-use crate::{args::ManArgs, verbs::completions::print};
+//! `man`: generates manual pages that cover all available commands.
+use crate::{args::ManArgs, verbs::completions::print_bytes};
 use clap::Command;
 use clap_mangen::Man;
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use std::{fs, io, path::Path};
 
-/// Prints the first page, or writes all of them into a directory. Gives the exit code.
-pub(crate) fn man(args: &ManArgs, mut cli: Command) -> Result<u8, Error> {
+/// Prints the first page, or writes all pages into a directory. Returns the exit code.
+pub(crate) fn man(args: &ManArgs, mut cli: Command) -> Result<u8, EngineError> {
     // Subcommands learn their full names, and which flags they share.
     cli.build();
     let Some(dir) = &args.dir else {
-        return print(&page(&cli)?);
+        return print_bytes(&render_page(&cli)?);
     };
     match fs::create_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
         made => made.map_err(|error| {
             let missing = error.kind() == io::ErrorKind::NotFound;
             let hint = if missing { "make its parent first: mkdir -p" } else { "" };
-            cannot(dir, &error).hint(hint)
+            path_error(dir, &error).hint(hint)
         })?,
     }
     write_pages(&cli, cli.get_name(), dir)?;
     Ok(0)
 }
 
-/// The page of a command, and those of its subcommands: `quorate-plan-restart.1`.
-fn write_pages(command: &Command, name: &str, dir: &Path) -> Result<(), Error> {
+/// Writes the page of a command and those of its subcommands, such as `quorate-plan-restart.1`.
+fn write_pages(command: &Command, name: &str, dir: &Path) -> Result<(), EngineError> {
     let path = dir.join(format!("{name}.1"));
     // A page's own name has no spaces; its synopsis does.
     let named = command.clone().name(name.to_owned());
-    fs::write(&path, page(&named)?).map_err(|error| cannot(&path, &error))?;
+    fs::write(&path, render_page(&named)?).map_err(|error| path_error(&path, &error))?;
     for subcommand in command.get_subcommands().filter(|c| !c.is_hide_set()) {
         if subcommand.get_name() != "help" {
             write_pages(subcommand, &format!("{name}-{}", subcommand.get_name()), dir)?;
@@ -38,16 +38,16 @@ fn write_pages(command: &Command, name: &str, dir: &Path) -> Result<(), Error> {
     Ok(())
 }
 
-fn page(command: &Command) -> Result<Vec<u8>, Error> {
+fn render_page(command: &Command) -> Result<Vec<u8>, EngineError> {
     let mut text = Vec::new();
     let written = Man::new(command.clone()).render(&mut text);
-    written.map_err(Error::lost)?;
+    written.map_err(EngineError::lost)?;
     // A choice between many flags is longer than a line: lines may break within it, and stay
     // ragged.
     let text = String::from_utf8_lossy(&text).replace(r"\fR|\f", r"\fR|\:\f");
     Ok(text.replacen(".SH NAME", ".ad l\n.SH NAME", 1).into_bytes())
 }
 
-fn cannot(path: &Path, error: &io::Error) -> Error {
-    Error::unreadable(error).at(path.display())
+fn path_error(path: &Path, error: &io::Error) -> EngineError {
+    EngineError::unreadable(error).at(path.display())
 }

@@ -1,4 +1,4 @@
-//! One file for each thing that can be typed after `quorate`, named as typed.
+//! One file for each verb of `quorate`, named as it is typed.
 pub(crate) mod cancel;
 pub(crate) mod cleanup_jobs;
 pub(crate) mod command;

@@ -1,35 +1,35 @@
-//! `par`: a command that runs on this machine, once for each node, as cstarpar runs it. It is the
-//! component of `run`; where its actions run is the job's affair.
-use crate::{plugin_args, program::Program, spec};
+//! `par`: runs a command on this machine once for each node, as cstarpar does. It uses the
+//! component of `run`; the job decides where the actions run.
+use crate::{plugin_args, program::ProgramName, spec};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use quorate_contract::Manifest;
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use quorate_spec::Spec;
 use std::ffi::OsString;
 
-/// What is typed.
+/// The name that is typed.
 pub(crate) const NAME: &str = "par";
-/// The command whose component it is.
+/// The command whose component `par` uses.
 pub(crate) const COMPONENT: &str = "run";
 
-/// The one word of cstarpar: a whole command line.
-const LINE: &str = "line";
+/// The id of cstarpar's single positional argument: a whole command line.
+const LINE_ARG: &str = "line";
 const LOCAL_NODETOOL: &str = "local-nodetool";
 
-/// The subcommand, from what `run` takes. Its command stands behind its flags, so that each of them
-/// takes one word.
+/// Builds the subcommand from the manifest of `run`. The command follows the flags, so each host
+/// flag takes one word.
 pub(crate) fn subcommand(run: &Manifest) -> Command {
     let one = |arg: Arg| arg.num_args(1);
-    cstarpar(run).mut_arg("seed_host", one).mut_arg("host", one)
+    cstarpar_command(run).mut_arg("seed_host", one).mut_arg("host", one)
 }
 
-/// The same as cstarpar has it: several hosts may stand behind one flag, and the command before
-/// them.
-pub(crate) fn cstarpar(run: &Manifest) -> Command {
-    let line = Arg::new(LINE)
+/// Builds the subcommand as cstarpar has it: the command comes first, and one flag may take several
+/// hosts.
+pub(crate) fn cstarpar_command(run: &Manifest) -> Command {
+    let line = Arg::new(LINE_ARG)
         .index(1)
         .value_name("COMMAND")
-        .conflicts_with_all(["command", "script", "argv"].map(plugin_args::id))
+        .conflicts_with_all(["command", "script", "argv"].map(plugin_args::arg_id))
         .help_heading("Command")
         .help("A command line in one word, split as a shell would and run without one: 'ssh {} reboot'");
     let nodetool = Arg::new(LOCAL_NODETOOL)
@@ -37,14 +37,14 @@ pub(crate) fn cstarpar(run: &Manifest) -> Command {
         .action(ArgAction::SetTrue)
         .help_heading("Nodetool")
         .help("Run nodetool here as well, with -h and the node's address: no node is logged in to");
-    plugin_args::subcommand(&manifest(run))
+    plugin_args::subcommand(&par_manifest(run))
         .arg(line)
-        .mut_arg(plugin_args::id("argv"), |arg| arg.index(2))
+        .mut_arg(plugin_args::arg_id("argv"), |arg| arg.index(2))
         .arg(nodetool)
 }
 
-/// What `run` says of itself, in this command's words.
-fn manifest(run: &Manifest) -> Manifest {
+/// Returns the manifest of `run` with the name and help texts of `par`.
+fn par_manifest(run: &Manifest) -> Manifest {
     let mut manifest = run.clone();
     manifest.name = NAME.into();
     manifest.summary = "Run a command here, on this machine, once for each node".into();
@@ -62,19 +62,19 @@ fn manifest(run: &Manifest) -> Manifest {
     manifest
 }
 
-/// Makes what was read as for `run` a job whose actions run here.
+/// Turns a spec that was read as for `run` into one whose actions run locally.
 ///
 /// # Errors
-/// The directory that its commands would start in can't be named.
-pub(crate) fn here(spec: &mut Spec, matches: &ArgMatches) -> Result<(), Error> {
-    spec.line = matches.get_one::<String>(LINE).cloned();
-    spec::here(spec, matches.get_flag(LOCAL_NODETOOL))
+/// The current directory is unknown or not UTF-8.
+pub(crate) fn apply_par_args(spec: &mut Spec, matches: &ArgMatches) -> Result<(), EngineError> {
+    spec.local_command_line = matches.get_one::<String>(LINE_ARG).cloned();
+    spec::run_locally(spec, matches.get_flag(LOCAL_NODETOOL))
 }
 
-/// quorate's own command line with the command's line in front, where it stands elsewhere in
-/// cstarpar's: after two dashes, or behind the hosts, of which `--seed-host A B 'COMMAND LINE'`
-/// would take it for one. No host has a blank in its name.
-pub(crate) fn line_first(program: Program, mut words: Vec<OsString>) -> Vec<OsString> {
+/// Moves the command line argument to the front. cstarpar allows it after two dashes, or after the
+/// hosts, where `--seed-host A B 'COMMAND LINE'` would take it for a host. No host name contains a
+/// blank.
+pub(crate) fn move_line_first(program: ProgramName, mut words: Vec<OsString>) -> Vec<OsString> {
     let is = |at: usize, word: &str| words.get(at).is_some_and(|given| given == word);
     let verb = match (is(1, NAME), is(1, "plan") && is(2, NAME)) {
         (true, _) => 1,
@@ -82,7 +82,8 @@ pub(crate) fn line_first(program: Program, mut words: Vec<OsString>) -> Vec<OsSt
         _ => return words,
     };
     let end = words.iter().position(|word| word == "--");
-    if let Some(end) = end.filter(|end| program == Program::Cstarpar && end + 2 == words.len()) {
+    if let Some(end) = end.filter(|end| program == ProgramName::Cstarpar && end + 2 == words.len())
+    {
         // First, so that no option takes it.
         let line = words.remove(end + 1);
         words.truncate(end);
@@ -108,16 +109,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_behind_the_hosts_is_none_of_them() {
+    fn line_after_hosts_is_not_a_host() {
         let of = |program, text: &[&str]| {
             let given = text.iter().map(OsString::from).collect();
-            let made: Vec<_> = line_first(program, program.spelled_out(given))
+            let made: Vec<_> = move_line_first(program, program.normalize_args(given))
                 .iter()
                 .map(|w| w.to_str().unwrap().to_owned())
                 .collect();
             made.join("|")
         };
-        let ours = |text: &[&str]| of(Program::Quorate, text);
+        let ours = |text: &[&str]| of(ProgramName::Quorate, text);
         assert_eq!(
             ours(&["q", "par", "--seed-host", "a", "b", "x {}", "-v"]),
             "q|par|x {}|--seed-host|a|b|-v"
@@ -132,7 +133,7 @@ mod tests {
         ] {
             assert_eq!(ours(kept), kept.join("|"));
         }
-        let cstarpar = |text: &[&str]| of(Program::Cstarpar, text);
+        let cstarpar = |text: &[&str]| of(ProgramName::Cstarpar, text);
         assert_eq!(cstarpar(&["c", "--seed-host", "a", "b", "--", "x"]), "c|par|x|--seed-host|a|b");
         assert_eq!(cstarpar(&["c", "--help"]), "c|par|--help");
         assert_eq!(cstarpar(&["c"]), "c|par");

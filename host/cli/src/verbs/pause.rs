@@ -1,14 +1,14 @@
 //! `pause`: a job starts no further node until `resume`.
-use crate::instructing::Asked;
-use quorate_engine::Error;
+use crate::control::instructions::JobHandle;
+use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 
-/// Pauses a job. Gives the exit code.
-pub(crate) async fn pause(prefix: &str) -> Result<u8, Error> {
-    let asked = Asked::of(prefix)?;
-    let job = &asked.job;
-    let followed =
+/// Pauses a job. Returns the exit code.
+pub(crate) async fn pause(prefix: &str) -> Result<u8, EngineError> {
+    let handle = JobHandle::find(prefix)?;
+    let job = &handle.job;
+    let confirmation =
         format!("job {job} starts no further node until `quorate resume {job}`; what runs goes on");
-    asked.instruct(Instruction::Pause, &followed).await?;
+    handle.instruct(Instruction::Pause, &confirmation).await?;
     Ok(0)
 }

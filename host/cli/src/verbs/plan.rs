@@ -1,35 +1,40 @@
-//! `plan`: what a command would do. Reads the ring and starts nothing.
+//! `plan`: prints what a command would do. Reads the ring and starts nothing.
 use crate::{
-    args::{Output, ShowArgs},
+    args::{DisplayArgs, OutputFormat},
+    client::{Passwords, open_session},
     clock::clock,
-    printing::{complain, say},
-    terminal::{Passwords, session},
+    ui::printing::{eprint_line, print_line},
 };
-use quorate_engine::{Error, Planned};
+use quorate_engine::{EngineError, JobPreview};
 use quorate_ports::{Clock as _, LogLevel};
 use quorate_spec::Spec;
 use quorate_views::PlanView;
 
-/// Prints the plan. Gives the exit code.
-pub(crate) async fn plan(spec: Spec, passwords: Passwords, show: ShowArgs) -> Result<u8, Error> {
-    let whole = show.verbose > 0;
+/// Prints the plan. Returns the exit code.
+pub(crate) async fn plan(
+    spec: Spec,
+    passwords: Passwords,
+    show: DisplayArgs,
+) -> Result<u8, EngineError> {
+    let verbose = show.verbose > 0;
     let mut is_first = true;
-    let each = |plan: Planned| {
-        if !std::mem::take(&mut is_first) && show.output == Output::Text {
-            say("");
+    let each = |plan: JobPreview| {
+        if !std::mem::take(&mut is_first) && show.output == OutputFormat::Text {
+            print_line("");
         }
-        let Planned { created, waves, warnings, strategy_lines } = &plan;
+        let JobPreview { created, waves, warnings, strategy_lines } = &plan;
         for (level, text) in strategy_lines {
-            if *level != LogLevel::Debug || whole {
-                complain(&format!("the strategy: {text}"));
+            if *level != LogLevel::Debug || verbose {
+                eprint_line(&format!("the strategy: {text}"));
             }
         }
-        let view = PlanView { created, waves, warnings, whole, wall: clock().wall() };
+        let view =
+            PlanView { created, waves, warnings, verbose, wall_clock_ms: clock().wall_now() };
         match show.output {
-            Output::Text => say(view.text().trim_end()),
-            Output::Json => say(&view.json().to_string()),
+            OutputFormat::Text => print_line(view.text().trim_end()),
+            OutputFormat::Json => print_line(&view.json().to_string()),
         }
     };
-    session(show.clone(), passwords)?.plan(spec, each).await?;
+    open_session(show.clone(), passwords)?.plan(spec, each).await?;
     Ok(0)
 }

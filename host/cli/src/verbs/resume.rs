@@ -1,15 +1,15 @@
-//! `resume`: a job that was paused starts nodes again.
-use crate::instructing::Asked;
-use quorate_engine::Error;
+//! `resume`: lets a paused job start nodes again.
+use crate::control::instructions::JobHandle;
+use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 
-/// Resumes a job. Gives the exit code.
-pub(crate) async fn resume(prefix: &str) -> Result<u8, Error> {
-    let asked = Asked::of(prefix)?;
-    let followed = match asked.view()?.job.stopping() {
-        None => format!("job {} starts nodes again", asked.job),
-        Some(cause) => format!("job {} isn't paused any more, and ends: {cause}", asked.job),
+/// Resumes a job. Returns the exit code.
+pub(crate) async fn resume(prefix: &str) -> Result<u8, EngineError> {
+    let handle = JobHandle::find(prefix)?;
+    let confirmation = match handle.view()?.job.stopping() {
+        None => format!("job {} starts nodes again", handle.job),
+        Some(cause) => format!("job {} isn't paused any more, and ends: {cause}", handle.job),
     };
-    asked.instruct(Instruction::Resume, &followed).await?;
+    handle.instruct(Instruction::Resume, &confirmation).await?;
     Ok(0)
 }

@@ -1,15 +1,15 @@
 //! `set`: changes the limits of a job.
-use crate::{args::SetArgs, instructing::Asked};
-use quorate_engine::Error;
+use crate::{args::SetArgs, control::instructions::JobHandle};
+use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 
-/// Changes limits. Gives the exit code.
-pub(crate) async fn set(args: &SetArgs) -> Result<u8, Error> {
-    let asked = Asked::of(&args.job)?;
-    let tunables = asked.session.tunables(&asked.job, &args.tunables).await?;
+/// Changes limits. Returns the exit code.
+pub(crate) async fn set(args: &SetArgs) -> Result<u8, EngineError> {
+    let handle = JobHandle::find(&args.job)?;
+    let tunables = handle.session.parse_tunables(&handle.job, &args.tunables).await?;
     for setting in args.settings().into_iter().chain(tunables) {
-        let followed = format!("job {}: {setting}", asked.job);
-        asked.instruct(Instruction::Set(setting), &followed).await?;
+        let confirmation = format!("job {}: {setting}", handle.job);
+        handle.instruct(Instruction::Set(setting), &confirmation).await?;
     }
     Ok(0)
 }

@@ -1,22 +1,22 @@
-//! `show`: where each node of a job is.
+//! `show`: prints the state of each node of a job.
 use crate::{
-    args::{Output, ShowArgs},
-    printing::say,
-    terminal::{Passwords, session},
+    args::{DisplayArgs, OutputFormat},
+    client::{Passwords, open_session},
+    ui::printing::print_line,
 };
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use quorate_store::JobLock;
 use quorate_views::{job_json, job_report};
 
-/// Prints a job. Gives the exit code.
-pub(crate) fn show(prefix: &str, output: Output) -> Result<u8, Error> {
-    let session = session(ShowArgs::default(), Passwords::default())?;
+/// Prints a job. Returns the exit code.
+pub(crate) fn show(prefix: &str, output: OutputFormat) -> Result<u8, EngineError> {
+    let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(prefix)?;
     let running = JobLock::is_held(&session.home, &job)?;
     let view = session.view(&job)?;
     match output {
-        Output::Text => say(job_report(&view, running).trim_end()),
-        Output::Json => say(&job_json(&view, running).to_string()),
+        OutputFormat::Text => print_line(job_report(&view, running).trim_end()),
+        OutputFormat::Json => print_line(&job_json(&view, running).to_string()),
     }
     Ok(0)
 }

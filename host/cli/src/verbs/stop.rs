@@ -1,15 +1,15 @@
-//! `stop`: what Ctrl-C asks of a job, from another terminal.
-use crate::instructing::Asked;
-use quorate_engine::Error;
+//! `stop`: stops a job from another terminal, as Ctrl-C would.
+use crate::control::instructions::JobHandle;
+use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 
-/// Stops a job. Gives the exit code.
-pub(crate) async fn stop(prefix: &str) -> Result<u8, Error> {
-    let asked = Asked::of(prefix)?;
-    let job = &asked.job;
-    let followed = format!(
+/// Stops a job. Returns the exit code.
+pub(crate) async fn stop(prefix: &str) -> Result<u8, EngineError> {
+    let handle = JobHandle::find(prefix)?;
+    let job = &handle.job;
+    let confirmation = format!(
         "job {job} starts no further node, and ends once nothing runs any more; `quorate continue {job}` runs the rest"
     );
-    asked.instruct(Instruction::Stop, &followed).await?;
+    handle.instruct(Instruction::Stop, &confirmation).await?;
     Ok(0)
 }

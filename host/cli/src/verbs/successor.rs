@@ -1,19 +1,21 @@
-//! `successor`: what quorate starts when somebody leaves a running job. Nobody types it.
-use crate::{args::ShowArgs, exit_code::code_of_all, leaving::Predecessor, terminal};
-use quorate_engine::Error;
+//! `successor`: an internal verb that takes over a job when the operator detaches from it.
+use crate::{
+    args::DisplayArgs, client, control::detach::Predecessor, exit_code::combined_exit_code,
+};
+use quorate_engine::EngineError;
 use quorate_ports::JobId;
 use rustix::process::setsid;
 
-/// Takes a job over from the process that started this one, and stays until the job is over. Gives
-/// the exit code.
-pub(crate) async fn succeed(job: String) -> Result<u8, Error> {
-    // The terminal's end is none of ours. Who leads a session already has its own.
+/// Takes a job over from the process that started this one, and runs it to its end. Returns the
+/// exit code.
+pub(crate) async fn take_over(job: String) -> Result<u8, EngineError> {
+    // Leave the terminal's session. This fails for a session leader, which has its own already.
     let _ = setsid();
-    let (predecessor, heritage) = Predecessor::of_this().map_err(|error| {
-        Error::usage(error)
+    let (predecessor, handover_state) = Predecessor::from_stdin().map_err(|error| {
+        EngineError::usage(error)
             .hint("`quorate continue JOB` goes on with a job; this is for quorate itself")
     })?;
-    let show = ShowArgs { plain: true, ..ShowArgs::default() };
-    let session = terminal::heir(show, predecessor)?;
-    Ok(code_of_all(&session.inherit(&JobId(job), heritage).await?))
+    let show = DisplayArgs { plain: true, ..DisplayArgs::default() };
+    let session = client::open_successor_session(show, predecessor)?;
+    Ok(combined_exit_code(&session.accept_handover(&JobId(job), handover_state).await?))
 }

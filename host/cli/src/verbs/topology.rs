@@ -1,82 +1,86 @@
-//! `topology`: the ring as it is read. Starts nothing.
+//! `topology`: reads and prints the ring. Starts nothing.
 use crate::{
-    args::{SurveyArgs, TopologyArgs, TopologyOutput},
-    printing::{complain, say},
+    args::{SurveyArgs, TopologyArgs, TopologyFormat},
+    client::SurveyClient,
     spec,
-    terminal::Looker,
+    ui::printing::{eprint_line, print_line},
 };
-use quorate_engine::{Caller, Error, Survey};
+use quorate_engine::{Caller, ClusterSurvey, EngineError};
 use quorate_ring::{Replication, Topology};
 use quorate_schedule::Guard;
 use quorate_views::{TopologyView, ranges_json, ranges_text};
 
-/// Refuses a flag that means something for jobs only; what is `shown` here is for the error.
-pub(crate) fn only_for_jobs(args: &SurveyArgs, shown: &str) -> Result<(), Error> {
+/// Refuses flags that apply only to jobs. `shown` names this verb's output in the error.
+pub(crate) fn reject_job_only_flags(args: &SurveyArgs, shown: &str) -> Result<(), EngineError> {
     match args.reach.resolve_hostnames {
         false => Ok(()),
-        true => Err(Error::usage(format!(
+        true => Err(EngineError::usage(format!(
             "--resolve-hostnames is for jobs: the {shown} shows addresses, as nodetool does"
         ))
         .hint("leave it out")),
     }
 }
 
-/// Prints the clusters. Gives the exit code.
-pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, Error> {
-    if args.ranges.is_some() && args.output == TopologyOutput::Svg {
-        return Err(Error::usage("--ranges is printed as text or JSON"));
+/// Prints the clusters. Returns the exit code.
+pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, EngineError> {
+    if args.ranges.is_some() && args.output == TopologyFormat::Svg {
+        return Err(EngineError::usage("--ranges is printed as text or JSON"));
     }
-    only_for_jobs(&args.look, "topology")?;
-    let (spec, passwords) = spec::survey(&args.look);
-    let survey = Survey::read(&Caller::new(Looker::new(passwords)), &spec).await?;
-    if survey.clusters().len() > 1 && args.output == TopologyOutput::Svg {
-        return Err(Error::usage("a picture shows one cluster, the hosts belong to several"));
+    reject_job_only_flags(&args.look, "topology")?;
+    let (spec, passwords) = spec::for_survey(&args.look);
+    let survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
+    if survey.clusters().len() > 1 && args.output == TopologyFormat::Svg {
+        return Err(EngineError::usage("a picture shows one cluster, the hosts belong to several"));
     }
-    for (place, cluster) in survey.clusters().enumerate() {
-        for why in &cluster.passed_over {
-            complain(&format!("quorate: a seed was passed over: {why}"));
+    for (index, cluster) in survey.clusters().enumerate() {
+        for why in &cluster.skipped_seeds {
+            eprint_line(&format!("quorate: a seed was passed over: {why}"));
         }
         for note in &cluster.notes {
-            complain(&format!("quorate: {note}"));
+            eprint_line(&format!("quorate: {note}"));
         }
-        if place > 0 && args.output == TopologyOutput::Text {
-            say("");
+        if index > 0 && args.output == TopologyFormat::Text {
+            print_line("");
         }
-        let others = survey.second_view(place).await?;
-        if args.ranges.is_some() || args.output == TopologyOutput::Svg {
-            others.iter().for_each(|finding| complain(&format!("quorate: {finding}")));
+        let others = survey.second_view(index).await?;
+        if args.ranges.is_some() || args.output == TopologyFormat::Svg {
+            others.iter().for_each(|finding| eprint_line(&format!("quorate: {finding}")));
         }
-        print(&args, &survey, &cluster.topology, &others)?;
+        print_cluster(&args, &survey, &cluster.topology, &others)?;
     }
     Ok(0)
 }
 
-/// One cluster.
-fn print(
+/// Prints one cluster.
+fn print_cluster(
     args: &TopologyArgs,
-    survey: &Survey,
+    survey: &ClusterSurvey,
     topology: &Topology,
-    others: &[String],
-) -> Result<(), Error> {
+    view_findings: &[String],
+) -> Result<(), EngineError> {
     if let Some(name) = &args.ranges {
-        return ranges(topology, name, args.output);
+        return print_ranges(topology, name, args.output);
     }
     let policy = survey.policy(topology)?;
     let guard = Guard::new(topology, &policy);
-    let view = TopologyView { topology, guard: &guard, policy: &policy, others };
+    let view = TopologyView { topology, guard: &guard, policy: &policy, view_findings };
     match args.output {
-        TopologyOutput::Text => say(view.text().trim_end()),
-        TopologyOutput::Json => say(&view.json().to_string()),
-        TopologyOutput::Svg => say(view.svg().trim_end()),
+        TopologyFormat::Text => print_line(view.text().trim_end()),
+        TopologyFormat::Json => print_line(&view.json().to_string()),
+        TopologyFormat::Svg => print_line(view.svg().trim_end()),
     }
     Ok(())
 }
 
-fn ranges(topology: &Topology, name: &str, output: TopologyOutput) -> Result<(), Error> {
+fn print_ranges(
+    topology: &Topology,
+    name: &str,
+    output: TopologyFormat,
+) -> Result<(), EngineError> {
     let keyspace = topology.keyspaces.iter().find(|keyspace| keyspace.name.as_str() == name);
     let keyspace = keyspace.ok_or_else(|| {
         let names: Vec<&str> = topology.keyspaces.iter().map(|ks| ks.name.as_str()).collect();
-        Error::usage(format!("--ranges: there is no keyspace {name}"))
+        EngineError::usage(format!("--ranges: there is no keyspace {name}"))
             .hint(format!("there are: {}", names.join(", ")))
     })?;
     let elsewhere = match &keyspace.replication {
@@ -86,15 +90,15 @@ fn ranges(topology: &Topology, name: &str, output: TopologyOutput) -> Result<(),
     };
     if !elsewhere.is_empty() {
         let what = format!("--ranges: {name} isn't placed by tokens, it has no ranges");
-        return Err(Error::usage(format!("{what}: {elsewhere}")));
+        return Err(EngineError::usage(format!("{what}: {elsewhere}")));
     }
     match output {
-        TopologyOutput::Text => match ranges_text(topology, keyspace).trim_end() {
-            "" => complain(&format!("quorate: no node holds a range of {name}")),
-            text => say(text),
+        TopologyFormat::Text => match ranges_text(topology, keyspace).trim_end() {
+            "" => eprint_line(&format!("quorate: no node holds a range of {name}")),
+            text => print_line(text),
         },
-        // A picture was refused.
-        TopologyOutput::Json | TopologyOutput::Svg => say(&ranges_json(topology, keyspace)),
+        // SVG was refused earlier.
+        TopologyFormat::Json | TopologyFormat::Svg => print_line(&ranges_json(topology, keyspace)),
     }
     Ok(())
 }

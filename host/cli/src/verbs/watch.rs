@@ -1,23 +1,20 @@
-//! `watch`: shows jobs that other processes run.
+//! `watch`: displays jobs that other processes run.
 use crate::{
     args::WatchArgs,
+    client::{Passwords, open_session},
     clock::clock,
-    display,
-    notices::Notices,
-    printing::say,
-    program::as_called,
-    signals::Signals,
-    terminal::{Passwords, session},
-    watch::Watch,
+    control::signals::SignalReceiver,
+    program::with_invoked_name,
+    ui::{display, message_buffer::MessageBuffer, monitor::JobMonitor, printing::print_line},
 };
-use quorate_engine::Error;
+use quorate_engine::EngineError;
 use quorate_ports::JobId;
 use quorate_store::JobLock;
-use quorate_views::{end_line, left_lines};
+use quorate_views::{end_line, interrupted_lines};
 
-/// Shows jobs until they are over, or somebody has seen enough. Gives the exit code.
-pub(crate) async fn watch(args: WatchArgs) -> Result<u8, Error> {
-    let session = session(args.show.clone(), Passwords::default())?;
+/// Displays jobs until they finish or the operator quits. Returns the exit code.
+pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
+    let session = open_session(args.show.clone(), Passwords::default())?;
     let mut jobs = Vec::new();
     for prefix in &args.job {
         jobs.push(session.store.find(prefix)?);
@@ -30,22 +27,24 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, Error> {
         }
     }
     if jobs.is_empty() {
-        return Err(Error::unreadable("no job runs on this machine")
+        return Err(EngineError::unreadable("no job runs on this machine")
             .hint("`quorate jobs` lists those that ran; `quorate watch JOB` shows one of them"));
     }
     jobs.dedup();
     let (views, events) = session.watch(&jobs)?;
-    let watch = Watch::of_others(views, session.home.clone(), args.show, clock());
-    let views = display::show(watch, &Notices::default(), events, Signals::new()).await;
+    let monitor = JobMonitor::spectator(views, session.home.clone(), args.show, clock());
+    let views =
+        display::display_jobs(monitor, &MessageBuffer::default(), events, SignalReceiver::new())
+            .await;
     for view in views {
-        let job: &JobId = &view.created.job;
+        let job: &JobId = &view.definition.job;
         if JobLock::is_held(&session.home, job)? {
-            say(&format!("job {job} goes on"));
+            print_line(&format!("job {job} goes on"));
             continue;
         }
-        say(&as_called(&format!("job {job}: {}", end_line(&view, view.job.end()))));
+        print_line(&with_invoked_name(&format!("job {job}: {}", end_line(&view, view.job.end()))));
         if view.job.end().is_none() {
-            left_lines(&view).iter().for_each(|line| say(line));
+            interrupted_lines(&view).iter().for_each(|line| print_line(line));
         }
     }
     Ok(0)

@@ -1,10 +1,10 @@
-//! Actions as the journal names them.
+//! Identifiers of actions, jobs and boots, and the exit of a program.
 use core::fmt;
 use quorate_schedule::{JobId, NodeKey};
 use serde::{Deserialize, Serialize};
 
-/// 64 random bits of a job. Ids of jobs are chosen by people, or follow from the time: two jobs may
-/// have one, and what lies on nodes outlives the journal that knew of it.
+/// 64 random bits that identify a job. Job ids are chosen by operators or derived from the time, so
+/// two jobs may share one, and the files of actions on nodes outlive their journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Nonce(pub u64);
@@ -45,7 +45,7 @@ pub struct ActionId {
     pub attempt: u32,
     /// Counts the actions of one run from 1.
     pub seq: u32,
-    /// That of the job; jobs that were made before there were any have none. Not shown to people.
+    /// The job's nonce; `None` for jobs created before nonces existed. Not displayed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nonce: Option<Nonce>,
 }
@@ -57,11 +57,11 @@ impl fmt::Display for ActionId {
     }
 }
 
-/// One start of a node's machine, and of the container that actions run in, if they do: what it
-/// tells of itself, compared and never read. Empty where it tells nothing.
+/// Identifies one boot of a node's machine, and of the container that actions run in, if any. The
+/// text is opaque and only compared. It is empty if the machine reports none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Boot(pub String);
+pub struct BootId(pub String);
 
 /// How a program on a node ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,18 +1,19 @@
 //! Applies later records to the description that a job was created with.
-use crate::{Asked, Correction, Created, Replacement, Role};
-use quorate_spec::Given;
+use crate::{ComponentReplacement, ComponentRole, Correction, JobDefinition, StoredSpec};
+use quorate_spec::ArgumentValue;
 
 impl Correction {
     /// Puts the new values into `created`.
-    pub fn apply_to(&self, created: &mut Created) {
+    pub fn apply_to(&self, created: &mut JobDefinition) {
         created.command.summary.clone_from(&self.summary);
         if let Some(service) = &self.service {
             created.command.arguments.insert("service".into(), service.as_str().into());
         }
-        if let Some(Asked::Known(spec)) = &mut created.spec {
+        if let Some(StoredSpec::Known(spec)) = &mut created.spec {
             spec.login.sudo = self.sudo.clone().or(spec.login.sudo.take());
             if let Some(service) = &self.service {
-                spec.arguments.insert("service".into(), Given::Texts(vec![service.clone()]));
+                spec.arguments
+                    .insert("service".into(), ArgumentValue::Texts(vec![service.clone()]));
             }
         } else if let Some(sudo) = &self.sudo {
             created.ssh.insert("sudo".into(), sudo.user.iter().cloned().collect());
@@ -21,18 +22,18 @@ impl Correction {
     }
 }
 
-impl Replacement {
+impl ComponentReplacement {
     /// Makes `created` name the new component.
-    pub fn apply_to(&self, created: &mut Created) {
+    pub fn apply_to(&self, created: &mut JobDefinition) {
         let (version, digest, arguments) = match (self.role, &mut created.strategy) {
-            (Role::Command, _) => {
+            (ComponentRole::Command, _) => {
                 let command = &mut created.command;
                 (&mut command.version, &mut command.digest, &mut command.arguments)
             }
-            (Role::Strategy, Some(strategy)) => {
+            (ComponentRole::Strategy, Some(strategy)) => {
                 (&mut strategy.version, &mut strategy.digest, &mut strategy.arguments)
             }
-            (Role::Strategy, None) => return,
+            (ComponentRole::Strategy, None) => return,
         };
         version.clone_from(&self.version);
         digest.clone_from(&self.digest);

@@ -1,12 +1,12 @@
-//! Long values: each is in a journal once, however often it is told of.
+//! Long values in records. Each is stored once in a journal, and records refer to it by digest.
 use crate::RecordError;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::collections::BTreeMap;
 
-/// Longer values are told of by their digest. In bytes of JSON.
-const LONGEST: usize = 4 << 10;
+/// The longest JSON text that is stored inline. Longer values become blobs.
+const MAX_INLINE_BYTES: usize = 4 << 10;
 
-/// A long value, which records behind it name by its digest.
+/// A long value. Later records refer to it by its digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Blob {
@@ -16,58 +16,61 @@ pub struct Blob {
     pub text: String,
 }
 
-/// A value in a record.
+/// A value in a record, either inline or as a reference to a blob.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Noted<T> {
-    /// Itself.
-    Here(T),
-    /// The digest of a [`Blob`] that comes before.
+pub enum RecordValue<T> {
+    /// The value itself.
+    #[serde(rename = "here")]
+    Inline(T),
+    /// The digest of an earlier [`Blob`].
     Blob(String),
 }
 
-impl<T: Serialize> Noted<T> {
-    /// Takes a value for a record. Where it is long, the blob that has to come before that record,
-    /// unless the journal has it already. `sha256` gives a text's digest in hexadecimal.
+impl<T: Serialize> RecordValue<T> {
+    /// Wraps a value for a record. For a long value, also returns the blob that must precede that
+    /// record, unless the journal has it already. `sha256` returns a text's digest in hexadecimal.
     ///
     /// # Errors
-    /// A value that JSON has no form for.
+    /// The value cannot be serialised as JSON.
     pub fn new(
         value: T,
         sha256: impl FnOnce(&str) -> String,
     ) -> Result<(Self, Option<Blob>), RecordError> {
-        let text = serde_json::to_string(&value).map_err(|e| RecordError::written(&e))?;
-        if text.len() <= LONGEST {
-            return Ok((Self::Here(value), None));
+        let text = serde_json::to_string(&value).map_err(|e| RecordError::unwritable(&e))?;
+        if text.len() <= MAX_INLINE_BYTES {
+            return Ok((Self::Inline(value), None));
         }
         let digest = sha256(&text);
         Ok((Self::Blob(digest.clone()), Some(Blob { digest, text })))
     }
 }
 
-impl<T> Noted<T> {
-    /// The value, where it isn't a blob.
-    pub fn here(&self) -> Option<&T> {
+impl<T> RecordValue<T> {
+    /// Returns the value, or `None` if it is stored as a blob.
+    pub fn as_inline(&self) -> Option<&T> {
         match self {
-            Self::Here(value) => Some(value),
+            Self::Inline(value) => Some(value),
             Self::Blob(_) => None,
         }
     }
 }
 
-impl<T: DeserializeOwned + Clone> Noted<T> {
-    /// The value. `blobs` by digest.
+impl<T: DeserializeOwned + Clone> RecordValue<T> {
+    /// Returns the value, looking it up by digest in `blobs` if necessary.
     ///
     /// # Errors
-    /// The blob isn't there, or is something else.
-    pub(crate) fn value(&self, blobs: &BTreeMap<&str, &str>) -> Result<T, RecordError> {
+    /// The blob is missing or has another type.
+    pub(crate) fn resolve(&self, blobs: &BTreeMap<&str, &str>) -> Result<T, RecordError> {
         match self {
-            Self::Here(value) => Ok(value.clone()),
+            Self::Inline(value) => Ok(value.clone()),
             Self::Blob(digest) => {
                 let text = blobs.get(digest.as_str()).ok_or_else(|| {
-                    RecordError::read(&format!("the blob {digest}, which it names, is missing"))
+                    RecordError::unreadable(&format!(
+                        "the blob {digest}, which it names, is missing"
+                    ))
                 })?;
-                serde_json::from_str(text).map_err(|e| RecordError::read(&e))
+                serde_json::from_str(text).map_err(|e| RecordError::unreadable(&e))
             }
         }
     }

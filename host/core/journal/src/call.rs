@@ -1,16 +1,16 @@
-//! What a component asks of the host, and what it is answered: the calls of a run that are written
-//! down, so that the run can be repeated.
+//! Host calls of a component and their answers. Both are journalled, so that an interrupted run can
+//! be replayed.
 use crate::Exit;
 use core::fmt;
 use quorate_contract::{Claim, Condition, NodeFacts, OnLost, Topology, WaitResult};
 use serde::{Deserialize, Serialize};
 
-/// A call of a component's.
+/// A call that a component makes to the host.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Request {
+pub enum CallRequest {
     /// An action on the node.
-    Act(Work),
+    Act(ActionRequest),
     /// Waits for a condition of the node.
     Wait {
         /// The condition.
@@ -18,17 +18,17 @@ pub enum Request {
         /// Its limit in milliseconds.
         timeout_ms: Option<u64>,
     },
-    /// Reads the facts of the node with this key anew.
+    /// Reads fresh facts of the node with this key.
     Refresh(String),
     /// The nodes as the job knows them.
     Topology,
-    /// So many milliseconds pass.
+    /// Sleeps for this many milliseconds.
     Sleep(u64),
-    /// The time.
+    /// Reads the time.
     Now,
-    /// Something that the job itself answers.
+    /// A call that the job itself answers.
     Job(JobCall),
-    /// A call of this name, such as `shell.run`, that the host refused before anything came of it.
+    /// A call of this name, such as `shell.run`, that the host refused before it had any effect.
     Refused(String),
 }
 
@@ -42,48 +42,48 @@ pub enum JobCall {
     Ranges(String),
     /// A claim on replicas.
     Claim(Claim),
-    /// The claim's end, and how many milliseconds its replicas rest.
+    /// Releases the claim; its replicas then rest for this many milliseconds.
     Release(u64),
-    /// The arguments that people have changed.
+    /// The arguments that operators have changed.
     Tunables,
 }
 
-/// What a component was answered, as it got it.
+/// The answer to a host call, exactly as the component received it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Answer {
-    /// To [`Request::Act`].
+pub enum CallAnswer {
+    /// To [`CallRequest::Act`].
     Act(Result<ActionOutcome, CallError>),
-    /// To [`Request::Wait`].
+    /// To [`CallRequest::Wait`].
     Wait(Result<WaitResult, CallError>),
-    /// To [`Request::Refresh`].
+    /// To [`CallRequest::Refresh`].
     Refresh(Result<NodeFacts, CallError>),
-    /// To [`Request::Topology`].
+    /// To [`CallRequest::Topology`].
     Topology(Result<Topology, CallError>),
-    /// To [`Request::Sleep`]: written down before it sleeps. When that ends, in milliseconds since
-    /// 1970.
+    /// To [`CallRequest::Sleep`]: the end of the sleep, in milliseconds since 1970. Journalled
+    /// before the sleep begins.
     Sleep(u64),
-    /// To [`Request::Now`]: milliseconds since 1970.
+    /// To [`CallRequest::Now`]: milliseconds since 1970.
     Now(u64),
-    /// To [`Request::Job`]: the contract's document.
+    /// To [`CallRequest::Job`]: the contract's document.
     Job(Result<serde_json::Value, CallError>),
-    /// To [`Request::Refused`].
+    /// To [`CallRequest::Refused`].
     Refused(CallError),
 }
 
-impl Answer {
-    /// Whether it can be the answer to this request.
-    pub(crate) fn is_to(&self, request: &Request) -> bool {
+impl CallAnswer {
+    /// Returns `true` if this kind of answer belongs to that kind of request.
+    pub(crate) fn matches_request(&self, request: &CallRequest) -> bool {
         matches!(
             (request, self),
-            (Request::Act(_), Self::Act(_))
-                | (Request::Wait { .. }, Self::Wait(_))
-                | (Request::Refresh(_), Self::Refresh(_))
-                | (Request::Topology, Self::Topology(_))
-                | (Request::Sleep(_), Self::Sleep(_))
-                | (Request::Now, Self::Now(_))
-                | (Request::Job(_), Self::Job(_))
-                | (Request::Refused(_), Self::Refused(_))
+            (CallRequest::Act(_), Self::Act(_))
+                | (CallRequest::Wait { .. }, Self::Wait(_))
+                | (CallRequest::Refresh(_), Self::Refresh(_))
+                | (CallRequest::Topology, Self::Topology(_))
+                | (CallRequest::Sleep(_), Self::Sleep(_))
+                | (CallRequest::Now, Self::Now(_))
+                | (CallRequest::Job(_), Self::Job(_))
+                | (CallRequest::Refused(_), Self::Refused(_))
         )
     }
 }
@@ -91,9 +91,9 @@ impl Answer {
 /// An action that a component asks for on the current node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Work {
+pub struct ActionRequest {
     /// Which permission it uses.
-    pub kind: WorkKind,
+    pub kind: ActionKind,
     /// Standard input.
     #[serde(default, with = "octets", skip_serializing_if = "Vec::is_empty")]
     pub stdin: Vec<u8>,
@@ -106,7 +106,7 @@ pub struct Work {
     /// What to do when it is lost.
     #[serde(default)]
     pub on_lost: OnLost,
-    /// What it prints is for the component alone.
+    /// Only the component gets the action's output.
     #[serde(default, skip_serializing_if = "is_false")]
     pub internal: bool,
 }
@@ -118,7 +118,7 @@ fn is_false(value: &bool) -> bool {
 /// The kinds of action.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum WorkKind {
+pub enum ActionKind {
     /// `shell`: a program and its arguments.
     Shell(Vec<String>),
     /// `nodetool`: its arguments; the host adds path, host, port and credentials.
@@ -137,21 +137,21 @@ pub enum WorkKind {
     },
 }
 
-/// What is kept of a stream for the component. The whole is on disk.
+/// The part of an output stream that the component gets. The whole stream is on disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Captured {
+pub struct CapturedOutput {
     /// The first bytes.
     #[serde(default, with = "octets", skip_serializing_if = "Vec::is_empty")]
     pub head: Vec<u8>,
-    /// The last bytes, where the stream was longer than the head.
+    /// The last bytes, if the stream was longer than the head.
     #[serde(default, with = "octets", skip_serializing_if = "Vec::is_empty")]
     pub tail: Vec<u8>,
     /// Bytes of the whole stream.
     pub total_bytes: u64,
 }
 
-impl Captured {
+impl CapturedOutput {
     /// Whether bytes between head and tail are missing.
     pub fn is_truncated(&self) -> bool {
         self.total_bytes > (self.head.len() + self.tail.len()) as u64
@@ -169,38 +169,38 @@ pub struct ActionOutcome {
     /// Status or signal.
     pub exit: Exit,
     /// Standard output.
-    #[serde(default, skip_serializing_if = "Captured::is_empty")]
-    pub stdout: Captured,
+    #[serde(default, skip_serializing_if = "CapturedOutput::is_empty")]
+    pub stdout: CapturedOutput,
     /// Standard error.
-    #[serde(default, skip_serializing_if = "Captured::is_empty")]
-    pub stderr: Captured,
+    #[serde(default, skip_serializing_if = "CapturedOutput::is_empty")]
+    pub stderr: CapturedOutput,
 }
 
-/// How far a command is on its node, in whatever unit: `done` of `total`, which isn't 0.
+/// The progress of a command on its node, in any unit: `done` of `total`, which is not 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Part {
-    /// What is done.
+pub struct ProgressCount {
+    /// Units completed.
     pub done: u64,
-    /// What there is to do.
+    /// Units in all.
     pub total: u64,
 }
 
-impl Part {
-    /// In whole percents: 100 only at the end.
+impl ProgressCount {
+    /// Returns the whole percentage, which is 100 only at the end.
     pub fn percent(self) -> u8 {
         let Self { done, total } = self;
         (u128::from(done.min(total)) * 100 / u128::from(total.max(1))) as u8
     }
 }
 
-/// In percents.
-impl fmt::Display for Part {
+/// As a percentage.
+impl fmt::Display for ProgressCount {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} %", self.percent())
     }
 }
 
-/// A call that didn't come about. The cases are those of the contract's `error`.
+/// The failure of a host call. The variants are those of the contract's `error`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
 pub enum CallError {
@@ -220,40 +220,41 @@ pub enum CallError {
         limit_ms: u64,
         /// The kind of the gate's failure.
         gate: String,
-        /// The failure in words.
+        /// The failure as text.
         why: String,
     },
-    /// It can't be known whether it happened.
+    /// It is unknown whether the action ran.
     #[error("lost: {0}")]
     Lost(String),
     /// Anything else.
     #[error("{message}")]
     Other {
-        /// A short word.
+        /// A short error code.
         code: String,
-        /// For people.
+        /// The message for the operator.
         message: String,
     },
-    /// The same of an action that had printed something until then.
+    /// The failure of an action, with the output that the action had produced.
     #[error("{error}")]
-    Printed {
-        /// What it would be without that.
+    #[serde(rename = "printed")]
+    WithOutput {
+        /// The underlying failure.
         error: Box<Self>,
         /// Standard output.
-        #[serde(default, skip_serializing_if = "Captured::is_empty")]
-        stdout: Captured,
+        #[serde(default, skip_serializing_if = "CapturedOutput::is_empty")]
+        stdout: CapturedOutput,
         /// Standard error.
-        #[serde(default, skip_serializing_if = "Captured::is_empty")]
-        stderr: Captured,
+        #[serde(default, skip_serializing_if = "CapturedOutput::is_empty")]
+        stderr: CapturedOutput,
     },
 }
 
 impl CallError {
-    /// Whether it can't be known if the action happened.
+    /// Returns `true` if it is unknown whether the action ran.
     pub fn is_lost(&self) -> bool {
         match self {
             Self::Lost(_) => true,
-            Self::Printed { error, .. } => error.is_lost(),
+            Self::WithOutput { error, .. } => error.is_lost(),
             Self::Denied(_)
             | Self::Invalid(_)
             | Self::TimedOut(_)
@@ -262,25 +263,25 @@ impl CallError {
         }
     }
 
-    /// With what the action had printed until then, if anything.
+    /// Attaches the action's output to the error, if there is any.
     #[must_use]
-    pub fn after(self, stdout: Captured, stderr: Captured) -> Self {
+    pub fn with_output(self, stdout: CapturedOutput, stderr: CapturedOutput) -> Self {
         match stdout.is_empty() && stderr.is_empty() {
             true => self,
-            false => Self::Printed { error: Box::new(self), stdout, stderr },
+            false => Self::WithOutput { error: Box::new(self), stdout, stderr },
         }
     }
 }
 
-/// One line for people: what is asked, without what it is given besides.
-impl fmt::Display for Request {
+/// One line that names the request, without its input and environment.
+impl fmt::Display for CallRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Act(work) => match &work.kind {
-                WorkKind::Shell(argv) => f.write_str(&argv.join(" ")),
-                WorkKind::Nodetool(args) => write!(f, "nodetool {}", args.join(" ")),
-                WorkKind::Files(words) => write!(f, "files {}", words.join(" ")),
-                WorkKind::Script { text, .. } => {
+                ActionKind::Shell(argv) => f.write_str(&argv.join(" ")),
+                ActionKind::Nodetool(args) => write!(f, "nodetool {}", args.join(" ")),
+                ActionKind::Files(words) => write!(f, "files {}", words.join(" ")),
+                ActionKind::Script { text, .. } => {
                     let text = String::from_utf8_lossy(text);
                     write!(f, "script {:?}", text.lines().next().unwrap_or_default())
                 }
@@ -304,8 +305,8 @@ impl fmt::Display for Request {
     }
 }
 
-/// One line for people.
-impl fmt::Display for Answer {
+/// One line for the operator.
+impl fmt::Display for CallAnswer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Act(Ok(outcome)) => write!(f, "{}", outcome.exit),
@@ -328,13 +329,13 @@ impl fmt::Display for Answer {
     }
 }
 
-/// A text, whatever its encoding: as an object of octets where it isn't UTF-8.
+/// Serialises bytes as a string if they are UTF-8, and otherwise as an object of octets.
 mod text {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     #[derive(Serialize, Deserialize)]
     #[serde(untagged)]
-    enum Text {
+    enum EncodedText {
         Utf8(String),
         Other {
             #[serde(with = "super::octets")]
@@ -345,20 +346,20 @@ mod text {
     pub(super) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
         match std::str::from_utf8(bytes) {
             Ok(text) => to.serialize_str(text),
-            Err(_) => Text::Other { octets: bytes.to_vec() }.serialize(to),
+            Err(_) => EncodedText::Other { octets: bytes.to_vec() }.serialize(to),
         }
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::Error> {
-        Ok(match Text::deserialize(from)? {
-            Text::Utf8(text) => text.into_bytes(),
-            Text::Other { octets } => octets,
+        Ok(match EncodedText::deserialize(from)? {
+            EncodedText::Utf8(text) => text.into_bytes(),
+            EncodedText::Other { octets } => octets,
         })
     }
 }
 
-/// Bytes as a text of the characters with their numbers, which is readable where they are ASCII;
-/// what gets much longer by that is an object with its Base64.
+/// Serialises bytes as a string with one character per byte, so that ASCII stays readable. If that
+/// would more than double the size, writes an object with Base64 instead.
 mod octets {
     use data_encoding::BASE64;
     use serde::{
@@ -368,10 +369,10 @@ mod octets {
     };
     use std::fmt;
 
-    const ENCODED: &str = "base64";
+    const BASE64_KEY: &str = "base64";
 
-    /// How long it is in JSON as characters.
-    fn length(bytes: &[u8]) -> usize {
+    /// Returns the length in JSON of the form with one character per byte.
+    fn json_length(bytes: &[u8]) -> usize {
         let one = |byte: &u8| match byte {
             b'\n' | b'\r' | b'\t' | b'"' | b'\\' | 0x80.. => 2,
             0..b' ' => 6,
@@ -381,21 +382,21 @@ mod octets {
     }
 
     pub(super) fn serialize<S: Serializer>(bytes: &[u8], to: S) -> Result<S::Ok, S::Error> {
-        if length(bytes) <= 2 * bytes.len() {
+        if json_length(bytes) <= 2 * bytes.len() {
             return to.serialize_str(&bytes.iter().map(|b| char::from(*b)).collect::<String>());
         }
         let mut map = to.serialize_map(Some(1))?;
-        map.serialize_entry(ENCODED, &BASE64.encode(bytes))?;
+        map.serialize_entry(BASE64_KEY, &BASE64.encode(bytes))?;
         map.end()
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::Error> {
-        from.deserialize_any(Octets)
+        from.deserialize_any(OctetsVisitor)
     }
 
-    struct Octets;
+    struct OctetsVisitor;
 
-    impl<'de> Visitor<'de> for Octets {
+    impl<'de> Visitor<'de> for OctetsVisitor {
         type Value = Vec<u8>;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -409,7 +410,7 @@ mod octets {
 
         fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Vec<u8>, M::Error> {
             match map.next_entry::<String, String>()? {
-                Some((name, text)) if name == ENCODED => {
+                Some((name, text)) if name == BASE64_KEY => {
                     BASE64.decode(text.as_bytes()).map_err(M::Error::custom)
                 }
                 _ => Err(M::Error::custom("not bytes")),
@@ -423,15 +424,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_bytes_come_back_the_same_and_take_little_more_room() {
+    fn bytes_round_trip_with_bounded_overhead() {
         let all: Vec<u8> = (0..=255).collect();
         for bytes in [b"plain\n".to_vec(), all, vec![0x1b; 9_000], "é".into(), Vec::new()] {
-            let stream = Captured { total_bytes: 1, head: bytes.clone(), tail: Vec::new() };
+            let stream = CapturedOutput { total_bytes: 1, head: bytes.clone(), tail: Vec::new() };
             let text = serde_json::to_string(&stream).unwrap();
-            assert_eq!(serde_json::from_str::<Captured>(&text).unwrap(), stream);
+            assert_eq!(serde_json::from_str::<CapturedOutput>(&text).unwrap(), stream);
             assert!(text.len() <= 2 * bytes.len() + 60, "{} of {}", text.len(), bytes.len());
         }
         let old = r#"{"head": "a\u0000\u00ff", "total-bytes": 3}"#;
-        assert_eq!(serde_json::from_str::<Captured>(old).unwrap().head, b"a\0\xff");
+        assert_eq!(serde_json::from_str::<CapturedOutput>(old).unwrap().head, b"a\0\xff");
     }
 }

@@ -1,5 +1,5 @@
 //! Corrections of `--sudo` and `--service`, made when a job is continued.
-use quorate_spec::Sudo;
+use quorate_spec::SudoSettings;
 use serde::{Deserialize, Serialize};
 
 /// New values for the rest of a job. No run is under way when they are journalled, so no run is
@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Correction {
-    /// How sudo is called; `None`: as before.
+    /// How sudo is called; `None` keeps the earlier value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sudo: Option<Sudo>,
+    pub sudo: Option<SudoSettings>,
     /// The command's argument `service`; `None`: as before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,

@@ -1,4 +1,4 @@
-//! What is wrong with a record.
+//! The error for a record that cannot be encoded or decoded.
 
 /// A record that can't be read or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -9,11 +9,11 @@ pub struct RecordError {
 }
 
 impl RecordError {
-    pub(crate) fn written(cause: &dyn std::fmt::Display) -> Self {
+    pub(crate) fn unwritable(cause: &dyn std::fmt::Display) -> Self {
         Self { verb: "written", cause: cause.to_string() }
     }
 
-    pub(crate) fn read(cause: &dyn std::fmt::Display) -> Self {
+    pub(crate) fn unreadable(cause: &dyn std::fmt::Display) -> Self {
         Self { verb: "read", cause: cause.to_string() }
     }
 }

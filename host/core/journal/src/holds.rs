@@ -1,50 +1,50 @@
-//! Which nodes are held, by what, and since when, as far as that is worth telling.
+//! Tracks which nodes are held, by what and since when, for the notices about them.
 use quorate_ring::NodeId;
-use quorate_schedule::{GateFailure, Reason};
+use quorate_schedule::{GateFailure, HoldReason};
 use std::collections::BTreeMap;
 
-/// What holds a node until somebody does something about it, or the cluster changes.
+/// Something that holds a node until the operator acts or the cluster changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HeldBy {
-    /// It isn't started, or its command may not go on.
-    Reason(Reason),
-    /// It isn't confirmed.
+pub enum HoldCause {
+    /// The node is not started, or its command may not continue.
+    Reason(HoldReason),
+    /// The node is not confirmed.
     Gate(GateFailure),
-    /// In the middle of its command it isn't reached, or what it prints can't be kept here: the
-    /// line that said so.
+    /// In the middle of its command, the node is unreachable or its output cannot be stored. Holds
+    /// the message that reported it.
     Connection(String),
-    /// It was told to go down, and isn't back.
+    /// The node was told to reboot, and is not back.
     Reboot,
 }
 
 /// A node that is held.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Hold {
-    by: HeldBy,
+    cause: HoldCause,
     since: u64,
-    /// A notice names it.
-    is_told: bool,
-    /// It waits for its start: nothing of the job is under way there.
-    waits: bool,
+    /// A notice has reported the hold.
+    is_notified: bool,
+    /// The node waits for its start: nothing of the job runs there.
+    awaits_start: bool,
 }
 
 /// The nodes of a job that are held.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Holds {
     nodes: BTreeMap<NodeId, Hold>,
-    /// No further node is started, because of a person or of what was told otherwise: that a node
-    /// waits for its start is no news then.
-    stands: bool,
+    /// The job starts no further node, because of the operator or for a cause that was reported
+    /// otherwise. Nodes that wait for their start then need no notice.
+    halted: bool,
 }
 
 impl Holds {
-    /// A node is held. Where it was before, it is so since then.
-    pub(crate) fn hold(&mut self, node: NodeId, by: HeldBy, waits: bool, at: u64) {
-        let new = Hold { by: by.clone(), since: at, is_told: false, waits };
+    /// Marks a node as held. A node that was held already keeps its earlier time.
+    pub(crate) fn hold(&mut self, node: NodeId, cause: HoldCause, awaits_start: bool, at: u64) {
+        let new = Hold { cause: cause.clone(), since: at, is_notified: false, awaits_start };
         let hold = self.nodes.entry(node).or_insert(new);
-        // The connection to a node that is to go down has to break.
-        if !(hold.by == HeldBy::Reboot && matches!(by, HeldBy::Connection(_))) {
-            (hold.by, hold.waits) = (by, waits);
+        // A reboot is expected to break the connection.
+        if !(hold.cause == HoldCause::Reboot && matches!(cause, HoldCause::Connection(_))) {
+            (hold.cause, hold.awaits_start) = (cause, awaits_start);
         }
     }
 
@@ -52,63 +52,64 @@ impl Holds {
         self.nodes.remove(&node);
     }
 
-    /// The node is reached.
-    pub(crate) fn reached(&mut self, node: NodeId) {
-        self.free_from(node, |by| matches!(by, HeldBy::Connection(_)));
+    /// Ends a hold that a broken connection caused.
+    pub(crate) fn on_reached(&mut self, node: NodeId) {
+        self.free_if(node, |cause| matches!(cause, HoldCause::Connection(_)));
     }
 
-    /// The node's action has ended.
-    pub(crate) fn ended(&mut self, node: NodeId) {
-        self.free_from(node, |by| matches!(by, HeldBy::Connection(_) | HeldBy::Reboot));
+    /// Ends a hold that a broken connection or a reboot caused.
+    pub(crate) fn on_action_ended(&mut self, node: NodeId) {
+        self.free_if(node, |cause| matches!(cause, HoldCause::Connection(_) | HoldCause::Reboot));
     }
 
-    fn free_from(&mut self, node: NodeId, is_over: impl Fn(&HeldBy) -> bool) {
-        if self.nodes.get(&node).is_some_and(|hold| is_over(&hold.by)) {
+    fn free_if(&mut self, node: NodeId, applies: impl Fn(&HoldCause) -> bool) {
+        if self.nodes.get(&node).is_some_and(|hold| applies(&hold.cause)) {
             self.free(node);
         }
     }
 
-    /// Another process has the job. Of what still holds only changes are written down; but whether
-    /// it reaches a node it says itself.
-    pub(crate) fn taken_up(&mut self, same_run: bool, at: u64) {
-        self.nodes.retain(|_, hold| !matches!(hold.by, HeldBy::Connection(_)));
+    /// Handles a new process running the job. Holds persist, since only their changes are
+    /// journalled. Connection holds are dropped: the new process reports those itself.
+    pub(crate) fn on_runner_started(&mut self, same_run: bool, at: u64) {
+        self.nodes.retain(|_, hold| !matches!(hold.cause, HoldCause::Connection(_)));
         for hold in self.nodes.values_mut() {
             // The clock may have been set back.
             hold.since = hold.since.min(at);
             if !same_run {
-                // Whoever took it up has seen what holds.
-                (hold.since, hold.is_told) = (at, false);
+                // The operator who continued the job has seen its holds.
+                (hold.since, hold.is_notified) = (at, false);
             }
         }
     }
 
-    /// Whether the job starts no further node. Once it does again, whoever waits for that does so
-    /// from then on: who had it go on has seen why.
-    pub(crate) fn stands(&mut self, stands: bool, at: u64) {
-        if std::mem::replace(&mut self.stands, stands) && !stands {
-            for hold in self.nodes.values_mut().filter(|hold| hold.waits) {
-                (hold.since, hold.is_told) = (at, false);
+    /// Sets whether the job starts no further node. When starts resume, the holds of waiting nodes
+    /// are timed afresh: the operator who resumed the job has seen them.
+    pub(crate) fn halted(&mut self, is_halted: bool, at: u64) {
+        if std::mem::replace(&mut self.halted, is_halted) && !is_halted {
+            for hold in self.nodes.values_mut().filter(|hold| hold.awaits_start) {
+                (hold.since, hold.is_notified) = (at, false);
             }
         }
     }
 
-    /// A notice names these.
-    pub(crate) fn told(&mut self, nodes: &[NodeId]) {
+    /// Marks these nodes as reported by a notice.
+    pub(crate) fn mark_notified(&mut self, nodes: &[NodeId]) {
         for node in nodes {
             if let Some(hold) = self.nodes.get_mut(node) {
-                hold.is_told = true;
+                hold.is_notified = true;
             }
         }
     }
 
-    /// Those that no notice names and that are worth one, and since when they are held.
-    pub(crate) fn untold(&self) -> impl Iterator<Item = (NodeId, u64)> {
-        let is_news = move |hold: &Hold| !(hold.is_told || self.stands && hold.waits);
-        let untold = self.nodes.iter().filter(move |(_, hold)| is_news(hold));
-        untold.map(|(node, hold)| (*node, hold.since))
+    /// Returns the held nodes that still need a notice, each with the start of its hold.
+    pub(crate) fn unnotified(&self) -> impl Iterator<Item = (NodeId, u64)> {
+        let needs_notice =
+            move |hold: &Hold| !(hold.is_notified || self.halted && hold.awaits_start);
+        let unnotified = self.nodes.iter().filter(move |(_, hold)| needs_notice(hold));
+        unnotified.map(|(node, hold)| (*node, hold.since))
     }
 
-    pub(crate) fn by(&self, node: NodeId) -> Option<&HeldBy> {
-        self.nodes.get(&node).map(|hold| &hold.by)
+    pub(crate) fn cause(&self, node: NodeId) -> Option<&HoldCause> {
+        self.nodes.get(&node).map(|hold| &hold.cause)
     }
 }

@@ -1,92 +1,92 @@
-//! The fold: records in, the job as a person wants to see it out.
+//! Folds the records of a job into a [`JobView`]: its state machine, actions, progress and
+//! messages.
 use crate::{
-    ActionClose, ActionId, Boot, Created, Exit, Granted, LogLevel, Nonce, Notices, Part, Record,
-    Roster, Stamped,
+    ActionClose, ActionId, BootId, Exit, GrantRecord, JobDefinition, JournalEntry, LogLevel, Nonce,
+    NoticeState, ProgressCount, Record, Roster,
     record::{FORMAT, OLDEST},
 };
 use quorate_ring::NodeId;
-use quorate_schedule::{IllegalTransition, Job, JobError, NodeKey, NodeRun, Phase, Transition};
+use quorate_schedule::{IllegalTransition, Job, JobError, NodeKey, NodePhase, NodeRun, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many messages a view keeps.
-const MESSAGES: usize = 200;
+const MAX_MESSAGES: usize = 200;
 
-/// A job as its records tell it.
+/// The state of a job after some of its records.
 #[derive(Clone, Debug)]
 pub struct JobView {
-    /// What the job is, and how nodes are reached that a person named since.
-    pub created: Created,
-    /// What its plugins were granted, as far as it began with any.
-    pub granted: Vec<Granted>,
-    /// How its nodes are called and reached.
+    /// The job's definition, with the later corrections and node addresses applied.
+    pub definition: JobDefinition,
+    /// The grants of the plugins that the job was created with.
+    pub grants: Vec<GrantRecord>,
+    /// The name and host of each node.
     pub roster: Roster,
-    /// When it was made, in milliseconds since 1970.
+    /// The time of creation, in milliseconds since 1970.
     pub created_at: u64,
     /// When the newest record was written.
-    pub newest_at: u64,
+    pub last_record_at: u64,
     /// The state machine after all records.
     pub job: Job,
     /// Per node, its newest action.
     pub actions: BTreeMap<NodeId, ActionView>,
-    /// Per node, every action of whatever attempt whose end isn't known: it has none, or it was
-    /// lost. One that was lost is settled by a later try of the same call that ran to its end.
+    /// Per node, the actions of any attempt that are unfinished or lost. A lost action is settled
+    /// by a later try of the same call that ran to its end.
     pub unsettled: BTreeMap<NodeId, Vec<ActionView>>,
-    /// Nodes whose command can't go on, since its run asked for something else when it was
-    /// repeated.
+    /// Nodes whose command cannot continue, because its replay made a different call.
     pub diverged: BTreeSet<NodeId>,
     /// Digests of the long values that the journal holds.
     pub blobs: BTreeSet<String>,
     /// Per node, what its command does now.
     pub progress: BTreeMap<NodeId, String>,
-    /// Per node, how far its command last said it was.
-    pub parts: BTreeMap<NodeId, Part>,
-    /// The newest lines for people, oldest first.
-    pub messages: Vec<Message>,
-    /// What those are told who don't watch.
-    pub notices: Notices,
-    /// It was exported, and goes on elsewhere.
+    /// Per node, the progress that its command last reported.
+    pub progress_counts: BTreeMap<NodeId, ProgressCount>,
+    /// The latest messages, oldest first.
+    pub messages: Vec<JobMessage>,
+    /// The state of the job's notices.
+    pub notices: NoticeState,
+    /// The job was exported, and continues elsewhere.
     pub handed_over: bool,
-    /// Part of the digests of actions, in a copy of a job.
-    pub mark: Option<Nonce>,
-    /// What told the job from others before it was handed over and taken back.
-    pub former: Vec<Nonce>,
+    /// Identifies this copy of an exported job. Part of every action digest.
+    pub copy_nonce: Option<Nonce>,
+    /// The nonces that identified the job before it was handed over and taken back.
+    pub former_nonces: Vec<Nonce>,
 }
 
 /// An action of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ActionView {
-    /// Which.
+    /// The action's id.
     pub id: ActionId,
     /// The program's name.
     pub summary: String,
     /// Its content's digest.
     pub digest: String,
-    /// The node's when it was intended.
-    pub boot: Boot,
-    /// When it was intended.
-    pub since: u64,
+    /// The node's boot when the action was journalled.
+    pub boot: BootId,
+    /// When the action was journalled.
+    pub intended_at: u64,
     /// The `seq` of the first try of the same call.
     pub first_try: u32,
-    /// Its node has said that it has it.
+    /// The node has acknowledged the action.
     pub claimed: bool,
     /// How it ended, once it has.
     pub close: Option<ActionClose>,
 }
 
-/// A line for people.
+/// A message for the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Message {
+pub struct JobMessage {
     /// When, in milliseconds since 1970.
     pub at: u64,
-    /// About which node, if about one.
+    /// The node that the message is about, if any.
     pub node: Option<NodeId>,
-    /// How much it matters.
+    /// The severity.
     pub level: LogLevel,
     /// The line.
     pub text: String,
 }
 
-/// Records that make no job.
+/// The reason why records cannot be folded into a job.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FoldError {
     /// The first record isn't `created`.
@@ -101,15 +101,15 @@ pub enum FoldError {
         whose = age_of(*.0)
     )]
     Format(u32),
-    /// The job itself is impossible.
+    /// The job's definition is invalid.
     #[error(transparent)]
     Job(#[from] JobError),
-    /// What the journal tells can't have happened.
+    /// The journal holds an illegal transition.
     #[error("the journal tells what can't be: {0}")]
     Illegal(#[from] IllegalTransition),
 }
 
-/// Which quorate wrote a journal that this version can't read.
+/// Says whether a newer or an older quorate wrote a journal of this unsupported format.
 fn age_of(format: u32) -> &'static str {
     if format > FORMAT { "a newer" } else { "an older" }
 }
@@ -119,38 +119,40 @@ impl JobView {
     ///
     /// # Errors
     /// It isn't a `created` that this version can read.
-    pub fn new(first: &Stamped) -> Result<Self, FoldError> {
+    pub fn new(first: &JournalEntry) -> Result<Self, FoldError> {
         let Record::Created(created) = &first.record else { return Err(FoldError::NotCreated) };
         if !(OLDEST..=FORMAT).contains(&created.format) {
             return Err(FoldError::Format(created.format));
         }
         let job = Job::new(created.topology.clone(), &created.targets, created.policy.clone())?;
         Ok(Self {
-            created: (**created).clone(),
-            granted: Vec::new(),
+            definition: (**created).clone(),
+            grants: Vec::new(),
             roster: Roster::new(created, job.topology().clone()),
             created_at: first.at,
-            newest_at: first.at,
+            last_record_at: first.at,
             job,
             actions: BTreeMap::new(),
             unsettled: BTreeMap::new(),
             diverged: BTreeSet::new(),
             blobs: BTreeSet::new(),
             progress: BTreeMap::new(),
-            parts: BTreeMap::new(),
+            progress_counts: BTreeMap::new(),
             messages: Vec::new(),
-            notices: Notices::new(created),
+            notices: NoticeState::new(created),
             handed_over: false,
-            mark: None,
-            former: Vec::new(),
+            copy_nonce: None,
+            former_nonces: Vec::new(),
         })
     }
 
     /// Folds all records of a job.
     ///
     /// # Errors
-    /// They make no job.
-    pub fn fold<'a>(records: impl IntoIterator<Item = &'a Stamped>) -> Result<Self, FoldError> {
+    /// The records do not form a valid job.
+    pub fn fold<'a>(
+        records: impl IntoIterator<Item = &'a JournalEntry>,
+    ) -> Result<Self, FoldError> {
         let mut records = records.into_iter();
         let mut view = Self::new(records.next().ok_or(FoldError::NotCreated)?)?;
         for record in records {
@@ -163,22 +165,23 @@ impl JobView {
     ///
     /// # Errors
     /// A second `created`, or a transition that can't follow those before it.
-    pub fn apply(&mut self, stamped: &Stamped) -> Result<(), FoldError> {
-        self.newest_at = self.newest_at.max(stamped.at);
+    pub fn apply(&mut self, entry: &JournalEntry) -> Result<(), FoldError> {
+        self.last_record_at = self.last_record_at.max(entry.at);
         let nodes = self.job.nodes();
-        let waits = |node: NodeId| nodes.get(&node).is_some_and(|run| run.phase == Phase::Waiting);
-        self.notices.apply(stamped, waits);
-        match &stamped.record {
+        let waits =
+            |node: NodeId| nodes.get(&node).is_some_and(|run| run.phase == NodePhase::Waiting);
+        self.notices.apply(entry, waits);
+        match &entry.record {
             Record::Created(_) => return Err(FoldError::CreatedTwice),
-            Record::Step(transition) => self.step(stamped.at, transition)?,
-            Record::Intended { action, node, digest, summary, first_try, sent } => {
-                let first_try = first_try.or_else(|| self.repeated(*node, action, digest));
+            Record::Step(transition) => self.apply_transition(entry.at, transition)?,
+            Record::Intended { action, node, digest, summary, first_try, details } => {
+                let first_try = first_try.or_else(|| self.infer_first_try(*node, action, digest));
                 let view = ActionView {
                     id: action.clone(),
                     summary: summary.clone(),
                     digest: digest.clone(),
-                    boot: sent.as_ref().map(|sent| sent.boot.clone()).unwrap_or_default(),
-                    since: stamped.at,
+                    boot: details.as_ref().map(|details| details.boot.clone()).unwrap_or_default(),
+                    intended_at: entry.at,
                     first_try: first_try.unwrap_or(action.seq),
                     claimed: false,
                     close: None,
@@ -190,124 +193,131 @@ impl JobView {
                 let open = self.unsettled.get_mut(node).into_iter().flatten();
                 open.filter(|view| view.id == *action).for_each(|view| view.claimed = true);
             }
-            Record::Finished { action, node, close } => self.finished(action, *node, close),
-            Record::Progress { node, text, part } => {
-                self.parts.extend(part.map(|part| (*node, part)));
-                let part = part.map(|part| format!(" {part}")).unwrap_or_default();
-                self.progress.insert(*node, format!("{text}{part}"));
+            Record::Finished { action, node, close } => self.close_action(action, *node, close),
+            Record::Progress { node, text, count } => {
+                self.progress_counts.extend(count.map(|count| (*node, count)));
+                let count = count.map(|count| format!(" {count}")).unwrap_or_default();
+                self.progress.insert(*node, format!("{text}{count}"));
             }
             Record::Connection { node, text, .. } => {
-                self.message(stamped.at, Some(*node), LogLevel::Warn, text);
+                self.push_message(entry.at, Some(*node), LogLevel::Warn, text);
             }
             Record::Log { node, level, text } => {
-                self.message(stamped.at, *node, *level, text);
+                self.push_message(entry.at, *node, *level, text);
             }
-            Record::Found { node, address, host } => {
-                self.roster.places.insert(*node, *address);
-                self.roster.found(*node, host);
+            Record::NodeLocated { node, address, host } => {
+                self.roster.moved_addresses.insert(*node, *address);
+                self.roster.set_located(*node, host);
                 let text = format!(
                     "is reached at {host} now: its host id was told there, or a person named that host for it"
                 );
-                self.message(stamped.at, Some(*node), LogLevel::Info, &text);
+                self.push_message(entry.at, Some(*node), LogLevel::Info, &text);
             }
             Record::Addresses(addresses) => {
                 let more = addresses.iter().map(|(node, host)| (node.clone(), host.clone()));
-                self.created.addresses.extend(more);
-                self.roster.addresses.clone_from(&self.created.addresses);
+                self.definition.addresses.extend(more);
+                self.roster.addresses.clone_from(&self.definition.addresses);
             }
-            Record::Granted(granted) => self.granted.push((**granted).clone()),
-            Record::ComponentReplaced(replacement) => replacement.apply_to(&mut self.created),
-            Record::Corrected(correction) => correction.apply_to(&mut self.created),
+            Record::Granted(granted) => self.grants.push((**granted).clone()),
+            Record::ComponentReplaced(replacement) => replacement.apply_to(&mut self.definition),
+            Record::Corrected(correction) => correction.apply_to(&mut self.definition),
             Record::HandedOver => self.handed_over = true,
-            Record::Adopted { mark, before } => {
+            Record::Adopted { copy_nonce, former_nonce } => {
                 self.handed_over = false;
-                self.former.extend(before);
-                self.mark = Some(*mark);
+                self.former_nonces.extend(former_nonce);
+                self.copy_nonce = Some(*copy_nonce);
             }
-            Record::Warning { text } => self.message(stamped.at, None, LogLevel::Warn, text),
+            Record::Warning { text } => self.push_message(entry.at, None, LogLevel::Warn, text),
             Record::Blob(blob) => {
                 self.blobs.insert(blob.digest.clone());
             }
-            Record::Diverged { node, call, before, now } => {
+            Record::Diverged { node, call, before: former_nonce, now } => {
                 self.diverged.insert(*node);
-                let text = format!("call {call} of its command was `{before}`, and is `{now}` now");
-                self.message(stamped.at, Some(*node), LogLevel::Error, &text);
+                let text =
+                    format!("call {call} of its command was `{former_nonce}`, and is `{now}` now");
+                self.push_message(entry.at, Some(*node), LogLevel::Error, &text);
             }
             Record::Run { .. }
             | Record::Answered { .. }
             | Record::Observed { .. }
-            | Record::Notify(_)
+            | Record::ReceiversChanged(_)
             | Record::Notice(_)
-            | Record::Told { .. } => {}
+            | Record::Delivered { .. } => {}
         }
         Ok(())
     }
 
     /// Adds a transition of the job.
-    fn step(&mut self, at: u64, transition: &Transition) -> Result<(), IllegalTransition> {
+    fn apply_transition(
+        &mut self,
+        at: u64,
+        transition: &Transition,
+    ) -> Result<(), IllegalTransition> {
         self.job.apply(transition, at)?;
-        self.notices.stands(self.job.paused().is_some() || self.job.stopping().is_some(), at);
+        self.notices.set_halted(self.job.paused().is_some() || self.job.stopping().is_some(), at);
         if let Transition::Proposed(proposed) = transition {
             for dropped in &proposed.dropped {
                 let text = format!("the strategy's answer: {dropped}");
-                self.message(at, None, LogLevel::Warn, &text);
+                self.push_message(at, None, LogLevel::Warn, &text);
             }
         }
-        if let Transition::StageBegun { nodes } = transition {
+        if let Transition::StageStarted { nodes } = transition {
             self.progress.retain(|node, _| !nodes.contains(node));
         }
         if let Transition::Started { node, .. } = transition {
             self.actions.remove(node);
             self.progress.remove(node);
-            self.parts.remove(node);
+            self.progress_counts.remove(node);
             self.diverged.remove(node);
         }
-        if matches!(transition, Transition::Mapped(_) | Transition::Remapped(_)) {
+        if matches!(transition, Transition::TopologyRead(_) | Transition::TopologyChanged(_)) {
             let now = self.job.topology().clone();
-            let changes = now.changes(&self.roster.topology).join(", ");
-            self.roster.follow(now);
+            let changes = now.describe_changes(&self.roster.topology).join(", ");
+            self.roster.update_topology(now);
             match changes.is_empty() {
-                true => self.message(at, None, LogLevel::Debug, "the cluster was read anew"),
-                false => self.message(at, None, LogLevel::Warn, &format!("a new map: {changes}")),
+                true => self.push_message(at, None, LogLevel::Debug, "the cluster was read anew"),
+                false => {
+                    self.push_message(at, None, LogLevel::Warn, &format!("a new map: {changes}"))
+                }
             }
         }
         Ok(())
     }
 
-    /// The job's name of a node.
+    /// Returns the job's name for a node.
     pub fn key(&self, node: NodeId) -> &NodeKey {
         self.roster.key(node)
     }
 
-    /// The node that the job calls so; see [`Roster::by_key`].
+    /// Finds a node by its name; see [`Roster::by_key`].
     pub fn by_key(&self, key: &str) -> Option<NodeId> {
         self.roster.by_key(key)
     }
 
-    /// The first try of the call that this action repeats, if it repeats one, in a job that is
-    /// older than the record of it: the node's last action was lost, in the same attempt, and was
-    /// the same.
-    fn repeated(&self, node: NodeId, action: &ActionId, digest: &str) -> Option<u32> {
-        let is_old = self.created.nonce.is_none();
+    /// Returns the first try of the call that this action retries, for jobs too old to journal it.
+    /// An action is a retry if the node's last action was lost, in the same attempt, and had the
+    /// same digest.
+    fn infer_first_try(&self, node: NodeId, action: &ActionId, digest: &str) -> Option<u32> {
+        let is_old = self.definition.nonce.is_none();
         let last = self.actions.get(&node).filter(|_| is_old)?;
         let lost = matches!(last.close, Some(ActionClose::Lost(_)));
         let same = last.id.attempt == action.attempt && last.digest == digest;
         (lost && same).then_some(last.first_try)
     }
 
-    fn finished(&mut self, action: &ActionId, node: NodeId, close: &ActionClose) {
+    fn close_action(&mut self, action: &ActionId, node: NodeId, close: &ActionClose) {
         if let Some(view) = self.actions.get_mut(&node).filter(|view| view.id == *action) {
             view.close = Some(close.clone());
         }
         let Some(unsettled) = self.unsettled.get_mut(&node) else { return };
-        let Some(place) = unsettled.iter().position(|view| view.id == *action) else { return };
+        let Some(index) = unsettled.iter().position(|view| view.id == *action) else { return };
         if matches!(close, ActionClose::Lost(_)) {
-            unsettled[place].close = Some(close.clone());
+            unsettled[index].close = Some(close.clone());
             return;
         }
-        let ended = unsettled.remove(place);
-        // Whatever became of the tries before, this one came after them.
-        if matches!(close, ActionClose::Exited(_) | ActionClose::TookDown) {
+        let ended = unsettled.remove(index);
+        // This try ran after the earlier ones, whatever became of them, so it settles them.
+        if matches!(close, ActionClose::Exited(_) | ActionClose::TookNodeDown) {
             unsettled.retain(|view| {
                 view.id.attempt != ended.id.attempt || view.first_try != ended.first_try
             });
@@ -317,23 +327,23 @@ impl JobView {
         }
     }
 
-    /// Actions that were sent to a node and have no end.
-    pub fn unfinished(&self) -> impl Iterator<Item = (NodeId, &ActionView)> {
+    /// Returns the actions that were sent to a node and have no journalled end.
+    pub fn unfinished_actions(&self) -> impl Iterator<Item = (NodeId, &ActionView)> {
         self.unsettled_actions().filter(|(_, action)| action.close.is_none())
     }
 
-    /// Failed nodes of which it isn't known what their command did there: an action was lost, or
-    /// told no end, or the command can't go on. Those that a person has given up aren't among them:
-    /// there is nothing left to decide.
+    /// Returns the failed nodes on which the effect of the command is unknown: an action was lost
+    /// or has no end, or the replay diverged. Nodes that the operator has given up are left out,
+    /// since nothing remains to decide.
     pub fn lost_nodes(&self) -> BTreeSet<NodeId> {
         let unclear = self.unsettled.keys().chain(&self.diverged).copied();
-        let is_lost = |run: &NodeRun| run.phase == Phase::Failed && !run.is_given_up();
+        let is_lost = |run: &NodeRun| run.phase == NodePhase::Failed && !run.is_given_up();
         let unclear = unclear.filter(|id| self.job.may_retry(*id));
         unclear.filter(|id| self.job.nodes().get(id).is_some_and(is_lost)).collect()
     }
 
-    /// Actions that were lost, each with its node.
-    pub fn lost(&self) -> impl Iterator<Item = (NodeId, &ActionView)> {
+    /// Returns the lost actions, each with its node.
+    pub fn lost_actions(&self) -> impl Iterator<Item = (NodeId, &ActionView)> {
         self.unsettled_actions().filter(|(_, action)| action.close.is_some())
     }
 
@@ -341,7 +351,7 @@ impl JobView {
         self.unsettled.iter().flat_map(|(id, actions)| actions.iter().map(|action| (*id, action)))
     }
 
-    /// The exit of a node's newest action.
+    /// Returns the exit of a node's latest action.
     pub fn last_exit(&self, node: NodeId) -> Option<Exit> {
         match self.actions.get(&node)?.close {
             Some(ActionClose::Exited(exit)) => Some(exit),
@@ -349,10 +359,10 @@ impl JobView {
         }
     }
 
-    fn message(&mut self, at: u64, node: Option<NodeId>, level: LogLevel, text: &str) {
-        if self.messages.len() == MESSAGES {
+    fn push_message(&mut self, at: u64, node: Option<NodeId>, level: LogLevel, text: &str) {
+        if self.messages.len() == MAX_MESSAGES {
             self.messages.remove(0);
         }
-        self.messages.push(Message { at, node, level, text: text.to_owned() });
+        self.messages.push(JobMessage { at, node, level, text: text.to_owned() });
     }
 }

@@ -1,42 +1,45 @@
-//! The journal: what is written down of a job, and what it adds up to.
+//! The journal of a job: its [`Record`]s, and the folds over them. This crate does no I/O.
 //!
-//! Records are never changed. Every view of a job, running or past, is a fold over its records; so
-//! is the job that `continue` takes up.
+//! Records never change. Every view of a job, running or past, is a fold over its records into a
+//! [`JobView`], and so is the state that `continue` recovers. [`RunHistory`] holds what is needed
+//! to replay an interrupted run.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod action;
+mod action_usage;
 mod amendments;
 mod blob;
 mod call;
 mod correction;
 mod error;
-mod history;
 mod holds;
 mod job_view;
 mod notice;
-mod notices;
+mod notice_state;
 mod record;
 mod replacement;
 mod roster;
-mod used;
+mod run_history;
 
-pub use action::{ActionId, Boot, Exit, Nonce};
-pub use blob::{Blob, Noted};
+pub use action::{ActionId, BootId, Exit, Nonce};
+pub use action_usage::{ActionUsage, action_usage};
+pub use blob::{Blob, RecordValue};
 pub use call::{
-    ActionOutcome, Answer, CallError, Captured, JobCall, Part, Request, Work, WorkKind,
+    ActionKind, ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CapturedOutput,
+    JobCall, ProgressCount,
 };
 pub use correction::Correction;
 pub use error::RecordError;
-pub use history::{History, HistoryError, PastAction, PastCall};
-pub use holds::HeldBy;
-pub use job_view::{ActionView, FoldError, JobView, Message};
-pub use notice::{News, Notice};
-pub use notices::{Due, Notices};
-pub use quorate_spec::{Notify, Place, check_job_id};
+pub use holds::HoldCause;
+pub use job_view::{ActionView, FoldError, JobMessage, JobView};
+pub use notice::{Notice, NoticeKind};
+pub use notice_state::{DueNotice, NoticeState};
+pub use quorate_spec::{ExecutionSite, NotifySettings, check_job_id};
 pub use record::{
-    AWAY, ActionClose, Asked, Command, Component, Created, FORMAT, Granted, LogLevel, NodeHost,
-    OLDEST, Record, RunStart, Sent, Stamped, Told, decode, encode,
+    ActionClose, ActionDetails, FORMAT, GrantRecord, JobCommand, JobDefinition, JournalEntry,
+    LogLevel, NodeHost, OLDEST, REBOOTING_STATUS, Record, RunSettings, RunStart, StoredSpec,
+    StrategyComponent, decode, encode,
 };
-pub use replacement::{Replacement, Role};
-pub use roster::{Roster, follow};
-pub use used::{Used, used};
+pub use replacement::{ComponentReplacement, ComponentRole};
+pub use roster::{Roster, update_hosts};
+pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};

@@ -1,32 +1,35 @@
-//! What those are told who don't watch.
+//! The journalled form of a notice.
 use quorate_ring::NodeId;
-use quorate_schedule::End;
+use quorate_schedule::JobEnd;
 use serde::{Deserialize, Serialize};
 
-/// Something for those who don't watch.
+/// A message about a job for its receivers, who do not watch the job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Notice {
-    /// Its own in all jobs, and the same each time that it is told.
+    /// Unique across all jobs, and the same in every delivery.
     pub id: String,
     /// What happened.
-    pub news: News,
+    #[serde(rename = "news")]
+    pub kind: NoticeKind,
     /// The nodes that it is about: those that failed since the last notice, or that are held.
     pub nodes: Vec<NodeId>,
-    /// The same in words.
+    /// The notice as text.
     pub text: String,
 }
 
-/// What is worth a notice.
+/// The event that a notice reports.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum News {
+pub enum NoticeKind {
     /// Nodes failed.
     Failed,
-    /// Nodes aren't started, or don't come back, because of something that no node of the job ends.
+    /// Nodes do not start, or do not come back, for a cause that the job cannot end by itself.
     Held,
-    /// The job, or this run of it, is over.
-    Ended(End),
-    /// The job was left with nodes running, because its journal can't be written any more.
-    Left,
+    /// The job, or this run of it, has finished.
+    Ended(JobEnd),
+    /// The runner detached with nodes still running, because the journal cannot be written any
+    /// more.
+    #[serde(rename = "left")]
+    Detached,
 }

@@ -1,28 +1,28 @@
-//! The records and their text form.
+//! The record types of the journal, and their encoding as lines of JSON.
 use crate::{
-    ActionId, Answer, Blob, Boot, Exit, Nonce, Noted, Notice, Part, RecordError, Replacement,
-    Request,
+    ActionId, Blob, BootId, CallAnswer, CallRequest, ComponentReplacement, Exit, Nonce, Notice,
+    ProgressCount, RecordError, RecordValue,
 };
 use quorate_contract::NodeFacts;
 use quorate_ring::{Address, NodeId, Topology};
 use quorate_schedule::{JobId, NodeKey, Policy, Transition};
-use quorate_spec::{Notify, Place, Spec};
+use quorate_spec::{ExecutionSite, NotifySettings, Spec};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the records that this crate writes.
 pub const FORMAT: u32 = 4;
 
-/// The oldest that it reads. Of the runs of such a job only the actions are written down: none can
-/// be repeated.
+/// The oldest format that this crate reads. It journals only the actions of a run, so its runs
+/// cannot be replayed.
 pub const OLDEST: u32 = 2;
 
-/// What [`Record::Progress`] says of a node that is away since its command had it rebooted.
-pub const AWAY: &str = "down for its reboot, waiting until it is back";
+/// The text of [`Record::Progress`] for a node that is down because its command rebooted it.
+pub const REBOOTING_STATUS: &str = "down for its reboot, waiting until it is back";
 
 /// A record with its time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Stamped {
+pub struct JournalEntry {
     /// Milliseconds since 1970.
     pub at: u64,
     /// What happened.
@@ -33,16 +33,16 @@ pub struct Stamped {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Record {
-    /// The job was made. Always first, and once.
-    Created(Box<Created>),
-    /// The job began with an installed plugin, as its command or its strategy: what that was
-    /// granted. Written together with `created`; what comes with quorate has none.
-    Granted(Box<Granted>),
+    /// The job was created. Always the first record, and the only one of its kind.
+    Created(Box<JobDefinition>),
+    /// The grant of an installed plugin that is the job's command or strategy. Written together
+    /// with `created`. Bundled components have none.
+    Granted(Box<GrantRecord>),
     /// The job's bundled command or strategy is gone, and a later release's takes its place.
-    ComponentReplaced(Box<Replacement>),
+    ComponentReplaced(Box<ComponentReplacement>),
     /// The operator corrected `--sudo` or `--service` when the job was continued.
     Corrected(Box<crate::Correction>),
-    /// The job changed.
+    /// A transition of the job's state machine.
     Step(Transition),
     /// A component's run begins on a node. Written together with its `started`.
     Run {
@@ -50,7 +50,7 @@ pub enum Record {
         node: NodeId,
         /// Which attempt.
         attempt: u32,
-        /// What the component is told.
+        /// The values that the component starts with.
         start: Box<RunStart>,
     },
     /// An action is about to be sent to a node. Written before anything that could start it is
@@ -62,25 +62,25 @@ pub enum Record {
         node: NodeId,
         /// SHA-256 of the action's content, in hexadecimal.
         digest: String,
-        /// The program's name, for people.
+        /// The program's name, for display.
         summary: String,
-        /// Where this is another try of a call of the component's: the `seq` of the first, which
-        /// was lost.
+        /// If this action retries a call whose first action was lost: the `seq` of that action.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         first_try: Option<u32>,
-        /// What else it takes to go on with it; jobs of format 2 have none.
+        /// The data needed to reattach to the action; `None` in format 2.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        sent: Option<Box<Sent>>,
+        #[serde(rename = "sent")]
+        details: Option<Box<ActionDetails>>,
     },
-    /// An action that takes a while: its node has said that it has it. Whoever goes on with it and
-    /// doesn't find it there knows that it was started.
+    /// The node has acknowledged a long-running action. A process that reattaches and does not find
+    /// the action therefore knows that it was started.
     Claimed {
         /// Which action.
         action: ActionId,
         /// The node.
         node: NodeId,
     },
-    /// An action is over.
+    /// An action has ended.
     Finished {
         /// Which action.
         action: ActionId,
@@ -93,70 +93,72 @@ pub enum Record {
     Connection {
         /// The node.
         node: NodeId,
-        /// For people.
+        /// The message for the operator.
         text: String,
-        /// The node's command waits for the connection, or until what comes over it can be kept
-        /// here. Journals that are older than this say no such thing.
+        /// The node's command waits for the connection, or until its output can be stored. Older
+        /// journals lack this member.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         broken: bool,
     },
-    /// A component's call is over. Written together with the end of its last action, where it had
-    /// any; what is merely told is written at the latest with the next action.
+    /// A host call was answered. Written together with the end of its last action, if it had any.
+    /// Answers without side effects are written with the next action at the latest.
     Answered {
         /// The node whose run asked.
         node: NodeId,
         /// Which call of the run, counted from 1.
         call: u32,
-        /// What was asked; absent where the call's first action tells it.
+        /// The request; absent if the record of the call's first action holds it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        request: Option<Box<Noted<Request>>>,
-        /// What the component got.
-        answer: Box<Noted<Answer>>,
+        request: Option<Box<RecordValue<CallRequest>>>,
+        /// The answer that the component received.
+        answer: Box<RecordValue<CallAnswer>>,
     },
-    /// A long value, which records behind it name by its digest.
+    /// A long value. Later records refer to it by its digest.
     Blob(Blob),
-    /// A run that was repeated didn't ask what it had asked before: its command can't go on.
+    /// A replayed run made a different call than before, so its command cannot continue.
     Diverged {
         /// The node.
         node: NodeId,
         /// Which call, counted from 1.
         call: u32,
-        /// What it had asked.
+        /// The journalled call.
         before: String,
-        /// What it asks now.
+        /// The call made in the replay.
         now: String,
     },
     /// A fact that a component read, in jobs of format 2.
     Observed {
         /// The node whose run read it.
         node: NodeId,
-        /// What was asked.
+        /// The request.
         request: String,
         /// The answer, as the component got it.
         answer: String,
     },
     /// A line that a component wrote.
     Log {
-        /// The node whose run wrote it; none: the strategy's component.
+        /// The node whose run wrote it; `None` for the strategy's component.
         node: Option<NodeId>,
         /// Its level.
         level: LogLevel,
         /// The line.
         text: String,
     },
-    /// A component said what it does now.
+    /// A component reported its current activity.
     Progress {
         /// The node.
         node: NodeId,
         /// A short phrase.
         text: String,
-        /// How far it is, where it said that.
+        /// The progress, if the component reported any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        part: Option<Part>,
+        #[serde(rename = "part")]
+        count: Option<ProgressCount>,
     },
-    /// A node that has another address than before was found: the host told the node's host id, or
-    /// a person named the host for it and no Cassandra runs there.
-    Found {
+    /// A node whose address changed was located: the host reported the node's host id, or the
+    /// operator named the host for it and no Cassandra runs there.
+    #[serde(rename = "found")]
+    NodeLocated {
         /// The node.
         node: NodeId,
         /// Its address in gossip.
@@ -164,37 +166,41 @@ pub enum Record {
         /// Name or address to log in to.
         host: String,
     },
-    /// A person said, when the job was continued, how nodes are reached: more of
-    /// [`Created::addresses`].
+    /// Additions to [`JobDefinition::addresses`] that the operator gave when the job was continued.
     Addresses(BTreeMap<String, String>),
-    /// The job was exported, and goes on elsewhere: always the last record here, until it is back.
+    /// The job was exported, and continues elsewhere. This stays the last record here until the job
+    /// comes back.
     HandedOver,
-    /// The job goes on from this journal, which was brought here, or which it was handed over from
-    /// and is back at. Other copies of it may go on as well.
+    /// The job continues from this journal, after an import or a return from a handover. Other
+    /// copies of the job may continue as well.
     Adopted {
-        /// A part of the digests of all actions from here on: on nodes, what another copy began
-        /// isn't taken for this one's.
-        mark: Nonce,
-        /// What told the job from others until it was handed over, where it is back at that
-        /// journal. Nobody goes by it any more.
+        /// Part of the digests of all later actions, so that nodes do not mistake the actions of
+        /// another copy for this one's.
+        #[serde(rename = "mark")]
+        copy_nonce: Nonce,
+        /// If the job has returned to its original journal: the nonce that identified it until the
+        /// handover. It is no longer in use.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        before: Option<Nonce>,
+        #[serde(rename = "before")]
+        former_nonce: Option<Nonce>,
     },
-    /// Something that a person should know about the whole job.
+    /// A warning for the operator about the whole job.
     Warning {
         /// One line.
         text: String,
     },
-    /// A person said, when the job was continued, who is told of it from then on.
-    Notify(Box<Notify>),
-    /// Something is about to be told to those who don't watch. Written before anybody is.
+    /// The operator set the receivers of later notices when the job was continued.
+    #[serde(rename = "notify")]
+    ReceiversChanged(Box<NotifySettings>),
+    /// A notice was created. Written before any delivery.
     Notice(Box<Notice>),
-    /// A notice has arrived.
-    Told {
+    /// A notice was delivered.
+    #[serde(rename = "told")]
+    Delivered {
         /// Its id.
         notice: String,
-        /// Who has it: the place among those that are told, commands first, then addresses, then
-        /// files with addresses; counted from 0.
+        /// The receiver's index, from 0: commands come first, then addresses, then files with
+        /// addresses.
         receiver: u32,
     },
 }
@@ -205,61 +211,67 @@ pub enum Record {
 pub enum ActionClose {
     /// It ran to its end.
     Exited(Exit),
-    /// Its time limit, in milliseconds, passed and it was ended.
+    /// It exceeded this time limit, in milliseconds, and was terminated.
     TimedOut(u64),
     /// It can't be known whether or how it ended.
     Lost(String),
-    /// It was never started, and never will be; why.
+    /// It was never started, and never will be. Holds the reason.
     NotStarted(String),
-    /// It had been lost, and whatever of it still ran was ended, so that its command can begin
-    /// anew.
-    Ended,
-    /// It took its node down, as it was to, and went with it.
-    TookDown,
+    /// It had been lost, and whatever still ran of it was terminated so that its command can start
+    /// again.
+    #[serde(rename = "ended")]
+    Terminated,
+    /// It took its node down as expected, and ended with the node.
+    #[serde(rename = "took-down")]
+    TookNodeDown,
 }
 
-/// What a component's run begins with, beside what the job itself says.
+/// The values that a component's run starts with, besides those of the job itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunStart {
-    /// The version of what a component finds in place of chance, clocks and environment.
-    pub stubs: u32,
-    /// Seeds its chance.
+    /// The version of the stubs that replace randomness, clocks and environment for a component.
+    #[serde(rename = "stubs")]
+    pub stubs_version: u32,
+    /// The seed of the component's randomness.
     pub seed: u64,
-    /// Its clocks stand there: milliseconds since 1970.
+    /// The fixed time of the component's clocks, in milliseconds since 1970.
     pub now_ms: u64,
-    /// The node as it was then.
+    /// The node's facts at the start.
     pub node: NodeFacts,
-    /// What else it was told that may be another by the time when it is repeated; none of a run
-    /// that began before this was written down.
+    /// Settings that may have changed by the time of a replay; `None` in older journals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub told: Option<Told>,
+    #[serde(rename = "told")]
+    pub settings: Option<RunSettings>,
 }
 
-/// What `RunContext` has that no other record keeps as it was: whatever is added to that belongs
-/// here, with a default, or runs that are repeated would hear of it all of a sudden.
+/// The parts of `RunContext` that no other record preserves. Any addition to that type belongs here
+/// too, with a default, or a replay would see a value that the original run did not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Told {
+pub struct RunSettings {
     /// The node's time limit in milliseconds, which may be changed while the job runs.
     pub timeout_ms: Option<u64>,
 }
 
-/// What it takes to go on with an action that was written down.
+/// The data needed to reattach to a journalled action.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Sent {
+pub struct ActionDetails {
     /// Which call of the run it is for, counted from 1.
     pub call: u32,
     /// What the component asked for.
-    pub request: Noted<Request>,
-    /// The node's.
-    pub boot: Boot,
-    /// How long the node's outputs here were before it, in bytes: standard output, standard error.
-    pub outputs: [u64; 2],
-    /// It is to take its node down, and ends when the node is back.
+    pub request: RecordValue<CallRequest>,
+    /// The node's boot.
+    pub boot: BootId,
+    /// The lengths of the node's stored outputs before the action, in bytes: standard output,
+    /// standard error.
+    #[serde(rename = "outputs")]
+    pub output_lengths: [u64; 2],
+    /// The action is expected to take its node down, and ends when the node is back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub goes_down: bool,
+    #[serde(rename = "goes-down")]
+    pub takes_node_down: bool,
 }
 
 /// The level of a line.
@@ -276,50 +288,50 @@ pub enum LogLevel {
     Error,
 }
 
-/// What a job is, once and for all.
+/// The definition of a job, as journalled at its creation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Created {
+pub struct JobDefinition {
     /// [`FORMAT`] of all records of this job.
     pub format: u32,
     /// Its id.
     pub job: JobId,
-    /// Part of the names of its actions on nodes. Jobs that were made before there were any have
-    /// none.
+    /// Part of the names of the job's actions on nodes; `None` for jobs created before nonces
+    /// existed.
     #[serde(default)]
     pub nonce: Option<Nonce>,
-    /// What a person asked for; jobs that are older than it have none.
+    /// The operator's request; `None` for jobs created before specs were journalled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub spec: Option<Asked>,
+    pub spec: Option<StoredSpec>,
     /// What runs on the nodes.
-    pub command: Command,
+    pub command: JobCommand,
     /// The cluster as it was read.
     pub topology: Topology,
-    /// How each node is called and reached, by [`NodeId`].
+    /// The name and host of each node, by [`NodeId`].
     pub hosts: Vec<NodeHost>,
     /// The nodes to run on.
     pub targets: BTreeSet<NodeId>,
     /// What bounds the job.
     pub policy: Policy,
-    /// The strategy's component, where the strategy is one.
-    pub strategy: Option<Component>,
+    /// The strategy's component, if the strategy is one.
+    pub strategy: Option<StrategyComponent>,
     /// How long each node took in the newest earlier job of this command, in milliseconds; for
     /// strategies.
     pub durations: BTreeMap<NodeId, u64>,
-    /// How nodes are logged in to, of a job that is older than `spec`; else empty.
+    /// The SSH options of a job that has no `spec`; otherwise empty.
     pub ssh: BTreeMap<String, Vec<String>>,
     /// Where its actions run.
     #[serde(default)]
-    pub place: Place,
-    /// How nodetool is called, of a job that is older than `spec`; else empty.
+    #[serde(rename = "place")]
+    pub execution_site: ExecutionSite,
+    /// The nodetool options of a job that has no `spec`; otherwise empty.
     #[serde(default)]
     pub nodetool: BTreeMap<String, Vec<String>>,
-    /// The names of variables that single nodes were given. Their values may be secret, and aren't
-    /// kept.
+    /// The names of the per-node variables. Their values may be secret, and are not stored.
     #[serde(default)]
     pub variables: BTreeSet<String>,
-    /// How nodes are reached that aren't reached by their addresses: by host id or address, as
-    /// given.
+    /// The hosts of nodes that are not reached at their addresses, by host id or address, as the
+    /// operator gave them.
     #[serde(default)]
     pub addresses: BTreeMap<String, String>,
 }
@@ -327,7 +339,7 @@ pub struct Created {
 /// The command of a job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Command {
+pub struct JobCommand {
     /// Its name.
     pub name: String,
     /// The component's version.
@@ -347,7 +359,7 @@ pub struct Command {
 /// A strategy's component.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Component {
+pub struct StrategyComponent {
     /// Its name.
     pub name: String,
     /// Its version.
@@ -358,20 +370,20 @@ pub struct Component {
     pub arguments: BTreeMap<String, serde_json::Value>,
 }
 
-/// What an installed plugin was granted when a job began with it. It was granted all that it wants,
-/// or the job wouldn't have begun.
+/// The grant of an installed plugin when a job was created with it. It covers all that the plugin
+/// wants, or the job would not have been created.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Granted {
+pub struct GrantRecord {
     /// SHA-256 of the component, in hexadecimal: that of the job's command or of its strategy.
     pub digest: String,
-    /// The name that it gives itself, which needn't be the one that the job knows it by.
+    /// The name in the plugin's manifest, which may differ from its name in the job.
     pub own_name: String,
     /// Where it was taken from.
     pub source: String,
     /// The capabilities that it wants, by the names of their interfaces.
     pub capabilities: BTreeSet<String>,
-    /// The programs that it has `shell` run; any where there is none.
+    /// The programs that it may run through `shell`; empty means any.
     pub programs: BTreeSet<String>,
     /// The variables that it may set for those programs.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -379,25 +391,27 @@ pub struct Granted {
     /// The arguments in which the operator may name a further program.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub program_arguments: BTreeSet<String>,
-    /// The text of its signature, which fits it.
+    /// The text of its verified signature.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,
-    /// Who signed it, as a file of signers called them when it was installed.
+    /// The signer's name in the signers file at the time of installation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signer: Option<String>,
-    /// Who installed it, and so granted that.
-    pub by: String,
-    /// When they did, in milliseconds since 1970.
-    pub at: u64,
+    /// The operator who installed the plugin, and so made the grant.
+    #[serde(rename = "by")]
+    pub installed_by: String,
+    /// The time of installation, in milliseconds since 1970.
+    #[serde(rename = "at")]
+    pub installed_at: u64,
 }
 
-/// What a person asked for.
+/// The operator's request, as stored in a journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Asked {
-    /// As this version knows it.
+pub enum StoredSpec {
+    /// A spec that this version understands.
     Known(Box<Spec>),
-    /// By a newer version, with something that this one doesn't know.
+    /// A spec from a newer version, with something that this version does not know.
     Newer(serde_json::Value),
 }
 
@@ -411,18 +425,18 @@ pub struct NodeHost {
     pub host: String,
 }
 
-/// A record as one line of JSON.
+/// Encodes an entry as one line of JSON.
 ///
 /// # Errors
-/// A value that JSON has no form for.
-pub fn encode(record: &Stamped) -> Result<String, RecordError> {
-    serde_json::to_string(record).map_err(|e| RecordError::written(&e))
+/// A value cannot be serialised as JSON.
+pub fn encode(record: &JournalEntry) -> Result<String, RecordError> {
+    serde_json::to_string(record).map_err(|e| RecordError::unwritable(&e))
 }
 
-/// A record from its line.
+/// Decodes an entry from its line.
 ///
 /// # Errors
-/// A line that this version doesn't understand.
-pub fn decode(line: &str) -> Result<Stamped, RecordError> {
-    serde_json::from_str(line).map_err(|e| RecordError::read(&e))
+/// This version does not understand the line.
+pub fn decode(line: &str) -> Result<JournalEntry, RecordError> {
+    serde_json::from_str(line).map_err(|e| RecordError::unreadable(&e))
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 /// A bundled component that takes the place of the one that a job began with.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Replacement {
+pub struct ComponentReplacement {
     /// The component that is replaced.
-    pub role: Role,
+    pub role: ComponentRole,
     /// The new component's version.
     pub version: String,
     /// SHA-256 of the new component, in hexadecimal.
@@ -20,7 +20,7 @@ pub struct Replacement {
 /// The part that a component plays in a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Role {
+pub enum ComponentRole {
     /// The command that runs on the nodes.
     Command,
     /// The strategy that proposes the order.

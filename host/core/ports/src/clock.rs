@@ -1,15 +1,16 @@
-//! The time.
+//! The clock port: monotonic time and wall-clock time.
 
 /// Milliseconds since 1970-01-01 UTC.
 pub type UnixMs = u64;
 
-/// Where the runner's time comes from: data in the journal, ages and limits, and virtual in tests.
-/// It only goes on: at the pace of time, also while the machine sleeps, whoever sets its wall
-/// clock.
+/// The runner's source of time, for journal timestamps, ages and limits. Virtual in tests.
+///
+/// This time only moves forward, at the real rate. It keeps running while the machine sleeps and
+/// ignores changes of the wall clock.
 pub trait Clock: Send + Sync {
-    /// The time now.
+    /// Returns the current time.
     fn now(&self) -> UnixMs;
 
-    /// What the wall clock shows now. It jumps when somebody sets it: only windows go by it.
-    fn wall(&self) -> UnixMs;
+    /// Returns the wall-clock time. It jumps when the clock is set, so only windows use it.
+    fn wall_now(&self) -> UnixMs;
 }

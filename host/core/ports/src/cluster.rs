@@ -1,72 +1,74 @@
-//! Asking a cluster's nodes how it is.
+//! The [`Cluster`] port: read-only queries about a cluster's topology and the state of its nodes.
 use crate::{
-    BoxFuture, Cql, CqlError, CqlFault, Gauge, NodeHost, OwnState, PrivateFile, SchemaTold,
+    BoxFuture, Cql, CqlError, CqlErrorKind, Gauge, NodeHost, OwnState, PrivateFile, SchemaReport,
 };
-use quorate_ring::{KeyspaceName, Member, Replication, Topology};
+use quorate_ring::{KeyspaceName, Replication, RingMember, Topology};
 use std::collections::BTreeMap;
 
-/// How keyspaces are replicated, as a person said it (`--rf`).
-pub type GivenReplications = BTreeMap<KeyspaceName, Replication>;
+/// The replication of keyspaces as the operator gave it with `--rf`.
+pub type ReplicationOverrides = BTreeMap<KeyspaceName, Replication>;
 
-/// The whole cluster as one node describes it.
+/// The topology as read from one node.
 #[derive(Clone, Debug)]
-pub struct ClusterMap {
+pub struct DiscoveredTopology {
     /// The cluster.
     pub topology: Topology,
-    /// What a person should know of how it was read.
+    /// Notes for the operator on how the topology was read.
     pub notes: Vec<String>,
     /// The tokens are those of one node's system tables, and nothing has confirmed them yet.
     pub from_tables: bool,
 }
 
-/// What kind of fault keeps a node from telling.
+/// The kinds of [`ClusterError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ClusterFault {
-    /// The node wasn't reached, or isn't where it was.
-    Unreached,
-    /// It lets nobody in, or isn't who it should be.
+pub enum ClusterErrorKind {
+    /// The node could not be reached, or is no longer at its address.
+    Unreachable,
+    /// The node refuses the login, or does not have the expected identity.
     Refused,
-    /// No Cassandra runs there: whatever runs there later is another process.
+    /// Cassandra is not running there, so any later Cassandra on the node is a new process.
     Stopped,
     /// Cassandra is starting there.
     Starting,
-    /// What was run there to ask it failed: another node may answer.
+    /// The query command failed on this node. Another node may answer.
     Failed,
-    /// It answered, and the answer can't be used: another node's might be misread in the same way.
+    /// The node's answer cannot be used. Another node's answer might be misread in the same way.
     Unusable,
 }
 
-/// Why a node tells nothing.
+/// A failed query to a node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct ClusterError {
-    /// What kind of fault.
-    pub fault: ClusterFault,
+    /// The kind of failure.
+    pub kind: ClusterErrorKind,
     /// What happened, and where.
     pub message: String,
-    /// What to do about it; empty where the message says it all.
+    /// How to fix it. Empty if the message is enough.
     pub hint: String,
 }
 
 impl ClusterError {
-    /// Whether it is what a node says that is down or still starting.
-    pub fn may_pass(&self) -> bool {
-        matches!(self.fault, ClusterFault::Stopped | ClusterFault::Starting)
+    /// Returns `true` if this is the normal answer of a node that is down or still starting.
+    pub fn is_transient(&self) -> bool {
+        matches!(self.kind, ClusterErrorKind::Stopped | ClusterErrorKind::Starting)
     }
 
-    /// What happened and its cure, for whoever waits. What a node that is down or starts says needs
-    /// none.
-    pub fn told(&self) -> String {
-        match self.fault {
-            ClusterFault::Unreached | ClusterFault::Stopped | ClusterFault::Starting => {
-                self.message.clone()
+    /// Returns the text to show while waiting for the node. Omits the hint if the node is
+    /// unreachable, down or starting.
+    pub fn waiting_text(&self) -> String {
+        match self.kind {
+            ClusterErrorKind::Unreachable
+            | ClusterErrorKind::Stopped
+            | ClusterErrorKind::Starting => self.message.clone(),
+            ClusterErrorKind::Refused | ClusterErrorKind::Failed | ClusterErrorKind::Unusable => {
+                self.with_hint_text()
             }
-            ClusterFault::Refused | ClusterFault::Failed | ClusterFault::Unusable => self.whole(),
         }
     }
 
-    /// What happened, and its cure where there is one.
-    pub fn whole(&self) -> String {
+    /// Returns the message, followed by the hint if there is one.
+    pub fn with_hint_text(&self) -> String {
         match self.hint.as_str() {
             "" => self.message.clone(),
             hint => format!("{} ({hint})", self.message),
@@ -75,13 +77,15 @@ impl ClusterError {
 }
 
 impl From<CqlError> for ClusterError {
-    fn from(CqlError { fault, message, hint }: CqlError) -> Self {
-        let fault = match fault {
-            CqlFault::Unreached => ClusterFault::Unreached,
-            CqlFault::Unauthorised | CqlFault::Refused => ClusterFault::Refused,
-            CqlFault::Closed | CqlFault::Mute | CqlFault::Untold => ClusterFault::Failed,
+    fn from(CqlError { kind, message, hint }: CqlError) -> Self {
+        let kind = match kind {
+            CqlErrorKind::Unreachable => ClusterErrorKind::Unreachable,
+            CqlErrorKind::Unauthorised | CqlErrorKind::Refused => ClusterErrorKind::Refused,
+            CqlErrorKind::Closed | CqlErrorKind::Unresponsive | CqlErrorKind::Unsupported => {
+                ClusterErrorKind::Failed
+            }
         };
-        Self { fault, message, hint }
+        Self { kind, message, hint }
     }
 }
 
@@ -90,75 +94,76 @@ impl From<CqlError> for ClusterError {
 pub struct CommandLine {
     /// Program and arguments.
     pub argv: Vec<String>,
-    /// Files that are there while it runs; a word of `argv` that stands for one becomes its path.
-    pub private: Vec<PrivateFile>,
+    /// Files that exist while the program runs. Their placeholders in `argv` become their paths.
+    pub private_files: Vec<PrivateFile>,
 }
 
-/// Asks a cluster's nodes. Nothing here changes one.
+/// Read-only queries to the nodes of a cluster.
 pub trait Cluster: Send + Sync {
-    /// The whole cluster, as one node describes it. Keyspaces whose replication that node doesn't
-    /// tell are replicated as `given`.
-    fn map<'a>(
+    /// Reads the topology from `seed`. Uses `overrides` for keyspaces whose replication the seed
+    /// does not report.
+    fn read_topology<'a>(
         &'a self,
         seed: &'a NodeHost,
-        given: &'a GivenReplications,
-    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>>;
+        overrides: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>>;
 
-    /// The same, without believing any system table.
-    fn map_by_nodetool<'a>(
+    /// Reads the topology without relying on any system table.
+    fn read_topology_by_nodetool<'a>(
         &'a self,
         seed: &'a NodeHost,
-        given: &'a GivenReplications,
-    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
-        self.map(seed, given)
+        overrides: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
+        self.read_topology(seed, overrides)
     }
 
-    /// How the members of the ring look to a node.
-    fn view<'a>(
+    /// Returns the ring's members as `observer` sees them.
+    fn ring_members<'a>(
         &'a self,
         observer: &'a NodeHost,
-    ) -> BoxFuture<'a, Result<Vec<Member>, ClusterError>>;
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>>;
 
-    /// What a node tells of itself.
-    fn own<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<OwnState, ClusterError>>;
+    /// Returns the state that a node reports about itself.
+    fn own_state<'a>(&'a self, node: &'a NodeHost)
+    -> BoxFuture<'a, Result<OwnState, ClusterError>>;
 
-    /// The streams that move ranges to a node or from it, in words: `Bootstrap`, `Rebuild`. Repair
-    /// isn't one of them.
+    /// Returns the kinds of streams that move ranges to or from a node, such as `Bootstrap` or
+    /// `Rebuild`. Repair streams are excluded.
     fn streams<'a>(
         &'a self,
         node: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Vec<String>, ClusterError>>;
 
-    /// The schema versions of all nodes.
-    fn schema<'a>(
+    /// Returns the schema versions of all nodes.
+    fn schema_versions<'a>(
         &'a self,
-        teller: &'a NodeHost,
-    ) -> BoxFuture<'a, Result<SchemaTold, ClusterError>>;
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>>;
 
-    /// The release that a node runs.
+    /// Returns the Cassandra release that a node runs.
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>>;
 
-    /// The mode of a node, as `netstats` tells it: `NORMAL`.
+    /// Returns a node's mode as `netstats` prints it, such as `NORMAL`.
     fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>>;
 
-    /// What a gauge of a node shows.
+    /// Reads a gauge of a node.
     fn measure<'a>(
         &'a self,
         node: &'a NodeHost,
         gauge: Gauge,
     ) -> BoxFuture<'a, Result<u64, ClusterError>>;
 
-    /// The nodes' CQL ports; none where only nodetool is asked.
+    /// Returns access to the nodes' CQL ports, or `None` if only nodetool is used.
     fn cql(&self) -> Option<&dyn Cql> {
         None
     }
 
-    /// The program that has to be on every node for all this.
+    /// Returns the program that these queries need on every node.
     fn program(&self) -> &str;
 
-    /// Whether that program runs on the operator's machine.
-    fn asks_from_here(&self) -> bool;
+    /// Returns `true` if that program runs on the operator's machine.
+    fn runs_locally(&self) -> bool;
 
-    /// How an action runs a command of nodetool for the node that is reached at `host`.
-    fn nodetool(&self, host: &str, args: &[String]) -> CommandLine;
+    /// Builds the command line with which an action runs nodetool for the node at `host`.
+    fn nodetool_command(&self, host: &str, args: &[String]) -> CommandLine;
 }

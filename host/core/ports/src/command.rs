@@ -1,14 +1,14 @@
-//! Running a command's component, and what the component may ask for.
+//! Ports for running a command's component, and for the calls that it makes to the host.
 use crate::{
-    ActionOutcome, BoxFuture, CallError, FileAnswer, FileCall, JobCall, LogLevel, Outcome, Part,
-    Work,
+    ActionOutcome, ActionRequest, BoxFuture, CallError, FileCall, FileResponse, JobCall, LogLevel,
+    Outcome, ProgressCount,
 };
 use quorate_contract::{Condition, Manifest, NodeFacts, PlanContext, PlanDocument, RunContext};
 use std::{fmt, sync::Arc};
 
-/// One command, loaded.
+/// A loaded command component.
 pub trait CommandHost: Send + Sync {
-    /// What the component says of itself. No guest code runs for it.
+    /// Returns the component's manifest. Runs no guest code.
     fn manifest(&self) -> &Manifest;
     /// SHA-256 of the component's bytes, in lower-case hexadecimal.
     fn digest(&self) -> &str;
@@ -19,12 +19,13 @@ pub trait CommandHost: Send + Sync {
     fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome>;
 }
 
-/// The version of what components find in place of chance, clocks and environment: the generator
-/// and the order of its seeds, where clocks stand, what else WASI answers. Whoever changes one of
-/// these raises it, since no run that began before can be repeated then.
-pub const STUBS: u32 = 1;
+/// The version of the stubs that replace randomness, clocks and environment for components: the
+/// generator, the order of its seeds, the clocks' values and all other WASI answers.
+///
+/// Raise it when any of these changes, because earlier runs can then no longer be replayed.
+pub const STUBS_VERSION: u32 = 1;
 
-/// What a run starts from.
+/// The input of a command's run on one node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RunInput {
     /// Seeds the guest's random sources: the same for every replay of the run.
@@ -37,7 +38,7 @@ pub struct RunInput {
     pub context: RunContext,
 }
 
-/// What a component is loaded as.
+/// The role in which a component is loaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ComponentKind {
     /// A command.
@@ -60,7 +61,7 @@ impl fmt::Display for ComponentKind {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{kind} {command}: {message}")]
 pub struct CommandError {
-    /// What it was to be used as.
+    /// The role in which it was to be used.
     pub kind: ComponentKind,
     /// The name of the command or strategy, or the file where it has none yet.
     pub command: String,
@@ -68,15 +69,15 @@ pub struct CommandError {
     pub message: String,
 }
 
-/// Everything that a running component can ask for. The host of components turns imports into calls
-/// of this and does nothing by itself.
+/// All calls that a running component can make. The component host forwards imports to this trait
+/// and performs no effects itself.
 pub trait HostCalls: Send + Sync {
     /// Runs an action on the current node and waits for its end.
-    fn act(&self, work: Work) -> BoxFuture<'_, Result<ActionOutcome, CallError>>;
+    fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>>;
     /// Reads or changes a file on the current node. A host that serves no files denies the call.
-    fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileAnswer, CallError>> {
-        let why = format!("{}: this host serves no files", call.path);
-        Box::pin(std::future::ready(Err(CallError::Denied(why))))
+    fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
+        let reason = format!("{}: this host serves no files", call.path);
+        Box::pin(std::future::ready(Err(CallError::Denied(reason))))
     }
     /// Waits for a condition of the current node.
     fn wait(
@@ -84,26 +85,29 @@ pub trait HostCalls: Send + Sync {
         condition: Condition,
         timeout_ms: Option<u64>,
     ) -> BoxFuture<'_, Result<quorate_contract::WaitResult, CallError>>;
-    /// Reads a node's facts anew.
+    /// Reads a node's facts again.
     fn refresh(&self, node: String) -> BoxFuture<'_, Result<NodeFacts, CallError>>;
     /// The nodes as the job knows them.
     fn topology(&self) -> BoxFuture<'_, Result<quorate_contract::Topology, CallError>>;
-    /// Ranges, claims and tunables; gives the contract's document.
-    fn ask_job(&self, call: JobCall) -> BoxFuture<'_, Result<serde_json::Value, CallError>>;
+    /// Handles a call about ranges, claims or tunables. Returns the contract's document.
+    fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<serde_json::Value, CallError>>;
     /// Sleeps.
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()>;
     /// The time now, in milliseconds since 1970.
     fn now(&self) -> BoxFuture<'_, u64>;
-    /// Why the host refused this call when the run that is repeated made it; none: it wasn't
-    /// refused then, or is a new one. Asked first, since a newer host may understand the call.
-    fn refused(&self, call: &str) -> Option<CallError>;
-    /// Writes down that the host refuses a call, such as `shell.run`: what the component does next
-    /// may follow from that.
-    fn refuse(&self, call: &str, why: CallError) -> BoxFuture<'_, Result<(), CallError>>;
-    /// A line for the person who watches.
+    /// Returns the error with which the host refused this call in the run being replayed. Returns
+    /// `None` if the call was not refused then, or is new.
+    ///
+    /// Check this first, because a newer host may support the call.
+    fn recorded_refusal(&self, call: &str) -> Option<CallError>;
+    /// Journals that the host refuses a call, such as `shell.run`. The component's next steps may
+    /// depend on the refusal.
+    fn record_refusal(&self, call: &str, reason: CallError)
+    -> BoxFuture<'_, Result<(), CallError>>;
+    /// Logs a line for the operator.
     fn log(&self, level: LogLevel, text: String);
-    /// What the node does now, in a short phrase, and how far it is, where that is known.
-    fn progress(&self, text: String, part: Option<Part>);
-    /// Whether calls are answered as they were before: this run repeats one that was cut off.
-    fn is_repeating(&self) -> bool;
+    /// Reports the node's current activity in a short phrase, with its progress if known.
+    fn progress(&self, text: String, part: Option<ProgressCount>);
+    /// Returns `true` while an interrupted run is replayed and calls get their recorded answers.
+    fn is_replaying(&self) -> bool;
 }

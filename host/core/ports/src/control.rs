@@ -1,17 +1,17 @@
-//! What people ask of jobs that other processes run.
+//! The port through which a running job receives instructions from other processes.
 use crate::{BoxFuture, JobId, StoreError};
-use quorate_schedule::Instructed;
+use quorate_schedule::IssuedInstruction;
 
-/// Where people leave instructions for jobs.
-pub trait Control: Send + Sync {
-    /// Waits until there are instructions for a job with numbers above this one, and gives them in
-    /// order. An instruction stays until its job is removed.
+/// The queue of instructions that operators leave for jobs.
+pub trait InstructionSource: Send + Sync {
+    /// Waits for a job's instructions with numbers greater than `above` and returns them in order.
+    /// An instruction is stored until its job is removed.
     ///
     /// # Errors
-    /// They can't be read.
-    fn instructions<'a>(
+    /// The instructions cannot be read.
+    fn next_instructions<'a>(
         &'a self,
         job: &'a JobId,
         above: u64,
-    ) -> BoxFuture<'a, Result<Vec<Instructed>, StoreError>>;
+    ) -> BoxFuture<'a, Result<Vec<IssuedInstruction>, StoreError>>;
 }

@@ -1,71 +1,71 @@
-//! What jobs leave on nodes for others to see.
+//! Fences and job identities: the marks by which jobs detect each other on a node.
 use crate::Nonce;
-use quorate_schedule::Holder;
+use quorate_schedule::LeaseHolder;
 use serde::{Deserialize, Serialize};
 
-/// Where jobs of all accounts see each other on a node: a directory for each cluster.
+/// The per-cluster directory on a node in which jobs of all accounts detect each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SharedPlace {
+pub struct SharedDir {
     /// The cluster's name.
     pub cluster: String,
-    /// The directory that it lies in, which all accounts may write to; `/tmp` when absent.
+    /// The parent directory, which all accounts must be able to write to. `None` means `/tmp`.
     pub dir: Option<String>,
 }
 
-/// A job, as others see it on nodes.
+/// The identity under which a job holds leases and fences on nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Tenant {
-    /// What people want to know of it.
-    pub holder: Holder,
-    /// Tells it from others with the same id.
+pub struct LeaseIdentity {
+    /// The job's description for operators.
+    pub holder: LeaseHolder,
+    /// Distinguishes the job from others with the same id.
     pub nonce: Nonce,
-    /// Which run of the job it is; who goes on with one that was left has the same. Fences don't
-    /// tell it.
+    /// The number of the job's run. A process that takes over a detached job keeps the number.
+    /// Fences do not record it.
     pub run: u32,
-    /// The job that it took the lease from.
-    pub robbed: Option<Victim>,
+    /// The job from which this one took the lease.
+    pub preempted: Option<PreemptedHolder>,
 }
 
-/// A job that has the lease or lately had it, and is passed over.
+/// A current or recent holder of the lease that is ignored when the lease is acquired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Victim {
-    /// Which it is.
+pub struct PreemptedHolder {
+    /// The holder's nonce.
     pub nonce: Nonce,
-    /// The run that is passed over: one that began since counts as any other job's.
+    /// The last run that is ignored. A later run counts like any other job.
     pub run: u32,
-    /// It is known that no process runs it. Otherwise a person had the lease taken from it.
+    /// `true` if no process runs the job. `false` if the operator took the lease from it.
     pub is_gone: bool,
 }
 
-impl Victim {
-    /// Whether it is this one.
-    pub fn is(&self, tenant: &Tenant) -> bool {
-        self.nonce == tenant.nonce && tenant.run <= self.run
+impl PreemptedHolder {
+    /// Returns `true` if `identity` is this holder, in the ignored run or an earlier one.
+    pub fn matches(&self, identity: &LeaseIdentity) -> bool {
+        self.nonce == identity.nonce && identity.run <= self.run
     }
 }
 
-/// Tells others that a job is at work on a node. Each action there puts it up; it counts while the
-/// action runs, and for ten minutes from its beginning.
+/// A mark that tells other jobs that this job works on a node. Every action on the node sets it. It
+/// is valid while the action runs, and for ten minutes from the action's start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fence {
-    /// Where it lies.
-    pub place: SharedPlace,
+    /// The directory that holds the fence.
+    pub shared_dir: SharedDir,
     /// The node's host id, or its address where it has none.
     pub node: String,
     /// The job.
-    pub tenant: Tenant,
-    /// Jobs that nobody runs any more: their fences count while their actions run, and no longer.
-    pub gone: Vec<Nonce>,
-    /// Nothing of this run has been done there yet: another job's fence refuses the action. What
-    /// has been begun goes on, since its node may be stopped.
-    pub first: bool,
+    pub identity: LeaseIdentity,
+    /// Jobs that no process runs any more. Their fences are valid only while their actions run.
+    pub abandoned_jobs: Vec<Nonce>,
+    /// This run has done nothing on the node yet, so another job's fence refuses the action. Work
+    /// that has started continues despite other fences, because its node may be stopped.
+    pub is_first_action: bool,
 }
 
 /// An action that runs on a node now, as its fence shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunningAction {
     /// Its job.
-    pub tenant: Tenant,
+    pub identity: LeaseIdentity,
     /// The process id of its program or of its supervisor.
     pub pid: u32,
 }

@@ -1,22 +1,22 @@
-//! Files on a node, as a component asks for them, and the operator's files that may be put there.
-use crate::{CallError, OnLost, Secret, Work, WorkKind};
+//! File operations that a component requests on a node, and the operator's files for upload.
+use crate::{ActionKind, ActionRequest, CallError, OnLost, Secret};
 use quorate_contract::{FileFacts, WriteOptions};
 
 /// A call of the interface `files`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileCall {
-    /// The file on the node, from the root.
+    /// The absolute path of the file on the node.
     pub path: String,
-    /// What is done with the file.
+    /// The operation on the file.
     pub operation: FileOperation,
 }
 
-/// What is done with a file.
+/// An operation on a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileOperation {
-    /// Tells the file's facts.
+    /// Returns the file's facts.
     Stat,
-    /// Reads a file of at most so many bytes.
+    /// Reads a file of at most this many bytes.
     Read(u64),
     /// Replaces the file with these bytes.
     Write(Secret, WriteOptions),
@@ -28,10 +28,10 @@ pub enum FileOperation {
     Remove(String),
 }
 
-/// What a [`FileCall`] gives.
+/// The result of a [`FileCall`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FileAnswer {
-    /// What lies at the path after the call, if anything does.
+pub struct FileResponse {
+    /// The file's facts after the call. `None` if nothing exists at the path.
     pub facts: Option<FileFacts>,
     /// The bytes of a file that was read.
     pub content: Option<Secret>,
@@ -39,22 +39,23 @@ pub struct FileAnswer {
 
 /// A file that the operator named in an argument of the kind `upload`.
 pub trait UploadFile: Send + Sync {
-    /// Bytes when the job was made.
+    /// Returns the size in bytes at the time the job was created.
     fn size(&self) -> u64;
-    /// So many bytes from an offset on. The call may block.
+    /// Reads `length` bytes from `offset`. May block.
     ///
     /// # Errors
-    /// In words, with the file's name: the file can't be read, or has become shorter.
+    /// A message with the file's name, if the file cannot be read or has become shorter.
     fn read(&self, offset: u64, length: usize) -> Result<Vec<u8>, String>;
 }
 
 impl FileCall {
-    /// The action that stands for this call in a journal: a verb, the path, and words `NAME=VALUE`.
-    /// `content` is the digest and the size of what a write or a put sends.
-    pub fn work(&self, content: Option<(&str, u64)>) -> Work {
+    /// Returns the action that represents this call in the journal: a verb, the path, and
+    /// `NAME=VALUE` words. `content` is the digest and size of the data that a write or a put
+    /// sends.
+    pub fn to_work(&self, content: Option<(&str, u64)>) -> ActionRequest {
         let (verb, own, options) = match &self.operation {
             FileOperation::Stat => ("stat", None, None),
-            FileOperation::Read(most) => ("read", Some(format!("most={most}")), None),
+            FileOperation::Read(max_bytes) => ("read", Some(format!("most={max_bytes}")), None),
             FileOperation::Write(_, options) => ("write", None, Some(options)),
             FileOperation::Put(_, options) => ("put", None, Some(options)),
             FileOperation::Copy(from, options) => {
@@ -73,8 +74,8 @@ impl FileCall {
             }
             words.extend(dry_run.then(|| "dry-run".to_owned()));
         }
-        Work {
-            kind: WorkKind::Files(words),
+        ActionRequest {
+            kind: ActionKind::Files(words),
             stdin: Vec::new(),
             env: Vec::new(),
             timeout_ms: None,
@@ -83,43 +84,43 @@ impl FileCall {
         }
     }
 
-    /// Looks at the call's paths, digests and options.
+    /// Validates the call's paths, digests and options.
     ///
     /// # Errors
-    /// [`CallError::Invalid`], with the first of them that makes no sense.
-    pub fn check(&self) -> Result<(), CallError> {
-        path(&self.path)?;
+    /// [`CallError::Invalid`] for the first invalid one.
+    pub fn validate(&self) -> Result<(), CallError> {
+        check_path(&self.path)?;
         let options = match &self.operation {
             FileOperation::Stat | FileOperation::Read(_) => return Ok(()),
-            FileOperation::Remove(sha256) => return digest(sha256),
+            FileOperation::Remove(sha256) => return check_digest(sha256),
             FileOperation::Write(_, options) => options,
-            FileOperation::Put(sha256, options) => digest(sha256).map(|()| options)?,
-            FileOperation::Copy(source, options) => path(source).map(|()| options)?,
+            FileOperation::Put(sha256, options) => check_digest(sha256).map(|()| options)?,
+            FileOperation::Copy(source, options) => check_path(source).map(|()| options)?,
         };
         if options.render && !matches!(self.operation, FileOperation::Put(..)) {
             return Err(CallError::Invalid("only put can render a file".into()));
         }
-        options.replaces.as_deref().map_or(Ok(()), digest)?;
+        options.replaces.as_deref().map_or(Ok(()), check_digest)?;
         options.backup.as_deref().map_or(Ok(()), path)?;
-        options.mode.as_deref().map_or(Ok(()), mode)
+        options.mode.as_deref().map_or(Ok(()), check_mode)
     }
 }
 
-fn path(text: &str) -> Result<(), CallError> {
-    let fits = text.starts_with('/') && !text.contains(char::is_control);
-    require(fits, text, "path from the root without control characters")
+fn check_path(text: &str) -> Result<(), CallError> {
+    let is_valid = text.starts_with('/') && !text.contains(char::is_control);
+    require(is_valid, text, "path from the root without control characters")
 }
 
-fn digest(text: &str) -> Result<(), CallError> {
-    let fits = text.len() == 64 && text.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'));
-    require(fits, text, "SHA-256 in lower-case hexadecimal")
+fn check_digest(text: &str) -> Result<(), CallError> {
+    let is_valid = text.len() == 64 && text.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'));
+    require(is_valid, text, "SHA-256 in lower-case hexadecimal")
 }
 
-fn mode(text: &str) -> Result<(), CallError> {
-    let fits = matches!(text.len(), 3 | 4) && text.bytes().all(|c| matches!(c, b'0'..=b'7'));
-    require(fits, text, "mode in octal, such as 644")
+fn check_mode(text: &str) -> Result<(), CallError> {
+    let is_valid = matches!(text.len(), 3 | 4) && text.bytes().all(|c| matches!(c, b'0'..=b'7'));
+    require(is_valid, text, "mode in octal, such as 644")
 }
 
-fn require(fits: bool, text: &str, what: &str) -> Result<(), CallError> {
-    if fits { Ok(()) } else { Err(CallError::Invalid(format!("{text:?} is no {what}"))) }
+fn require(is_valid: bool, text: &str, what: &str) -> Result<(), CallError> {
+    if is_valid { Ok(()) } else { Err(CallError::Invalid(format!("{text:?} is no {what}"))) }
 }

@@ -1,66 +1,66 @@
-//! The lease on a cluster, and who has it.
+//! The [`Leases`] port: acquires, releases and inspects the cluster lease and fences on nodes.
 use crate::{
-    BoxFuture, Fence, NodeHost, RunningAction, SharedPlace, Tenant, TransportError, Victim,
+    BoxFuture, Fence, LeaseIdentity, NodeHost, PreemptedHolder, RunningAction, SharedDir,
+    TransportError,
 };
-use quorate_schedule::LeaseAnswer;
+use quorate_schedule::LeaseResponse;
 
-/// The lease on a cluster, as a job asks for it.
+/// A job's request for the cluster lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lease {
-    /// Where it lies on each of its nodes.
-    pub place: SharedPlace,
+    /// The directory that holds the lease on each lease node.
+    pub shared_dir: SharedDir,
     /// The job.
-    pub tenant: Tenant,
-    /// The jobs that are passed over: at most one of them is robbed.
-    pub victims: Vec<Victim>,
-    /// How often the job has given it back: what is late of an earlier turn touches nothing of this
-    /// one.
-    pub turn: u32,
+    pub identity: LeaseIdentity,
+    /// The holders to ignore. The lease is stolen from at most one of them.
+    pub preempted: Vec<PreemptedHolder>,
+    /// How often the job has released the lease. A late request from before a release has no effect
+    /// on the present lease.
+    pub release_count: u32,
 }
 
 impl Lease {
-    /// The job that the lease is taken from because a person said so.
-    pub fn robbed(&self) -> Option<&Victim> {
-        self.victims.iter().find(|victim| !victim.is_gone)
+    /// Returns the job from which the operator told this one to steal the lease.
+    pub fn stolen_from(&self) -> Option<&PreemptedHolder> {
+        self.preempted.iter().find(|holder| !holder.is_gone)
     }
 }
 
-/// Asks nodes who is at work on their cluster, and tells them.
+/// Reads and writes leases and fences on nodes.
 pub trait Leases: Send + Sync {
-    /// Takes the lease as far as a node gives it, or goes on having it there. It ends ten minutes
-    /// later by itself.
-    fn hold<'a>(
+    /// Acquires or renews the lease on one node. The lease expires ten minutes later.
+    fn acquire<'a>(
         &'a self,
         node: &'a NodeHost,
         lease: &'a Lease,
-    ) -> BoxFuture<'a, Result<LeaseAnswer, TransportError>>;
+    ) -> BoxFuture<'a, Result<LeaseResponse, TransportError>>;
 
-    /// Gives it back to a node.
+    /// Releases the lease on one node.
     fn release<'a>(
         &'a self,
         node: &'a NodeHost,
         lease: &'a Lease,
     ) -> BoxFuture<'a, Result<(), TransportError>>;
 
-    /// Who has the lease on a cluster, as far as a node knows. Changes nothing there.
+    /// Returns the lease holders known to a node. Changes nothing there.
     fn holders<'a>(
         &'a self,
         node: &'a NodeHost,
-        place: &'a SharedPlace,
-    ) -> BoxFuture<'a, Result<Vec<Tenant>, TransportError>>;
+        shared_dir: &'a SharedDir,
+    ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>>;
 
     /// Lists the fenced actions that run on a node now. `id` is the node's [`Fence::node`]. Changes
     /// nothing there. Without `stays_connected` the connection is closed afterwards.
-    fn running<'a>(
+    fn running_actions<'a>(
         &'a self,
         node: &'a NodeHost,
-        place: &'a SharedPlace,
+        shared_dir: &'a SharedDir,
         id: &'a str,
         stays_connected: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>>;
 
-    /// Takes a job's fence away from a node. That of an action that still runs ends with it.
-    fn leave<'a>(
+    /// Removes a job's fence from a node. The fence of a running action ends with that action.
+    fn remove_fence<'a>(
         &'a self,
         node: &'a NodeHost,
         fence: &'a Fence,

@@ -1,4 +1,5 @@
-//! The traits between the runner and the world. No implementation and no decision lives here.
+//! The traits through which the runner uses its adapters, and the types that they exchange. This
+//! crate holds no implementations and makes no decisions.
 
 mod clock;
 mod cluster;
@@ -9,48 +10,48 @@ mod fence;
 mod files;
 mod lease;
 mod logins;
+mod node_reports;
 mod outputs;
 mod preflight;
-mod private;
 mod receiver;
+mod secret;
 mod store;
 mod strategy;
-mod told;
 mod transport;
 
 pub use clock::{Clock, UnixMs};
 pub use cluster::{
-    Cluster, ClusterError, ClusterFault, ClusterMap, CommandLine, GivenReplications,
+    Cluster, ClusterError, ClusterErrorKind, CommandLine, DiscoveredTopology, ReplicationOverrides,
 };
-pub use command::{CommandError, CommandHost, ComponentKind, HostCalls, RunInput, STUBS};
-pub use control::Control;
+pub use command::{CommandError, CommandHost, ComponentKind, HostCalls, RunInput, STUBS_VERSION};
+pub use control::InstructionSource;
 pub use cql::{
-    CQL_PASSWORD_VARIABLE, Cql, CqlAnswer, CqlConnection, CqlError, CqlFault, CqlNode, Differences,
-    Heartbeats, Pushed, Subscription,
+    CQL_PASSWORD_VARIABLE, Cql, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode,
+    EventSubscription, Heartbeats, PushedEvent, TopologyDifferences,
 };
-pub use fence::{Fence, RunningAction, SharedPlace, Tenant, Victim};
-pub use files::{FileAnswer, FileCall, FileOperation, UploadFile};
+pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir};
+pub use files::{FileCall, FileOperation, FileResponse, UploadFile};
 pub use lease::{Lease, Leases};
-pub use logins::Logins;
-pub use outputs::{NodeOutput, Outputs, OutputsError, Stream};
+pub use logins::LoginTransport;
+pub use node_reports::{OwnState, SchemaReport};
+pub use outputs::{NodeOutput, OutputStream, Outputs, OutputsError};
 pub use preflight::{Preflight, ProbeRequest};
-pub use private::{PrivateFile, Secret};
 pub use quorate_contract::OnLost;
 pub use quorate_journal::{
-    ActionId, ActionOutcome, Boot, CallError, Captured, Exit, JobCall, LogLevel, NodeHost, Nonce,
-    Part, PastAction, Work, WorkKind,
+    ActionId, ActionKind, ActionOutcome, ActionRequest, BootId, CallError, CapturedOutput, Exit,
+    JobCall, LogLevel, NodeHost, Nonce, PastAction, ProgressCount,
 };
 pub use quorate_schedule::{
-    Detaching, Gauge, Holder, Instructed, Instruction, JobId, LeaseAnswer, LiveAction, NodeKey,
-    Outcome, Probe, Sharer, Skew,
+    ClockSkew, DetachMethod, DirectoryPeer, Gauge, Instruction, IssuedInstruction, JobId,
+    LeaseHolder, LeaseResponse, LiveAction, NodeKey, Outcome, Probe,
 };
-pub use receiver::{Message, Receiver};
+pub use receiver::{NoticeMessage, NoticeReceiver};
+pub use secret::{PrivateFile, Secret};
 pub use store::{Store, StoreError};
-pub use strategy::{StrategyAnswer, StrategyHost};
-pub use told::{OwnState, SchemaTold};
+pub use strategy::{StrategyHost, StrategyResponse};
 pub use transport::{
-    Action, ActionEnd, ActionWatch, Answer, FaultKind, KnownActions, Program, Query, ReadyNode,
-    Transport, TransportError,
+    Action, ActionEnd, ActionListener, KnownActions, Program, Query, QueryOutput, ReadyNode,
+    Transport, TransportError, TransportErrorKind,
 };
 
 use std::{future::Future, pin::Pin};

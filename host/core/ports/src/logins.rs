@@ -1,16 +1,16 @@
-//! Nodes that are logged in to.
+//! The port for transports that log in to nodes.
 use crate::{BoxFuture, Leases, Preflight, Transport, TransportError};
 
-/// Logs in to nodes, by a client's configuration of its own.
-pub trait Logins: Transport + Preflight + Leases {
-    /// The name or address that a host is connected to, as that configuration has it, or what was
-    /// given.
+/// A transport that logs in to nodes, using its own client configuration.
+pub trait LoginTransport: Transport + Preflight + Leases {
+    /// Returns the name or address to connect to for `host`: the configured one, or else `host`
+    /// itself.
     ///
     /// # Errors
-    /// What applies to the host there can't be honoured.
+    /// The configuration for the host cannot be honoured.
     fn host_name(&self, host: &str) -> Result<String, TransportError>;
 
-    /// Opens the encrypted keys that these hosts take, so that nobody is asked later. A host that
-    /// can't be reached is no matter of this.
-    fn unlock<'a>(&'a self, hosts: &'a [String]) -> BoxFuture<'a, ()>;
+    /// Unlocks the encrypted keys for these hosts, so that no prompt is needed later. Ignores
+    /// unreachable hosts.
+    fn unlock_keys<'a>(&'a self, hosts: &'a [String]) -> BoxFuture<'a, ()>;
 }

@@ -1,17 +1,17 @@
-//! Where the outputs of actions go: `jobs/JOB/NODE/{out,err,status}`.
+//! Ports that store the output of actions in `jobs/JOB/NODE/{out,err,status}`.
 use crate::{Exit, JobId, NodeKey};
 use std::sync::Arc;
 
 /// Standard output or standard error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Stream {
+pub enum OutputStream {
     /// Standard output: the file `out`.
     Stdout,
     /// Standard error: the file `err`.
     Stderr,
 }
 
-/// The outputs' place can't be written.
+/// A failure to write outputs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{path}: {message}")]
 pub struct OutputsError {
@@ -24,20 +24,19 @@ pub struct OutputsError {
 /// The outputs of one node of one job. Actions append.
 pub trait NodeOutput: Send + Sync {
     /// Appends bytes: all of them, or none.
-    fn append(&self, stream: Stream, bytes: &[u8]) -> Result<(), OutputsError>;
-    /// Replaces the status by the last action's. Where that failed, it may be tried again.
-    fn status(&self, exit: Exit) -> Result<(), OutputsError>;
-    /// How many bytes there are: of standard output, of standard error.
+    fn append(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), OutputsError>;
+    /// Replaces the status with that of the last action. May be retried after a failure.
+    fn set_status(&self, exit: Exit) -> Result<(), OutputsError>;
+    /// Returns the lengths in bytes of standard output and standard error.
     fn lengths(&self) -> Result<[u64; 2], OutputsError>;
-    /// Removes what is behind these lengths. Whoever else has the outputs open writes nothing there
-    /// any more.
-    fn cut(&self, lengths: [u64; 2]) -> Result<(), OutputsError>;
-    /// Returns when all that was appended would outlast a power cut.
+    /// Truncates the outputs to these lengths. Other open handles can no longer write to them.
+    fn truncate(&self, lengths: [u64; 2]) -> Result<(), OutputsError>;
+    /// Returns once all appended bytes would survive a power cut.
     fn sync(&self) -> Result<(), OutputsError>;
 }
 
 /// Opens the outputs of nodes.
 pub trait Outputs: Send + Sync {
-    /// Opens a node's outputs, and makes them where they don't exist.
+    /// Opens a node's outputs, and creates them if they do not exist.
     fn open(&self, job: &JobId, node: &NodeKey) -> Result<Arc<dyn NodeOutput>, OutputsError>;
 }

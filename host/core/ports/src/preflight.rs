@@ -1,27 +1,27 @@
-//! Looking at nodes before anything is done to them.
-use crate::{BoxFuture, NodeHost, Probe, SharedPlace, TransportError};
+//! The [`Preflight`] port: probes a node's shell before a job changes anything.
+use crate::{BoxFuture, NodeHost, Probe, SharedDir, TransportError};
 use std::time::Duration;
 
-/// What a look at a node is to find out.
+/// The checks that a probe of a node makes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProbeRequest {
-    /// The same random word for all nodes of one look: nodes that share a directory find each other
-    /// by it.
-    pub look: String,
+    /// A random word shared by all probes of one preflight. Nodes that share a directory detect
+    /// each other by it.
+    pub preflight_id: String,
     /// Programs that have to be there.
     pub programs: Vec<String>,
-    /// Where jobs of all accounts are to see each other.
-    pub place: SharedPlace,
-    /// Also proves that what is started outlives its connection, and counts sessions: the
-    /// connection is made anew for that, so that nothing else may use it meanwhile.
+    /// The directory in which jobs of all accounts detect each other.
+    pub shared_dir: SharedDir,
+    /// Also checks that a started process outlives its connection, and counts sessions. This
+    /// reopens the connection, so nothing else may use it meanwhile.
     pub thorough: bool,
     /// After this long the node counts as silent.
     pub timeout: Duration,
 }
 
-/// Looks at nodes.
+/// Probes nodes.
 pub trait Preflight: Send + Sync {
-    /// Asks a node's own shell. What is left there is one small file that names the look.
+    /// Probes a node's shell. Leaves one small file there that names the preflight.
     fn probe<'a>(
         &'a self,
         target: &'a NodeHost,

@@ -1,25 +1,24 @@
-//! Who is told of a job without watching it.
+//! The port that delivers a job's notices to a receiver.
 use crate::BoxFuture;
 
-/// What somebody is told.
+/// A notice, ready for delivery.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Message {
-    /// One JSON object, without a line's end.
+pub struct NoticeMessage {
+    /// One JSON object, without a trailing newline.
     pub json: String,
-    /// The same for a program's environment: names and values.
+    /// The same data as environment variables: names and values.
     pub variables: Vec<(String, String)>,
 }
 
-/// Somebody who is told.
-pub trait Receiver: Send + Sync {
-    /// Who it is, for people; nothing secret.
+/// A destination of notices.
+pub trait NoticeReceiver: Send + Sync {
+    /// Returns a name for the operator. Contains no secrets.
     fn name(&self) -> &str;
 
-    /// Tells it. When this returns it has the message. Dropped, it is given up, and whatever it has
-    /// started is ended.
+    /// Delivers `message` and returns once the receiver has it. Dropping the future abandons the
+    /// delivery and ends whatever it started.
     ///
     /// # Errors
-    /// Why it doesn't have the message, in words and without anything secret. It may have it all
-    /// the same.
-    fn tell<'a>(&'a self, message: &'a Message) -> BoxFuture<'a, Result<(), String>>;
+    /// A description of the failure, without secrets. The message may have arrived nonetheless.
+    fn deliver<'a>(&'a self, message: &'a NoticeMessage) -> BoxFuture<'a, Result<(), String>>;
 }

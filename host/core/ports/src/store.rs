@@ -1,13 +1,13 @@
-//! Where journals are kept.
+//! The [`Store`] port: durable storage of journals.
 use crate::{BoxFuture, JobId};
-use quorate_journal::Stamped;
+use quorate_journal::JournalEntry;
 
-/// How many jobs an error names.
-const NAMED: usize = 5;
+/// The maximum number of jobs that an error lists.
+const MAX_LISTED_JOBS: usize = 5;
 
-/// The newest jobs, which come last, and how many older ones there are.
-fn few(jobs: &[String]) -> String {
-    let older = jobs.len().saturating_sub(NAMED);
+/// Lists the newest jobs, which come last in `jobs`, and counts the older ones.
+fn list_newest_jobs(jobs: &[String]) -> String {
+    let older = jobs.len().saturating_sub(MAX_LISTED_JOBS);
     let named = jobs[older..].join(", ");
     if older == 0 { named } else { format!("{named} and {older} older ones") }
 }
@@ -18,12 +18,12 @@ pub enum StoreError {
     /// No job of this id or prefix.
     #[error("there is no job {0}")]
     NoSuchJob(String),
-    /// More than one job begins so.
-    #[error("{prefix} could be any of {}", few(jobs))]
+    /// More than one job id has this prefix.
+    #[error("{prefix} could be any of {}", list_newest_jobs(jobs))]
     Ambiguous {
-        /// What was asked for.
+        /// The requested prefix.
         prefix: String,
-        /// The jobs that begin so.
+        /// The matching jobs.
         jobs: Vec<String>,
     },
     /// Another process runs the job.
@@ -31,21 +31,20 @@ pub enum StoreError {
     Busy {
         /// The job.
         job: JobId,
-        /// Whose lock it is, as that process wrote it.
+        /// The lock holder's process id, as that process wrote it.
         pid: String,
     },
-    /// A journal begins with the job's creation, and it has one already.
+    /// A job with this id exists already.
     #[error("there is a job {0} already")]
     Exists(JobId),
-    /// Another process has taken the job over since, or removed it: this one may write nothing
-    /// more.
+    /// Another process has taken over or removed the job. This process may write nothing more.
     #[error("job {0} belongs to another process now")]
-    Deposed(JobId),
-    /// The job's removal was begun: nothing of it runs any more.
+    OwnershipLost(JobId),
+    /// The job's removal has started. Nothing of it runs any more.
     #[error("job {0} is being removed")]
     Removing(JobId),
-    /// The place can't be written at the moment, for a reason that passes: another process holds
-    /// it, or the disk is full. Nothing was written.
+    /// A temporary failure to write: another process holds the store, or the disk is full. Nothing
+    /// was written.
     #[error("{path}: {message}")]
     Unavailable {
         /// File.
@@ -59,7 +58,7 @@ pub enum StoreError {
         /// The directory.
         path: String,
     },
-    /// The place itself can't be read or written.
+    /// The store cannot be read or written.
     #[error("{path}: {message}")]
     Storage {
         /// File.
@@ -71,15 +70,15 @@ pub enum StoreError {
 
 /// The journals of all jobs.
 pub trait Store: Send + Sync {
-    /// Appends records to a job's journal in this order. When it returns they are on disk.
+    /// Appends records to a job's journal, in order. Returns once they are on disk.
     ///
     /// # Errors
-    /// [`StoreError::Unavailable`]: later it may succeed. [`StoreError::Deposed`]: never again for
-    /// this process.
+    /// After [`StoreError::Unavailable`] a retry may succeed. After [`StoreError::OwnershipLost`]
+    /// this process can never append again.
     fn append<'a>(
         &'a self,
         job: &'a JobId,
-        records: Vec<Stamped>,
+        records: Vec<JournalEntry>,
     ) -> BoxFuture<'a, Result<(), StoreError>>;
 }
 
@@ -88,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_names_a_few_jobs_only() {
+    fn ambiguous_error_lists_only_newest_jobs() {
         let text = |n: usize| {
             let jobs = (1..=n).map(|job| format!("a{job}")).collect();
             StoreError::Ambiguous { prefix: "a".into(), jobs }.to_string()

@@ -1,25 +1,27 @@
-//! Asking a strategy's component for an order.
+//! The port that asks a strategy's component for an order of nodes.
 use crate::{BoxFuture, CommandError, LogLevel};
 use quorate_contract::{Proposal, StrategyManifest, StrategyView};
 
-/// What a strategy's component answered.
+/// The response of a strategy's component.
 #[derive(Clone, Debug, PartialEq)]
-pub struct StrategyAnswer {
-    /// Its proposal; else it refused, was ended, or answered what can't be read or carried out.
+pub struct StrategyResponse {
+    /// The proposal. An error if the component refused, was terminated, or returned something
+    /// unreadable or impossible.
     pub proposal: Result<Proposal, CommandError>,
-    /// What it logged and printed meanwhile, by the line.
+    /// The lines that the component logged and printed.
     pub lines: Vec<(LogLevel, String)>,
 }
 
-/// One strategy, loaded. What it proposes is a wish: the guard admits each node, or doesn't.
+/// A loaded strategy component. Its proposal is only a request: the guard still decides on each
+/// node.
 pub trait StrategyHost: Send + Sync {
-    /// What the component says of itself. No guest code runs for it.
+    /// Returns the component's manifest. Runs no guest code.
     fn manifest(&self) -> &StrategyManifest;
     /// SHA-256 of the component's bytes, in lower-case hexadecimal.
     fn digest(&self) -> &str;
-    /// Asks the component, in an instance of its own: equal views get equal answers. Whether the
-    /// nodes of the answer exist, wait and are named once isn't looked at here.
+    /// Calls the component in a fresh instance, so equal views get equal responses. Does not check
+    /// that the proposed nodes exist, are waiting and are named once.
     ///
     /// Dropping the future ends the guest.
-    fn propose(&self, view: StrategyView) -> BoxFuture<'_, StrategyAnswer>;
+    fn propose(&self, view: StrategyView) -> BoxFuture<'_, StrategyResponse>;
 }

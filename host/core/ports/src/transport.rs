@@ -1,6 +1,7 @@
-//! Reaching nodes.
+//! The [`Transport`] port: runs read-only queries and at-most-once actions on nodes.
 use crate::{
-    ActionId, Boot, BoxFuture, Exit, Fence, JobId, NodeHost, Nonce, PastAction, PrivateFile, Stream,
+    ActionId, BootId, BoxFuture, Exit, Fence, JobId, NodeHost, Nonce, OutputStream, PastAction,
+    PrivateFile,
 };
 use std::time::Duration;
 
@@ -9,17 +10,17 @@ use std::time::Duration;
 pub struct Query {
     /// Program and arguments; passed as data, no shell splits them.
     pub argv: Vec<String>,
-    /// After this long the answer is a timeout.
+    /// The time limit of the query.
     pub timeout: Duration,
     /// More bytes than this on either stream are an error.
-    pub max_output: usize,
-    /// Files that are there while it runs; a word of `argv` that stands for one becomes its path.
-    pub private: Vec<PrivateFile>,
+    pub max_output_bytes: usize,
+    /// Files that exist while the query runs. Their placeholders in `argv` become their paths.
+    pub private_files: Vec<PrivateFile>,
 }
 
-/// What a query printed.
+/// The exit status and output of a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct QueryOutput {
     /// How it ended.
     pub exit: Exit,
     /// All of its standard output.
@@ -49,8 +50,8 @@ pub enum Program {
 pub struct Action {
     /// Its id: the name of its directory on the node.
     pub id: ActionId,
-    /// Of what is asked, in hexadecimal and without what may be secret: its claim on the node is
-    /// for this and nothing else.
+    /// The hexadecimal digest of the request, excluding anything that may be secret. The claim on
+    /// the node is valid only for this digest.
     pub digest: String,
     /// What it runs.
     pub program: Program,
@@ -60,14 +61,15 @@ pub struct Action {
     pub env: Vec<(String, String)>,
     /// Ended by its supervisor after this many milliseconds, with its process group.
     pub timeout_ms: Option<u64>,
-    /// Files that are there while it runs; an argument that stands for one becomes its path.
-    pub private: Vec<PrivateFile>,
-    /// Tells other jobs that this one is at work on the node; none: the node goes on serving, or
+    /// Files that exist while the action runs. Their placeholders in the arguments become their
+    /// paths.
+    pub private_files: Vec<PrivateFile>,
+    /// Tells other jobs that this job works on the node. `None` if the node keeps serving, or
     /// nothing runs there.
     pub fence: Option<Fence>,
     /// Has the node refuse the action if another copy of the job has run something there that this
     /// copy doesn't know of. `None`: no check is needed.
-    pub known: Option<KnownActions>,
+    pub known_actions: Option<KnownActions>,
 }
 
 /// The actions on one node, in one stage, that a copy of a job can account for.
@@ -93,33 +95,35 @@ pub enum ActionEnd {
     Lost(String),
 }
 
-/// Told what happens while an action runs.
-pub trait ActionWatch: Send + Sync {
-    /// The next bytes of a stream; each byte comes once and in order. After an error, which must
-    /// have kept nothing of them, the same bytes come again, until they can be kept.
-    fn output(&self, stream: Stream, bytes: &[u8]) -> Result<(), String>;
-    /// The node has the action: nobody else starts it. Told once for each attachment.
-    fn claimed(&self);
-    /// There is no connection, for now: one line for the person who watches.
-    fn connection(&self, text: &str);
-    /// There is one again, or still: the same.
-    fn attached(&self, text: &str) {
-        self.connection(text);
+/// Receives the events of a running action.
+pub trait ActionListener: Send + Sync {
+    /// Receives the next bytes of a stream, each byte once and in order. On error, the listener
+    /// must store none of them; the same bytes are offered again until it succeeds.
+    fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String>;
+    /// Called once per attachment, when the action is claimed on the node and nobody else can start
+    /// it.
+    fn on_claimed(&self);
+    /// Called when there is currently no connection. `text` is one line for the operator.
+    fn on_disconnected(&self, text: &str);
+    /// Called when the connection is back, or still there. `text` is one line for the operator.
+    fn on_attached(&self, text: &str) {
+        self.on_disconnected(text);
     }
     /// Returns `false` if the action must not be delivered again after a broken connection. It is
     /// attached to if an earlier delivery has started it, and else never starts.
     fn may_deliver(&self) -> bool {
         true
     }
-    /// Whether the action is to take its node down, so that its connection has to break.
-    fn goes_down(&self) -> bool {
+    /// Returns `true` if the action takes its node down, so that the connection is expected to
+    /// break.
+    fn expects_disconnect(&self) -> bool {
         false
     }
 }
 
-/// What went wrong on the way to a node.
+/// The kinds of [`TransportError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FaultKind {
+pub enum TransportErrorKind {
     /// Name not found, refused, no route, timed out.
     Unreachable,
     /// The host key is unknown, changed or revoked.
@@ -136,7 +140,7 @@ pub enum FaultKind {
     Node,
     /// What lies on the node under an action's name belongs to another action.
     Foreign,
-    /// Another job is at work on the node; nothing was begun there.
+    /// Another job works on the node. Nothing was started there.
     Fenced,
     /// sudo doesn't let the login become the user that `--sudo` names.
     Sudo,
@@ -146,32 +150,34 @@ pub enum FaultKind {
     Local,
 }
 
-/// A fault on the way to a node, told so that a person can act on it.
+/// A failure to reach or use a node, with enough detail for the operator to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{host}: {message}")]
 pub struct TransportError {
     /// Name or address, as given.
     pub host: String,
-    /// What kind of fault.
-    pub kind: FaultKind,
+    /// The kind of failure.
+    pub kind: TransportErrorKind,
     /// What happened, with user, methods and keys where they matter. No secrets.
     pub message: String,
-    /// What to do about it; empty where nothing better than the message can be said.
+    /// How to fix it. Empty if the message is enough.
     pub hint: String,
 }
 
-/// A node that waits for an action.
+/// A connected node that is ready for one action.
 pub trait ReadyNode: Send {
-    /// Which boot of it this is.
-    fn boot(&self) -> &Boot;
+    /// Returns the identity of the node's current boot.
+    fn boot(&self) -> &BootId;
 
-    /// Starts an action, or attaches to it where it has started, and stays until it ended;
-    /// reconnects and attaches again when the connection breaks. Dropping the future leaves the
-    /// action running. An error means that it wasn't started and never will be.
-    fn act<'a>(
+    /// Starts an action, or attaches to it if it has started, and waits for its end. Reconnects and
+    /// reattaches if the connection breaks.
+    ///
+    /// Dropping the future leaves the action running. An error means that the action was not
+    /// started and never will be.
+    fn run_action<'a>(
         self: Box<Self>,
         action: &'a Action,
-        watch: &'a dyn ActionWatch,
+        listener: &'a dyn ActionListener,
     ) -> BoxFuture<'a, Result<ActionEnd, TransportError>>
     where
         Self: 'a;
@@ -184,27 +190,28 @@ pub trait Transport: Send + Sync {
         &'a self,
         target: &'a NodeHost,
         query: Query,
-    ) -> BoxFuture<'a, Result<Answer, TransportError>>;
+    ) -> BoxFuture<'a, Result<QueryOutput, TransportError>>;
 
-    /// Opens the way for one action. Nothing that could start one reaches the node.
-    fn ready<'a>(
+    /// Connects to a node for one action. Sends nothing that could start the action.
+    fn prepare_action<'a>(
         &'a self,
         target: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Box<dyn ReadyNode + 'a>, TransportError>>;
 
-    /// Goes on with an action that a process before this one has written down, as far as
-    /// [`ReadyNode::act`] hadn't come with it: attaches to it, from the first byte of its output
-    /// on. Where nobody has started it, nobody ever will: that is the error.
-    fn take_up<'a>(
+    /// Attaches to an action that an earlier process journalled but did not follow to its end with
+    /// [`ReadyNode::run_action`]. Reads its output from the first byte.
+    ///
+    /// If the action was never started, it never will be, and an error is returned.
+    fn reattach<'a>(
         &'a self,
         target: &'a NodeHost,
         past: &'a PastAction,
-        watch: &'a dyn ActionWatch,
+        listener: &'a dyn ActionListener,
     ) -> BoxFuture<'a, Result<ActionEnd, TransportError>>;
 
-    /// Ends the program of an action that was lost, with its process group, if it still runs, and
-    /// sees to it that it never starts again.
-    fn end<'a>(
+    /// Kills a lost action's program and process group if it still runs, and ensures that it never
+    /// starts again.
+    fn kill_action<'a>(
         &'a self,
         target: &'a NodeHost,
         past: &'a PastAction,
@@ -212,15 +219,15 @@ pub trait Transport: Send + Sync {
 
     /// Removes an ended action's outputs from the node, once its end is journalled. One that was
     /// never started never will be.
-    fn forget<'a>(
+    fn remove_action<'a>(
         &'a self,
         target: &'a NodeHost,
         id: &'a ActionId,
     ) -> BoxFuture<'a, Result<(), TransportError>>;
 
-    /// Removes everything that a job left on the node, but for a mark: nothing of the job is
-    /// started there any more.
-    fn forget_job<'a>(
+    /// Removes everything that a job left on the node, except a mark that prevents the job from
+    /// starting anything more there.
+    fn remove_job<'a>(
         &'a self,
         target: &'a NodeHost,
         job: &'a JobId,

@@ -1,8 +1,8 @@
-//! A topology out of the answers of one observer.
+//! Builds a topology from the answers of one observer and checks that they are consistent.
 use crate::{
-    Address, ClusterDescription, DataCenter, Described, Keyspace, KeyspaceName, Member, Mode, Node,
-    NodeId, NodeStatus, OwnedToken, Partitioner, Replacement, Replication, RingShape, Token,
-    TokenRing, Topology, TopologyError,
+    Address, ClusterDescription, DataCenter, DescribedRing, Keyspace, KeyspaceName, Node, NodeId,
+    NodeMode, NodeReplacement, NodeStatus, OwnedToken, Partitioner, Replication, RingMember,
+    RingShape, Token, TokenRing, Topology, TopologyError,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -14,82 +14,86 @@ impl Topology {
     /// One guarded keyspace of every distinct replication: those whose ranges are worth comparing
     /// with the tokens. A user's keyspace is preferred to a system keyspace, then the first by
     /// name. Keyspaces without a living replica are left out; see [`Topology::phantom_keyspaces`].
-    pub fn distinct_replications(cluster: &ClusterDescription, rows: &[Member]) -> Vec<Keyspace> {
-        let living = data_centers(rows);
+    pub fn distinct_replications(
+        cluster: &ClusterDescription,
+        rows: &[RingMember],
+    ) -> Vec<Keyspace> {
+        let live_dcs = data_centers(rows);
         let mut chosen: BTreeMap<&Replication, &Keyspace> = BTreeMap::new();
         for keyspace in &cluster.keyspaces {
-            if keyspace.is_guarded() && has_replicas(&keyspace.replication, &living) {
+            if keyspace.is_guarded() && has_replicas(&keyspace.replication, &live_dcs) {
                 let known = chosen.entry(&keyspace.replication).or_insert(keyspace);
-                if preference(keyspace) < preference(known) {
+                if preference_key(keyspace) < preference_key(known) {
                     *known = keyspace;
                 }
             }
         }
         let mut keyspaces: Vec<Keyspace> = chosen.into_values().cloned().collect();
-        keyspaces.sort_by(|a, b| preference(a).cmp(&preference(b)));
+        keyspaces.sort_by(|a, b| preference_key(a).cmp(&preference_key(b)));
         keyspaces
     }
 
     /// Guarded keyspaces that no node replicates, because every data center that they list has no
     /// node (or a factor of 0): a finding to report. They have no ranges and hold nothing.
-    pub fn phantom_keyspaces(cluster: &ClusterDescription, rows: &[Member]) -> Vec<Keyspace> {
-        let living = data_centers(rows);
-        let is_phantom = |k: &&Keyspace| k.is_guarded() && !has_replicas(&k.replication, &living);
+    pub fn phantom_keyspaces(cluster: &ClusterDescription, rows: &[RingMember]) -> Vec<Keyspace> {
+        let live_dcs = data_centers(rows);
+        let is_phantom = |k: &&Keyspace| k.is_guarded() && !has_replicas(&k.replication, &live_dcs);
         cluster.keyspaces.iter().filter(is_phantom).cloned().collect()
     }
 
-    /// Puts the answers of one observer together and checks that they fit.
+    /// Builds a topology from the answers of one observer and checks that they are consistent.
     ///
-    /// `ranges` holds what `describering` shows for as many of [`Topology::distinct_replications`]
-    /// as were asked for; where it says otherwise than the tokens, the topology has a
-    /// [`Doubt`](crate::Doubt). The order of the answers changes nothing.
+    /// `ranges` holds the output of `describering` for some or all of
+    /// [`Topology::distinct_replications`]. If it disagrees with the tokens, the topology gets a
+    /// [`ReplicaMismatch`](crate::ReplicaMismatch). The order of the answers changes nothing.
     ///
     /// # Errors
-    /// Where the answers contradict each other; see [`TopologyError`].
+    /// The answers contradict each other; see [`TopologyError`].
     pub fn from_parts(
-        rows: Vec<Member>,
+        rows: Vec<RingMember>,
         cluster: ClusterDescription,
         ring: Vec<OwnedToken>,
-        ranges: &[(Keyspace, Described)],
+        ranges: &[(Keyspace, DescribedRing)],
     ) -> Result<Self, TopologyError> {
         check_keyspaces(&cluster, ranges)?;
-        let described: Vec<&Described> = ranges.iter().map(|(_, described)| described).collect();
-        let mut topology = Self::without_doubts(rows, cluster, ring, &described)?;
-        topology.hold_against(ranges)?;
+        let described: Vec<&DescribedRing> =
+            ranges.iter().map(|(_, described)| described).collect();
+        let mut topology = Self::assemble(rows, cluster, ring, &described)?;
+        topology.compare_ranges(ranges)?;
         Ok(topology)
     }
 
-    /// Puts the answers of one observer together that doesn't tell how keyspaces are replicated
-    /// (before 4.0).
+    /// Builds a topology from an observer that doesn't report replication (before 4.0).
     ///
-    /// `ranges` holds what `describering` shows for every keyspace whose placement follows the
-    /// tokens; `cluster` lists no others than those that are known without it. How a keyspace is
-    /// replicated is taken from `given`, what a person said of it, or read off its ranges.
+    /// `ranges` holds the output of `describering` for every keyspace whose placement follows the
+    /// tokens; `cluster` lists only the keyspaces that are known without it. A keyspace's
+    /// replication comes from `given`, the operator's input, or is inferred from its ranges.
     ///
     /// # Errors
-    /// Where the answers contradict each other, or what was given.
+    /// The answers contradict each other or `given`.
     pub fn from_ranges(
-        rows: Vec<Member>,
+        rows: Vec<RingMember>,
         cluster: ClusterDescription,
         ring: Vec<OwnedToken>,
-        ranges: Vec<(KeyspaceName, Described)>,
+        ranges: Vec<(KeyspaceName, DescribedRing)>,
         given: &BTreeMap<KeyspaceName, Replication>,
     ) -> Result<Self, TopologyError> {
-        let described: Vec<&Described> = ranges.iter().map(|(_, described)| described).collect();
-        let mut topology = Self::without_doubts(rows, cluster, ring, &described)?;
-        let mut told = Vec::new();
+        let described: Vec<&DescribedRing> =
+            ranges.iter().map(|(_, described)| described).collect();
+        let mut topology = Self::assemble(rows, cluster, ring, &described)?;
+        let mut reported = Vec::new();
         for (name, described) in ranges {
             let replication = match given.get(&name) {
                 Some(replication) => {
                     let keyspace =
                         Keyspace { name: name.clone(), replication: replication.clone() };
-                    topology.check_given(&keyspace, &described)?;
-                    told.push((keyspace, described));
+                    topology.check_given_factors(&keyspace, &described)?;
+                    reported.push((keyspace, described));
                     replication.clone()
                 }
                 None => {
-                    let inferred = topology.infer(&name, &described)?;
-                    let first = inferred.readings[0].replication.clone();
+                    let inferred = topology.infer_replication(&name, &described)?;
+                    let first = inferred.candidates[0].replication.clone();
                     topology.inferred.push(inferred);
                     first
                 }
@@ -97,45 +101,45 @@ impl Topology {
             topology.keyspaces.push(Keyspace { name, replication });
         }
         topology.inferred.sort_by(|a, b| a.keyspace.cmp(&b.keyspace));
-        topology.hold_against(&told)?;
+        topology.compare_ranges(&reported)?;
         Ok(topology)
     }
 
-    /// Checks what a person said of keyspaces against what the cluster tells.
+    /// Checks the replications that the operator gave against those that the cluster reports.
     ///
     /// # Errors
-    /// The first that is told otherwise. A keyspace that isn't there is no error here.
-    pub fn check_by_hand(
-        told: &[Keyspace],
+    /// The first keyspace that differs. A missing keyspace is not an error here.
+    pub fn check_given_replications(
+        reported: &[Keyspace],
         given: &BTreeMap<KeyspaceName, Replication>,
     ) -> Result<(), TopologyError> {
-        let other = told.iter().find(|keyspace| {
+        let other = reported.iter().find(|keyspace| {
             given.get(&keyspace.name).is_some_and(|given| *given != keyspace.replication)
         });
         match other {
             None => Ok(()),
-            Some(keyspace) => Err(TopologyError::ToldOtherwise {
+            Some(keyspace) => Err(TopologyError::GivenReplicationMismatch {
                 keyspace: keyspace.name.clone(),
                 told: keyspace.replication.clone(),
             }),
         }
     }
 
-    fn without_doubts(
-        rows: Vec<Member>,
+    fn assemble(
+        rows: Vec<RingMember>,
         mut cluster: ClusterDescription,
         ring: Vec<OwnedToken>,
-        ranges: &[&Described],
+        ranges: &[&DescribedRing],
     ) -> Result<Self, TopologyError> {
         let partitioner = Partitioner::from_class(&cluster.partitioner)
             .ok_or_else(|| TopologyError::UnknownPartitioner(cluster.partitioner.clone()))?;
-        let shape = RingShape::of(&rows);
-        let count = |row: &Member| row.tokens.or(row.token.as_ref().map(|_| 1));
+        let shape = RingShape::from_members(&rows);
+        let count = |row: &RingMember| row.token_count.or(row.token.as_ref().map(|_| 1));
         let counts: Vec<_> = rows.iter().map(|row| (row.address, count(row))).collect();
         check_node_counts(&rows, &cluster)?;
         let dead = replaced_nodes(&rows, ranges);
         let nodes = nodes(rows, dead, &cluster)?;
-        let strangers = strangers(&nodes, &cluster)?;
+        let gossip_only = unknown_addresses(&nodes, &cluster)?;
         let ring = token_ring(&nodes, &counts, ring, ranges, partitioner)?;
         // nodetool and CQL list them in orders of their own.
         cluster.keyspaces.sort_by(|a, b| a.name.cmp(&b.name));
@@ -148,21 +152,24 @@ impl Topology {
             inferred: Vec::new(),
             schema_versions: cluster.schema_versions,
             ring,
-            doubts: Vec::new(),
+            mismatches: Vec::new(),
             metadata_service: Vec::new(),
-            strangers,
+            gossip_only,
             shape,
         })
     }
 
     /// Compares what `describering` shows with what follows from the tokens.
-    fn hold_against(&mut self, ranges: &[(Keyspace, Described)]) -> Result<(), TopologyError> {
+    fn compare_ranges(
+        &mut self,
+        ranges: &[(Keyspace, DescribedRing)],
+    ) -> Result<(), TopologyError> {
         let mut doubts = Vec::new();
         for (keyspace, ranges) in ranges {
-            doubts.extend(self.compare(&keyspace.name, &keyspace.replication, ranges)?);
+            doubts.extend(self.find_mismatch(&keyspace.name, &keyspace.replication, ranges)?);
         }
         doubts.sort_by(|a, b| a.keyspace.cmp(&b.keyspace));
-        self.doubts = doubts;
+        self.mismatches = doubts;
         Ok(())
     }
 }
@@ -172,7 +179,7 @@ fn token_ring(
     nodes: &[Node],
     counts: &[(Address, Option<u32>)],
     rows: Vec<OwnedToken>,
-    ranges: &[&Described],
+    ranges: &[&DescribedRing],
     partitioner: Partitioner,
 ) -> Result<TokenRing, TopologyError> {
     let ids: BTreeMap<Address, NodeId> =
@@ -194,9 +201,9 @@ fn token_ring(
     let mut replaced = Vec::new();
     for (dead, node) in (0..).map(NodeId).zip(nodes) {
         if !counted.contains(&node.address) {
-            let by = replacement(nodes, node, &owned, ranges, partitioner)
-                .ok_or(TopologyError::UnclearReplacement(node.address))?;
-            replaced.push(Replacement { dead, by });
+            let by = find_replacement(nodes, node, &owned, ranges, partitioner)
+                .ok_or(TopologyError::AmbiguousReplacement(node.address))?;
+            replaced.push(NodeReplacement { dead, by });
         }
     }
     TokenRing::new(owned, replaced).map_err(TopologyError::DuplicateToken)
@@ -206,10 +213,10 @@ fn token_ring(
 /// joins with the tokens of a dead one, `status` and `ring` show the joining node instead;
 /// `describering` alone goes on listing the dead one, which counts as a replica until the other has
 /// joined (seen on 5.0.4).
-fn replaced_nodes(rows: &[Member], ranges: &[&Described]) -> Vec<Node> {
+fn replaced_nodes(rows: &[RingMember], ranges: &[&DescribedRing]) -> Vec<Node> {
     let shown: BTreeSet<Address> = rows.iter().map(|row| row.address).collect();
     let mut dead: BTreeMap<Address, Node> = BTreeMap::new();
-    for (address, (data_center, rack)) in ranges.iter().flat_map(|described| &described.places) {
+    for (address, (data_center, rack)) in ranges.iter().flat_map(|described| &described.locations) {
         if !shown.contains(address) {
             dead.insert(
                 *address,
@@ -227,13 +234,13 @@ fn replaced_nodes(rows: &[Member], ranges: &[&Described]) -> Vec<Node> {
     dead.into_values().collect()
 }
 
-/// The joining node that takes a dead one's place: the only one of its data center at each of whose
-/// tokens the dead one is a replica.
-fn replacement(
+/// Finds the joining node that replaces `dead`: the only one in its data center at all of whose
+/// tokens `dead` is a replica.
+fn find_replacement(
     nodes: &[Node],
     dead: &Node,
     owned: &[(Token, NodeId)],
-    ranges: &[&Described],
+    ranges: &[&DescribedRing],
     partitioner: Partitioner,
 ) -> Option<NodeId> {
     let held: BTreeSet<Token> = ranges
@@ -244,7 +251,7 @@ fn replacement(
         .collect();
     let joins = |(id, node): &(NodeId, &Node)| {
         let mut tokens = owned.iter().filter(|(_, owner)| owner == id).peekable();
-        node.status.mode == Mode::Joining
+        node.status.mode == NodeMode::Joining
             && node.data_center == dead.data_center
             && tokens.peek().is_some()
             && tokens.all(|(token, _)| held.contains(token))
@@ -253,27 +260,28 @@ fn replacement(
     found.next().filter(|_| found.next().is_none())
 }
 
-fn data_centers(rows: &[Member]) -> BTreeSet<&DataCenter> {
+fn data_centers(rows: &[RingMember]) -> BTreeSet<&DataCenter> {
     rows.iter().map(|row| &row.data_center).collect()
 }
 
 /// Whether any living data center holds a replica.
-fn has_replicas(replication: &Replication, living: &BTreeSet<&DataCenter>) -> bool {
+fn has_replicas(replication: &Replication, live_dcs: &BTreeSet<&DataCenter>) -> bool {
     match replication {
         Replication::NetworkTopology(factors) => {
-            factors.iter().any(|(name, factor)| factor.all > 0 && living.contains(name))
+            factors.iter().any(|(name, factor)| factor.total > 0 && live_dcs.contains(name))
         }
         _ => true,
     }
 }
 
-/// Explanations name the keyspace that is chosen: one that people know comes first.
-fn preference(keyspace: &Keyspace) -> (bool, &KeyspaceName) {
+/// Sorts user keyspaces first, because explanations name the chosen keyspace and operators know
+/// those.
+fn preference_key(keyspace: &Keyspace) -> (bool, &KeyspaceName) {
     (keyspace.name.as_str().starts_with("system_"), &keyspace.name)
 }
 
 fn nodes(
-    rows: Vec<Member>,
+    rows: Vec<RingMember>,
     dead: Vec<Node>,
     cluster: &ClusterDescription,
 ) -> Result<Vec<Node>, TopologyError> {
@@ -282,7 +290,7 @@ fn nodes(
         .iter()
         .flat_map(|(version, nodes)| nodes.iter().map(move |address| (*address, version)))
         .collect();
-    let node = |row: Member| Node {
+    let node = |row: RingMember| Node {
         host_id: row.host_id,
         address: row.address,
         data_center: row.data_center,
@@ -293,36 +301,41 @@ fn nodes(
     Topology::order_nodes(rows.into_iter().map(node).chain(dead).collect())
 }
 
-/// Addresses that `describecluster` names and that are no node's; no section names one twice.
-fn strangers(
+/// Returns addresses that `describecluster` names but no node has. Fails if a section names an
+/// address twice.
+fn unknown_addresses(
     nodes: &[Node],
     cluster: &ClusterDescription,
 ) -> Result<BTreeSet<Address>, TopologyError> {
     let known: BTreeSet<Address> = nodes.iter().map(|node| node.address).collect();
     let schema = cluster.schema_versions.values().flatten();
-    let mut told = BTreeSet::new();
-    check_section("schema versions", schema, &mut told)?;
-    check_section("unreachable nodes", cluster.unreachable.iter(), &mut told)?;
+    let mut reported = BTreeSet::new();
+    check_section("schema versions", schema, &mut reported)?;
+    check_section("unreachable nodes", cluster.unreachable.iter(), &mut reported)?;
     let mut versions = BTreeSet::new();
     check_section("database versions", cluster.versions.values().flatten(), &mut versions)?;
-    Ok(told.union(&versions).copied().filter(|address| !known.contains(address)).collect())
+    Ok(reported.union(&versions).copied().filter(|address| !known.contains(address)).collect())
 }
 
 fn check_section<'a>(
     section: &'static str,
     addresses: impl Iterator<Item = &'a Address>,
-    told: &mut BTreeSet<Address>,
+    reported: &mut BTreeSet<Address>,
 ) -> Result<(), TopologyError> {
     for &address in addresses {
-        if !told.insert(address) {
+        if !reported.insert(address) {
             return Err(TopologyError::ListedTwice { section, address });
         }
     }
     Ok(())
 }
 
-/// Both commands count the nodes that have tokens.
-fn check_node_counts(nodes: &[Member], cluster: &ClusterDescription) -> Result<(), TopologyError> {
+/// Checks that `status` and `describecluster` count the same nodes. Both count nodes that have
+/// tokens.
+fn check_node_counts(
+    nodes: &[RingMember],
+    cluster: &ClusterDescription,
+) -> Result<(), TopologyError> {
     let mut rows: BTreeMap<&DataCenter, u32> = BTreeMap::new();
     for node in nodes {
         *rows.entry(&node.data_center).or_default() += 1;
@@ -345,16 +358,16 @@ fn check_node_counts(nodes: &[Member], cluster: &ClusterDescription) -> Result<(
     Ok(())
 }
 
-/// The ranges are those of keyspaces that exist as they were asked for.
+/// Checks that each described keyspace exists with the expected replication.
 fn check_keyspaces(
     cluster: &ClusterDescription,
-    ranges: &[(Keyspace, Described)],
+    ranges: &[(Keyspace, DescribedRing)],
 ) -> Result<(), TopologyError> {
     let shown: BTreeMap<&KeyspaceName, &Replication> =
         cluster.keyspaces.iter().map(|k| (&k.name, &k.replication)).collect();
     match ranges.iter().find(|(ks, _)| shown.get(&ks.name) != Some(&&ks.replication)) {
         None => Ok(()),
-        Some((keyspace, _)) => Err(TopologyError::OtherKeyspace(keyspace.name.clone())),
+        Some((keyspace, _)) => Err(TopologyError::KeyspaceMismatch(keyspace.name.clone())),
     }
 }
 
@@ -365,14 +378,14 @@ mod tests {
     use alloc::{format, string::ToString};
 
     /// Nodes 10.0.DC.1 … of data centers `dc1`, `dc2`, …
-    fn rows(counts: &[u8]) -> Vec<Member> {
+    fn rows(counts: &[u8]) -> Vec<RingMember> {
         let mut rows = Vec::new();
         for (dc, count) in (1..).zip(counts) {
             for n in 1..=*count {
-                rows.push(Member {
+                rows.push(RingMember {
                     status: NodeStatus::UP_NORMAL,
                     address: at(dc, n),
-                    tokens: Some(1),
+                    token_count: Some(1),
                     token: None,
                     host_id: Some(HostId::new(format!("{dc}-{n}"))),
                     rack: Rack::new("r"),
@@ -390,7 +403,7 @@ mod tests {
 
     fn keyspace(name: &str, factors: &[(&str, u32)]) -> Keyspace {
         let factor = |(name, all): &(&str, u32)| {
-            (DataCenter::new(*name), ReplicationFactor { all: *all, transient: 0 })
+            (DataCenter::new(*name), ReplicationFactor { total: *all, transient: 0 })
         };
         Keyspace {
             name: KeyspaceName::new(name),
@@ -398,12 +411,12 @@ mod tests {
         }
     }
 
-    fn simple(name: &str, all: u32) -> Keyspace {
-        let factor = ReplicationFactor { all, transient: 0 };
+    fn simple(name: &str, total: u32) -> Keyspace {
+        let factor = ReplicationFactor { total, transient: 0 };
         Keyspace { name: KeyspaceName::new(name), replication: Replication::Simple(factor) }
     }
 
-    fn cluster(rows: &[Member], keyspaces: &[Keyspace]) -> ClusterDescription {
+    fn cluster(rows: &[RingMember], keyspaces: &[Keyspace]) -> ClusterDescription {
         let addresses: Vec<Address> = rows.iter().map(|row| row.address).collect();
         let mut data_centers = BTreeMap::new();
         for row in rows {
@@ -421,14 +434,14 @@ mod tests {
     }
 
     /// One token for each row: 11 for 10.0.1.1, 12 for 10.0.1.2, …
-    fn ring(rows: &[Member]) -> Vec<OwnedToken> {
-        let token = |row: &Member| match row.address.0 {
+    fn ring(rows: &[RingMember]) -> Vec<OwnedToken> {
+        let token = |row: &RingMember| match row.address.0 {
             core::net::IpAddr::V4(ip) => {
                 Token::Number(i64::from(ip.octets()[2]) * 10 + i64::from(ip.octets()[3]))
             }
             core::net::IpAddr::V6(_) => Token::Number(0),
         };
-        let row = |row: &Member| OwnedToken {
+        let row = |row: &RingMember| OwnedToken {
             address: row.address,
             mode: row.status.mode,
             token: token(row),
@@ -441,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn one_keyspace_stands_for_all_of_its_replication() {
+    fn one_keyspace_represents_each_replication() {
         let rows = rows(&[3]);
         let cluster = cluster(
             &rows,
@@ -460,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn a_keyspace_of_removed_data_centers_only_is_left_out_and_reported() {
+    fn keyspace_without_live_data_center_is_phantom() {
         let rows = rows(&[2]);
         let keyspaces = [
             keyspace("beside", &[("dc1", 2), ("gone", 3)]),
@@ -495,10 +508,10 @@ mod tests {
         assert_eq!(seen, [(at(1, 1), None), (at(1, 2), Some("4.1.9")), (at(2, 1), Some("5.0.4"))]);
     }
 
-    type Ranges = Vec<(Keyspace, Described)>;
-    type Answers = (Vec<Member>, ClusterDescription, Vec<OwnedToken>, Ranges);
+    type Ranges = Vec<(Keyspace, DescribedRing)>;
+    type Answers = (Vec<RingMember>, ClusterDescription, Vec<OwnedToken>, Ranges);
 
-    /// A whole set of answers, to be spoilt: three nodes with the tokens 11, 12, 13.
+    /// Returns consistent answers for three nodes with the tokens 11, 12, 13.
     fn answers() -> Answers {
         let rows = rows(&[3]);
         let app = keyspace("app", &[("dc1", 2)]);
@@ -508,7 +521,8 @@ mod tests {
             end: end.into(),
             endpoints: endpoints.into(),
         };
-        let described = |ranges: Vec<RangeReplicas>| Described { ranges, places: BTreeMap::new() };
+        let described =
+            |ranges: Vec<RangeReplicas>| DescribedRing { ranges, locations: BTreeMap::new() };
         let (a, b, c) = (at(1, 1), at(1, 2), at(1, 3));
         let ranges = [
             (
@@ -525,13 +539,13 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_contradict_each_other_are_refused() {
+    fn rejects_contradictory_answers() {
         let (rows, cluster, ring, ranges) = answers();
         let whole = Topology::from_parts(rows, cluster, ring, &ranges);
-        assert_eq!(whole.map(|topology| topology.doubts), Ok(Vec::new()));
-        let refused = |spoil: &dyn Fn(&mut Answers)| {
+        assert_eq!(whole.map(|topology| topology.mismatches), Ok(Vec::new()));
+        let refused = |corrupt: &dyn Fn(&mut Answers)| {
             let mut answers = answers();
-            spoil(&mut answers);
+            corrupt(&mut answers);
             let (rows, cluster, ring, ranges) = answers;
             Topology::from_parts(rows, cluster, ring, &ranges).unwrap_err().to_string()
         };
@@ -563,11 +577,11 @@ mod tests {
     }
 
     #[test]
-    fn ranges_that_do_not_follow_from_the_tokens_are_a_doubt_that_names_them() {
+    fn range_mismatch_is_recorded_and_described() {
         let (rows, cluster, ring, mut ranges) = answers();
         ranges[0].1.ranges[1].endpoints = [at(1, 1), at(1, 2)].into();
         let topology = Topology::from_parts(rows, cluster, ring, &ranges).unwrap();
-        let doubts: Vec<_> = topology.doubts.iter().map(|d| d.text(&topology)).collect();
+        let doubts: Vec<_> = topology.mismatches.iter().map(|d| d.describe(&topology)).collect();
         assert_eq!(
             doubts,
             [
@@ -578,11 +592,11 @@ mod tests {
     }
 
     #[test]
-    fn the_order_of_the_answers_changes_nothing() {
+    fn order_of_answers_does_not_matter() {
         let (rows, cluster, ring, mut ranges) = answers();
         let one = Topology::from_parts(rows.clone(), cluster.clone(), ring.clone(), &ranges);
         ranges.reverse();
-        let turn = |mut list: Vec<Member>| {
+        let turn = |mut list: Vec<RingMember>| {
             list.reverse();
             list
         };
@@ -591,17 +605,17 @@ mod tests {
     }
 
     #[test]
-    fn who_lingers_in_gossip_or_is_about_to_join_is_a_stranger_and_no_more() {
+    fn gossip_only_addresses_are_not_nodes() {
         let (rows, mut cluster, ring, ranges) = answers();
         cluster.unreachable.push(at(9, 9));
         cluster.versions.insert("4.1.9".into(), [at(9, 9), at(9, 8)].into());
         let topology = Topology::from_parts(rows, cluster, ring, &ranges).unwrap();
-        assert_eq!(topology.strangers, BTreeSet::from([at(9, 8), at(9, 9)]));
+        assert_eq!(topology.gossip_only, BTreeSet::from([at(9, 8), at(9, 9)]));
         assert_eq!(topology.nodes.len(), 3);
     }
 
     #[test]
-    fn two_replacements_that_cannot_be_told_apart_are_refused() {
+    fn rejects_ambiguous_replacements() {
         let (mut rows, mut cluster, ring, mut ranges) = answers();
         // 10.0.1.2 and 10.0.1.3 join with the tokens of dead nodes of which each range shows both.
         for row in &mut rows[..2] {
@@ -611,17 +625,17 @@ mod tests {
         cluster.keyspaces.truncate(1);
         let place = (DataCenter::new("dc1"), Rack::new("r"));
         for dead in [at(1, 8), at(1, 9)] {
-            ranges[0].1.places.insert(dead, place.clone());
+            ranges[0].1.locations.insert(dead, place.clone());
         }
         for range in &mut ranges[0].1.ranges {
             range.endpoints = [at(1, 8), at(1, 9)].into();
         }
         let error = Topology::from_parts(rows, cluster, ring, &ranges).unwrap_err();
-        assert_eq!(error, TopologyError::UnclearReplacement(at(1, 8)));
+        assert_eq!(error, TopologyError::AmbiguousReplacement(at(1, 8)));
     }
 
     #[test]
-    fn nodes_keep_their_numbers_in_a_later_map() {
+    fn nodes_keep_ids_in_later_topology() {
         let (rows, cluster, ring, _) = answers();
         let first = Topology::from_parts(rows, cluster, ring, &[]).unwrap();
         // 10.0.1.1 has left, 10.0.0.9 has come, 10.0.1.2 has another address.
@@ -638,12 +652,12 @@ mod tests {
         assert_eq!(later.by_address(at(1, 1)), None);
         let owners: Vec<_> = later.ring.owned().iter().map(|(_, id)| id.0).collect();
         assert_eq!(owners, [3, 2, 1]);
-        assert_eq!(later.in_order(), [NodeId(3), NodeId(2), NodeId(1)]);
+        assert_eq!(later.sorted_ids(), [NodeId(3), NodeId(2), NodeId(1)]);
     }
 
-    /// Whoever is out keeps its number, and isn't taken for gone once it is itself again.
+    /// A node that is out keeps its id, and does not count as gone once its host id is shown again.
     #[test]
-    fn a_dead_node_whose_replacement_is_given_up_is_the_same_as_before() {
+    fn abandoned_replacement_keeps_node_identity() {
         let map = |nameless: bool| {
             let (mut rows, cluster, ring, _) = answers();
             rows[1].host_id.take_if(|_| nameless);
@@ -660,7 +674,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_of_a_dead_node_is_not_the_number_of_who_had_it_and_moved() {
+    fn reused_address_does_not_take_moved_nodes_id() {
         let (rows, cluster, ring, _) = answers();
         let first = Topology::from_parts(rows, cluster, ring, &[]).unwrap();
         // 10.0.1.1 has another address, and its old one is shown without a host id.
@@ -673,6 +687,6 @@ mod tests {
         let later = Topology::from_parts(rows, cluster, ring, &[]).unwrap().renumbered(&first);
         let addresses: Vec<_> = later.nodes.iter().map(|node| node.address).collect();
         assert_eq!(addresses, [at(1, 200), at(1, 2), at(1, 3), at(1, 1)]);
-        assert_eq!(later.moved(&first).collect::<Vec<_>>(), [NodeId(0)]);
+        assert_eq!(later.readdressed_since(&first).collect::<Vec<_>>(), [NodeId(0)]);
     }
 }

@@ -1,13 +1,12 @@
-//! How a keyspace is replicated where no node says it: read off its ranges.
+//! Infers a keyspace's replication from its ranges if no node reports it.
 //!
-//! Before 4.0 nodetool shows who holds each range and nothing else. A data center with more nodes
-//! than a range has replicas there has exactly so many. One in which every node holds every range
-//! may be configured for more than it has nodes: its factor stays open. Whether
-//! NetworkTopologyStrategy or SimpleStrategy placed the ranges is told by placing them both ways;
-//! where both fit, both count.
+//! Before 4.0 nodetool shows only the replicas of each range. If a data center has more nodes than
+//! a range has replicas there, that count is its factor. If every node holds every range, the
+//! factor may exceed the number of nodes and stays unknown. To tell NetworkTopologyStrategy from
+//! SimpleStrategy, the ranges are placed both ways; if both fit, both are guarded.
 use crate::{
-    Address, DataCenter, Described, Inferred, Keyspace, KeyspaceName, Mode, NodeId, Reading,
-    Replication, ReplicationFactor, Topology, TopologyError,
+    Address, DataCenter, DescribedRing, InferredReplication, Keyspace, KeyspaceName, NodeId,
+    NodeMode, Replication, ReplicationCandidate, ReplicationFactor, Topology, TopologyError,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -15,83 +14,93 @@ use alloc::{
 };
 
 impl Topology {
-    /// What keyspace is replicated how, every reading of each. Keyspaces whose replication is told
-    /// have one.
-    pub fn readings(&self) -> impl Iterator<Item = (&KeyspaceName, Reading)> {
+    /// Returns every candidate replication of every keyspace. A keyspace whose replication is
+    /// reported has one.
+    pub fn replication_candidates(
+        &self,
+    ) -> impl Iterator<Item = (&KeyspaceName, ReplicationCandidate)> {
         self.keyspaces.iter().flat_map(|keyspace| {
             let inferred = self.inferred.iter().find(|known| known.keyspace == keyspace.name);
-            let readings = match inferred {
-                Some(inferred) => inferred.readings.clone(),
-                None => [Reading::certain(keyspace.replication.clone())].into(),
+            let candidates = match inferred {
+                Some(inferred) => inferred.candidates.clone(),
+                None => [ReplicationCandidate::certain(keyspace.replication.clone())].into(),
             };
-            readings.into_iter().map(|reading| (&keyspace.name, reading))
+            candidates.into_iter().map(|candidate| (&keyspace.name, candidate))
         })
     }
 
-    /// Reads the replication of a keyspace off its ranges.
+    /// Infers the replication of a keyspace from its ranges.
     ///
     /// # Errors
-    /// Ranges that neither strategy places so, or that the ring doesn't have.
-    pub(crate) fn infer(
+    /// The ranges fit neither strategy, or the ring doesn't have them.
+    pub(crate) fn infer_replication(
         &self,
         keyspace: &KeyspaceName,
-        described: &Described,
-    ) -> Result<Inferred, TopologyError> {
-        let holders = self.holders();
-        let mut readings = Vec::new();
+        described: &DescribedRing,
+    ) -> Result<InferredReplication, TopologyError> {
+        let owner_counts = self.owner_counts();
+        let mut candidates = Vec::new();
         if described.ranges.iter().all(|range| range.endpoints.is_empty()) {
-            // Of data centers alone that have no node.
-            readings.push(Reading::certain(Replication::NetworkTopology(BTreeMap::new())));
+            // The keyspace lists only data centers that have no node.
+            candidates
+                .push(ReplicationCandidate::certain(Replication::NetworkTopology(BTreeMap::new())));
         }
-        for reading in [by_center(self, described, &holders), by_ring(described, &holders)] {
-            let Some(reading) = reading else { continue };
-            if self.compare(keyspace, &reading.replication, described)?.is_none() {
-                let more = self.with_one_more(&reading);
-                readings.push(reading);
-                readings.extend(more);
+        for candidate in [
+            infer_network_topology(self, described, &owner_counts),
+            infer_simple(described, &owner_counts),
+        ] {
+            let Some(candidate) = candidate else { continue };
+            if self.find_mismatch(keyspace, &candidate.replication, described)?.is_none() {
+                let more = self.with_joining_replica(&candidate);
+                candidates.push(candidate);
+                candidates.extend(more);
             }
         }
-        match readings.is_empty() {
+        match candidates.is_empty() {
             true => Err(TopologyError::UnknownReplication(keyspace.clone())),
-            false => Ok(Inferred { keyspace: keyspace.clone(), readings }),
+            false => Ok(InferredReplication { keyspace: keyspace.clone(), candidates }),
         }
     }
 
-    /// Where a node joins a data center whose factor is open: the reading in which there are more
-    /// replicas than nodes, so that the joining one is to take every range and not some.
-    fn with_one_more(&self, reading: &Reading) -> Option<Reading> {
+    /// If a node joins a data center with an unknown factor, returns the candidate with more
+    /// replicas than nodes. Under it the joining node takes every range, not just some.
+    fn with_joining_replica(
+        &self,
+        candidate: &ReplicationCandidate,
+    ) -> Option<ReplicationCandidate> {
         let joins = |dc: &DataCenter| {
-            let joins = |id| self.node(id).status.mode == Mode::Joining;
+            let joins = |id| self.node(id).status.mode == NodeMode::Joining;
             self.ids().any(|id| self.node(id).data_center == *dc && joins(id))
         };
-        if !reading.open.iter().any(joins) {
+        if !candidate.unknown_rf_dcs.iter().any(joins) {
             return None;
         }
-        let mut more = reading.clone();
+        let mut more = candidate.clone();
         match &mut more.replication {
             Replication::NetworkTopology(factors) => {
-                let open = factors.iter_mut().filter(|(dc, _)| reading.open.contains(*dc));
-                open.for_each(|(_, factor)| factor.all += 1);
+                let open =
+                    factors.iter_mut().filter(|(dc, _)| candidate.unknown_rf_dcs.contains(*dc));
+                open.for_each(|(_, factor)| factor.total += 1);
             }
-            Replication::Simple(factor) => factor.all += 1,
+            Replication::Simple(factor) => factor.total += 1,
             Replication::Everywhere | Replication::Local | Replication::Meta(_) => return None,
         }
         Some(more)
     }
 
-    /// Checks what a person said of a keyspace against the number of replicas that its ranges have.
+    /// Checks the factors that the operator gave against the number of replicas of each range.
     ///
     /// # Errors
     /// A range has more or fewer.
-    pub(crate) fn check_given(
+    pub(crate) fn check_given_factors(
         &self,
         keyspace: &Keyspace,
-        described: &Described,
+        described: &DescribedRing,
     ) -> Result<(), TopologyError> {
-        let holders = self.holders();
-        let everywhere: u32 = holders.values().sum();
-        let centers = self.centers();
-        let wrong = |place: Option<&DataCenter>, shown: u32| TopologyError::OtherFactor {
+        let owner_counts = self.owner_counts();
+        let everywhere: u32 = owner_counts.values().sum();
+        let centers = self.dc_by_address();
+        let wrong = |place: Option<&DataCenter>, shown: u32| TopologyError::GivenFactorMismatch {
             keyspace: keyspace.name.clone(),
             data_center: place.cloned(),
             shown,
@@ -103,12 +112,12 @@ impl Topology {
             }
             let all: u32 = shown.values().sum();
             match &keyspace.replication {
-                Replication::Simple(factor) if factor.all.min(everywhere) != all => {
+                Replication::Simple(factor) if factor.total.min(everywhere) != all => {
                     return Err(wrong(None, all));
                 }
                 Replication::NetworkTopology(factors) => {
-                    for (dc, nodes) in &holders {
-                        let given = factors.get(*dc).map_or(0, |factor| factor.all);
+                    for (dc, nodes) in &owner_counts {
+                        let given = factors.get(*dc).map_or(0, |factor| factor.total);
                         let shown = shown.get(dc).copied().unwrap_or(0);
                         if given.min(*nodes) != shown {
                             return Err(wrong(Some(dc), shown));
@@ -122,30 +131,31 @@ impl Topology {
     }
 
     /// How many nodes of each data center can hold a range now.
-    fn holders(&self) -> BTreeMap<&DataCenter, u32> {
+    fn owner_counts(&self) -> BTreeMap<&DataCenter, u32> {
         let owners: BTreeSet<NodeId> =
-            self.ring.owned().iter().map(|(_, shown)| self.ring.owner(*shown)).collect();
-        let holds = |id: &NodeId| self.node(*id).status.mode != Mode::Joining;
-        let mut holders = BTreeMap::new();
+            self.ring.owned().iter().map(|(_, shown)| self.ring.effective_owner(*shown)).collect();
+        let holds = |id: &NodeId| self.node(*id).status.mode != NodeMode::Joining;
+        let mut owner_counts = BTreeMap::new();
         for id in owners.into_iter().filter(holds) {
-            *holders.entry(&self.node(id).data_center).or_default() += 1;
+            *owner_counts.entry(&self.node(id).data_center).or_default() += 1;
         }
-        holders
+        owner_counts
     }
 
     /// The data center of each address.
-    fn centers(&self) -> BTreeMap<Address, &DataCenter> {
+    fn dc_by_address(&self) -> BTreeMap<Address, &DataCenter> {
         self.ids().map(|id| self.node(id)).map(|node| (node.address, &node.data_center)).collect()
     }
 }
 
-/// As NetworkTopologyStrategy places: in each data center every range has as many replicas.
-fn by_center(
+/// Tries NetworkTopologyStrategy: within a data center, all ranges have the same number of
+/// replicas.
+fn infer_network_topology(
     topology: &Topology,
-    described: &Described,
-    holders: &BTreeMap<&DataCenter, u32>,
-) -> Option<Reading> {
-    let centers = topology.centers();
+    described: &DescribedRing,
+    owner_counts: &BTreeMap<&DataCenter, u32>,
+) -> Option<ReplicationCandidate> {
+    let centers = topology.dc_by_address();
     let mut counts: Option<BTreeMap<&DataCenter, u32>> = None;
     for range in &described.ranges {
         let mut here = BTreeMap::new();
@@ -157,26 +167,32 @@ fn by_center(
         }
     }
     let counts = counts.filter(|counts| !counts.is_empty())?;
-    let open = counts.iter().filter(|(dc, count)| holders.get(*dc) == Some(count));
-    let open = open.map(|(dc, _)| (*dc).clone()).collect();
+    let unknown_rf_dcs = counts.iter().filter(|(dc, count)| owner_counts.get(*dc) == Some(count));
+    let unknown_rf_dcs = unknown_rf_dcs.map(|(dc, _)| (*dc).clone()).collect();
     let factors = counts.into_iter().map(|(dc, all)| (dc.clone(), factor(all))).collect();
-    Some(Reading { replication: Replication::NetworkTopology(factors), open })
+    Some(ReplicationCandidate {
+        replication: Replication::NetworkTopology(factors),
+        unknown_rf_dcs,
+    })
 }
 
-/// As SimpleStrategy places: every range has as many replicas, wherever they are.
-fn by_ring(described: &Described, holders: &BTreeMap<&DataCenter, u32>) -> Option<Reading> {
+/// Tries SimpleStrategy: all ranges have the same number of replicas, in any data centers.
+fn infer_simple(
+    described: &DescribedRing,
+    owner_counts: &BTreeMap<&DataCenter, u32>,
+) -> Option<ReplicationCandidate> {
     let first = described.ranges.first()?.endpoints.len();
     if first == 0 || described.ranges.iter().any(|range| range.endpoints.len() != first) {
         return None;
     }
     let all = first as u32;
-    let open = match holders.values().sum::<u32>() == all {
-        true => holders.keys().map(|dc| (*dc).clone()).collect(),
+    let unknown_rf_dcs = match owner_counts.values().sum::<u32>() == all {
+        true => owner_counts.keys().map(|dc| (*dc).clone()).collect(),
         false => BTreeSet::new(),
     };
-    Some(Reading { replication: Replication::Simple(factor(all)), open })
+    Some(ReplicationCandidate { replication: Replication::Simple(factor(all)), unknown_rf_dcs })
 }
 
-fn factor(all: u32) -> ReplicationFactor {
-    ReplicationFactor { all, transient: 0 }
+fn factor(total: u32) -> ReplicationFactor {
+    ReplicationFactor { total, transient: 0 }
 }

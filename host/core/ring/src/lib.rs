@@ -1,47 +1,47 @@
-//! The ring: nodes, data centers, racks, replication and who replicates with whom, read from the
-//! text that nodetool prints.
+//! The ring model: nodes, data centers, racks, replication and replica sets, and parsers of
+//! nodetool's output.
 //!
-//! Pure: text in, values out. Strict about what it understands and clear about what it doesn't: an
-//! unknown line is an error that shows the line, never a guess.
+//! The crate does no I/O: text in, values out. Parsing is strict: an unknown line is an error that
+//! shows the line, never a guess.
 #![no_std]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 extern crate alloc;
 
-mod answers;
 mod assembly;
-mod changes_in_words;
-mod comparison;
+mod compare_ranges;
+mod describe_changes;
 mod dispute;
-mod doubt;
 mod inference;
-mod map_change;
+mod inferred;
+mod mismatch;
 mod names;
 mod node;
 pub mod parse;
-mod placeholder;
 mod placement;
-mod reading;
 mod release;
 mod replicas;
 mod replication;
+mod reports;
 mod shape;
 mod thread_pools;
 mod token;
 mod token_ring;
 mod topology;
+mod topology_diff;
+mod unknown_location;
 
-pub use answers::{ClusterDescription, Described, Member, OwnedToken, RangeReplicas};
-pub use dispute::{Dispute, Saying, disputes};
-pub use doubt::{Doubt, DoubtfulRange};
-pub use map_change::MapChange;
+pub use dispute::{MemberAccount, RingDispute, find_disputes};
+pub use inferred::{InferredReplication, ReplicationCandidate};
+pub use mismatch::{MismatchedRange, ReplicaMismatch};
 pub use names::{ClusterName, DataCenter, HostId, KeyspaceName, Rack};
-pub use node::{Address, Liveness, Mode, Node, NodeId, NodeStatus};
-pub use reading::{Inferred, Reading};
-pub use release::is_before;
+pub use node::{Address, Liveness, Node, NodeId, NodeMode, NodeStatus};
+pub use release::is_release_before;
 pub use replicas::{ReplicaSet, ReplicaSets, TokenRange};
 pub use replication::{Keyspace, Replication, ReplicationFactor};
+pub use reports::{ClusterDescription, DescribedRing, OwnedToken, RangeReplicas, RingMember};
 pub use shape::RingShape;
 pub use thread_pools::ThreadPools;
 pub use token::{Partitioner, Token};
-pub use token_ring::{Replacement, TokenRing};
-pub use topology::{Topology, TopologyError, Unclear};
+pub use token_ring::{NodeReplacement, TokenRing};
+pub use topology::{Topology, TopologyError, UnknownPendingCause};
+pub use topology_diff::TopologyDiff;

@@ -1,4 +1,4 @@
-//! A node and what the cluster says of it.
+//! A node with its id, address and status.
 use crate::{DataCenter, HostId, Rack};
 use core::{fmt, net::IpAddr};
 use serde::{Deserialize, Serialize};
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct NodeId(pub u32);
 
 impl NodeId {
-    /// The node's place in [`Topology::nodes`](crate::Topology::nodes).
+    /// Returns the node's index in [`Topology::nodes`](crate::Topology::nodes).
     pub fn index(self) -> usize {
         self.0 as usize
     }
@@ -39,7 +39,7 @@ pub enum Liveness {
 
 /// The second letter of a row of `nodetool status`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Mode {
+pub enum NodeMode {
     /// `N`
     Normal,
     /// `L`
@@ -60,14 +60,14 @@ pub struct NodeStatus {
     /// Up or down.
     pub liveness: Liveness,
     /// What it does in the ring.
-    pub mode: Mode,
+    pub mode: NodeMode,
 }
 
 impl NodeStatus {
     /// `UN`, the only status that counts as healthy.
-    pub const UP_NORMAL: Self = Self { liveness: Liveness::Up, mode: Mode::Normal };
+    pub const UP_NORMAL: Self = Self { liveness: Liveness::Up, mode: NodeMode::Normal };
     /// `DN`
-    pub const DOWN_NORMAL: Self = Self { liveness: Liveness::Down, mode: Mode::Normal };
+    pub const DOWN_NORMAL: Self = Self { liveness: Liveness::Down, mode: NodeMode::Normal };
 
     /// Whether it is `UN`.
     pub fn is_up_normal(self) -> bool {
@@ -84,12 +84,12 @@ impl NodeStatus {
             _ => return None,
         };
         let mode = match chars.next()? {
-            'N' => Mode::Normal,
-            'L' => Mode::Leaving,
-            'J' => Mode::Joining,
-            'M' => Mode::Moving,
-            'S' => Mode::Stopped,
-            '?' => Mode::Unknown,
+            'N' => NodeMode::Normal,
+            'L' => NodeMode::Leaving,
+            'J' => NodeMode::Joining,
+            'M' => NodeMode::Moving,
+            'S' => NodeMode::Stopped,
+            '?' => NodeMode::Unknown,
             _ => return None,
         };
         chars.next().is_none().then_some(Self { liveness, mode })
@@ -104,12 +104,12 @@ impl fmt::Display for NodeStatus {
             Liveness::Unknown => '?',
         };
         let mode = match self.mode {
-            Mode::Normal => 'N',
-            Mode::Leaving => 'L',
-            Mode::Joining => 'J',
-            Mode::Moving => 'M',
-            Mode::Stopped => 'S',
-            Mode::Unknown => '?',
+            NodeMode::Normal => 'N',
+            NodeMode::Leaving => 'L',
+            NodeMode::Joining => 'J',
+            NodeMode::Moving => 'M',
+            NodeMode::Stopped => 'S',
+            NodeMode::Unknown => '?',
         };
         write!(f, "{liveness}{mode}")
     }

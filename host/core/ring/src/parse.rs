@@ -1,14 +1,13 @@
-//! Parsers of what nodetool prints, as Cassandra 3.0 to 5.0 print it, and of the tables of cqlsh.
+//! Parsers of nodetool's output in Cassandra 3.0 to 5.0, and of cqlsh's tables.
 //!
-//! Give them the whole standard output, untrimmed: everything that nodetool prints ends with a line
-//! end, so that an answer without one was cut on its way and is refused. A line that isn't
-//! understood is an error that shows it; known remarks of a JVM and of what starts it are passed
-//! over where they stand before an answer. The parsers take time in proportion to the text,
-//! whatever it holds.
+//! Pass the whole standard output, untrimmed. Nodetool's output ends with a line end, so output
+//! without one is rejected as truncated. An unknown line is an error that shows the line. Known
+//! messages of the JVM and its launchers are ignored before an answer. The parsers take linear time
+//! on any input.
 //!
-//! Formats were read in Cassandra's sources (`org.apache.cassandra.tools.nodetool`) and held
-//! against real outputs. Where that is otherwise, and for `ring`, which ends without a line end,
-//! the module says so.
+//! The formats come from Cassandra's sources (`org.apache.cassandra.tools.nodetool`) and were
+//! checked against real output. A module says so if that is not the case, or if its output has no
+//! final line end (`ring`).
 mod address;
 mod cms;
 mod cqlsh;
@@ -21,30 +20,30 @@ mod info;
 mod lines;
 mod netstats;
 mod noise;
+mod one_line;
 mod replication;
 mod ring;
-mod short;
 mod start;
 mod status;
 mod tablestats;
 mod tasks;
 
 pub use cms::{CmsDescription, CmsState, cms};
-pub use cqlsh::{CQL_KEYSPACES, CqlKeyspaces, cql_keyspaces};
+pub use cqlsh::{CqlKeyspaces, KEYSPACES_QUERY, cql_keyspaces};
 pub use describecluster::{
-    ClusterAnswer, SchemaDescription, describecluster, describecluster_of_any_version,
+    DescribeClusterOutput, SchemaDescription, describecluster, describecluster_of_any_version,
 };
 pub use describering::describering;
 pub use error::{ParseError, is_unprintable};
-pub use failure::{Cause, Failure, failure, not_found};
+pub use failure::{FailureCause, ToolFailure, classify_failure, missing_program};
 pub use gossipinfo::{GossipEndpoint, gossipinfo};
 pub use info::{NodeInfo, info};
-pub use netstats::{NetStats, Stream, StreamOperation, netstats};
+pub use netstats::{NetStats, StreamOperation, StreamPlan, netstats};
 pub use noise::is_noise;
-pub use replication::{from_options as replication_of_options, replication_by_hand};
+pub use one_line::{statusbinary, version};
+pub use replication::{from_options as replication_of_options, replication_from_flag};
 pub use ring::ring;
-pub use short::{statusbinary, version};
-pub use start::{Start, start};
+pub use start::{OutputStart, classify_start};
 pub use status::{StatusRow, members, status};
-pub use tablestats::keyspaces_of_tablestats;
+pub use tablestats::tablestats_keyspaces;
 pub use tasks::{compactionstats, listpendinghints, tpstats};

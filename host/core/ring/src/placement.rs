@@ -1,97 +1,101 @@
-//! Which nodes hold which range: Cassandra's placement, computed from tokens and racks.
+//! Computes the replicas of each range from tokens and racks, as Cassandra does.
 //!
 //! Sources: `NetworkTopologyStrategy.calculateNaturalReplicas`, `SimpleStrategy`, and for pending
 //! replicas `TokenMetadata.calculatePendingRanges` (4.1 and 5.0).
 //!
-//! The ring is walked backwards, once to warm up and once to give each range. A walk keeps the
-//! nodes and the racks that it has met, nearest first. No more than RF of either matter: nothing
-//! moves forward in such a list without being met again. So a range costs a few steps, whatever the
-//! racks look like.
-use crate::{DataCenter, Mode, NodeId, Replication, ReplicationFactor, Topology};
+//! The ring is walked backwards twice: once to warm up and once to yield each range. A walk keeps
+//! the nodes and racks that it has visited, nearest first. Only RF of each matter, because an entry
+//! moves forward only when it is visited again. So a range costs a few steps, whatever the racks
+//! look like.
+use crate::{DataCenter, NodeId, NodeMode, Replication, ReplicationFactor, Topology};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
 
 /// One range of the ring with its replicas.
-pub(crate) struct Placed<'a> {
-    /// Places in [`TokenRing::owned`](crate::TokenRing::owned): start, exclusive, and end,
+pub(crate) struct PlacedRange<'a> {
+    /// Indexes into [`TokenRing::owned`](crate::TokenRing::owned): start, exclusive, and end,
     /// inclusive.
     pub(crate) range: (u32, u32),
     /// Nearest first; within a data center the transient ones are the last.
     pub(crate) natural: &'a [NodeId],
     /// Those of them that are transient.
     pub(crate) transient: &'a [NodeId],
-    /// Nodes that will hold the range once those that join have joined and those that leave have
-    /// left.
+    /// Nodes that will hold the range once all joins and decommissions have finished.
     pub(crate) pending: &'a [NodeId],
 }
 
-/// The part of the replicas that is chosen by itself.
+/// A group of replicas that is chosen independently of the others.
 #[derive(Clone, Debug)]
-pub(crate) struct Part {
+pub(crate) struct PlacementScope {
     /// The data center that they are in; none under SimpleStrategy, which knows neither data
     /// centers nor racks.
     pub(crate) data_center: Option<DataCenter>,
     pub(crate) factor: ReplicationFactor,
 }
 
-/// The parts of a replication; none where placement doesn't follow the tokens.
-pub(crate) fn parts(replication: &Replication) -> Vec<Part> {
+/// Returns the scopes of a replication; empty if placement doesn't follow the tokens.
+pub(crate) fn placement_scopes(replication: &Replication) -> Vec<PlacementScope> {
     match replication {
         Replication::NetworkTopology(factors) => {
-            let part = |(name, factor): (&DataCenter, &ReplicationFactor)| Part {
+            let scope = |(name, factor): (&DataCenter, &ReplicationFactor)| PlacementScope {
                 data_center: Some(name.clone()),
                 factor: *factor,
             };
-            factors.iter().map(part).collect()
+            factors.iter().map(scope).collect()
         }
-        Replication::Simple(factor) => [Part { data_center: None, factor: *factor }].into(),
+        Replication::Simple(factor) => {
+            [PlacementScope { data_center: None, factor: *factor }].into()
+        }
         Replication::Everywhere | Replication::Local | Replication::Meta(_) => Vec::new(),
     }
 }
 
-/// Which tokens cut the ring into ranges.
+/// The tokens that divide the ring into ranges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cuts {
+pub(crate) enum RangeBoundaries {
     /// Those of nodes that can be replicas: the fewest ranges.
-    Replicas,
+    ReplicaTokens,
     /// All, as Cassandra's own tools do it.
-    Everywhere,
+    AllTokens,
 }
 
-/// Visits every range that has a replica in these parts, from the last to the first.
-pub(crate) fn each_range(
+/// Visits every range that has a replica in these scopes, from the last to the first.
+pub(crate) fn for_each_range(
     topology: &Topology,
-    parts: &[Part],
-    cuts: Cuts,
-    mut visit: impl FnMut(Placed<'_>),
+    scopes: &[PlacementScope],
+    cuts: RangeBoundaries,
+    mut visit: impl FnMut(PlacedRange<'_>),
 ) {
     let ring = topology.ring.owned();
-    let here = |id: NodeId| {
-        cuts == Cuts::Everywhere
-            || parts.iter().any(|part| part.covers(&topology.node(id).data_center))
+    let in_scope = |id: NodeId| {
+        cuts == RangeBoundaries::AllTokens
+            || scopes.iter().any(|scope| scope.covers(&topology.node(id).data_center))
     };
-    let cuts: Vec<(u32, NodeId)> =
-        (0..).zip(ring).map(|(place, (_, id))| (place, *id)).filter(|(_, id)| here(*id)).collect();
-    let mut now = Walk::new(topology, parts, &cuts, Future::Now);
-    let mut futures = futures(topology, parts, &cuts);
+    let cuts: Vec<(u32, NodeId)> = (0..)
+        .zip(ring)
+        .map(|(index, (_, id))| (index, *id))
+        .filter(|(_, id)| in_scope(*id))
+        .collect();
+    let mut now = RingWalk::new(topology, scopes, &cuts, RingScenario::Current);
+    let mut futures = future_walks(topology, scopes, &cuts);
     for (_, id) in cuts.iter().rev() {
-        now.meet(*id);
-        futures.iter_mut().for_each(|walk| walk.meet(*id));
+        now.visit(*id);
+        futures.iter_mut().for_each(|walk| walk.visit(*id));
     }
     let (mut natural, mut transient, mut then) = (Vec::new(), Vec::new(), Vec::new());
     let mut pending = Vec::new();
-    for place in (0..cuts.len()).rev() {
-        let (end, id) = cuts[place];
-        now.meet(id);
+    for index in (0..cuts.len()).rev() {
+        let (end, id) = cuts[index];
+        now.visit(id);
         now.pick(&mut natural, &mut transient);
         pending.clear();
         for walk in &mut futures {
-            walk.meet(id);
+            walk.visit(id);
             walk.pick(&mut then, &mut Vec::new());
-            let gains = |id: &&NodeId| match walk.future {
-                Future::Joined(joining) => **id == joining,
+            let gains = |id: &&NodeId| match walk.scenario {
+                RingScenario::AfterJoin(joining) => **id == joining,
                 _ => !natural.contains(id),
             };
             pending.extend(then.iter().filter(gains).copied());
@@ -101,50 +105,62 @@ pub(crate) fn each_range(
         if natural.is_empty() && pending.is_empty() {
             continue;
         }
-        let before = if place == 0 { cuts.len() - 1 } else { place - 1 };
+        let before = if index == 0 { cuts.len() - 1 } else { index - 1 };
         let range = (cuts[before].0, end);
-        visit(Placed { range, natural: &natural, transient: &transient, pending: &pending });
+        visit(PlacedRange { range, natural: &natural, transient: &transient, pending: &pending });
     }
 }
 
-/// The rings to come: without all that leave, and that ring with each joining node.
-fn futures(topology: &Topology, parts: &[Part], cuts: &[(u32, NodeId)]) -> Vec<Walk> {
+/// Returns walks of the future rings: one without the leaving nodes, and that ring with each
+/// joining node.
+fn future_walks(
+    topology: &Topology,
+    scopes: &[PlacementScope],
+    cuts: &[(u32, NodeId)],
+) -> Vec<RingWalk> {
     let mode = |id: NodeId| topology.node(id).status.mode;
-    let of_mode = |wanted: Mode| -> BTreeSet<NodeId> {
+    let of_mode = |wanted: NodeMode| -> BTreeSet<NodeId> {
         cuts.iter().map(|(_, id)| *id).filter(|id| mode(*id) == wanted).collect()
     };
-    let left = (!of_mode(Mode::Leaving).is_empty()).then_some(Future::Left);
-    let joined = of_mode(Mode::Joining).into_iter().map(Future::Joined);
-    left.into_iter().chain(joined).map(|f| Walk::new(topology, parts, cuts, f)).collect()
+    let left = (!of_mode(NodeMode::Leaving).is_empty()).then_some(RingScenario::AfterLeaves);
+    let joined = of_mode(NodeMode::Joining).into_iter().map(RingScenario::AfterJoin);
+    left.into_iter().chain(joined).map(|f| RingWalk::new(topology, scopes, cuts, f)).collect()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Future {
+enum RingScenario {
     /// The ring as it is.
-    Now,
-    /// Without those that leave.
-    Left,
-    /// Without those that leave, and with this joining node.
-    Joined(NodeId),
+    Current,
+    /// Without the leaving nodes.
+    AfterLeaves,
+    /// Without the leaving nodes, and with this joining node.
+    AfterJoin(NodeId),
 }
 
-/// A walk along one ring, of now or to come.
-struct Walk {
-    future: Future,
+/// A walk along the current ring or a future one.
+struct RingWalk {
+    scenario: RingScenario,
     /// By node as `ring` shows it: who owns its tokens in this ring, if anybody does.
     owner: Vec<Option<NodeId>>,
-    pickers: Vec<Picker>,
+    pickers: Vec<ReplicaPicker>,
 }
 
-impl Walk {
-    fn new(topology: &Topology, parts: &[Part], cuts: &[(u32, NodeId)], future: Future) -> Self {
+impl RingWalk {
+    fn new(
+        topology: &Topology,
+        scopes: &[PlacementScope],
+        cuts: &[(u32, NodeId)],
+        scenario: RingScenario,
+    ) -> Self {
         let owner = |shown: NodeId| {
-            let counted = topology.ring.owner(shown);
-            match (topology.node(shown).status.mode, future) {
-                (Mode::Joining, Future::Joined(joining)) if joining == shown => Some(shown),
-                (Mode::Joining, _) if counted == shown => None,
-                _ if future != Future::Now
-                    && topology.node(counted).status.mode == Mode::Leaving =>
+            let counted = topology.ring.effective_owner(shown);
+            match (topology.node(shown).status.mode, scenario) {
+                (NodeMode::Joining, RingScenario::AfterJoin(joining)) if joining == shown => {
+                    Some(shown)
+                }
+                (NodeMode::Joining, _) if counted == shown => None,
+                _ if scenario != RingScenario::Current
+                    && topology.node(counted).status.mode == NodeMode::Leaving =>
                 {
                     None
                 }
@@ -154,13 +170,14 @@ impl Walk {
         let owner: Vec<_> = (0..topology.nodes.len() as u32).map(NodeId).map(owner).collect();
         let shown: BTreeSet<NodeId> = cuts.iter().map(|(_, id)| *id).collect();
         let owners: BTreeSet<NodeId> = shown.iter().filter_map(|id| owner[id.index()]).collect();
-        let pickers = parts.iter().map(|part| Picker::new(topology, part, &owners)).collect();
-        Self { future, owner, pickers }
+        let pickers =
+            scopes.iter().map(|scope| ReplicaPicker::new(topology, scope, &owners)).collect();
+        Self { scenario, owner, pickers }
     }
 
-    fn meet(&mut self, shown: NodeId) {
+    fn visit(&mut self, shown: NodeId) {
         if let Some(owner) = self.owner[shown.index()] {
-            self.pickers.iter_mut().for_each(|picker| picker.meet(owner));
+            self.pickers.iter_mut().for_each(|picker| picker.visit(owner));
         }
     }
 
@@ -173,9 +190,9 @@ impl Walk {
     }
 }
 
-/// Chooses the replicas of one part.
-struct Picker {
-    /// By node; none for nodes of elsewhere.
+/// Chooses the replicas of one scope.
+struct ReplicaPicker {
+    /// The rack of each node; `None` for nodes outside the scope.
     rack: Vec<Option<u32>>,
     racks: usize,
     /// How many replicas: RF, or every node where there are fewer.
@@ -183,58 +200,59 @@ struct Picker {
     transient: usize,
     /// The nearest nodes, and the nearest racks with the nearest node of each.
     nodes: Vec<NodeId>,
-    firsts: Vec<(u32, NodeId)>,
+    nearest_by_rack: Vec<(u32, NodeId)>,
 }
 
-impl Picker {
-    fn new(topology: &Topology, part: &Part, owners: &BTreeSet<NodeId>) -> Self {
+impl ReplicaPicker {
+    fn new(topology: &Topology, scope: &PlacementScope, owners: &BTreeSet<NodeId>) -> Self {
         let mut names: BTreeMap<&str, u32> = BTreeMap::new();
         let mut rack = Vec::new();
         rack.resize(topology.nodes.len(), None);
-        let here = |id: &&NodeId| part.covers(&topology.node(**id).data_center);
+        let in_scope = |id: &&NodeId| scope.covers(&topology.node(**id).data_center);
         let mut found = 0;
-        for id in owners.iter().filter(here) {
+        for id in owners.iter().filter(in_scope) {
             let next = names.len() as u32;
-            rack[id.index()] = Some(match part.data_center {
+            rack[id.index()] = Some(match scope.data_center {
                 Some(_) => *names.entry(topology.node(*id).rack.as_str()).or_insert(next),
                 // Without racks every node is one of its own.
                 None => found as u32,
             });
             found += 1;
         }
-        let all = part.factor.all as usize;
+        let all = scope.factor.total as usize;
         let wanted = all.min(found);
         Self {
             rack,
-            racks: if part.data_center.is_some() { names.len() } else { found },
+            racks: if scope.data_center.is_some() { names.len() } else { found },
             wanted,
             // Fewer nodes than RF: the transient ones are given up first.
-            transient: (part.factor.transient as usize).saturating_sub(all - wanted),
+            transient: (scope.factor.transient as usize).saturating_sub(all - wanted),
             nodes: Vec::new(),
-            firsts: Vec::new(),
+            nearest_by_rack: Vec::new(),
         }
     }
 
-    fn meet(&mut self, node: NodeId) {
+    fn visit(&mut self, node: NodeId) {
         let Some(rack) = self.rack[node.index()] else { return };
         if self.wanted == 0 {
             return;
         }
-        let place = self.firsts.iter().position(|(known, _)| *known == rack);
-        to_front(&mut self.firsts, place, (rack, node), self.wanted);
+        let index = self.nearest_by_rack.iter().position(|(known, _)| *known == rack);
+        move_to_front(&mut self.nearest_by_rack, index, (rack, node), self.wanted);
         if self.racks < self.wanted {
-            let place = self.nodes.iter().position(|known| *known == node);
-            to_front(&mut self.nodes, place, node, self.wanted);
+            let index = self.nodes.iter().position(|known| *known == node);
+            move_to_front(&mut self.nodes, index, node, self.wanted);
         }
     }
 
     fn pick(&self, replicas: &mut Vec<NodeId>, transient: &mut Vec<NodeId>) {
         let begin = replicas.len();
         if self.racks >= self.wanted {
-            replicas.extend(self.firsts.iter().map(|(_, node)| *node));
+            replicas.extend(self.nearest_by_rack.iter().map(|(_, node)| *node));
         } else {
             // One of each rack, the rest the nearest others; in the order in which they are met.
-            let is_first = |node: &NodeId| self.firsts.iter().any(|(_, first)| first == node);
+            let is_first =
+                |node: &NodeId| self.nearest_by_rack.iter().any(|(_, first)| first == node);
             let mut others = self.wanted - self.racks;
             for node in &self.nodes {
                 if is_first(node) {
@@ -244,7 +262,7 @@ impl Picker {
                     replicas.push(*node);
                 }
             }
-            let far = self.firsts.iter().map(|(_, node)| *node);
+            let far = self.nearest_by_rack.iter().map(|(_, node)| *node);
             replicas.extend(far.filter(|node| !self.nodes.contains(node)));
         }
         transient.extend_from_slice(
@@ -254,20 +272,20 @@ impl Picker {
 }
 
 /// Moves an element to the front, or puts it there; what doesn't matter any more falls off the end.
-fn to_front<T: Copy>(list: &mut Vec<T>, place: Option<usize>, element: T, most: usize) {
-    match place {
-        Some(place) => {
-            list[..=place].rotate_right(1);
+fn move_to_front<T: Copy>(list: &mut Vec<T>, index: Option<usize>, element: T, max_len: usize) {
+    match index {
+        Some(index) => {
+            list[..=index].rotate_right(1);
             list[0] = element;
         }
         None => {
-            list.truncate(most - 1);
+            list.truncate(max_len - 1);
             list.insert(0, element);
         }
     }
 }
 
-impl Part {
+impl PlacementScope {
     fn covers(&self, data_center: &DataCenter) -> bool {
         self.data_center.as_ref().is_none_or(|own| own == data_center)
     }

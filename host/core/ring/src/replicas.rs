@@ -1,7 +1,7 @@
 //! Replica sets: which nodes hold a range together.
 use crate::{
     DataCenter, NodeId, Replication, ReplicationFactor, Token, Topology,
-    placement::{Cuts, Part, Placed, each_range, parts},
+    placement::{PlacedRange, PlacementScope, RangeBoundaries, for_each_range, placement_scopes},
 };
 use alloc::{vec, vec::Vec};
 
@@ -16,8 +16,7 @@ pub struct TokenRange {
     pub natural: Vec<NodeId>,
     /// Those of them that are transient.
     pub transient: Vec<NodeId>,
-    /// Nodes that will hold the range once those that join have joined and those that leave have
-    /// left.
+    /// Nodes that will hold the range once all joins and decommissions have finished.
     pub pending: Vec<NodeId>,
 }
 
@@ -26,11 +25,11 @@ pub struct TokenRange {
 pub struct ReplicaSets {
     /// The members of all sets: per set full replicas, transient ones, pending ones, each sorted.
     members: Vec<NodeId>,
-    bounds: Vec<Bounds>,
+    bounds: Vec<SetBounds>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Bounds {
+struct SetBounds {
     begin: u32,
     full: u16,
     transient: u16,
@@ -47,7 +46,8 @@ pub struct ReplicaSet<'a> {
     pub transient: &'a [NodeId],
     /// Nodes that will hold the range.
     pub pending: &'a [NodeId],
-    /// One of its ranges: places in [`TokenRing::owned`](crate::TokenRing::owned), start exclusive.
+    /// One of its ranges, as indexes into [`TokenRing::owned`](crate::TokenRing::owned); the start
+    /// is exclusive.
     pub range: (u32, u32),
 }
 
@@ -92,7 +92,7 @@ impl ReplicaSets {
         (0..self.len()).map(|number| self.get(number))
     }
 
-    /// Adds a set, as it comes.
+    /// Adds a set without checking for duplicates.
     pub fn push(
         &mut self,
         natural: &[NodeId],
@@ -107,7 +107,7 @@ impl ReplicaSets {
         self.members.extend_from_slice(transient);
         self.members[begin + full..].sort_unstable();
         self.members.extend_from_slice(pending);
-        self.bounds.push(Bounds {
+        self.bounds.push(SetBounds {
             begin: begin as u32,
             full: full as u16,
             transient: transient.len() as u16,
@@ -117,8 +117,8 @@ impl ReplicaSets {
     }
 
     /// Keeps one of the sets that have the same members: the last that was added.
-    fn distinct(self) -> Self {
-        let key = |bounds: &Bounds| (bounds.full, bounds.transient, bounds.pending);
+    fn deduplicate(self) -> Self {
+        let key = |bounds: &SetBounds| (bounds.full, bounds.transient, bounds.pending);
         let mut order: Vec<(u64, u32)> =
             (0..self.len()).map(|i| (self.hash(i), i as u32)).collect();
         order.sort_unstable();
@@ -129,10 +129,10 @@ impl ReplicaSets {
             let alike: Vec<u32> = alike.map(|(_, i)| *i).collect();
             begin += alike.len();
             // Almost always one; different sets of one hash are possible.
-            for (place, i) in alike.iter().enumerate() {
-                let again = alike[place + 1..].iter().any(|j| {
+            for (index, i) in alike.iter().enumerate() {
+                let again = alike[index + 1..].iter().any(|j| {
                     key(&self.bounds[*i as usize]) == key(&self.bounds[*j as usize])
-                        && self.all(*i as usize) == self.all(*j as usize)
+                        && self.members_of(*i as usize) == self.members_of(*j as usize)
                 });
                 if !again {
                     kept.push(*i);
@@ -143,13 +143,13 @@ impl ReplicaSets {
         let mut sets = Self::default();
         for i in kept {
             let bounds = self.bounds[i as usize];
-            sets.bounds.push(Bounds { begin: sets.members.len() as u32, ..bounds });
-            sets.members.extend_from_slice(self.all(i as usize));
+            sets.bounds.push(SetBounds { begin: sets.members.len() as u32, ..bounds });
+            sets.members.extend_from_slice(self.members_of(i as usize));
         }
         sets
     }
 
-    fn all(&self, number: usize) -> &[NodeId] {
+    fn members_of(&self, number: usize) -> &[NodeId] {
         let bounds = self.bounds[number];
         let count = bounds.full + bounds.transient + bounds.pending;
         &self.members[bounds.begin as usize..bounds.begin as usize + count as usize]
@@ -158,7 +158,7 @@ impl ReplicaSets {
     /// FNV-1a over the members.
     fn hash(&self, number: usize) -> u64 {
         let step = |hash: u64, id: &NodeId| (hash ^ u64::from(id.0)).wrapping_mul(0x0100_0000_01b3);
-        let hash = self.all(number).iter().fold(0xcbf2_9ce4_8422_2325, step);
+        let hash = self.members_of(number).iter().fold(0xcbf2_9ce4_8422_2325, step);
         // The low bits of a product know little of the high bits of its factors.
         hash ^ (hash >> 32)
     }
@@ -167,25 +167,26 @@ impl ReplicaSets {
 impl Topology {
     /// The replica sets within one data center of a keyspace that has this factor there. Under
     /// NetworkTopologyStrategy they depend on nothing else, so that all such keyspaces share them.
-    pub fn local_sets(&self, center: &DataCenter, factor: ReplicationFactor) -> ReplicaSets {
-        self.sets(&[Part { data_center: Some(center.clone()), factor }])
+    pub fn local_sets(&self, data_center: &DataCenter, factor: ReplicationFactor) -> ReplicaSets {
+        self.sets(&[PlacementScope { data_center: Some(data_center.clone()), factor }])
     }
 
     /// The replica sets of a replication over the whole cluster. Under EverywhereStrategy one set
     /// per cluster, under LocalStrategy and MetaStrategy none.
     pub fn cluster_sets(&self, replication: &Replication) -> ReplicaSets {
         if *replication == Replication::Everywhere {
-            return self.everywhere(None);
+            return self.everywhere_sets(None);
         }
-        self.sets(&parts(replication))
+        self.sets(&placement_scopes(replication))
     }
 
     /// The one replica set of EverywhereStrategy: every node, of one data center or of all.
-    pub fn everywhere(&self, center: Option<&DataCenter>) -> ReplicaSets {
+    pub fn everywhere_sets(&self, data_center: Option<&DataCenter>) -> ReplicaSets {
         let here = |id: &NodeId| {
-            !self.gone.contains(id) && center.is_none_or(|dc| self.node(*id).data_center == *dc)
+            !self.gone.contains(id)
+                && data_center.is_none_or(|dc| self.node(*id).data_center == *dc)
         };
-        let joins = |id: &NodeId| self.node(*id).status.mode == crate::Mode::Joining;
+        let joins = |id: &NodeId| self.node(*id).status.mode == crate::NodeMode::Joining;
         let (pending, natural): (Vec<_>, Vec<_>) = self.ids().filter(here).partition(joins);
         let mut sets = ReplicaSets::default();
         if !natural.is_empty() {
@@ -195,28 +196,33 @@ impl Topology {
         sets
     }
 
-    fn sets(&self, parts: &[Part]) -> ReplicaSets {
+    fn sets(&self, parts: &[PlacementScope]) -> ReplicaSets {
         let mut sets = ReplicaSets::default();
-        each_range(self, parts, Cuts::Replicas, |placed| {
+        for_each_range(self, parts, RangeBoundaries::ReplicaTokens, |placed| {
             sets.push(placed.natural, placed.transient, placed.pending, placed.range);
         });
-        sets.distinct()
+        sets.deduplicate()
     }
 
     /// Every range of a replication in ring order; none where placement doesn't follow the tokens
     /// (EverywhereStrategy, LocalStrategy, MetaStrategy).
     pub fn ranges(&self, replication: &Replication) -> Vec<TokenRange> {
         let mut ranges = vec![];
-        each_range(self, &parts(replication), Cuts::Everywhere, |placed: Placed<'_>| {
-            let token = |place: u32| self.ring.owned()[place as usize].0.clone();
-            ranges.push(TokenRange {
-                start: token(placed.range.0),
-                end: token(placed.range.1),
-                natural: placed.natural.to_vec(),
-                transient: placed.transient.to_vec(),
-                pending: placed.pending.to_vec(),
-            });
-        });
+        for_each_range(
+            self,
+            &placement_scopes(replication),
+            RangeBoundaries::AllTokens,
+            |placed: PlacedRange<'_>| {
+                let token = |index: u32| self.ring.owned()[index as usize].0.clone();
+                ranges.push(TokenRange {
+                    start: token(placed.range.0),
+                    end: token(placed.range.1),
+                    natural: placed.natural.to_vec(),
+                    transient: placed.transient.to_vec(),
+                    pending: placed.pending.to_vec(),
+                });
+            },
+        );
         ranges.reverse();
         ranges
     }

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 )]
 pub struct ReplicationFactor {
     /// Replicas in all, transient ones included.
-    pub all: u32,
+    #[serde(rename = "all")]
+    pub total: u32,
     /// How many of them are transient (`3/1` has one).
     pub transient: u32,
 }
@@ -40,16 +41,16 @@ pub struct Keyspace {
 }
 
 impl Keyspace {
-    /// Whether this keyspace's ranges hold a start. Judged by class, not by the name's prefix: a
-    /// user's `system_of_record` counts. The stock `system_traces` and `system_distributed` are
-    /// rack-blind and carry nothing that a client waits for; `system_auth` counts where it is
-    /// replicated by `NetworkTopologyStrategy` three times or more.
+    /// Returns whether the guard protects this keyspace's ranges. The class decides, not the name's
+    /// prefix: a user's `system_of_record` counts. The stock `system_traces` and
+    /// `system_distributed` are rack-blind and carry nothing that a client waits for. `system_auth`
+    /// counts if `NetworkTopologyStrategy` replicates it three times or more.
     pub fn is_guarded(&self) -> bool {
         match &self.replication {
             Replication::Local | Replication::Everywhere | Replication::Meta(_) => false,
             Replication::NetworkTopology(factors) => match self.name.as_str() {
                 "system_traces" | "system_distributed" => false,
-                "system_auth" => factors.values().any(|f| f.all >= 3),
+                "system_auth" => factors.values().any(|f| f.total >= 3),
                 _ => true,
             },
             Replication::Simple(_) => !matches!(
@@ -84,8 +85,8 @@ impl fmt::Display for Replication {
 impl fmt::Display for ReplicationFactor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.transient {
-            0 => write!(f, "{}", self.all),
-            transient => write!(f, "{}/{transient}", self.all),
+            0 => write!(f, "{}", self.total),
+            transient => write!(f, "{}/{transient}", self.total),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a node's thread pools show of its work.
+//! Derives a node's hint and repair activity from its thread pools.
 use alloc::{collections::BTreeMap, string::String};
 
 /// The active and pending tasks of each pool, from `nodetool tpstats` or
@@ -13,7 +13,7 @@ impl ThreadPools {
 
     /// Deliveries of hints. Cassandra's lists of pending hints leave out a file that is being
     /// delivered (seen on 5.0.4).
-    pub fn deliveries(&self) -> u64 {
+    pub fn hint_deliveries(&self) -> u64 {
         self.tasks("HintsDispatcher")
     }
 

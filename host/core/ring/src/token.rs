@@ -55,12 +55,12 @@ impl Partitioner {
                 let number = text.parse().ok().filter(|number| *number <= 1 << 127);
                 number.map(Token::Large)
             }
-            Self::ByteOrdered => bytes(text).map(Token::Bytes),
+            Self::ByteOrdered => parse_hex(text).map(Token::Bytes),
         }
     }
 }
 
-/// A place on the ring. Tokens of one partitioner are ordered as the ring is.
+/// A position on the ring. Tokens of one partitioner are ordered as the ring is.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Token {
     /// Of Murmur3Partitioner.
@@ -81,15 +81,15 @@ impl fmt::Display for Token {
     }
 }
 
-const LARGE: &str = "random:";
-const BYTES: &str = "bytes:";
+const RANDOM_PREFIX: &str = "random:";
+const BYTES_PREFIX: &str = "bytes:";
 
 impl Serialize for Token {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let text = match self {
             Self::Number(_) => self.to_string(),
-            Self::Large(_) => format!("{LARGE}{self}"),
-            Self::Bytes(_) => format!("{BYTES}{self}"),
+            Self::Large(_) => format!("{RANDOM_PREFIX}{self}"),
+            Self::Bytes(_) => format!("{BYTES_PREFIX}{self}"),
         };
         serializer.serialize_str(&text)
     }
@@ -98,9 +98,9 @@ impl Serialize for Token {
 impl<'de> Deserialize<'de> for Token {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let token = if let Some(number) = text.strip_prefix(LARGE) {
+        let token = if let Some(number) = text.strip_prefix(RANDOM_PREFIX) {
             Partitioner::Random.parse_token(number)
-        } else if let Some(bytes) = text.strip_prefix(BYTES) {
+        } else if let Some(bytes) = text.strip_prefix(BYTES_PREFIX) {
             Partitioner::ByteOrdered.parse_token(bytes)
         } else {
             Partitioner::Murmur3.parse_token(&text)
@@ -110,7 +110,7 @@ impl<'de> Deserialize<'de> for Token {
 }
 
 /// Pairs of hexadecimal digits.
-fn bytes(text: &str) -> Option<Box<[u8]>> {
+fn parse_hex(text: &str) -> Option<Box<[u8]>> {
     let digits: Vec<u8> =
         text.chars().map(|c| c.to_digit(16).map(|d| d as u8)).collect::<Option<_>>()?;
     let pairs = digits.chunks_exact(2);
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_of_two_partitioners_are_never_taken_for_each_other() {
+    fn serialized_tokens_keep_their_partitioner() {
         for (partitioner, printed, text) in [
             (Murmur3, "-42", "-42"),
             (Murmur3, "10", "10"),

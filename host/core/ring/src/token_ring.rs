@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 /// yet, see [`Topology::ranges`](crate::Topology::ranges).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenRing {
-    /// Shared by later maps that have the same tokens: they are nearly all of a map.
+    /// Shared by later topologies with the same tokens, which are nearly all of a topology's size.
     owned: Arc<Vec<(Token, NodeId)>>,
-    replaced: Vec<Replacement>,
+    replaced: Vec<NodeReplacement>,
 }
 
 /// A joining node that takes the place of a dead one: `ring` shows the dead one's tokens as its
 /// own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Replacement {
+pub struct NodeReplacement {
     /// The node that still counts as the owner.
     pub dead: NodeId,
     /// The joining node.
@@ -23,8 +23,11 @@ pub struct Replacement {
 }
 
 impl TokenRing {
-    /// Sorts the tokens. One that is given twice is the error.
-    pub fn new(mut owned: Vec<(Token, NodeId)>, replaced: Vec<Replacement>) -> Result<Self, Token> {
+    /// Sorts the tokens. Returns a duplicate token as the error.
+    pub fn new(
+        mut owned: Vec<(Token, NodeId)>,
+        replaced: Vec<NodeReplacement>,
+    ) -> Result<Self, Token> {
         owned.sort_unstable();
         match owned.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             Some(pair) => Err(pair[0].0.clone()),
@@ -38,7 +41,7 @@ impl TokenRing {
     }
 
     /// Dead nodes that are being replaced.
-    pub fn replaced(&self) -> &[Replacement] {
+    pub fn replaced(&self) -> &[NodeReplacement] {
         &self.replaced
     }
 
@@ -51,13 +54,13 @@ impl TokenRing {
         }
     }
 
-    /// The place of a token, if a node has it.
-    pub(crate) fn place(&self, token: &Token) -> Option<u32> {
+    /// Returns the index of a token, if a node has it.
+    pub(crate) fn index_of(&self, token: &Token) -> Option<u32> {
         self.owned.binary_search_by(|(known, _)| known.cmp(token)).ok().map(|place| place as u32)
     }
 
-    /// Who counts as the owner of a token that `ring` shows at a node.
-    pub(crate) fn owner(&self, shown: NodeId) -> NodeId {
+    /// Returns the node that counts as the owner of the tokens that `ring` shows at `shown`.
+    pub(crate) fn effective_owner(&self, shown: NodeId) -> NodeId {
         self.replaced.iter().find(|r| r.by == shown).map_or(shown, |r| r.dead)
     }
 }

@@ -1,7 +1,7 @@
 //! The cluster as one observer shows it.
 use crate::{
-    Address, ClusterName, DataCenter, Doubt, HostId, Inferred, Keyspace, KeyspaceName, Mode, Node,
-    NodeId, Partitioner, Replication, RingShape, Token, TokenRing,
+    Address, ClusterName, DataCenter, HostId, InferredReplication, Keyspace, KeyspaceName, Node,
+    NodeId, NodeMode, Partitioner, ReplicaMismatch, Replication, RingShape, Token, TokenRing,
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -17,44 +17,45 @@ pub struct Topology {
     pub cluster: ClusterName,
     /// How keys become tokens.
     pub partitioner: Partitioner,
-    /// The nodes; [`NodeId`] is the place in this list. Of a first map, they are sorted by data
-    /// center, rack and address; a later map keeps the places and appends, see
-    /// [`Topology::renumbered`].
+    /// The nodes, indexed by [`NodeId`]. In the first topology they are sorted by data center, rack
+    /// and address. A later one keeps the indexes and appends; see [`Topology::renumbered`].
     pub nodes: Vec<Node>,
-    /// Nodes that an earlier map had and this one has no more.
+    /// Nodes that an earlier topology had and this one no longer has.
     pub gone: BTreeSet<NodeId>,
     /// Every keyspace that the observer lists, guarded or not.
     pub keyspaces: Vec<Keyspace>,
-    /// Keyspaces whose replication was read off their ranges, since no node told it.
+    /// Keyspaces whose replication was inferred from their ranges, because no node reported it.
     #[serde(default)]
-    pub inferred: Vec<Inferred>,
+    pub inferred: Vec<InferredReplication>,
     /// Schema versions and who has them; unreachable nodes are not listed.
     pub schema_versions: BTreeMap<String, Vec<Address>>,
     /// Who owns which token.
     pub ring: TokenRing,
-    /// Where `describering` says otherwise than the tokens.
-    pub doubts: Vec<Doubt>,
+    /// Ranges for which `describering` disagrees with the tokens.
+    #[serde(rename = "doubts")]
+    pub mismatches: Vec<ReplicaMismatch>,
     /// The members of the cluster metadata service; none before Cassandra 6.
     pub metadata_service: Vec<NodeId>,
     /// Nodes that `describecluster` names and `status` doesn't list: about to join, or left and
     /// lingering in gossip for a few days. They hold no range.
-    pub strangers: BTreeSet<Address>,
+    #[serde(rename = "strangers")]
+    pub gossip_only: BTreeSet<Address>,
     /// The rows of `status` that this was made from.
     pub shape: RingShape,
 }
 
-/// Why pending replicas can't be told in a data center.
+/// The reason why the pending replicas of a data center cannot be computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Unclear {
+pub enum UnknownPendingCause {
     /// The node moves; its new token isn't shown.
     Moving(NodeId),
     /// The node has no token, or none that is shown.
     Tokenless(NodeId),
 }
 
-/// Answers of a cluster that don't fit together. They were read one after the other: where the
-/// cluster changed in between, reading all of them again helps.
+/// A contradiction between a cluster's answers. They are read one after the other, so if the
+/// cluster changed in between, reading them again helps.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TopologyError {
     /// Two rows have one address.
@@ -67,7 +68,7 @@ pub enum TopologyError {
     #[error(
         "{0} is being replaced, and which joining node takes its place isn't shown: wait until it is over"
     )]
-    UnclearReplacement(Address),
+    AmbiguousReplacement(Address),
     /// `describecluster` names a node twice in one section.
     #[error("describecluster names {address} twice among its {section}")]
     ListedTwice {
@@ -93,7 +94,7 @@ pub enum TopologyError {
     #[error(
         "the ranges of keyspace {0} were read, but describecluster doesn't show it so: the schema changes"
     )]
-    OtherKeyspace(KeyspaceName),
+    KeyspaceMismatch(KeyspaceName),
     /// The ranges of a keyspace aren't placed as a strategy whose placement is known would place
     /// them.
     #[error(
@@ -101,14 +102,13 @@ pub enum TopologyError {
          SimpleStrategy places them so, or the ring changes"
     )]
     UnknownReplication(KeyspaceName),
-    /// A person says that a keyspace is replicated otherwise than its ranges, or the cluster, show
-    /// it.
+    /// The operator gave a replication factor that does not match the keyspace's ranges.
     #[error(
         "--rf {keyspace}: nodetool describering shows {shown} replica{} of a range{}",
         if *.shown == 1 { "" } else { "s" },
         .data_center.as_ref().map(|dc| alloc::format!(" in {dc}")).unwrap_or_default()
     )]
-    OtherFactor {
+    GivenFactorMismatch {
         /// The keyspace.
         keyspace: KeyspaceName,
         /// Where it differs; none: over all data centers.
@@ -116,9 +116,9 @@ pub enum TopologyError {
         /// How many replicas there are.
         shown: u32,
     },
-    /// A person says that a keyspace is replicated otherwise than the cluster says.
+    /// The operator gave a replication that differs from the one that the cluster reports.
     #[error("--rf {keyspace}: the cluster says that it is replicated otherwise ({told})")]
-    ToldOtherwise {
+    GivenReplicationMismatch {
         /// The keyspace.
         keyspace: KeyspaceName,
         /// As the cluster says it.
@@ -205,14 +205,14 @@ impl Topology {
         (0..self.nodes.len() as u32).map(NodeId).filter(|id| !self.gone.contains(id))
     }
 
-    /// The member that has the address of one that is gone: Cassandra there has another host id.
-    pub fn in_place_of(&self, gone: NodeId) -> Option<NodeId> {
+    /// Returns the member that now has the address of a gone node, under another host id.
+    pub fn successor_of(&self, gone: NodeId) -> Option<NodeId> {
         let address = self.gone.contains(&gone).then(|| self.node(gone).address)?;
         self.ids().find(|id| self.node(*id).address == address)
     }
 
-    /// Every member's number by data center, then rack, then address.
-    pub fn in_order(&self) -> Vec<NodeId> {
+    /// Returns all members' ids, sorted by data center, rack and address.
+    pub fn sorted_ids(&self) -> Vec<NodeId> {
         let mut ids: Vec<NodeId> = self.ids().collect();
         ids.sort_by_key(|id| {
             let node = self.node(*id);
@@ -232,32 +232,38 @@ impl Topology {
         names.into_iter().collect()
     }
 
-    /// A node because of which pending replicas can't be told: anywhere, or in one data center.
-    pub fn unclear(&self, center: Option<&DataCenter>) -> Option<Unclear> {
+    /// Finds a node that makes the pending replicas unknown, in one data center or in any.
+    pub fn unknown_pending_cause(
+        &self,
+        data_center: Option<&DataCenter>,
+    ) -> Option<UnknownPendingCause> {
         let owners: BTreeSet<NodeId> = self.ring.owned().iter().map(|(_, id)| *id).collect();
-        self.ids().filter(|id| center.is_none_or(|dc| self.node(*id).data_center == *dc)).find_map(
-            |id| {
+        self.ids()
+            .filter(|id| data_center.is_none_or(|dc| self.node(*id).data_center == *dc))
+            .find_map(|id| {
                 let replaced = self.ring.replaced().iter().any(|r| r.dead == id);
                 match self.node(id).status.mode {
-                    Mode::Moving => Some(Unclear::Moving(id)),
-                    _ if !replaced && !owners.contains(&id) => Some(Unclear::Tokenless(id)),
+                    NodeMode::Moving => Some(UnknownPendingCause::Moving(id)),
+                    _ if !replaced && !owners.contains(&id) => {
+                        Some(UnknownPendingCause::Tokenless(id))
+                    }
                     _ => None,
                 }
-            },
-        )
+            })
     }
 
-    /// Nodes that have another address than in an earlier map with the same numbers.
-    pub fn moved(&self, earlier: &Self) -> impl Iterator<Item = NodeId> {
+    /// Returns the nodes whose address differs from that in `earlier`, which must use the same node
+    /// ids.
+    pub fn readdressed_since(&self, earlier: &Self) -> impl Iterator<Item = NodeId> {
         self.ids().filter(|id| {
             let before = earlier.nodes.get(id.index());
             before.is_some_and(|before| before.address != self.node(*id).address)
         })
     }
 
-    /// This map with the numbers of an earlier one: a node keeps its number by its host id, or by
-    /// its address where it has none; a new one comes after all others; who isn't there any more
-    /// stays, marked as gone.
+    /// Returns this topology with the node ids of `earlier`. A node is matched by its host id, or
+    /// by its address if it has none. New nodes are appended. Missing nodes stay and are marked as
+    /// gone.
     pub fn renumbered(mut self, earlier: &Self) -> Self {
         let key = |node: &Node| match &node.host_id {
             Some(host) => Ok(host.clone()),
@@ -267,8 +273,8 @@ impl Topology {
             (0..).map(NodeId).zip(&earlier.nodes).map(|(id, node)| (key(node), id)).collect();
         let shown: BTreeSet<_> =
             self.nodes.iter().filter_map(|node| node.host_id.clone()).collect();
-        // A dead node that is being replaced is shown by its address alone, in the one map or in
-        // the other. One that had the address and is shown elsewhere is another.
+        // A dead node that is being replaced has only an address, in one of the two topologies. A
+        // node that had the address and is now shown elsewhere is a different node.
         let by_address = |node: &Node| {
             let same = |id: &NodeId| {
                 let known = earlier.node(*id);
@@ -285,10 +291,10 @@ impl Topology {
             let id = known.get(&key(&node)).copied().or_else(|| by_address(&node));
             let id = id.unwrap_or(NodeId(nodes.len() as u32));
             match nodes.get_mut(id.index()) {
-                Some(place) => {
+                Some(slot) => {
                     // Where the replacement is given up, it is shown with its host id again.
-                    node.host_id = node.host_id.or_else(|| place.host_id.take());
-                    *place = node;
+                    node.host_id = node.host_id.or_else(|| slot.host_id.take());
+                    *slot = node;
                 }
                 None => nodes.push(node),
             }
@@ -297,7 +303,7 @@ impl Topology {
         }
         let number = |id: &mut NodeId| *id = numbers[id.index()];
         self.ring.renumber(number);
-        self.doubts.iter_mut().for_each(|doubt| doubt.renumber(number));
+        self.mismatches.iter_mut().for_each(|mismatch| mismatch.renumber(number));
         self.metadata_service.iter_mut().for_each(number);
         Self { nodes, gone, ..self }
     }

@@ -1,14 +1,16 @@
-//! What a large cluster costs: 1,000 nodes with 256 tokens each and 100 keyspaces of 20
-//! replications. Each line stands beside a floor of the same run, for the machine may be slow or
-//! busy.
+//! Benchmarks a large cluster: 1,000 nodes with 256 tokens each, and 100 keyspaces of 20
+//! replications. Each result is printed next to a baseline from the same run, because the machine
+//! may be slow or busy.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-use quorate_fixtures::{Chance, Cluster};
+use quorate_fixtures::{ClusterFixture, TestRng};
 use quorate_ring::{
     Address, ClusterDescription, DataCenter, Keyspace, Liveness, NodeId, NodeStatus, OwnedToken,
     Partitioner, Replication, Topology, parse,
 };
-use quorate_schedule::{Guard, OutCause, Outs, Phase, Policy, Strategy, Verdict, Waves, may_start};
+use quorate_schedule::{
+    Guard, NodePhase, OutCause, Outages, Policy, Strategy, Verdict, WavePlan, may_start,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write as _,
@@ -26,9 +28,9 @@ fn timed<T>(mut run: impl FnMut() -> T) -> (Duration, T) {
     for _ in 0..REPEATS {
         // Two of them at a time would be more memory than anybody needs.
         drop(last.take());
-        let begun = Instant::now();
+        let started = Instant::now();
         last = Some(black_box(run()));
-        times.push(begun.elapsed());
+        times.push(started.elapsed());
     }
     times.sort_unstable();
     (times[REPEATS / 2], last.unwrap())
@@ -42,8 +44,8 @@ fn us(time: Duration) -> String {
     format!("{:.2} us", time.as_secs_f64() * 1e6)
 }
 
-/// Most memory that this process has had, in MB.
-fn peak() -> u64 {
+/// Returns the peak memory of this process.
+fn peak_memory_mb() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
     line.and_then(|line| line.trim().trim_end_matches(" kB").parse::<u64>().ok()).unwrap_or(0)
@@ -51,7 +53,7 @@ fn peak() -> u64 {
 }
 
 /// What `nodetool ring` of this cluster prints.
-fn ring_text(cluster: &Cluster) -> String {
+fn ring_text(cluster: &ClusterFixture) -> String {
     let mut text = String::from("\n");
     for dc in cluster.topology().data_centers() {
         let mut rows: Vec<(i64, usize)> = Vec::new();
@@ -89,7 +91,7 @@ fn ring_text(cluster: &Cluster) -> String {
 }
 
 /// What `nodetool status` prints.
-fn status_text(cluster: &Cluster) -> String {
+fn status_text(cluster: &ClusterFixture) -> String {
     let mut text = String::new();
     for dc in cluster.topology().data_centers() {
         let title = format!("Datacenter: {dc}");
@@ -149,11 +151,11 @@ fn description_text(described: &ClusterDescription) -> String {
         let words = match replication {
             Replication::NetworkTopology(factors) => {
                 let factors: Vec<_> =
-                    factors.iter().map(|(dc, factor)| format!("{dc}={}", factor.all)).collect();
+                    factors.iter().map(|(dc, factor)| format!("{dc}={}", factor.total)).collect();
                 format!("NetworkTopologyStrategy {{{}}}", factors.join(", "))
             }
             Replication::Simple(factor) => {
-                format!("SimpleStrategy {{replication_factor={}}}", factor.all)
+                format!("SimpleStrategy {{replication_factor={}}}", factor.total)
             }
             _ => "LocalStrategy {}".to_owned(),
         };
@@ -163,7 +165,7 @@ fn description_text(described: &ClusterDescription) -> String {
     text
 }
 
-fn description(cluster: &Cluster) -> ClusterDescription {
+fn description(cluster: &ClusterFixture) -> ClusterDescription {
     let topology = cluster.topology();
     let count = |dc: &DataCenter| {
         topology.ids().filter(|id| topology.node(*id).data_center == *dc).count() as u32
@@ -184,67 +186,71 @@ fn description(cluster: &Cluster) -> ClusterDescription {
     }
 }
 
-fn line(what: &str, time: String, beside: String) {
+fn print_row(what: &str, time: String, beside: String) {
     println!("  {what:<38} {time:>10}   {beside}");
 }
 
-/// Reads what nodetool prints of this cluster, and makes the map.
-fn map(cluster: &Cluster) -> Topology {
+/// Measures parsing nodetool's output for this cluster and building the topology.
+fn measure_parsing(cluster: &ClusterFixture) -> Topology {
     let text = ring_text(cluster);
     let (lines, _) =
         timed(|| text.lines().map(|line| line.split_whitespace().count()).sum::<usize>());
     let (parsed, ring) = timed(|| parse::ring(Partitioner::Murmur3, &text).unwrap());
     let words = format!("{} MB; splitting its lines into words: {}", text.len() >> 20, ms(lines));
-    line("parse the ring", ms(parsed), words);
+    print_row("parse the ring", ms(parsed), words);
     drop(text);
     let text = status_text(cluster);
     let (counted, _) = timed(|| text.lines().count());
     let (parsed, rows) = timed(|| parse::members(&text).unwrap());
     assert_eq!(rows.len(), cluster.nodes.len());
-    line("parse status", ms(parsed), format!("counting its lines: {}", ms(counted)));
+    print_row("parse status", ms(parsed), format!("counting its lines: {}", ms(counted)));
     let expected = description(cluster);
     let text = description_text(&expected);
     let (counted, _) = timed(|| text.lines().count());
     let (parsed, description) = timed(|| parse::describecluster(&text).unwrap());
     assert_eq!(description, expected);
-    line("parse describecluster", ms(parsed), format!("counting its lines: {}", ms(counted)));
+    print_row("parse describecluster", ms(parsed), format!("counting its lines: {}", ms(counted)));
     let (copied, _) = timed(|| ring.clone());
     let assemble = |ring: Vec<OwnedToken>| {
         Topology::from_parts(rows.clone(), description.clone(), ring, &[]).unwrap()
     };
     let (mapped, topology) = timed(|| assemble(ring.clone()));
-    line("map (with a copy of the rows)", ms(mapped), format!("the copy alone: {}", ms(copied)));
+    print_row(
+        "map (with a copy of the rows)",
+        ms(mapped),
+        format!("the copy alone: {}", ms(copied)),
+    );
     topology
 }
 
 /// Every node is asked for several times, and the fastest counts: the worst node is looked for, not
 /// the moment at which something else ran.
-fn decisions(what: &str, topology: &Topology, guard: &Guard, outs: &Outs) {
+fn measure_decisions(what: &str, topology: &Topology, guard: &Guard, outages: &Outages) {
     let mut held = 0;
     let mut decide = |id: NodeId| {
-        held += usize::from(may_start(topology, guard, outs, id) != Verdict::Admit);
+        held += usize::from(may_start(topology, guard, outages, id) != Verdict::Admit);
         let ask = || {
-            let begun = Instant::now();
-            black_box(may_start(topology, guard, outs, id));
-            begun.elapsed()
+            let started = Instant::now();
+            black_box(may_start(topology, guard, outages, id));
+            started.elapsed()
         };
         (0..REPEATS).map(|_| ask()).min().unwrap()
     };
     let mut times: Vec<Duration> = topology.ids().map(&mut decide).collect();
     times.sort_unstable();
     let worst = us(times[times.len() - 1]);
-    line(
-        &format!("a decision, {} {what}", outs.out().len()),
+    print_row(
+        &format!("a decision, {} {what}", outages.out().len()),
         us(times[times.len() / 2]),
         format!("the worst node: {worst}; {held} held"),
     );
 }
 
-fn guarding(topology: &Topology, strategy: Strategy) {
+fn measure_guard(topology: &Topology, strategy: Strategy) {
     let policy = Policy { strategy, dc_parallel: true, ..Policy::default() };
     let (guarded, guard) = timed(|| Guard::new(topology, &policy));
-    // The least that placing asks for: to meet every token once a family.
-    let walks = guard.families().len();
+    // The baseline for placement: visit every token once per replication group.
+    let walks = guard.replication_groups().len();
     let (walked, _) = timed(|| {
         for _ in 0..walks {
             let racks =
@@ -252,63 +258,63 @@ fn guarding(topology: &Topology, strategy: Strategy) {
             black_box(racks.map(str::len).sum::<usize>());
         }
     });
-    let (pass, free) = timed(|| guard.nobody_out());
+    let (pass, free) = timed(|| guard.no_outages());
     let targets: BTreeSet<NodeId> = topology.ids().collect();
-    let (planned, waves) = timed(|| Waves::plan(topology, &guard, &policy, &targets));
+    let (planned, waves) = timed(|| WavePlan::plan(topology, &guard, &policy, &targets));
     let beside = format!("{walks} passes over all tokens: {}", ms(walked));
-    line(&format!("guard, {} sets", guard.set_count()), ms(guarded), beside);
+    print_row(&format!("guard, {} sets", guard.set_count()), ms(guarded), beside);
     let (count, bound) = (waves.waves.len(), waves.bound.waves);
     let counts = format!("{count} waves, no order needs fewer than {bound}");
     let beside = format!("one pass over all sets: {}; {counts}", ms(pass));
-    line(&format!("plan, {strategy:?}"), ms(planned), beside);
+    print_row(&format!("plan, {strategy:?}"), ms(planned), beside);
     // Nobody out: every set of the node is looked at. Otherwise the first that has no room is
     // enough.
-    let mut chance = Chance(1);
-    let mut any = || NodeId(chance.below(topology.nodes.len() as u64) as u32);
+    let mut random = TestRng(1);
+    let mut any = || NodeId(random.below(topology.nodes.len() as u64) as u32);
     let (all, _) = timed(|| {
         for _ in 0..1_000 {
             black_box(may_start(topology, &guard, &free, any()));
         }
     });
-    line("a decision, nobody out", us(all / 1_000), String::new());
-    let mut outs = guard.nobody_out();
+    print_row("a decision, nobody out", us(all / 1_000), String::new());
+    let mut outages = guard.no_outages();
     for node in &waves.waves[0] {
-        outs.put_out(&guard, *node, OutCause::Job(Phase::Running));
+        outages.mark_out(&guard, *node, OutCause::Job(NodePhase::Running));
     }
-    decisions("out: the first wave", topology, &guard, &outs);
+    measure_decisions("out: the first wave", topology, &guard, &outages);
     // A hold names everybody who is out of its set.
-    let mut outs = guard.nobody_out();
+    let mut outages = guard.no_outages();
     let mut down = BTreeSet::new();
     while down.len() < 300 {
         down.insert(any());
     }
     let not_up: BTreeMap<_, _> =
         down.iter().map(|id| (*id, Some(NodeStatus::DOWN_NORMAL))).collect();
-    outs.update(&guard, &not_up, &down, BTreeMap::new());
-    decisions("down, anywhere", topology, &guard, &outs);
+    outages.update(&guard, &not_up, &down, BTreeMap::new());
+    measure_decisions("down, anywhere", topology, &guard, &outages);
     let node = NodeId(7);
-    let mut outs = guard.nobody_out();
+    let mut outages = guard.no_outages();
     let (moved, _) = timed(|| {
         for _ in 0..100 {
-            outs.put_out(&guard, node, OutCause::Job(Phase::Running));
-            outs.take_back(&guard, node);
+            outages.mark_out(&guard, node, OutCause::Job(NodePhase::Running));
+            outages.mark_back(&guard, node);
         }
     });
-    line("a node out and back", us(moved / 100), String::new());
+    print_row("a node out and back", us(moved / 100), String::new());
 }
 
 fn measure(name: &str, racks: &str, replications: &[String]) {
-    let mut cluster = Cluster::new(racks).vnodes(256);
+    let mut cluster = ClusterFixture::new(racks).vnodes(256);
     for number in 0..100 {
         let replication = &replications[number % replications.len()];
         cluster = cluster.keyspace(&format!("ks{number}"), replication);
     }
     let cluster = cluster.system_keyspaces();
     println!("\n{name}: {} nodes", cluster.nodes.len());
-    let topology = map(&cluster);
+    let topology = measure_parsing(&cluster);
     assert!(topology.nodes.iter().all(|node| node.status.liveness == Liveness::Up));
     for strategy in [Strategy::Topology, Strategy::Quorum] {
-        guarding(&topology, strategy);
+        measure_guard(&topology, strategy);
     }
 }
 
@@ -344,7 +350,10 @@ fn main() {
     for (name, racks, replications) in clusters() {
         if wanted.as_deref() == Some(name) {
             measure(name, &racks, &replications);
-            println!("  most memory, what the measuring itself holds included: {} MB", peak());
+            println!(
+                "  most memory, what the measuring itself holds included: {} MB",
+                peak_memory_mb()
+            );
         } else if wanted.is_none() {
             let mut own = Command::new(std::env::current_exe().unwrap());
             assert!(own.env("CLUSTER", name).status().unwrap().success(), "{name}");

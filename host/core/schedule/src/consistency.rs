@@ -21,19 +21,19 @@ pub enum Consistency {
 }
 
 impl Consistency {
-    /// All of them, for messages.
+    /// All levels, for messages.
     pub const ALL: [Self; 4] = [Self::One, Self::LocalOne, Self::LocalQuorum, Self::Quorum];
 
-    /// The level that is meant under SimpleStrategy, which knows no data centers.
-    pub(crate) fn anywhere(self) -> Self {
+    /// Returns the equivalent level under SimpleStrategy, which ignores data centers.
+    pub(crate) fn cluster_wide(self) -> Self {
         match self {
             Self::One | Self::LocalOne => Self::One,
             Self::LocalQuorum | Self::Quorum => Self::Quorum,
         }
     }
 
-    /// How many live replicas the level needs, of a set with this configured factor.
-    pub(crate) fn replicas(self, factor: u32) -> u32 {
+    /// Returns how many live replicas the level needs with this replication factor.
+    pub(crate) fn required_replicas(self, factor: u32) -> u32 {
         match self {
             Self::One | Self::LocalOne => 1,
             Self::LocalQuorum | Self::Quorum => factor / 2 + 1,
@@ -52,7 +52,7 @@ impl fmt::Display for Consistency {
     }
 }
 
-/// Not the name of a level that can be kept.
+/// The error for a name that is not a supported level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a level is ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM")]
 pub struct UnknownConsistency;

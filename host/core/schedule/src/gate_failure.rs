@@ -1,5 +1,5 @@
-//! Why a node isn't confirmed yet.
-use crate::{Excess, Suspicion};
+//! [`GateFailure`]: the reasons why a node is not confirmed yet.
+use crate::{GaugeExcess, Suspicion};
 use alloc::{format, string::String};
 use quorate_ring::{HostId, NodeId, NodeStatus, Topology};
 use serde::{Deserialize, Serialize};
@@ -8,22 +8,24 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum GateFailure {
-    /// An observer shows the node otherwise than `UN`, or not at all.
+    /// An observer does not show the node as `UN`.
     NotUp {
-        /// Whose view.
+        /// The observer.
         observer: NodeId,
-        /// What it shows.
+        /// The status that it shows. `None` if it does not list the node.
         status: Option<NodeStatus>,
     },
-    /// The node itself didn't answer; why.
+    /// The node did not answer. Holds the cause.
     NoAnswer(String),
-    /// The node wasn't asked in this round.
-    NotAsked,
-    /// The node doesn't see as `UN` a node that its observers do.
-    Blind {
-        /// The node that it doesn't see.
+    /// The node was not queried in this round.
+    #[serde(rename = "not-asked")]
+    NotQueried,
+    /// The node does not show as `UN` a peer that the observers show as `UN`.
+    #[serde(rename = "blind")]
+    PeerNotSeen {
+        /// The peer.
         other: NodeId,
-        /// What it shows instead.
+        /// The status that the node shows instead.
         status: Option<NodeStatus>,
     },
     /// It accepts no CQL clients.
@@ -35,48 +37,53 @@ pub enum GateFailure {
         /// How many there are.
         versions: u32,
     },
-    /// Nobody could tell the schema versions.
+    /// No node reported the schema versions.
     NoSchema,
     /// Ranges are streamed to it or from it: `Bootstrap`, `Rebuild`, …
     Streaming(String),
     /// Its process is still the one from before the command.
     SameProcess,
     /// A gauge of the node isn't below its limit.
-    Excess(Excess),
-    /// The lookout saw a sign against the node.
+    #[serde(rename = "excess")]
+    GaugeExceeded(GaugeExcess),
+    /// The liveness monitor suspects the node.
     Suspected(Suspicion),
-    /// There was no usable round; why.
+    /// There was no usable round. Holds the cause.
     NoRound(String),
-    /// Its address is another node's now: its Cassandra began as a new one, without its data.
-    OtherNode {
-        /// Its host id.
-        was: HostId,
-        /// That of the node which has its address.
-        is: HostId,
+    /// The node's address now has another host id: Cassandra started as a new node, without its
+    /// data.
+    #[serde(rename = "other-node")]
+    HostIdChanged {
+        /// The node's original host id.
+        #[serde(rename = "was")]
+        old: HostId,
+        /// The host id now at its address.
+        #[serde(rename = "is")]
+        new: HostId,
     },
 }
 
 impl GateFailure {
-    /// A word for the kind of failure, for machines.
+    /// Returns a machine-readable name for the kind of failure.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::NotUp { .. } => "not-up",
             Self::NoAnswer(_) => "no-answer",
-            Self::NotAsked => "not-asked",
-            Self::Blind { .. } => "blind",
+            Self::NotQueried => "not-asked",
+            Self::PeerNotSeen { .. } => "blind",
             Self::NotServing => "not-serving",
             Self::SchemaVersions { .. } => "schema-versions",
             Self::NoSchema => "no-schema",
             Self::Streaming(_) => "streaming",
             Self::SameProcess => "same-process",
-            Self::Excess(excess) => excess.gauge.gate(),
+            Self::GaugeExceeded(excess) => excess.gauge.gate_name(),
             Self::Suspected(_) => "suspected",
             Self::NoRound(_) => "no-round",
-            Self::OtherNode { .. } => "other-node",
+            Self::HostIdChanged { .. } => "other-node",
         }
     }
 
-    /// The failing gate in words.
+    /// Describes the failure for the operator.
     pub fn text(&self, topology: &Topology) -> String {
         let name = |id: NodeId| topology.node(id).address;
         let shows = |status: &Option<NodeStatus>| match status {
@@ -88,8 +95,8 @@ impl GateFailure {
                 format!("{} shows it {}", name(*observer), shows(status))
             }
             Self::NoAnswer(why) => format!("it doesn't answer: {why}"),
-            Self::NotAsked => String::from("it hasn't been asked yet"),
-            Self::Blind { other, status } => {
+            Self::NotQueried => String::from("it hasn't been asked yet"),
+            Self::PeerNotSeen { other, status } => {
                 format!("it shows {} {}", name(*other), shows(status))
             }
             Self::NotServing => String::from("it accepts no CQL clients"),
@@ -102,11 +109,11 @@ impl GateFailure {
             Self::NoSchema => String::from("nobody could tell the schema versions"),
             Self::Streaming(stream) => format!("it streams: {stream}"),
             Self::SameProcess => String::from("its Cassandra is the same process as before"),
-            Self::Excess(excess) => format!("it {}", excess.text()),
+            Self::GaugeExceeded(excess) => format!("it {}", excess.text()),
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
             Self::NoRound(why) => format!("the cluster can't be observed: {why}"),
-            Self::OtherNode { was, is } => format!(
-                "it came back as another node (host id {is}, it was {was}): was its data directory \
+            Self::HostIdChanged { old, new } => format!(
+                "it came back as another node (host id {new}, it was {old}): was its data directory \
                  empty or not mounted? Where another node was meant to take its address, \
                  `quorate skip` it"
             ),

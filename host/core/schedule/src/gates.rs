@@ -1,8 +1,8 @@
-//! What confirms a node: gates judged over one round.
+//! Gates: the conditions that confirm a node, checked against one round.
 //!
-//! A new gate is a variant of [`Gate`] and its arms below: what has to be asked for it, when it
-//! holds, and whose outcome waives it. Flags, manifests, journals and rounds follow from these.
-use crate::{Excess, GateFailure, Gauge, Outcome, Round, SelfAnswer};
+//! To add a gate, add a variant of [`Gate`] and its match arms below: which queries it needs, when
+//! it holds, and which outcomes waive it. Flags, manifests, journals and rounds follow from these.
+use crate::{GateFailure, Gauge, GaugeExcess, Outcome, Round, SubjectState};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -19,7 +19,7 @@ pub enum Gate {
     Up,
     /// It accepts CQL clients.
     Serving,
-    /// It sees itself, and everybody whom all observers see.
+    /// It shows as `UN` itself and every node that all observers show as `UN`.
     SeesOthers,
     /// The schema has settled.
     Schema,
@@ -33,40 +33,40 @@ pub enum Gate {
     Below(Gauge, u64),
 }
 
-/// What a waiting node, or an observer, is asked in a round.
+/// A query that a round sends to a waiting node or to an observer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Question {
-    /// The observers: how the cluster looks to them.
+pub enum RoundQuery {
+    /// To the observers: their views of the ring.
     Views,
-    /// The node: its gossip generation.
+    /// To the node: its gossip generation.
     Info,
-    /// The node: whether it serves. Whoever doesn't serve is asked for nothing else.
+    /// To the node: whether it serves clients. A node that does not gets no further queries.
     Serving,
-    /// The node: how the cluster looks to it.
+    /// To the node: its view of the ring.
     OwnView,
-    /// An observer: which schema versions there are.
+    /// To one observer: the schema versions.
     Schema,
-    /// The node: which ranges are streamed to it or from it.
+    /// To the node: the ranges streamed to or from it.
     Streams,
 }
 
-/// Not the name of a gate that can be asked for.
+/// The error for an unknown gate name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "there is no gate {name}; there are: new-process, schema-agreed, no-repair, no-streams, \
      pending-compactions<N, hints<N, latency<Nms, with N above 0"
 )]
 pub struct UnknownGate {
-    /// What was asked for.
+    /// The requested name.
     pub name: String,
 }
 
 impl Gate {
-    /// Those that hold for every node, in the order in which they are judged.
+    /// The gates that apply to every node, in the order in which they are checked.
     pub const ALWAYS: [Self; 5] =
         [Self::Up, Self::Serving, Self::SeesOthers, Self::Schema, Self::Streams];
 
-    /// One of each kind that a person (`--gate`) or a command asks for.
+    /// One gate of each kind that the operator (`--gate`) or a command can add.
     pub const OPTIONAL: [Self; 7] = [
         Self::NewProcess,
         Self::SchemaAgreed,
@@ -87,19 +87,19 @@ impl Gate {
             Self::Streams => "streams",
             Self::NewProcess => "new-process",
             Self::SchemaAgreed => "schema-agreed",
-            Self::Below(gauge, _) => gauge.gate(),
+            Self::Below(gauge, _) => gauge.gate_name(),
         }
     }
 
-    /// What has to be asked in a round to judge it, beside its gauge.
-    pub fn asks(self) -> &'static [Question] {
+    /// Returns the queries that a round needs for this gate, apart from its gauge.
+    pub fn queries(self) -> &'static [RoundQuery] {
         match self {
-            Self::Up => &[Question::Views],
-            Self::Serving => &[Question::Serving],
-            Self::NewProcess => &[Question::Info],
-            Self::SeesOthers => &[Question::Views, Question::OwnView],
-            Self::Schema | Self::SchemaAgreed => &[Question::Schema],
-            Self::Streams => &[Question::Streams],
+            Self::Up => &[RoundQuery::Views],
+            Self::Serving => &[RoundQuery::Serving],
+            Self::NewProcess => &[RoundQuery::Info],
+            Self::SeesOthers => &[RoundQuery::Views, RoundQuery::OwnView],
+            Self::Schema | Self::SchemaAgreed => &[RoundQuery::Schema],
+            Self::Streams => &[RoundQuery::Streams],
             Self::Below(..) => &[],
         }
     }
@@ -109,16 +109,16 @@ impl Gate {
         if let Self::Below(gauge, limit) = self { Some((gauge, limit)) } else { None }
     }
 
-    /// Whether a gate that held in a round is taken to hold on, while the lookout sees no sign
-    /// against the node. A gauge moves without any sign.
+    /// Returns `true` if the gate is assumed to keep holding after a round while the liveness
+    /// monitor does not suspect the node. A gauge can change without any liveness signal.
     pub(crate) fn lasts_between_rounds(self) -> bool {
         self.limit().is_none()
     }
 
-    /// The shortest stable time with which the gate means anything, in milliseconds. Cassandra
-    /// shows the newest file of hints only once it delivers the file, and looks every 10 s for
-    /// nodes that are back.
-    pub fn least_stable_ms(self) -> u64 {
+    /// Returns the shortest stable time for which the gate is meaningful. Cassandra shows the
+    /// newest hints file only once it delivers that file, and checks every 10 s for nodes that are
+    /// back.
+    pub fn min_stable_ms(self) -> u64 {
         if matches!(self, Self::Below(Gauge::Hints, _)) { 12_000 } else { 0 }
     }
 
@@ -127,54 +127,58 @@ impl Gate {
         self == Self::NewProcess
     }
 
-    /// Whether a node whose command ended so is confirmed without it.
-    pub fn waived_by(self, outcome: Option<&Outcome>) -> bool {
+    /// Returns `true` if a node whose command had this outcome is confirmed without the gate.
+    pub fn is_waived_by(self, outcome: Option<&Outcome>) -> bool {
         // Nothing to do, or failed, perhaps before it stopped anything: the old process may stay.
         self == Self::NewProcess
             && matches!(outcome, Some(Outcome::Skipped(_) | Outcome::Failed { .. }))
     }
 
-    /// Whether it holds.
+    /// Checks the gate.
     ///
     /// # Errors
-    /// Why it doesn't.
-    fn holds(self, judged: &Judged<'_>) -> Result<(), GateFailure> {
-        let Judged { round, node, .. } = *judged;
+    /// The reason why it does not hold.
+    fn check(self, context: &GateContext<'_>) -> Result<(), GateFailure> {
+        let GateContext { round, node, .. } = *context;
         match self {
-            Self::Up => match round.worst_shown(node) {
+            Self::Up => match round.worst_observed_status(node) {
                 Some((observer, status)) => Err(GateFailure::NotUp { observer, status }),
                 None => Ok(()),
             },
-            Self::Serving => match round.own(node)?.serving {
+            Self::Serving => match round.subject_state(node)?.serving {
                 true => Ok(()),
                 false => Err(GateFailure::NotServing),
             },
-            Self::SeesOthers => judged.sees_others(),
-            Self::Schema => judged.schema_settled(judged.schema_before),
-            Self::SchemaAgreed => judged.schema_settled(&BTreeMap::new()),
+            Self::SeesOthers => context.check_sees_others(),
+            Self::Schema => context.check_schema_settled(context.schema_before),
+            Self::SchemaAgreed => context.check_schema_settled(&BTreeMap::new()),
             Self::Below(gauge, limit) => {
-                let value = round.measured.get(&(node, gauge)).ok_or(GateFailure::NotAsked)?;
-                Excess::of(gauge, limit, value).map(GateFailure::Excess).map_or(Ok(()), Err)
+                let value = round.measured.get(&(node, gauge)).ok_or(GateFailure::NotQueried)?;
+                GaugeExcess::check(gauge, limit, value)
+                    .map(GateFailure::GaugeExceeded)
+                    .map_or(Ok(()), Err)
             }
-            Self::Streams => match round.own(node)?.streams.first() {
+            Self::Streams => match round.subject_state(node)?.streams.first() {
                 Some(stream) => Err(GateFailure::Streaming(stream.clone())),
                 None => Ok(()),
             },
-            // After `enablegossip` nodetool tells a higher generation than CQL does, so the one
-            // from before is always nodetool's.
-            Self::NewProcess => match judged.generation >= Some(round.own(node)?.generation) {
-                true => Err(GateFailure::SameProcess),
-                false => Ok(()),
-            },
+            // After `enablegossip`, nodetool reports a higher generation than CQL does, so the
+            // baseline always comes from nodetool.
+            Self::NewProcess => {
+                match context.generation >= Some(round.subject_state(node)?.generation) {
+                    true => Err(GateFailure::SameProcess),
+                    false => Ok(()),
+                }
+            }
         }
     }
 }
 
-/// The name that `--gate`, manifests and journals have.
+/// The name used by `--gate`, manifests and journals.
 impl fmt::Display for Gate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.limit() {
-            Some((gauge, limit)) => f.write_str(&gauge.below(limit)),
+            Some((gauge, limit)) => f.write_str(&gauge.gate_text(limit)),
             None => f.write_str(self.name()),
         }
     }
@@ -218,30 +222,33 @@ impl<'de> Deserialize<'de> for Gate {
 
 /// Reads the optional gates of a policy: their names, or, in older journals,
 /// `{"new-process": true}`.
-pub(crate) fn read<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeSet<Gate>, D::Error> {
+pub(crate) fn deserialize_gates<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<BTreeSet<Gate>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    enum Written {
+    enum StoredGates {
         Names(BTreeSet<Gate>),
         Switches(BTreeMap<String, bool>),
     }
-    match Written::deserialize(from)? {
-        Written::Names(gates) => Ok(gates),
-        Written::Switches(switches) => {
+    match StoredGates::deserialize(from)? {
+        StoredGates::Names(gates) => Ok(gates),
+        StoredGates::Switches(switches) => {
             let on = switches.iter().filter(|(_, on)| **on).map(|(name, _)| name.parse());
             on.collect::<Result<_, _>>().map_err(serde::de::Error::custom)
         }
     }
 }
 
-/// Whether a node sees everybody whom all observers see, but for those that are `out`.
+/// Checks that `node` shows as `UN` every peer that all observers show as `UN`, except those in
+/// `out`.
 ///
 /// # Errors
-/// The first that it doesn't see.
-pub(crate) fn sees_the_others(
+/// The first peer that it does not show as `UN`.
+pub(crate) fn check_sees_peers(
     round: &Round,
     node: NodeId,
-    own: &SelfAnswer,
+    own: &SubjectState,
     out: &BTreeSet<NodeId>,
 ) -> Result<(), GateFailure> {
     let sees = |other: NodeId| own.statuses.get(&other).copied();
@@ -252,14 +259,14 @@ pub(crate) fn sees_the_others(
                 || view.statuses.get(other).copied().is_some_and(NodeStatus::is_up_normal)
         });
         if shown && !sees(*other).is_some_and(NodeStatus::is_up_normal) {
-            return Err(GateFailure::Blind { other: *other, status: sees(*other) });
+            return Err(GateFailure::PeerNotSeen { other: *other, status: sees(*other) });
         }
     }
     Ok(())
 }
 
-/// What a node's gates are judged over.
-struct Judged<'a> {
+/// The data against which a node's gates are checked.
+struct GateContext<'a> {
     round: &'a Round,
     node: NodeId,
     out: &'a BTreeSet<NodeId>,
@@ -267,9 +274,9 @@ struct Judged<'a> {
     schema_before: &'a BTreeMap<String, usize>,
 }
 
-impl Judged<'_> {
-    fn sees_others(&self) -> Result<(), GateFailure> {
-        let (round, node, own) = (self.round, self.node, self.round.own(self.node)?);
+impl GateContext<'_> {
+    fn check_sees_others(&self) -> Result<(), GateFailure> {
+        let (round, node, own) = (self.round, self.node, self.round.subject_state(self.node)?);
         if own.statuses.len() > 1 && round.views.iter().all(|view| view.observer == node) {
             return Err(GateFailure::NoRound("no other node could be asked".into()));
         }
@@ -277,13 +284,13 @@ impl Judged<'_> {
         if !itself.is_some_and(NodeStatus::is_up_normal) {
             return Err(GateFailure::NotUp { observer: node, status: itself });
         }
-        sees_the_others(round, node, own, self.out)
+        check_sees_peers(round, node, own, self.out)
     }
 
-    fn schema_settled(&self, before: &BTreeMap<String, usize>) -> Result<(), GateFailure> {
+    fn check_schema_settled(&self, before: &BTreeMap<String, usize>) -> Result<(), GateFailure> {
         let schema = self.round.schema.as_ref().ok_or(GateFailure::NoSchema)?;
         let before = |release: &str| before.get(release).copied().unwrap_or(0).max(1);
-        let mut counts = schema.counts().into_iter();
+        let mut counts = schema.versions_per_release().into_iter();
         match counts.find(|(release, count)| *count > before(release)) {
             Some((release, versions)) => {
                 Err(GateFailure::SchemaVersions { release, versions: versions as u32 })
@@ -293,14 +300,15 @@ impl Judged<'_> {
     }
 }
 
-/// Judges `gates` in their order. `out` holds the nodes that
-/// the job itself has out: a node needn't see those. `generation` is the node's gossip generation
-/// before the command, where it was up. `schema_before` says per release how many schema versions
-/// there were before the job.
+/// Checks `gates` in order.
+///
+/// `out` holds the nodes that the job itself has out; the node need not see those. `generation` is
+/// the node's gossip generation before the command, if it was up. `schema_before` holds the number
+/// of schema versions per release before the job.
 ///
 /// # Errors
-/// The first gate that doesn't hold.
-pub fn judge(
+/// The first gate that does not hold.
+pub fn check_gates(
     round: &Round,
     node: NodeId,
     out: &BTreeSet<NodeId>,
@@ -308,6 +316,6 @@ pub fn judge(
     generation: Option<u64>,
     schema_before: &BTreeMap<String, usize>,
 ) -> Result<(), GateFailure> {
-    let judged = Judged { round, node, out, generation, schema_before };
-    gates.into_iter().try_for_each(|gate| gate.holds(&judged))
+    let context = GateContext { round, node, out, generation, schema_before };
+    gates.into_iter().try_for_each(|gate| gate.check(&context))
 }

@@ -1,36 +1,38 @@
-//! The guard: the only door through which a node is started.
+//! The guard: the only way to start a node.
 //!
-//! What matters is a count per replica set. A set bears so many of its members out; who is out
-//! already is known per set at any moment, so that a decision looks at the sets of one node and at
-//! nothing else.
-use crate::{Family, OutCause, Policy, Reason, SetReason, sets::GuardedSets};
+//! Each replica set tolerates a certain number of its members being out. [`Outages`] keeps that
+//! count up to date per set, so [`may_start`] only looks at the sets of one node.
+use crate::{
+    HoldReason, OutCause, Policy, ReplicaSetHold, ReplicationGroup, guarded_sets::GuardedSets,
+};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
 use quorate_ring::{
-    DataCenter, KeyspaceName, Liveness, Mode, NodeId, NodeStatus, Topology, Unclear,
+    DataCenter, KeyspaceName, Liveness, NodeId, NodeMode, NodeStatus, Topology, UnknownPendingCause,
 };
 
-/// What is guarded in one cluster under one policy. Made anew for every map of the cluster.
+/// The guarded replica sets and limits of one cluster under one policy. Rebuilt for every new
+/// topology.
 #[derive(Clone, Debug, Default)]
 pub struct Guard {
-    /// Whether it decides anything: not for commands without an impact, nor where it was switched
-    /// off.
-    on: bool,
+    /// `false` for commands without an impact, and if the guard was switched off.
+    is_enabled: bool,
     pub(crate) sets: GuardedSets,
-    /// Per node the number of its data center; none for nodes that left with it.
-    center: Vec<Option<usize>>,
-    centers: Vec<Center>,
-    /// A node anywhere because of which pending replicas can't be told.
-    unclear: Option<Unclear>,
+    /// The index of each node's data center. `None` for nodes that left together with their data
+    /// center.
+    center_of_node: Vec<Option<usize>>,
+    centers: Vec<GuardedDataCenter>,
+    /// A change anywhere in the ring that makes pending replicas unknown.
+    unclear: Option<UnknownPendingCause>,
 }
 
 #[derive(Clone, Debug)]
-struct Center {
+struct GuardedDataCenter {
     name: DataCenter,
     cap: usize,
-    unclear: Option<Unclear>,
+    unclear: Option<UnknownPendingCause>,
 }
 
 /// The guard's answer.
@@ -39,25 +41,25 @@ pub enum Verdict {
     /// The node may start.
     Admit,
     /// It may not, for now.
-    Hold(Reason),
+    Hold(HoldReason),
 }
 
-/// Which nodes are out now, counted per replica set.
+/// The nodes that are out now, counted per replica set.
 #[derive(Clone, Debug, Default)]
-pub struct Outs {
+pub struct Outages {
     out: BTreeMap<NodeId, OutCause>,
     /// Nodes that every observer of the newest round shows as down.
     down: BTreeSet<NodeId>,
-    /// Nodes that some observer doesn't show as `UN`, with what it shows.
+    /// Nodes that some observer does not show as `UN`, with the status that it shows.
     not_up: BTreeMap<NodeId, Option<NodeStatus>>,
     /// Per set, how many of its members are out.
-    lost: Vec<u16>,
+    out_per_set: Vec<u16>,
     /// Per set, how many more of its members may go out: all that a decision looks at.
-    room: Vec<u16>,
+    room_per_set: Vec<u16>,
     /// Per data center, how many nodes are out.
-    in_center: Vec<usize>,
-    /// Per data center, how many of them aren't out because of this job.
-    shown_in_center: Vec<usize>,
+    out_per_center: Vec<usize>,
+    /// Per data center, how many nodes are out for reasons other than this job.
+    observed_out_per_center: Vec<usize>,
 }
 
 impl Guard {
@@ -67,7 +69,7 @@ impl Guard {
         let number = |dc: &DataCenter| names.binary_search(&dc).ok();
         let change_allowed = policy.guarantee.allow_topology_change;
         let unclear = |dc: Option<&DataCenter>| {
-            if change_allowed { None } else { topology.unclear(dc) }
+            if change_allowed { None } else { topology.unknown_pending_cause(dc) }
         };
         let center = |name: &&DataCenter| {
             let mut racks: BTreeMap<&str, usize> = BTreeMap::new();
@@ -76,20 +78,20 @@ impl Guard {
             }
             let largest = racks.values().copied().max().unwrap_or(0);
             let cap = policy.guarantee.max_out.cap(racks.values().sum(), largest);
-            Center { name: (*name).clone(), cap, unclear: unclear(Some(*name)) }
+            GuardedDataCenter { name: (*name).clone(), cap, unclear: unclear(Some(*name)) }
         };
         Self {
-            on: policy.guards(),
+            is_enabled: policy.is_guarded(),
             sets: GuardedSets::new(topology, &policy.guarantee),
-            center: topology.nodes.iter().map(|node| number(&node.data_center)).collect(),
+            center_of_node: topology.nodes.iter().map(|node| number(&node.data_center)).collect(),
             centers: names.iter().map(center).collect(),
             unclear: unclear(None),
         }
     }
 
-    /// The keyspaces under guard, by what they have in common.
-    pub fn families(&self) -> &[Family] {
-        &self.sets.families
+    /// Returns the guarded keyspaces, grouped by their common replica sets.
+    pub fn replication_groups(&self) -> &[ReplicationGroup] {
+        &self.sets.groups
     }
 
     /// How many replica sets are counted.
@@ -97,215 +99,231 @@ impl Guard {
         self.sets.len()
     }
 
-    /// The most nodes of a data center that may be out (`--max-out`).
-    pub fn cap(&self, center: &DataCenter) -> Option<usize> {
+    /// Returns the maximum number of nodes of a data center that may be out (`--max-out`).
+    pub fn max_out(&self, center: &DataCenter) -> Option<usize> {
         self.centers.iter().find(|known| known.name == *center).map(|known| known.cap)
     }
 
-    /// Nobody out.
-    pub fn nobody_out(&self) -> Outs {
-        let mut outs = Outs::default();
-        outs.lost.resize(self.sets.len(), 0);
-        outs.room = self.sets.numbers().map(|set| self.sets.head(set).room(0)).collect();
-        outs.in_center.resize(self.centers.len(), 0);
-        outs.shown_in_center.resize(self.centers.len(), 0);
-        outs
+    /// Returns [`Outages`] with no node out.
+    pub fn no_outages(&self) -> Outages {
+        let mut outages = Outages::default();
+        outages.out_per_set.resize(self.sets.len(), 0);
+        outages.room_per_set = self.sets.ids().map(|set| self.sets.header(set).room(0)).collect();
+        outages.out_per_center.resize(self.centers.len(), 0);
+        outages.observed_out_per_center.resize(self.centers.len(), 0);
+        outages
     }
 
-    /// Two of these nodes that share a range within a data center, and a keyspace of it.
-    pub fn shared(&self, nodes: &BTreeSet<NodeId>) -> Option<(KeyspaceName, NodeId, NodeId)> {
-        let center = |id: NodeId| self.center[id.index()];
-        self.sets.numbers().find_map(|set| {
+    /// Finds two of these nodes that share a range within a data center, and a keyspace of that
+    /// range.
+    pub fn find_shared_range(
+        &self,
+        nodes: &BTreeSet<NodeId>,
+    ) -> Option<(KeyspaceName, NodeId, NodeId)> {
+        let center = |id: NodeId| self.center_of_node[id.index()];
+        self.sets.ids().find_map(|set| {
             let mut members =
                 self.sets.members(set).iter().copied().filter(|id| nodes.contains(id));
             let one = members.next()?;
             let other = members.find(|other| center(*other) == center(one))?;
-            Some((self.sets.family(set).keyspaces[0].clone(), one, other))
+            Some((self.sets.group(set).keyspaces[0].clone(), one, other))
         })
     }
 
-    /// The node, then every member of its replica sets, some of them several times.
+    /// Returns the node, then every member of its replica sets. May repeat nodes.
     pub(crate) fn neighbourhood(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
-        let members = self.sets.of(node).iter().flat_map(|set| self.sets.members(*set));
+        let members = self.sets.containing(node).iter().flat_map(|set| self.sets.members(*set));
         core::iter::once(node).chain(members.copied())
     }
 
-    /// The least number of further members that may go out in any set of the node; absent where it
-    /// is in no guarded set.
-    pub fn slack(&self, outs: &Outs, node: NodeId) -> Option<u32> {
+    /// Returns how many more members may go out in the tightest set of the node. Returns `None` if
+    /// the node is in no guarded set.
+    pub fn slack(&self, outages: &Outages, node: NodeId) -> Option<u32> {
         let slack = |set: &u32| {
-            let head = self.sets.head(*set);
-            let live = head.members().saturating_sub(outs.lost[*set as usize]);
-            u32::from(live.saturating_sub(head.need))
+            let head = self.sets.header(*set);
+            let live = head.member_count().saturating_sub(outages.out_per_set[*set as usize]);
+            u32::from(live.saturating_sub(head.required))
         };
-        self.sets.of(node).iter().map(slack).min()
+        self.sets.containing(node).iter().map(slack).min()
     }
 
-    /// Sets that bear none of their members out, even where nobody is: per family, how many nodes
-    /// are in such sets. Families of which that isn't known are [`Guard::open`].
-    pub fn bears_none(&self) -> Vec<(&Family, usize)> {
-        self.in_sets_that_bear_none(false)
+    /// Returns the groups with replica sets that cannot lose any member, even with all nodes up.
+    /// Each comes with the number of nodes in such sets. For groups where this is unknown, see
+    /// [`Guard::groups_with_unknown_rf`].
+    pub fn groups_tolerating_no_outage(&self) -> Vec<(&ReplicationGroup, usize)> {
+        self.count_nodes_in_intolerant_sets(false)
     }
 
-    /// The same of families whose replication factor isn't known: their nodes go one at a time.
-    pub fn open(&self) -> Vec<(&Family, usize)> {
-        self.in_sets_that_bear_none(true)
+    /// Like [`Guard::groups_tolerating_no_outage`], for groups whose replication factor is unknown.
+    /// Their nodes run one at a time.
+    pub fn groups_with_unknown_rf(&self) -> Vec<(&ReplicationGroup, usize)> {
+        self.count_nodes_in_intolerant_sets(true)
     }
 
-    fn in_sets_that_bear_none(&self, open: bool) -> Vec<(&Family, usize)> {
+    fn count_nodes_in_intolerant_sets(&self, unknown_rf: bool) -> Vec<(&ReplicationGroup, usize)> {
         let mut nodes: BTreeMap<u16, BTreeSet<NodeId>> = BTreeMap::new();
-        for set in self.sets.numbers() {
-            let head = self.sets.head(set);
-            if head.bears_none() && self.sets.family(set).open == open {
-                nodes.entry(head.family).or_default().extend(self.sets.members(set));
+        for set in self.sets.ids() {
+            let head = self.sets.header(set);
+            if head.tolerates_no_outage() && self.sets.group(set).has_unknown_rf == unknown_rf {
+                nodes.entry(head.group).or_default().extend(self.sets.members(set));
             }
         }
-        let family = |(number, nodes): (u16, BTreeSet<NodeId>)| {
-            (&self.sets.families[usize::from(number)], nodes.len())
+        let group = |(number, nodes): (u16, BTreeSet<NodeId>)| {
+            (&self.sets.groups[usize::from(number)], nodes.len())
         };
-        nodes.into_iter().map(family).collect()
+        nodes.into_iter().map(group).collect()
     }
 
-    /// Sets that have fewer live members than they need although more exist: per family, the first.
-    pub fn below(&self, topology: &Topology, outs: &Outs) -> Vec<SetReason> {
-        let mut told = BTreeSet::new();
+    /// Returns the first set of each group that has fewer live members than it needs because some
+    /// are out.
+    pub fn sets_below_level(&self, topology: &Topology, outages: &Outages) -> Vec<ReplicaSetHold> {
+        let mut reported = BTreeSet::new();
         let is_below = |set: &u32| {
-            let head = self.sets.head(*set);
-            let live = head.members() - outs.lost[*set as usize];
-            outs.lost[*set as usize] > 0 && live < head.need
+            let head = self.sets.header(*set);
+            let live = head.member_count() - outages.out_per_set[*set as usize];
+            outages.out_per_set[*set as usize] > 0 && live < head.required
         };
-        let below = self.sets.numbers().filter(is_below);
+        let below = self.sets.ids().filter(is_below);
         below
-            .filter(|set| told.insert(self.sets.head(*set).family))
-            .map(|set| self.reason(topology, outs, set))
+            .filter(|set| reported.insert(self.sets.header(*set).group))
+            .map(|set| self.describe_set(topology, outages, set))
             .collect()
     }
 
-    fn reason(&self, topology: &Topology, outs: &Outs, set: u32) -> SetReason {
-        let (head, family) = (self.sets.head(set), self.sets.family(set));
+    fn describe_set(&self, topology: &Topology, outages: &Outages, set: u32) -> ReplicaSetHold {
+        let (head, group) = (self.sets.header(set), self.sets.group(set));
         let members = self.sets.members(set);
         let (natural, pending) = members.split_at(members.len() - usize::from(head.pending));
-        let token = |place: u32| topology.ring.owned().get(place as usize).map(|(t, _)| t.clone());
-        let missing = members.iter().filter_map(|id| Some((*id, outs.out.get(id)?.clone())));
-        SetReason {
-            keyspace: family.keyspaces[0].clone(),
-            more_keyspaces: family.keyspaces.len() as u32 - 1,
-            data_center: family.data_center.clone(),
-            level: family.level,
-            full_only: family.full_only,
+        let token = |index: u32| topology.ring.owned().get(index as usize).map(|(t, _)| t.clone());
+        let missing = members.iter().filter_map(|id| Some((*id, outages.out.get(id)?.clone())));
+        ReplicaSetHold {
+            keyspace: group.keyspaces[0].clone(),
+            more_keyspaces: group.keyspaces.len() as u32 - 1,
+            data_center: group.data_center.clone(),
+            level: group.level,
+            full_only: group.full_only,
             range: head.range.and_then(|(start, end)| Some((token(start)?, token(end)?))),
-            need: u32::from(head.need),
+            required: u32::from(head.required),
             members: natural.len() as u32,
             pending: pending.to_vec(),
-            bears_none: head.bears_none(),
+            tolerates_no_outage: head.tolerates_no_outage(),
             out: missing.collect(),
         }
     }
 }
 
-/// Whether `node` may be started, whoever proposes it.
+/// Decides whether `node` may start, whatever proposed it.
 ///
-/// A node that every observer shows as down changes nothing and is admitted. One that some observer
-/// doesn't show as `UN` is held, unless this job has it out: it joins, leaves or moves, or the
-/// observers disagree. Any other is held where one of its replica sets would have fewer live
-/// members than its level needs, where pending replicas can't be told, and where too much of its
-/// data center would be out. One that this job has out is judged like those, for the journal may
-/// have it so long after it serves again; it isn't in its own way, and how it is shown doesn't hold
-/// it, for what it is to run may be what mends that. A set that bears no member out in any order
-/// may lose one at a time.
-pub fn may_start(topology: &Topology, guard: &Guard, outs: &Outs, node: NodeId) -> Verdict {
-    if !guard.on || outs.down.contains(&node) {
+/// - A node that every observer shows as down is admitted: starting it changes nothing.
+/// - A node that some observer does not show as `UN` is held, unless this job has it out. It is
+///   joining, leaving or moving, or the observers disagree.
+/// - Any other node is held if one of its replica sets would have fewer live members than its level
+///   needs, if pending replicas are unknown, or if too much of its data center would be out.
+///
+/// A node that this job has out is judged by the last rule, because the journal may show it as out
+/// long after it serves again. It does not count against itself. Its observed status does not hold
+/// it, because the command may be what fixes that status.
+///
+/// A set that tolerates no outage in any order may lose one member at a time.
+pub fn may_start(topology: &Topology, guard: &Guard, outages: &Outages, node: NodeId) -> Verdict {
+    if !guard.is_enabled || outages.down.contains(&node) {
         return Verdict::Admit;
     }
-    let by_job = matches!(outs.out.get(&node), Some(OutCause::Job(_)));
-    if let Some(status) = outs.not_up.get(&node).filter(|_| !by_job) {
-        return Verdict::Hold(Reason::Unsettled(*status));
+    let by_job = matches!(outages.out.get(&node), Some(OutCause::Job(_)));
+    if let Some(status) = outages.not_up.get(&node).filter(|_| !by_job) {
+        return Verdict::Hold(HoldReason::Unsettled(*status));
     }
-    if let Some(OutCause::Suspected(suspicion)) = outs.out.get(&node) {
-        return Verdict::Hold(Reason::Suspected(*suspicion));
+    if let Some(OutCause::Suspected(suspicion)) = outages.out.get(&node) {
+        return Verdict::Hold(HoldReason::Suspected(*suspicion));
     }
-    let Some(number) = guard.center[node.index()] else {
-        return Verdict::Hold(Reason::Unsettled(None));
+    let Some(number) = guard.center_of_node[node.index()] else {
+        return Verdict::Hold(HoldReason::Unsettled(None));
     };
     let center = &guard.centers[number];
-    let mine = guard.sets.of(node);
-    let reaches_out = || mine.iter().any(|set| guard.sets.family(*set).data_center.is_none());
+    let node_sets = guard.sets.containing(node);
+    let reaches_out = || node_sets.iter().any(|set| guard.sets.group(*set).data_center.is_none());
     let elsewhere = guard.unclear.filter(|_| center.unclear.is_none() && reaches_out());
     if let Some(unclear) = center.unclear.or(elsewhere) {
-        return Verdict::Hold(Reason::TopologyChange(unclear));
+        return Verdict::Hold(HoldReason::TopologyChange(unclear));
     }
     let room = |set: u32| match by_job {
-        true => guard.sets.head(set).room(outs.lost[set as usize] - 1),
-        false => outs.room[set as usize],
+        true => guard.sets.header(set).room(outages.out_per_set[set as usize] - 1),
+        false => outages.room_per_set[set as usize],
     };
-    if let Some(set) = mine.iter().find(|set| room(**set) == 0) {
-        let mut reason = guard.reason(topology, outs, *set);
+    if let Some(set) = node_sets.iter().find(|set| room(**set) == 0) {
+        let mut reason = guard.describe_set(topology, outages, *set);
         reason.out.retain(|(id, _)| *id != node);
-        return Verdict::Hold(Reason::ReplicaSet(reason.into()));
+        return Verdict::Hold(HoldReason::ReplicaSet(reason.into()));
     }
-    if outs.in_center[number] - usize::from(by_job) >= center.cap {
+    if outages.out_per_center[number] - usize::from(by_job) >= center.cap {
         let (data_center, cap) = (center.name.clone(), center.cap as u32);
-        let others = outs.shown_in_center[number] > 0;
-        return Verdict::Hold(Reason::MaxOut { data_center, cap, others });
+        let has_external_outages = outages.observed_out_per_center[number] > 0;
+        return Verdict::Hold(HoldReason::MaxOut { data_center, cap, has_external_outages });
     }
     Verdict::Admit
 }
 
-impl Outs {
-    /// Who is out, and why.
+impl Outages {
+    /// Returns the nodes that are out, with their causes.
     pub fn out(&self) -> &BTreeMap<NodeId, OutCause> {
         &self.out
     }
 
-    /// A node is out now, or for another cause.
-    pub fn put_out(&mut self, guard: &Guard, node: NodeId, cause: OutCause) {
-        let is_shown = cause.is_shown();
+    /// Marks a node as out, or changes its cause.
+    pub fn mark_out(&mut self, guard: &Guard, node: NodeId, cause: OutCause) {
+        let is_observed = cause.is_observed();
         let before = self.out.insert(node, cause);
         if before.is_none() {
-            self.count(guard, node, |lost| lost + 1, |n| n + 1);
+            self.update_counts(guard, node, |lost| lost + 1, |n| n + 1);
         }
-        self.count_shown(guard, node, before, is_shown);
+        self.update_observed_count(guard, node, before, is_observed);
     }
 
-    /// A node is back.
-    pub fn take_back(&mut self, guard: &Guard, node: NodeId) {
+    /// Marks a node as no longer out.
+    pub fn mark_back(&mut self, guard: &Guard, node: NodeId) {
         let before = self.out.remove(&node);
         if before.is_some() {
-            self.count(guard, node, |lost| lost - 1, |n| n - 1);
+            self.update_counts(guard, node, |lost| lost - 1, |n| n - 1);
         }
-        self.count_shown(guard, node, before, false);
+        self.update_observed_count(guard, node, before, false);
     }
 
-    fn count_shown(&mut self, guard: &Guard, node: NodeId, before: Option<OutCause>, now: bool) {
-        if let Some(center) = guard.center[node.index()] {
-            let shown = &mut self.shown_in_center[center];
-            *shown -= usize::from(before.is_some_and(|cause| cause.is_shown()));
-            *shown += usize::from(now);
+    fn update_observed_count(
+        &mut self,
+        guard: &Guard,
+        node: NodeId,
+        before: Option<OutCause>,
+        now: bool,
+    ) {
+        if let Some(center) = guard.center_of_node[node.index()] {
+            let observed = &mut self.observed_out_per_center[center];
+            *observed -= usize::from(before.is_some_and(|cause| cause.is_observed()));
+            *observed += usize::from(now);
         }
     }
 
-    fn count(
+    fn update_counts(
         &mut self,
         guard: &Guard,
         node: NodeId,
         lost: impl Fn(u16) -> u16,
         nodes: impl Fn(usize) -> usize,
     ) {
-        for set in guard.sets.of(node) {
-            let place = *set as usize;
-            self.lost[place] = lost(self.lost[place]);
-            self.room[place] = guard.sets.head(*set).room(self.lost[place]);
+        for set in guard.sets.containing(node) {
+            let index = *set as usize;
+            self.out_per_set[index] = lost(self.out_per_set[index]);
+            self.room_per_set[index] = guard.sets.header(*set).room(self.out_per_set[index]);
         }
-        if let Some(center) = guard.center[node.index()] {
-            self.in_center[center] = nodes(self.in_center[center]);
+        if let Some(center) = guard.center_of_node[node.index()] {
+            self.out_per_center[center] = nodes(self.out_per_center[center]);
         }
     }
 
-    /// Replaces what was known: what the newest round showed, and which nodes this job has out or
-    /// suspects.
+    /// Replaces all outages with what the newest round observed and the nodes that this job has out
+    /// or suspects.
     ///
-    /// A node that joins and is up isn't out: it is no replica yet, and counts as a live one of
-    /// those to come.
+    /// A joining node that is up is not out. It is not a replica yet, and counts as a live pending
+    /// one.
     pub fn update(
         &mut self,
         guard: &Guard,
@@ -317,18 +335,20 @@ impl Outs {
         self.down.clone_from(down);
         let mut wanted = by_job;
         for (id, status) in not_up {
-            let joins =
-                matches!(status, Some(NodeStatus { liveness: Liveness::Up, mode: Mode::Joining }));
+            let joins = matches!(
+                status,
+                Some(NodeStatus { liveness: Liveness::Up, mode: NodeMode::Joining })
+            );
             if !joins {
-                wanted.entry(*id).or_insert(OutCause::Shown(*status));
+                wanted.entry(*id).or_insert(OutCause::Observed(*status));
             }
         }
         let back: Vec<_> = self.out.keys().copied().filter(|id| !wanted.contains_key(id)).collect();
         for id in back {
-            self.take_back(guard, id);
+            self.mark_back(guard, id);
         }
         for (id, cause) in wanted {
-            self.put_out(guard, id, cause);
+            self.mark_out(guard, id, cause);
         }
     }
 }

@@ -1,16 +1,16 @@
-//! How well the nodes of a cluster are at one moment: what `quorate health` finds.
+//! A snapshot of the health of a cluster's nodes, as `quorate health` reports it.
 use crate::{Gauge, RingView, SchemaView};
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use quorate_ring::{NodeId, NodeStatus};
 
-/// How a node's CQL port answers; the worst comes first.
+/// The state of a node's CQL port, ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PortState {
+pub enum CqlPortState {
     /// The port is closed.
     Down,
     /// The port gives no answer in time.
     Timeout,
-    /// The question couldn't be asked: nothing is known of the port.
+    /// The port could not be queried, so its state is unknown.
     Error,
     /// The port answers, and accepts no login of ours.
     Unauthorised,
@@ -20,9 +20,9 @@ pub enum PortState {
     Up,
 }
 
-impl PortState {
-    /// The word for people and programs.
-    pub fn word(self) -> &'static str {
+impl CqlPortState {
+    /// Returns the state's name in text and JSON output.
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Down => "DOWN",
             Self::Timeout => "TIMEOUT",
@@ -34,56 +34,62 @@ impl PortState {
     }
 }
 
-/// What one node told.
+/// The health data of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeHealth {
-    /// Absent where CQL isn't asked.
-    pub port: Option<PortState>,
-    /// The first question that failed, and its cure.
+    /// `None` if CQL is not used.
+    pub port: Option<CqlPortState>,
+    /// The first query that failed, with its hint.
     pub problem: Option<String>,
     /// The gauges that could be read.
     pub gauges: BTreeMap<Gauge, u64>,
     /// When the node's process began, in seconds since 1970: its gossip generation.
-    pub started: Option<u64>,
+    pub started_at_s: Option<u64>,
     /// Cassandra's own scheduler of repairs is on.
-    pub repairs_by_itself: bool,
+    pub has_auto_repair: bool,
 }
 
-/// What the nodes of a cluster told.
+/// The health data of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Health {
-    /// The nodes that were asked.
+pub struct ClusterHealth {
+    /// The nodes that were queried.
     pub nodes: BTreeMap<NodeId, NodeHealth>,
     /// The views of the observers that answered.
     pub views: Vec<RingView>,
-    /// Why the other observers didn't.
-    pub silent: Vec<String>,
+    /// The errors of the other observers.
+    pub observer_errors: Vec<String>,
     /// The schema versions.
     pub schema: SchemaView,
 }
 
-impl Health {
-    /// The observers that don't show a node as `UN`, with what they show.
-    pub fn dissent(&self, node: NodeId) -> impl Iterator<Item = (NodeId, Option<NodeStatus>)> {
-        let shown = self.views.iter().map(move |it| (it.observer, it.statuses.get(&node).copied()));
-        shown.filter(|(_, status)| !status.is_some_and(NodeStatus::is_up_normal))
+impl ClusterHealth {
+    /// Returns the observers that do not show `node` as `UN`, with the status that each shows.
+    pub fn observers_not_showing_up(
+        &self,
+        node: NodeId,
+    ) -> impl Iterator<Item = (NodeId, Option<NodeStatus>)> {
+        let statuses =
+            self.views.iter().map(move |it| (it.observer, it.statuses.get(&node).copied()));
+        statuses.filter(|(_, status)| !status.is_some_and(NodeStatus::is_up_normal))
     }
 
-    /// Whether a node answered all that it was asked, in time, and is `UN` for every observer.
-    pub fn is_well(&self, node: NodeId) -> bool {
-        let answers =
-            |told: &NodeHealth| told.problem.is_none() && told.port != Some(PortState::Slow);
-        let is_seen = self.views.len() > self.silent.len() && self.dissent(node).next().is_none();
+    /// Returns `true` if a node answered every query in time and is `UN` for every observer.
+    pub fn is_node_healthy(&self, node: NodeId) -> bool {
+        let answers = |health: &NodeHealth| {
+            health.problem.is_none() && health.port != Some(CqlPortState::Slow)
+        };
+        let is_seen = self.views.len() > self.observer_errors.len()
+            && self.observers_not_showing_up(node).next().is_none();
         is_seen && self.nodes.get(&node).is_some_and(answers)
     }
 
     /// Whether each release has one schema version.
     pub fn schema_is_agreed(&self) -> bool {
-        self.schema.counts().values().all(|count| *count <= 1)
+        self.schema.versions_per_release().values().all(|count| *count <= 1)
     }
 
-    /// Whether all nodes are well and agree on the schema.
-    pub fn is_fine(&self) -> bool {
-        self.schema_is_agreed() && self.nodes.keys().all(|node| self.is_well(*node))
+    /// Returns `true` if all nodes are healthy and agree on the schema.
+    pub fn is_healthy(&self) -> bool {
+        self.schema_is_agreed() && self.nodes.keys().all(|node| self.is_node_healthy(*node))
     }
 }

@@ -1,4 +1,4 @@
-//! What a person asks of a job that exists.
+//! Instructions: what an operator can ask of an existing job.
 use crate::{FailureBudget, Windows};
 use alloc::{
     format,
@@ -9,7 +9,7 @@ use quorate_ring::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// What a person asks of a job that exists.
+/// An operator's request to an existing job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Instruction {
@@ -19,35 +19,35 @@ pub enum Instruction {
     Resume,
     /// Start no further node in this run of the job, which ends once nothing runs any more.
     Stop,
-    /// The same, and `continue` starts none either.
+    /// Like [`Stop`](Self::Stop), but `continue` starts no node either.
     Cancel {
-        /// Commands that run are ended where they are.
+        /// Also kill the running commands.
         kill: bool,
     },
     /// Undo a [`Cancel`](Self::Cancel).
     Reopen,
     /// Change a limit.
-    Set(Setting),
-    /// Don't run the node. Where its command runs already, or its gates don't hold yet, it is
-    /// waited for no more.
+    Set(JobSetting),
+    /// Do not run the node. If its command is running or its gates do not hold yet, stop waiting
+    /// for it.
     Skip(NodeId),
-    /// Run the node again, which failed or was skipped.
+    /// Run a failed or skipped node again.
     Retry(NodeId),
 }
 
-/// A limit of a job that a person may change while it runs.
+/// A setting that the operator may change while the job runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Setting {
-    /// Most nodes running or unconfirmed at a time.
+pub enum JobSetting {
+    /// The maximum number of nodes running or unconfirmed at a time.
     MaxConcurrency(u32),
     /// Failures that don't stop the job.
     MaxFailures(FailureBudget),
     /// Pause between a node's confirmation and the start of its successor, in milliseconds.
     NodeDonePause(u64),
-    /// When nodes may start, in the place of all windows before.
+    /// When nodes may start. Replaces all earlier windows.
     Windows(Windows),
-    /// The job stops before no stage up to this one.
+    /// The job does not stop before any stage up to and including this one.
     YesThrough(String),
     /// The next soak, in milliseconds.
     Soak(u64),
@@ -55,30 +55,31 @@ pub enum Setting {
     Tunable {
         /// The argument's name.
         name: String,
-        /// The value, as the command is told it.
+        /// The value that the command receives.
         value: Value,
     },
 }
 
-/// An instruction that was given.
+/// An instruction with its number, time and author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Instructed {
-    /// Its number among those that were left for this job, from 1 on; 0: it came to the process
-    /// that runs the job, by a signal.
+pub struct IssuedInstruction {
+    /// Its number among this job's instructions, from 1. 0 if it reached the job's process as a
+    /// signal.
     pub id: u64,
     /// When, in milliseconds since 1970.
     pub at: u64,
-    /// Who, as `USER@HOST`.
+    /// The author, as `USER@HOST`.
     pub by: String,
-    /// What.
-    pub what: Instruction,
+    /// The instruction.
+    #[serde(rename = "what")]
+    pub instruction: Instruction,
 }
 
-impl Instructed {
-    /// Whether it ends commands that run.
+impl IssuedInstruction {
+    /// Returns `true` if the instruction kills running commands.
     pub fn kills(&self) -> bool {
-        matches!(self.what, Instruction::Cancel { kill: true })
+        matches!(self.instruction, Instruction::Cancel { kill: true })
     }
 }
 
@@ -97,7 +98,7 @@ impl Instruction {
     }
 }
 
-/// As it is typed, but for job and node.
+/// Formats the instruction as it is typed, without job and node.
 impl fmt::Display for Instruction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -114,12 +115,12 @@ impl fmt::Display for Instruction {
     }
 }
 
-impl fmt::Display for Setting {
+impl fmt::Display for JobSetting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (name, value) = match self {
-            Self::MaxConcurrency(most) => ("max-concurrency", most.to_string()),
-            Self::MaxFailures(FailureBudget::Nodes(most)) => ("max-failures", most.to_string()),
-            Self::MaxFailures(FailureBudget::Percent(most)) => ("max-failures", format!("{most}%")),
+            Self::MaxConcurrency(max) => ("max-concurrency", max.to_string()),
+            Self::MaxFailures(FailureBudget::Nodes(max)) => ("max-failures", max.to_string()),
+            Self::MaxFailures(FailureBudget::Percent(max)) => ("max-failures", format!("{max}%")),
             Self::NodeDonePause(ms) => ("node-done-pause", format!("{ms}ms")),
             Self::Windows(windows) => return windows.fmt(f),
             Self::YesThrough(stage) => ("yes-through", stage.clone()),

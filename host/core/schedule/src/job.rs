@@ -1,26 +1,28 @@
-//! The state machine of a job.
+//! The state machine of a job, without I/O.
+//!
+//! The runner passes each [`JobEvent`] to [`Job::handle`] and carries out the [`Effect`]s from
+//! [`Job::poll`]. Readers of a journal rebuild the state with [`Job::apply`].
 
 mod admission;
-mod age;
-mod calendar;
 mod claims;
 mod confirmation;
 mod end;
 mod instructions;
 mod lease;
-mod lookout;
-mod map;
-mod neighbours;
+mod monitoring;
+mod neighbour_gauges;
 mod outages;
+mod round_age;
 mod rounds;
 mod stages;
+mod topology_updates;
+mod window_state;
 
 use crate::{
-    End, Gauge, Group, Guard, IllegalTransition, Instructed, Measurements, Outcome, Outs, PassesBy,
-    Phase, Policy, Proposed, Reason, Round, SchemaView, Signs, Standing, StopCause, Transition,
-    state::State, strategies::Apart,
+    CheckedProposal, ClearedBy, Gauge, Guard, HoldReason, IllegalTransition, IssuedInstruction,
+    JobEnd, LeaseState, LivenessState, Measurements, NodeGroup, NodePhase, Outages, Outcome,
+    Policy, Round, SchemaView, StopCause, Transition, state::JobState, strategies::SeparatedNodes,
 };
-use age::{Newest, Pace};
 use alloc::{
     boxed::Box,
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -30,71 +32,76 @@ use alloc::{
     vec::Vec,
 };
 use quorate_ring::{NodeId, Topology};
-use rounds::Rounds;
+use round_age::{NewestRound, RoundDurations};
+use rounds::RoundHistory;
 use serde_json::Value;
 
 pub use crate::state::NodeRun;
-pub use lookout::LookoutRequest;
+pub use monitoring::MonitorRequest;
 
-/// What the job is told.
+/// An input to the job's state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
-    /// A runner takes it up.
-    TakeUp {
+pub enum JobEvent {
+    /// A runner starts or continues the job.
+    RunnerStarted {
         /// `--stop-after` of this run.
         stop_after: Option<u32>,
-        /// The run before goes on, in another process, with what bounds it.
+        /// The previous run continues in another process, with its limits.
         same_run: bool,
         /// Nodes that failed and are to run again.
-        again: BTreeSet<NodeId>,
+        retry: BTreeSet<NodeId>,
     },
     /// A round ended.
-    Observed(Round),
-    /// A round failed; why.
+    RoundObserved(Round),
+    /// A round failed. Holds the cause.
     RoundFailed(String),
-    /// The runner's machine slept for so many milliseconds. A round that was under way is no more.
+    /// The runner's machine slept for this many milliseconds. Any round in progress is discarded.
     Slept(u64),
-    /// An action begins on the node: whatever was observed of it before counts no more.
-    Acting(NodeId),
+    /// An action starts on the node. Earlier observations of the node no longer count.
+    ActionStarting(NodeId),
     /// The node's command waits until the node is healthy.
     WaitHealthy(NodeId),
-    /// The node's command was cut off, or is in [`Job::must_ask`], and would touch the node again.
-    AsksToGoOn(NodeId),
-    /// The node's command asks no more: its Cassandra is down, and it can only bring it back.
-    GoesOnUnasked(NodeId),
+    /// The node's command was interrupted, or is in [`Job::needs_readmission`], and wants to act on
+    /// the node again.
+    ReadmitRequested(NodeId),
+    /// The node's command withdraws its request for readmission: Cassandra is down there, so the
+    /// command can only bring it back.
+    ContinuedWithoutGuard(NodeId),
     /// The nodes on which an action of another job runs; see [`Job::check_other_actions`].
     OtherActions(BTreeSet<NodeId>),
-    /// The node's start took too long to be written down, and nothing has reached the node: it
-    /// waits again.
-    PutBack(NodeId),
-    /// The node refused its first action, because another job is at work there: in words.
+    /// Journalling the node's start took too long, and nothing has reached the node. It waits
+    /// again.
+    Requeued(NodeId),
+    /// The node refused its first action because another job works there. Holds a description of
+    /// that job.
     Fenced(NodeId, String),
-    /// The node's command wants these replicas, or asks whether it may go on with them.
-    Claims(NodeId, BTreeSet<NodeId>),
-    /// The node's command has its replicas no more; they rest for so many milliseconds.
-    Releases(NodeId, u64),
+    /// The node's command claims these replicas, or asks whether it may keep using them.
+    ClaimRequested(NodeId, BTreeSet<NodeId>),
+    /// The node's command releases its replicas. They rest for this many milliseconds.
+    ClaimReleased(NodeId, u64),
     /// The node's command ended.
     Ended(NodeId, Outcome),
     /// It isn't known what the node's failed command did: it stays out in this run of the job.
     Lost(NodeId),
-    /// The cluster was read anew.
-    Mapped(Box<Topology>),
-    /// It couldn't be read; why.
-    MapFailed(String),
-    /// The strategy's component answered, or why it didn't.
-    Proposed(Result<Vec<Group>, String>),
-    /// A person asks something of the job.
-    Instructed(Instructed),
-    /// How the job stands to the lease. From the first of these on it needs one to start nodes.
-    Lease(Standing),
+    /// The topology was read again.
+    TopologyRead(Box<Topology>),
+    /// The topology could not be read. Holds the cause.
+    TopologyReadFailed(String),
+    /// The response of the strategy's component, or its error.
+    Proposed(Result<Vec<NodeGroup>, String>),
+    /// The operator issued an instruction.
+    Instructed(IssuedInstruction),
+    /// The current state of the lease. From the first such event on, the job needs the lease to
+    /// start nodes.
+    Lease(LeaseState),
     /// Time has passed.
     Tick,
 }
 
-/// What the job asks for.
+/// An output of the job's state machine, for the runner to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Write it down, durably, before any effect that follows.
+    /// Journal the transition durably, before any later effect.
     Record(Transition),
     /// Run the command on the node.
     Start {
@@ -105,25 +112,25 @@ pub enum Effect {
     },
     /// All gates of a node whose command waits hold.
     Healthy(NodeId),
-    /// The node's command, which was cut off, may touch the node again.
-    GoOn(NodeId),
+    /// The node's interrupted command may act on the node again.
+    Readmit(NodeId),
     /// The node's command has the replicas that it claims.
-    Granted(NodeId),
-    /// End the node's command: its time is over.
+    GrantClaim(NodeId),
+    /// End the node's command because it timed out.
     Cancel(NodeId),
-    /// End the node's command where it is, and tell when nothing of it runs any more.
+    /// Kill the node's command, and report when nothing of it runs any more.
     Kill(NodeId),
-    /// Wait for the node's command no more; what it does on the node goes on there.
+    /// Stop waiting for the node's command. Whatever it runs on the node keeps running.
     GiveUp(NodeId),
-    /// Read the cluster anew, from one of these nodes.
-    ReadMap(Vec<NodeId>),
+    /// Read the topology again from one of these nodes.
+    ReadTopology(Vec<NodeId>),
     /// Ask the strategy's component.
     Propose,
-    /// The job is over.
-    Over(End),
+    /// The job has finished.
+    Finished(JobEnd),
 }
 
-/// A job that can't be made.
+/// The reason why a job cannot be created.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JobError {
     /// No target.
@@ -140,89 +147,93 @@ pub struct Job {
     topology: Arc<Topology>,
     policy: Policy,
     targets: BTreeSet<NodeId>,
-    between: stages::Between,
-    claims: claims::Claims,
-    /// The arguments that people have changed.
-    tuned: BTreeMap<String, Value>,
+    stage_gap: stages::StageGap,
+    claims: claims::ReplicaClaims,
+    /// The command's arguments that the operator has changed.
+    tunables: BTreeMap<String, Value>,
     /// Per release the number of schema versions when the job was made.
     schema_before: BTreeMap<String, usize>,
-    state: State,
-    /// What is guarded and in which order targets are tried; made when it is first needed, which a
-    /// fold over records never does.
-    ready: Option<Ready>,
+    state: JobState,
+    /// The guard and the order of targets. Built on first use, so a fold over records never builds
+    /// it.
+    scheduling: Option<SchedulingState>,
     /// The newest usable round.
-    newest: Option<Newest>,
-    pace: Pace,
+    newest_round: Option<NewestRound>,
+    round_durations: RoundDurations,
     /// Gossip generations of nodes that were about to start, and when they were read.
     generations: BTreeMap<NodeId, (u64, Result<Option<u64>, String>)>,
     /// What the newest usable round measured.
     measured: Measurements,
-    /// When each gauge last answered, and what, since a node last became healthy.
+    /// The time and value of each gauge's last answer since a node last became healthy.
     last_measured: BTreeMap<(NodeId, Gauge), (u64, u64)>,
-    /// What the lookout knows, and who pushes events to it.
-    signs: Signs,
+    /// The liveness monitor's state, and the nodes that push events to it.
+    liveness: LivenessState,
     reporters: BTreeSet<NodeId>,
-    /// Nothing has changed since the lookout was told where to look.
-    lookout_is_posted: bool,
+    /// Nothing has changed since the last [`MonitorRequest`].
+    monitor_request_is_current: bool,
     round_error: Option<String>,
-    rounds: Rounds,
+    rounds: RoundHistory,
     /// Since when a node may be judged healthy, and since when its gates hold.
-    watched: BTreeMap<NodeId, (u64, Option<Holding>)>,
+    watched: BTreeMap<NodeId, (u64, Option<HealthyStreak>)>,
     /// Nodes whose command waits for health.
-    waits: BTreeSet<NodeId>,
-    /// Nodes whose command was cut off, and asks whether it may go on.
-    asking: BTreeSet<NodeId>,
-    /// When those that asked went on.
-    went_on: BTreeMap<NodeId, u64>,
-    /// Why the map doesn't hold any more, and whether a new one is being read.
-    outdated: Option<Reason>,
-    reading_map: bool,
-    /// Why the newest attempt to read it failed, until one succeeds or none is needed.
-    map_error: Option<String>,
+    health_waiters: BTreeSet<NodeId>,
+    /// Nodes whose interrupted command waits for readmission.
+    awaiting_readmission: BTreeSet<NodeId>,
+    /// When each node was readmitted.
+    readmitted_at: BTreeMap<NodeId, u64>,
+    /// Why the topology is outdated, and whether a new one is being read.
+    topology_outdated: Option<HoldReason>,
+    reading_topology: bool,
+    /// The error of the last topology read. Cleared when a read succeeds or none is needed.
+    topology_error: Option<String>,
     /// The strategy's component is being asked, and has to be asked again.
     proposing: bool,
     propose_again: bool,
-    /// Where it needs one: how it stands to the lease.
-    lease: Option<Standing>,
-    idle: lease::Idle,
-    outages: outages::Outages,
-    calendar: calendar::Calendar,
-    holds: BTreeMap<NodeId, Reason>,
+    /// The state of the lease, if the job needs one.
+    lease: Option<LeaseState>,
+    idle: lease::IdleState,
+    external_outages: outages::ExternalOutages,
+    window_state: window_state::WindowState,
+    holds: BTreeMap<NodeId, HoldReason>,
     effects: VecDeque<Effect>,
 }
 
-/// Rounds, one after the other, in which all gates of a node held. Some between the first and the
-/// newest may have ended before it had answered.
+/// Consecutive rounds in which all gates of a node held. Rounds between the first and the newest
+/// may have ended before the node answered.
 #[derive(Clone, Copy, Debug)]
-struct Holding {
-    /// Its process.
+struct HealthyStreak {
+    /// The gossip generation of the node's process.
     generation: Option<u64>,
-    /// When the observers of the first were asked.
-    asked: u64,
-    /// When the first had ended.
-    ended: u64,
-    /// When the newest had ended.
-    newest: u64,
-    /// When the observers of the newest round were asked in which the node answered.
-    proved: u64,
-    /// In that round the node showed as up whom its observers did, the job's own nodes as well.
-    shows_all: bool,
+    /// When the first round queried its observers.
+    first_queried_at: u64,
+    /// When the first round ended.
+    first_ended_at: u64,
+    /// When the newest round ended.
+    newest_ended_at: u64,
+    /// When the newest round in which the node answered queried its observers.
+    proved_at: u64,
+    /// In that round, the node showed as up every node that the observers did, including the job's
+    /// own.
+    sees_all_peers: bool,
 }
 
-impl Holding {
-    /// How long the gates have held by a later round: what is told may be as old as the asking, and
-    /// a round that somebody keeps open proves nothing of the time until it ended.
-    fn until(self, asked: u64, ended: u64) -> u64 {
-        asked.saturating_sub(self.asked).min(ended.saturating_sub(self.ended))
+impl HealthyStreak {
+    /// Returns how long the gates have held as of a later round. Takes the shorter of two spans: an
+    /// answer may be as old as its query, and a round that stays open proves nothing about the time
+    /// until it ends.
+    fn stable_ms_at(self, queried_at: u64, ended: u64) -> u64 {
+        queried_at
+            .saturating_sub(self.first_queried_at)
+            .min(ended.saturating_sub(self.first_ended_at))
     }
 }
 
-/// What follows from the map and the policy.
+/// State derived from the topology and the policy.
 #[derive(Clone, Debug)]
-struct Ready {
+struct SchedulingState {
     guard: Guard,
-    outs: Outs,
-    apart: Apart,
+    outages: Outages,
+    separated: SeparatedNodes,
     order: Vec<NodeId>,
 }
 
@@ -243,71 +254,71 @@ impl Job {
         if targets.iter().any(|id| id.index() >= topology.nodes.len()) {
             return Err(JobError::UnknownTarget);
         }
-        policy.enter(0);
+        policy.enter_stage(0);
         let has_stages = !policy.stages.is_empty();
         let nodes =
             targets.iter().filter(|_| !has_stages).map(|id| (*id, NodeRun::default())).collect();
         Ok(Self {
-            schema_before: SchemaView::of(&topology).counts(),
+            schema_before: SchemaView::from_topology(&topology).versions_per_release(),
             topology,
             policy,
             targets: targets.clone(),
-            between: stages::Between::default(),
-            claims: claims::Claims::default(),
-            tuned: BTreeMap::new(),
-            state: State { nodes, has_stages, ..State::default() },
-            ready: None,
-            newest: None,
-            pace: Pace::default(),
+            stage_gap: stages::StageGap::default(),
+            claims: claims::ReplicaClaims::default(),
+            tunables: BTreeMap::new(),
+            state: JobState { nodes, has_stages, ..JobState::default() },
+            scheduling: None,
+            newest_round: None,
+            round_durations: RoundDurations::default(),
             generations: BTreeMap::new(),
             measured: Measurements::new(),
             last_measured: BTreeMap::new(),
-            signs: Signs::default(),
+            liveness: LivenessState::default(),
             reporters: BTreeSet::new(),
-            lookout_is_posted: false,
+            monitor_request_is_current: false,
             round_error: None,
-            rounds: Rounds::default(),
+            rounds: RoundHistory::default(),
             watched: BTreeMap::new(),
-            waits: BTreeSet::new(),
-            asking: BTreeSet::new(),
-            went_on: BTreeMap::new(),
-            outdated: None,
-            reading_map: false,
-            map_error: None,
+            health_waiters: BTreeSet::new(),
+            awaiting_readmission: BTreeSet::new(),
+            readmitted_at: BTreeMap::new(),
+            topology_outdated: None,
+            reading_topology: false,
+            topology_error: None,
             proposing: false,
             propose_again: false,
             lease: None,
-            idle: lease::Idle::default(),
-            outages: outages::Outages::default(),
-            calendar: calendar::Calendar::default(),
+            idle: lease::IdleState::default(),
+            external_outages: outages::ExternalOutages::default(),
+            window_state: window_state::WindowState::default(),
             holds: BTreeMap::new(),
             effects: VecDeque::new(),
         })
     }
 
-    /// The cluster as it was read last for this job.
+    /// Returns the topology last read for this job.
     pub fn topology(&self) -> &Arc<Topology> {
         &self.topology
     }
 
-    /// What bounds the job.
+    /// Returns the job's policy.
     pub fn policy(&self) -> &Policy {
         &self.policy
     }
 
-    /// The newest values of the command's arguments that people have changed.
-    pub fn tuned(&self) -> &BTreeMap<String, Value> {
-        &self.tuned
+    /// Returns the newest values of the arguments that the operator has changed.
+    pub fn tunables(&self) -> &BTreeMap<String, Value> {
+        &self.tunables
     }
 
-    /// The targets and where they are. In a job with stages: those of the present stage, and those
-    /// that an earlier one left failed or out.
+    /// Returns the targets and their states. In a job with stages, these are the targets of the
+    /// present stage and those that an earlier stage left failed or out.
     pub fn nodes(&self) -> &BTreeMap<NodeId, NodeRun> {
         &self.state.nodes
     }
 
     /// The targets that are in this phase.
-    pub fn in_phase(&self, phase: Phase) -> impl Iterator<Item = NodeId> {
+    pub fn in_phase(&self, phase: NodePhase) -> impl Iterator<Item = NodeId> {
         self.state.nodes.iter().filter(move |(_, run)| run.phase == phase).map(|(id, _)| *id)
     }
 
@@ -316,44 +327,47 @@ impl Job {
         self.state.stopping.as_ref()
     }
 
-    /// The instruction by which no node is started until it is undone, if there is one.
-    pub fn paused(&self) -> Option<&Instructed> {
+    /// Returns the instruction that paused the job, if it is paused.
+    pub fn paused(&self) -> Option<&IssuedInstruction> {
         self.state.paused.as_ref()
     }
 
     /// The instruction that ended the job for good, if there is one.
-    pub fn cancelled(&self) -> Option<&Instructed> {
+    pub fn cancelled(&self) -> Option<&IssuedInstruction> {
         self.state.cancelled.as_ref()
     }
 
-    /// Whether any process has run it.
-    pub fn was_taken_up(&self) -> bool {
-        self.state.taken_up_at > 0
+    /// Returns `true` if any process has run the job.
+    pub fn has_ever_run(&self) -> bool {
+        self.state.runner_started_at > 0
     }
 
-    /// The number of its present run, from 1; who goes on with one that was left has the same.
-    pub fn run(&self) -> u32 {
+    /// Returns the number of the present run, from 1. A process that takes over a detached job
+    /// keeps the number.
+    pub fn run_number(&self) -> u32 {
         self.state.runs
     }
 
     /// How many starts of this run of the job `--stop-after` has counted.
-    pub fn starts(&self) -> u32 {
+    pub fn start_count(&self) -> u32 {
         self.state.started
     }
 
-    /// Returns the last attempt on this node that a person has seen and had run again; 0 without a
-    /// retry. `u32::MAX` if the person overrides another copy of the job, whatever it has run.
+    /// Returns the last attempt on this node that the operator has seen and retried; 0 without a
+    /// retry. Returns `u32::MAX` if the operator overrides another copy of the job, whatever it has
+    /// run.
     pub fn retried_after(&self, node: NodeId) -> u32 {
         self.state.retried_after.get(&node).copied().unwrap_or(0)
     }
 
-    /// The number of the newest instruction that the job has answered; 0: none.
-    pub fn answered(&self) -> u64 {
-        self.state.answered
+    /// Returns the number of the newest instruction that the job has answered, or 0 if there is
+    /// none.
+    pub fn last_instruction_id(&self) -> u64 {
+        self.state.last_instruction_id
     }
 
     /// How the job ended, if it has.
-    pub fn end(&self) -> Option<&End> {
+    pub fn end(&self) -> Option<&JobEnd> {
         self.state.end.as_ref()
     }
 
@@ -368,8 +382,8 @@ impl Job {
     }
 
     /// The groups of the strategy's component, once it has answered.
-    pub fn proposed(&self) -> Option<&Proposed> {
-        self.state.proposed.as_ref()
+    pub fn proposal(&self) -> Option<&CheckedProposal> {
+        self.state.proposal.as_ref()
     }
 
     /// The nodes that this job has out, and what each of them does.
@@ -378,32 +392,31 @@ impl Job {
         out.map(|(id, run)| (*id, crate::OutCause::Job(run.phase))).collect()
     }
 
-    /// Nodes that wait for their confirmation: each round asks them for their own.
+    /// Returns the nodes that wait for confirmation. Each round queries them about themselves.
     pub fn watched(&self) -> impl Iterator<Item = NodeId> {
         self.watched.keys().copied()
     }
 
     /// Why each waiting node waits, as of the newest event.
-    pub fn holds(&self) -> &BTreeMap<NodeId, Reason> {
+    pub fn holds(&self) -> &BTreeMap<NodeId, HoldReason> {
         &self.holds
     }
 
-    /// Applies a journalled transition: how a view, or the next run of the job, learns what
-    /// happened.
+    /// Applies a journalled transition. Views and later runs of the job rebuild its state this way.
     ///
     /// # Errors
-    /// It can't follow those before it; nothing has changed.
+    /// The transition is illegal in the present state. Nothing has changed.
     pub fn apply(&mut self, transition: &Transition, at: u64) -> Result<(), IllegalTransition> {
         self.check_stage(transition)?;
         self.state.apply(transition, at, self.policy.observes())?;
-        self.follow(transition);
-        if let Transition::Mapped(topology) = transition {
+        self.update_limits(transition);
+        if let Transition::TopologyRead(topology) = transition {
             self.topology = (**topology).clone().into();
-            self.ready = None;
+            self.scheduling = None;
         }
-        if let Transition::Remapped(change) = transition {
-            Arc::make_mut(&mut self.topology).follow((**change).clone());
-            self.ready = None;
+        if let Transition::TopologyChanged(change) = transition {
+            Arc::make_mut(&mut self.topology).apply_diff((**change).clone());
+            self.scheduling = None;
         }
         Ok(())
     }
@@ -413,125 +426,127 @@ impl Job {
         self.effects.pop_front()
     }
 
-    /// Tells the job what happened. `now` is milliseconds since 1970.
-    pub fn handle(&mut self, event: Event, now: u64) {
+    /// Handles an event. `now` is in milliseconds since 1970.
+    pub fn handle(&mut self, event: JobEvent, now: u64) {
         match event {
-            Event::TakeUp { stop_after, same_run, again } => {
-                self.step(Transition::TakenUp { stop_after, same_run }, now);
-                for node in again {
-                    if self.phase(node) == Some(Phase::Failed) && self.takes_part(node) {
-                        self.step(Transition::Retried { node }, now);
+            JobEvent::RunnerStarted { stop_after, same_run, retry } => {
+                self.record(Transition::RunnerStarted { stop_after, same_run }, now);
+                for node in retry {
+                    if self.phase(node) == Some(NodePhase::Failed) && self.is_in_stage(node) {
+                        self.record(Transition::Retried { node }, now);
                     }
                 }
-                if let Some(instructed) = &self.state.cancelled {
-                    let (by, kill) = (instructed.by.clone(), instructed.kills());
+                if let Some(issued) = &self.state.cancelled {
+                    let (by, kill) = (issued.by.clone(), issued.kills());
                     self.stop(StopCause::Cancelled(by), now);
                     if kill {
                         self.kill_running();
                     }
                 }
                 self.propose();
-                self.watch_those_out(now);
+                self.watch_out_nodes(now);
             }
-            Event::Observed(round) => {
-                let round = round.with_views();
-                match self.too_slow(&round) {
-                    Some(why) => self.round_failed(why, now),
-                    None => self.observed(round, now),
+            JobEvent::RoundObserved(round) => {
+                let round = round.with_fallback_views();
+                match self.reject_slow_round(&round) {
+                    Some(reason) => self.on_round_failed(reason, now),
+                    None => self.on_round(round, now),
                 }
             }
-            Event::RoundFailed(why) => self.round_failed(why, now),
-            Event::Slept(ms) => {
+            JobEvent::RoundFailed(reason) => self.on_round_failed(reason, now),
+            JobEvent::Slept(ms) => {
                 let seconds = ms.div_ceil(1000);
-                let why = format!(
+                let reason = format!(
                     "this machine slept for {seconds} s; what was seen before counts for nothing"
                 );
-                self.round_failed(why, now);
+                self.on_round_failed(reason, now);
             }
-            Event::Acting(node) => {
+            JobEvent::ActionStarting(node) => {
                 self.watched.remove(&node);
             }
-            // A run whose time is over may still ask; nobody looks at its node any more.
-            Event::WaitHealthy(node) if self.phase(node) == Some(Phase::Running) => {
-                self.waits.insert(node);
+            // A run that has timed out may still send this, but its node is no longer watched.
+            JobEvent::WaitHealthy(node) if self.phase(node) == Some(NodePhase::Running) => {
+                self.health_waiters.insert(node);
                 self.watched.entry(node).or_insert((now, None));
             }
-            Event::AsksToGoOn(node) if self.phase(node) == Some(Phase::Running) => {
-                self.asking.insert(node);
+            JobEvent::ReadmitRequested(node) if self.phase(node) == Some(NodePhase::Running) => {
+                self.awaiting_readmission.insert(node);
             }
-            Event::WaitHealthy(_) | Event::AsksToGoOn(_) => {}
-            Event::GoesOnUnasked(node) => {
-                self.asking.remove(&node);
-                self.went_on.insert(node, now);
+            JobEvent::WaitHealthy(_) | JobEvent::ReadmitRequested(_) => {}
+            JobEvent::ContinuedWithoutGuard(node) => {
+                self.awaiting_readmission.remove(&node);
+                self.readmitted_at.insert(node, now);
             }
-            Event::OtherActions(nodes) => self.other_actions(nodes, now),
-            Event::Claims(node, replicas) => self.claims.ask(node, replicas),
-            Event::Releases(node, rest_ms) => {
+            JobEvent::OtherActions(nodes) => self.on_other_actions(nodes, now),
+            JobEvent::ClaimRequested(node, replicas) => self.claims.request(node, replicas),
+            JobEvent::ClaimReleased(node, rest_ms) => {
                 self.claims.release(node, now.saturating_add(rest_ms))
             }
-            Event::PutBack(node) => self.put_back(node, now),
-            Event::Fenced(node, by) => self.fenced(node, by, now),
-            Event::Ended(node, outcome) => self.ended(node, outcome, now),
-            Event::Lost(node) => {
+            JobEvent::Requeued(node) => self.requeue(node, now),
+            JobEvent::Fenced(node, by) => self.on_fenced(node, by, now),
+            JobEvent::Ended(node, outcome) => self.on_command_ended(node, outcome, now),
+            JobEvent::Lost(node) => {
                 self.watched.remove(&node);
-                self.step(Transition::GivenUp { node }, now);
+                self.record(Transition::GivenUp { node }, now);
             }
-            Event::Mapped(topology) => self.mapped(*topology, now),
-            Event::MapFailed(why) => self.map_failed(why),
-            Event::Proposed(answer) => self.proposal(answer, now),
-            Event::Instructed(instructed) => self.instructed(instructed, now),
-            Event::Lease(standing) => self.leased(standing, now),
-            Event::Tick => {}
+            JobEvent::TopologyRead(topology) => self.on_topology_read(*topology, now),
+            JobEvent::TopologyReadFailed(reason) => self.on_topology_read_failed(reason),
+            JobEvent::Proposed(answer) => self.on_proposal(answer, now),
+            JobEvent::Instructed(issued) => self.on_instruction(issued, now),
+            JobEvent::Lease(lease_state) => self.on_lease_state(lease_state, now),
+            JobEvent::Tick => {}
         }
         self.advance(now);
     }
 
-    /// The next moment at which time alone changes something.
+    /// Returns the next time at which the job changes without any event.
     pub fn next_deadline(&self) -> Option<u64> {
         let timeouts = self.state.nodes.iter().filter_map(|(id, run)| self.deadline(*id, run));
-        let passes = |reason: &Reason| match reason.passes_by() {
-            PassesBy::Time(at) => at,
-            PassesBy::ThisJob
-            | PassesBy::Cluster
-            | PassesBy::OtherJobs
-            | PassesBy::Window
-            | PassesBy::Person
-            | PassesBy::Never => None,
+        let passes = |reason: &HoldReason| match reason.cleared_by() {
+            ClearedBy::Time(at) => at,
+            ClearedBy::ThisJob
+            | ClearedBy::Cluster
+            | ClearedBy::OtherJobs
+            | ClearedBy::Window
+            | ClearedBy::Operator
+            | ClearedBy::Never => None,
         };
         let others =
-            [self.calendar.next_change(), self.between.wakes_at, self.claims.next_deadline()];
+            [self.window_state.next_change(), self.stage_gap.wakes_at, self.claims.next_deadline()];
         timeouts
             .chain(self.holds.values().filter_map(passes))
             .chain(others.into_iter().flatten())
             .min()
     }
 
-    fn phase(&self, node: NodeId) -> Option<Phase> {
+    fn phase(&self, node: NodeId) -> Option<NodePhase> {
         self.state.nodes.get(&node).map(|run| run.phase)
     }
 
-    /// Makes a transition, which is to be written down. One that can't be is a mistake of this
-    /// state machine: neither it nor the journal takes it, and nothing may follow from it. Whether
-    /// it was made.
-    fn step(&mut self, transition: Transition, now: u64) -> bool {
-        let made = self.state.apply(&transition, now, self.policy.observes());
-        debug_assert_eq!(made, Ok(()));
-        if made.is_ok() {
-            self.lookout_is_posted = false;
-            self.follow(&transition);
+    /// Applies a transition and queues it for the journal. Returns `true` if it was applied.
+    ///
+    /// An illegal transition is a bug in this state machine. It is neither applied nor journalled,
+    /// and the caller must not act on it.
+    fn record(&mut self, transition: Transition, now: u64) -> bool {
+        let applied = self.state.apply(&transition, now, self.policy.observes());
+        debug_assert_eq!(applied, Ok(()));
+        if applied.is_ok() {
+            self.monitor_request_is_current = false;
+            self.update_limits(&transition);
             self.effects.push_back(Effect::Record(transition));
         }
-        made.is_ok()
+        applied.is_ok()
     }
 
-    /// Rounds look at whom an earlier run or stage left out. What runs says itself when it waits.
-    fn watch_those_out(&mut self, now: u64) {
-        let waits = |run: &NodeRun| run.out && run.phase != Phase::Running && !run.stays_out;
+    /// Watches the nodes that an earlier run or stage left out. A running command reports by itself
+    /// when it waits.
+    fn watch_out_nodes(&mut self, now: u64) {
+        let waits = |run: &NodeRun| run.out && run.phase != NodePhase::Running && !run.stays_out;
         let ids = self.state.nodes.iter().filter(|(_, run)| waits(run));
         self.watched = ids.map(|(id, _)| (*id, (now, None))).collect();
     }
 
-    fn out(&self) -> BTreeSet<NodeId> {
+    fn out_nodes(&self) -> BTreeSet<NodeId> {
         self.state.nodes.iter().filter(|(_, run)| run.out).map(|(id, _)| *id).collect()
     }
 
@@ -539,34 +554,34 @@ impl Job {
         if self.state.end.is_some() {
             return;
         }
-        self.follow_signs(now);
+        self.apply_liveness(now);
         self.start_allowed(now);
-        while self.change_stage(now) {
+        while self.advance_stage(now) {
             self.start_allowed(now);
         }
         self.grant_claims(now);
-        self.follow_idleness(now);
+        self.update_idle_state(now);
         self.record_holds(now);
-        self.finish(now);
+        self.finish_if_done(now);
     }
 
-    /// Starts who may, unless something ends the starting first.
+    /// Starts the nodes that may start, after checking what could stop the job.
     fn start_allowed(&mut self, now: u64) {
-        self.look_at_windows(now);
-        self.time_out(now);
-        self.suspect(now);
-        self.follow_outages();
+        self.update_window_state(now);
+        self.apply_timeouts(now);
+        self.update_suspects(now);
+        self.recheck_affected_runs();
         let allowed = self.allowed_failures();
         if self.state.failed as usize > allowed {
             let cause = StopCause::Failures { failed: self.state.failed, allowed: allowed as u32 };
             self.stop(cause, now);
         }
         self.pause_between_groups(now);
-        self.start(now);
-        self.let_go_on(now);
+        self.start_admitted(now);
+        self.readmit_waiting_runs(now);
     }
 
-    fn count(&self, phase: Phase) -> u32 {
+    fn count_in_phase(&self, phase: NodePhase) -> u32 {
         self.in_phase(phase).count() as u32
     }
 }

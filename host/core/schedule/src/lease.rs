@@ -1,6 +1,8 @@
-//! The lease on a cluster: of all jobs that may take nodes down there, wherever they run, one at a
-//! time starts nodes. It lies on a few nodes, each of which gives it to one job. Here it is decided
-//! who has it by what they say.
+//! The cluster lease. Of all jobs that may take a cluster's nodes down, wherever they run, only the
+//! lease holder starts nodes.
+//!
+//! The lease is stored on a few nodes, and each grants it to one job. This module turns their
+//! responses into a [`LeaseState`].
 use crate::JobId;
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -11,25 +13,25 @@ use core::fmt;
 use quorate_ring::{NodeId, Topology};
 use serde::{Deserialize, Serialize};
 
-/// The lease lies on so many nodes, or on all where there are fewer.
-const NODES: usize = 5;
+/// The number of nodes that store the lease, or all nodes of a smaller cluster.
+const MAX_LEASE_NODES: usize = 5;
 
-/// A node counts as giving the lease for so much less long than it says: clocks differ, and a start
-/// takes its time from here to its node.
-const MARGIN_MS: u64 = 60_000;
+/// A grant counts as ending this much earlier than the node says. Clocks differ, and a start takes
+/// time to reach its node.
+const EXPIRY_MARGIN_MS: u64 = 60_000;
 
-/// Enough nodes must have been asked no longer ago than this, or they may have given the lease to
-/// somebody else since.
-const OLDEST_MS: u64 = 20_000;
+/// Enough nodes must have been queried within this time, or they may have granted the lease to
+/// another job since.
+const MAX_VOTE_AGE_MS: u64 = 20_000;
 
-/// A job that took the lease from another starts nothing for so long: the other one asks again
-/// within that time, and learns of it.
-const NOTICE_MS: u64 = 30_000;
+/// A job that stole the lease starts nothing for this long. The previous holder renews within that
+/// time and learns of the theft.
+const STEAL_NOTICE_MS: u64 = 30_000;
 
-/// Whose a lease is, for people.
+/// A description of the job that holds a lease, for operators.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Holder {
+pub struct LeaseHolder {
     /// The job.
     pub job: JobId,
     /// The account that runs it.
@@ -43,222 +45,243 @@ pub struct Holder {
 }
 
 /// `job k3f9 (restart) of anna@bastion2`.
-impl fmt::Display for Holder {
+impl fmt::Display for LeaseHolder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "job {} ({}) of {}@{}", self.job, self.command, self.owner, self.host)
     }
 }
 
-/// What a node said when it was asked for the lease.
+/// A node's response to a lease request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum LeaseAnswer {
-    /// This job has it there, for so many milliseconds from the asking on.
-    Mine(u64),
+pub enum LeaseResponse {
+    /// This job has the lease there for this many milliseconds from the request.
+    Granted(u64),
     /// Another job has it there.
-    Held(Holder),
-    /// Another job took it from this one there, because a person said so.
-    Stolen(Holder),
-    /// Nothing that counts; why.
+    Held(LeaseHolder),
+    /// Another job stole the lease from this one there, on the operator's order.
+    Stolen(LeaseHolder),
+    /// No usable response. Holds the cause.
     Silent(String),
 }
 
 /// Why a job has no lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum NoLease {
-    /// Its nodes are being asked.
-    Asking,
+pub enum MissingLease {
+    /// The lease nodes are being queried.
+    #[serde(rename = "asking")]
+    Requesting,
     /// Another job has it.
-    Held(Holder),
-    /// Too few nodes gave it.
-    Few {
-        /// So many did.
-        gave: u32,
-        /// So many have to.
-        need: u32,
-        /// Of so many.
-        of: u32,
-        /// A node that didn't, and why.
-        why: String,
+    Held(LeaseHolder),
+    /// Too few nodes granted it.
+    #[serde(rename = "few")]
+    TooFewVotes {
+        /// The number of nodes that granted it.
+        #[serde(rename = "gave")]
+        granted: u32,
+        /// The number of grants needed.
+        #[serde(rename = "need")]
+        required: u32,
+        /// The number of nodes that vote.
+        #[serde(rename = "of")]
+        total: u32,
+        /// A node that did not grant it, and why.
+        #[serde(rename = "why")]
+        reason: String,
     },
-    /// It was taken from another job, which is given until then to learn of it, in milliseconds
+    /// The lease was stolen from another job, which has until this time to notice, in milliseconds
     /// since 1970.
-    Notice(u64),
+    #[serde(rename = "notice")]
+    NoticePeriod(u64),
 }
 
-impl fmt::Display for NoLease {
+impl fmt::Display for MissingLease {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Asking => f.write_str("asking for it"),
+            Self::Requesting => f.write_str("asking for it"),
             Self::Held(holder) => write!(f, "{holder} has it"),
-            Self::Few { gave, need, of, why } => write!(
+            Self::TooFewVotes { granted, required, total, reason } => write!(
                 f,
-                "{gave} of the {of} nodes that it lies on gave it, and {need} have to: {why} \
+                "{granted} of the {total} nodes that it lies on gave it, and {required} have to: {reason} \
                  (`continue` with --accept-missing-leases leaves out those that don't answer)"
             ),
-            Self::Notice(_) => {
+            Self::NoticePeriod(_) => {
                 f.write_str("it was taken from another job, which is given half a minute to notice")
             }
         }
     }
 }
 
-/// How a job stands to the lease.
+/// The state of a job's lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
-    /// It has it. Times are milliseconds since 1970.
+pub enum LeaseState {
+    /// The job holds the lease. Times are milliseconds since 1970.
     Held {
-        /// Nobody else had it when enough nodes were asked, the last of them at this moment.
-        asked: u64,
-        /// From this moment on somebody else may have it.
+        /// The time as of which enough nodes have confirmed that no other job holds it.
+        queried_at: u64,
+        /// From this time on, another job may hold it.
         until: u64,
     },
-    /// It doesn't have it.
-    Missing(NoLease),
-    /// A person had another job take it: this one starts nothing more.
-    Stolen(Holder),
+    /// The job does not hold the lease.
+    Missing(MissingLease),
+    /// The operator had another job steal the lease. This job starts nothing more.
+    Stolen(LeaseHolder),
 }
 
-impl Standing {
+impl LeaseState {
     /// Whether the job may start nodes at this moment, in milliseconds since 1970.
     pub fn allows_starts(&self, now: u64) -> bool {
         match self {
-            Self::Held { asked, until } => now < *until && now.saturating_sub(*asked) <= OLDEST_MS,
+            Self::Held { queried_at, until } => {
+                now < *until && now.saturating_sub(*queried_at) <= MAX_VOTE_AGE_MS
+            }
             Self::Missing(_) | Self::Stolen(_) => false,
         }
     }
 }
 
-/// The nodes that the lease of a cluster lies on: those with the lowest host ids. Two maps that
-/// differ by two nodes have three of the five in common.
+/// Returns the nodes that store a cluster's lease: those with the lowest host ids. Two topologies
+/// that differ by two nodes have three of the five in common.
 pub fn lease_nodes(topology: &Topology) -> BTreeSet<NodeId> {
     let host_id = |id: &NodeId| topology.node(*id).host_id.clone();
     let mut known: Vec<_> = topology.ids().filter_map(|id| Some((host_id(&id)?, id))).collect();
     known.sort();
-    known.into_iter().take(NODES).map(|(_, id)| id).collect()
+    known.into_iter().take(MAX_LEASE_NODES).map(|(_, id)| id).collect()
 }
 
-/// How many of so many nodes have to give the lease: all but one, and more than half. Of two jobs
-/// that have so many, one node would have given it to both.
-fn need(of: usize) -> usize {
-    of.saturating_sub(1).max(of / 2 + usize::from(of > 0))
+/// Returns how many of `total` nodes must grant the lease: all but one, and more than half. Two
+/// jobs cannot both reach that number, because one node would have granted it to both.
+fn required_votes(total: usize) -> usize {
+    total.saturating_sub(1).max(total / 2 + usize::from(total > 0))
 }
 
-/// Of so many nodes, so many that don't have another job prove that none has the lease.
-pub fn clears(of: usize) -> usize {
-    of - need(of) + 1
+/// Returns how many of `total` nodes must show no other holder to prove that no other job has the
+/// lease.
+pub fn votes_to_prove_free(total: usize) -> usize {
+    total - required_votes(total) + 1
 }
 
-/// What one node said.
+/// The responses of one lease node.
 #[derive(Clone, Debug, Default)]
 struct Vote {
-    /// When it was asked that gave the newest answer.
-    asked: u64,
-    /// When it was asked that last gave the lease.
-    gave: u64,
-    /// Until when it did.
+    /// When the request with the newest response was sent.
+    queried_at: u64,
+    /// When the last granted request was sent.
+    granted_at: u64,
+    /// When that grant ends.
     until: u64,
-    /// What it said since, if not that.
-    other: Option<LeaseAnswer>,
+    /// The node's response since then, if it was not a grant.
+    refusal: Option<LeaseResponse>,
 }
 
-/// What the nodes said that the lease lies on.
+/// The responses of all lease nodes.
 #[derive(Clone, Debug, Default)]
-pub struct Votes {
+pub struct LeaseVotes {
     votes: BTreeMap<NodeId, Vote>,
     /// Nodes that don't answer are left out: `--accept-missing-leases`.
     accepts_missing: bool,
-    /// It is taken from another job; and since when it is had, once it is.
+    /// Whether the lease is stolen from another job, and since when it is held.
     steals: bool,
-    since: Option<u64>,
+    held_since: Option<u64>,
 }
 
-impl Votes {
-    /// Nobody has been asked.
+impl LeaseVotes {
+    /// Creates the votes before any node is queried.
     pub fn new(accepts_missing: bool, steals: bool) -> Self {
         Self { accepts_missing, steals, ..Self::default() }
     }
 
-    /// The lease lies on these nodes from now on. What they said counts on.
-    pub fn lie_on(&mut self, nodes: &BTreeSet<NodeId>) {
+    /// Sets the lease nodes. Keeps the votes of nodes that remain.
+    pub fn set_nodes(&mut self, nodes: &BTreeSet<NodeId>) {
         self.votes.retain(|id, _| nodes.contains(id));
         for node in nodes {
             self.votes.entry(*node).or_default();
         }
     }
 
-    /// A node answered what it was asked at this moment, in milliseconds since 1970.
-    pub fn answered(&mut self, node: NodeId, asked: u64, answer: LeaseAnswer) {
-        let Some(vote) = self.votes.get_mut(&node).filter(|vote| vote.asked <= asked) else {
+    /// Records a node's response to the request sent at `queried_at`, in milliseconds since 1970.
+    pub fn record_response(&mut self, node: NodeId, queried_at: u64, response: LeaseResponse) {
+        let Some(vote) = self.votes.get_mut(&node).filter(|vote| vote.queried_at <= queried_at)
+        else {
             return;
         };
-        vote.asked = asked;
-        match answer {
-            LeaseAnswer::Mine(left_ms) => {
-                let until = asked.saturating_add(left_ms).saturating_sub(MARGIN_MS);
-                *vote = Vote { asked, gave: asked, until, other: None };
+        vote.queried_at = queried_at;
+        match response {
+            LeaseResponse::Granted(left_ms) => {
+                let until = queried_at.saturating_add(left_ms).saturating_sub(EXPIRY_MARGIN_MS);
+                *vote = Vote { queried_at, granted_at: queried_at, until, refusal: None };
             }
-            // Who is silent, because it boots, say, gives it to nobody else meanwhile.
-            LeaseAnswer::Silent(_) => vote.other = Some(answer),
-            LeaseAnswer::Held(_) | LeaseAnswer::Stolen(_) => {
-                (vote.until, vote.other) = (0, Some(answer));
+            // A silent node, for example one that reboots, grants the lease to no other job
+            // meanwhile.
+            LeaseResponse::Silent(_) => vote.refusal = Some(response),
+            LeaseResponse::Held(_) | LeaseResponse::Stolen(_) => {
+                (vote.until, vote.refusal) = (0, Some(response));
             }
         }
     }
 
-    /// Whether so few nodes give the lease that another job may need them, which was there as well:
-    /// of two that came at the same time one gives way.
-    pub fn gives_way(&self, now: u64) -> bool {
-        let held = |vote: &Vote| matches!(vote.other, Some(LeaseAnswer::Held(_)));
-        let gave = self.votes.values().filter(|vote| vote.until > now).count();
-        gave > 0 && 2 * gave <= self.votes.len() && self.votes.values().any(held)
+    /// Returns `true` if this job has so few grants that a competing job may need them. Of two jobs
+    /// that came at the same time, one yields.
+    pub fn should_yield(&self, now: u64) -> bool {
+        let held = |vote: &Vote| matches!(vote.refusal, Some(LeaseResponse::Held(_)));
+        let granted = self.votes.values().filter(|vote| vote.until > now).count();
+        granted > 0 && 2 * granted <= self.votes.len() && self.votes.values().any(held)
     }
 
-    /// How the job stands to the lease at this moment.
-    pub fn standing(&mut self, now: u64) -> Standing {
-        let gives = |vote: &&Vote| vote.until > now;
-        let is_silent = |vote: &&Vote| matches!(vote.other, Some(LeaseAnswer::Silent(_)));
-        let missing = |vote: &&Vote| self.accepts_missing && !gives(vote) && is_silent(vote);
+    /// Returns the state of the lease at `now`.
+    pub fn state(&mut self, now: u64) -> LeaseState {
+        let grants = |vote: &&Vote| vote.until > now;
+        let is_silent = |vote: &&Vote| matches!(vote.refusal, Some(LeaseResponse::Silent(_)));
+        let missing = |vote: &&Vote| self.accepts_missing && !grants(vote) && is_silent(vote);
         let votes: Vec<&Vote> = self.votes.values().filter(|vote| !missing(vote)).collect();
-        let (of, need) = (votes.len(), need(votes.len()));
-        let mut gave: Vec<u64> = votes.iter().copied().filter(gives).map(|v| v.gave).collect();
-        let mut until: Vec<u64> = votes.iter().copied().filter(gives).map(|v| v.until).collect();
-        if let (0, Some(asked)) = (of, self.votes.values().map(|vote| vote.asked).max()) {
-            // Nobody who answers is left, and that was accepted.
-            return Standing::Held { asked, until: u64::MAX };
+        let (total, need) = (votes.len(), required_votes(votes.len()));
+        let mut granted: Vec<u64> =
+            votes.iter().copied().filter(grants).map(|v| v.granted_at).collect();
+        let mut until: Vec<u64> = votes.iter().copied().filter(grants).map(|v| v.until).collect();
+        if let (0, Some(queried_at)) =
+            (total, self.votes.values().map(|vote| vote.queried_at).max())
+        {
+            // No node answers, and the operator accepted that.
+            return LeaseState::Held { queried_at, until: u64::MAX };
         }
-        if of > 0 && gave.len() >= need {
-            gave.sort_unstable_by(|a, b| b.cmp(a));
+        if total > 0 && granted.len() >= need {
+            granted.sort_unstable_by(|a, b| b.cmp(a));
             until.sort_unstable_by(|a, b| b.cmp(a));
-            let notice = *self.since.get_or_insert(now) + NOTICE_MS;
+            let notice = *self.held_since.get_or_insert(now) + STEAL_NOTICE_MS;
             if self.steals && now < notice {
-                return Standing::Missing(NoLease::Notice(notice));
+                return LeaseState::Missing(MissingLease::NoticePeriod(notice));
             }
-            // Whoever else had the lease would have it of so many that one of these isn't left.
-            return Standing::Held { asked: gave[clears(of) - 1], until: until[need - 1] };
+            // Any other holder would need so many grants that it would have one of these nodes.
+            return LeaseState::Held {
+                queried_at: granted[votes_to_prove_free(total) - 1],
+                until: until[need - 1],
+            };
         }
-        let others = || votes.iter().filter_map(|vote| vote.other.as_ref());
+        let others = || votes.iter().filter_map(|vote| vote.refusal.as_ref());
         let stolen = others().find_map(|other| match other {
-            LeaseAnswer::Stolen(by) => Some(by.clone()),
-            LeaseAnswer::Mine(_) | LeaseAnswer::Held(_) | LeaseAnswer::Silent(_) => None,
+            LeaseResponse::Stolen(by) => Some(by.clone()),
+            LeaseResponse::Granted(_) | LeaseResponse::Held(_) | LeaseResponse::Silent(_) => None,
         });
         if let Some(by) = stolen {
-            return Standing::Stolen(by);
+            return LeaseState::Stolen(by);
         }
         let held = others().find_map(|other| match other {
-            LeaseAnswer::Held(by) => Some(by.clone()),
-            LeaseAnswer::Mine(_) | LeaseAnswer::Stolen(_) | LeaseAnswer::Silent(_) => None,
+            LeaseResponse::Held(by) => Some(by.clone()),
+            LeaseResponse::Granted(_) | LeaseResponse::Stolen(_) | LeaseResponse::Silent(_) => None,
         });
         let silent = others().find_map(|other| match other {
-            LeaseAnswer::Silent(why) => Some(why.clone()),
-            LeaseAnswer::Mine(_) | LeaseAnswer::Held(_) | LeaseAnswer::Stolen(_) => None,
+            LeaseResponse::Silent(reason) => Some(reason.clone()),
+            LeaseResponse::Granted(_) | LeaseResponse::Held(_) | LeaseResponse::Stolen(_) => None,
         });
-        Standing::Missing(match (held, silent) {
-            (Some(by), _) => NoLease::Held(by),
-            (None, Some(why)) => {
-                NoLease::Few { gave: gave.len() as u32, need: need as u32, of: of as u32, why }
-            }
-            (None, None) => NoLease::Asking,
+        LeaseState::Missing(match (held, silent) {
+            (Some(by), _) => MissingLease::Held(by),
+            (None, Some(reason)) => MissingLease::TooFewVotes {
+                granted: granted.len() as u32,
+                required: need as u32,
+                total: total as u32,
+                reason,
+            },
+            (None, None) => MissingLease::Requesting,
         })
     }
 }

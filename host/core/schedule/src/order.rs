@@ -1,5 +1,8 @@
-//! The order in which targets are tried. Any order is safe; a good one needs fewer waves.
-use crate::{Guard, Policy, Waves, bound::bound, conflicts::Conflicts, waves::play};
+//! Chooses the order in which targets are tried. Any order is safe; a good one needs fewer waves.
+use crate::{
+    Guard, Policy, WavePlan, conflicts::ConflictGraph, wave_bound::lower_bound,
+    waves::simulate_waves,
+};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -8,34 +11,39 @@ use quorate_ring::{NodeId, Topology};
 
 /// How many random orders are tried where the others need more waves than the lower bound.
 const SHUFFLES: u64 = 8;
-/// More decisions than this aren't worth another order: waves times targets.
-const MOST_DECISIONS: usize = 100_000;
+/// No further order is tried once waves times targets exceeds this.
+const MAX_DECISIONS: usize = 100_000;
 
-impl Waves {
-    /// The best schedule that is found, over several orders; see [`Waves::order`].
+impl WavePlan {
+    /// Returns the best plan found among several orders; see [`WavePlan::order`].
     pub fn plan(
         topology: &Topology,
         guard: &Guard,
         policy: &Policy,
         targets: &BTreeSet<NodeId>,
     ) -> Self {
-        best(topology, guard, policy, targets)
+        best_plan(topology, guard, policy, targets)
     }
 }
 
-/// The best order that is found: rack after rack, along the ring, by colours, and a few at random.
-/// The same input gives the same order.
-fn best(topology: &Topology, guard: &Guard, policy: &Policy, targets: &BTreeSet<NodeId>) -> Waves {
-    let conflicts = Conflicts::new(topology, guard, policy, targets);
-    let bound = bound(topology, guard, policy, targets, &conflicts);
+/// Tries orders by rack, by first token, by colour and at random, and returns the best plan. The
+/// same input returns the same order.
+fn best_plan(
+    topology: &Topology,
+    guard: &Guard,
+    policy: &Policy,
+    targets: &BTreeSet<NodeId>,
+) -> WavePlan {
+    let conflicts = ConflictGraph::new(topology, guard, policy, targets);
+    let bound = lower_bound(topology, guard, policy, targets, &conflicts);
     let racks = by_rack(topology, targets);
-    let mut best: Option<Waves> = None;
+    let mut best: Option<WavePlan> = None;
     let mut attempt = |order: Vec<NodeId>| {
-        let (waves, held) = play(topology, guard, policy, &order, None);
-        let found = Waves { order, waves, held, bound: bound.clone() };
-        let rank = |waves: &Waves| (waves.held.len(), waves.waves.len());
+        let (waves, held) = simulate_waves(topology, guard, policy, &order, None);
+        let found = WavePlan { order, waves, held, bound: bound.clone() };
+        let rank = |waves: &WavePlan| (waves.held.len(), waves.waves.len());
         let enough =
-            found.waves.len() <= bound.waves || found.waves.len() * targets.len() > MOST_DECISIONS;
+            found.waves.len() <= bound.waves || found.waves.len() * targets.len() > MAX_DECISIONS;
         if best.as_ref().is_none_or(|known| rank(&found) < rank(known)) {
             best = Some(found);
         }
@@ -43,8 +51,8 @@ fn best(topology: &Topology, guard: &Guard, policy: &Policy, targets: &BTreeSet<
     };
     let done = attempt(racks.clone())
         || !policy.strategy.rule().depends_on_order()
-        || attempt(along_the_ring(topology, targets))
-        || attempt(conflicts.by_colour(&racks));
+        || attempt(by_first_token(topology, targets))
+        || attempt(conflicts.order_by_colour(&racks));
     if !done {
         for seed in 1..=SHUFFLES {
             if attempt(shuffled(&racks, seed)) {
@@ -52,14 +60,14 @@ fn best(topology: &Topology, guard: &Guard, policy: &Policy, targets: &BTreeSet<
             }
         }
     }
-    best.unwrap_or(Waves { order: racks, waves: Vec::new(), held: Vec::new(), bound })
+    best.unwrap_or(WavePlan { order: racks, waves: Vec::new(), held: Vec::new(), bound })
 }
 
 /// Rack after rack within a data center, the data centers taking turns, so that a limit on the
 /// whole is shared between them.
 fn by_rack(topology: &Topology, targets: &BTreeSet<NodeId>) -> Vec<NodeId> {
     let mut centers: BTreeMap<&str, Vec<NodeId>> = BTreeMap::new();
-    for id in topology.in_order().into_iter().filter(|id| targets.contains(id)) {
+    for id in topology.sorted_ids().into_iter().filter(|id| targets.contains(id)) {
         centers.entry(topology.node(id).data_center.as_str()).or_default().push(id);
     }
     let longest = centers.values().map(Vec::len).max().unwrap_or(0);
@@ -67,7 +75,7 @@ fn by_rack(topology: &Topology, targets: &BTreeSet<NodeId>) -> Vec<NodeId> {
 }
 
 /// By each node's first token: with one token a node, every RF-th node runs.
-fn along_the_ring(topology: &Topology, targets: &BTreeSet<NodeId>) -> Vec<NodeId> {
+fn by_first_token(topology: &Topology, targets: &BTreeSet<NodeId>) -> Vec<NodeId> {
     let mut seen = BTreeSet::new();
     let met = topology.ring.owned().iter().map(|(_, id)| *id);
     let met: Vec<NodeId> = met.filter(|id| targets.contains(id) && seen.insert(*id)).collect();
@@ -78,12 +86,12 @@ fn along_the_ring(topology: &Topology, targets: &BTreeSet<NodeId>) -> Vec<NodeId
 fn shuffled(order: &[NodeId], seed: u64) -> Vec<NodeId> {
     let mut order = order.to_vec();
     let mut state = seed;
-    for place in (1..order.len()).rev() {
+    for index in (1..order.len()).rev() {
         state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = state;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        order.swap(place, ((z ^ (z >> 31)) % (place as u64 + 1)) as usize);
+        order.swap(index, ((z ^ (z >> 31)) % (index as u64 + 1)) as usize);
     }
     order
 }

@@ -1,5 +1,5 @@
-//! How a command ended, and why a job starts no further node.
-use crate::{Holder, Phase};
+//! The outcome of a command on a node, and the causes for which a job stops starting nodes.
+use crate::{LeaseHolder, NodePhase};
 use alloc::string::String;
 use core::fmt;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// With what the component says it did.
+    /// The command succeeded. Holds the component's summary.
     Done(String),
     /// There was nothing to do; the reason.
     Skipped(String),
@@ -17,13 +17,13 @@ pub enum Outcome {
         /// A short word: the component's own, or `trap`, `cpu-limit`, `memory-limit`, `log-limit`,
         /// `action-limit`, `plugin`.
         code: String,
-        /// For people: what happened and, for a limit, how to raise it.
+        /// What happened and, for a limit, how to raise it.
         message: String,
     },
 }
 
-/// The codes with which the host ends a run. The command hasn't said how it leaves its node.
-const CUT_SHORT: [&str; 11] = [
+/// The codes with which the host aborts a run. The command has not reported the state of its node.
+const ABORT_CODES: [&str; 11] = [
     "trap",
     "cpu-limit",
     "memory-limit",
@@ -39,16 +39,16 @@ const CUT_SHORT: [&str; 11] = [
 
 impl Outcome {
     /// Whether the host ended the run, or doesn't know what one of its actions did.
-    pub(crate) fn is_cut_short(&self) -> bool {
-        matches!(self, Self::Failed { code, .. } if CUT_SHORT.contains(&code.as_str()))
+    pub(crate) fn is_aborted(&self) -> bool {
+        matches!(self, Self::Failed { code, .. } if ABORT_CODES.contains(&code.as_str()))
     }
 
-    /// Where a node ends whose command ended so.
-    pub fn phase(&self) -> Phase {
+    /// Returns the final phase of a node with this outcome.
+    pub fn phase(&self) -> NodePhase {
         match self {
-            Self::Done(_) => Phase::Done,
-            Self::Skipped(_) => Phase::Skipped,
-            Self::Failed { .. } => Phase::Failed,
+            Self::Done(_) => NodePhase::Done,
+            Self::Skipped(_) => NodePhase::Skipped,
+            Self::Failed { .. } => NodePhase::Failed,
         }
     }
 
@@ -71,45 +71,48 @@ pub enum StopCause {
     },
     /// `--stop-after`: so many nodes were started.
     StopAfter(u32),
-    /// A person asked.
+    /// The operator asked to stop.
     Requested,
-    /// A person, named here, cancelled the job: `continue` starts no node either.
+    /// The named operator cancelled the job. `continue` starts no node either.
     Cancelled(String),
-    /// What waits is held by nodes that are waited for no more.
+    /// The waiting nodes are held by nodes that are no longer waited for.
     Stuck,
-    /// The ring or the schema changed so that this keyspace bears no node out in any order, which
-    /// nobody was told when the job began.
-    Exposed(String),
+    /// After a change of ring or schema, this keyspace tolerates no outage in any order. The
+    /// operator was not warned of that when the job began.
+    #[serde(rename = "exposed")]
+    KeyspaceExposed(String),
     /// The strategy's component asks for a pause after this group, counted from 1.
     GroupDone(u32),
     /// The strategy's component names no further node.
     NotProposed,
     /// None of the job's windows opens any more.
     NoWindow,
-    /// The strategy's component failed; why.
+    /// The strategy's component failed. Holds the error.
     Strategy(String),
-    /// A person had this job take the lease (`--steal-lease`).
-    Stolen(Holder),
+    /// The operator had this other job steal the lease (`--steal-lease`).
+    #[serde(rename = "stolen")]
+    LeaseStolen(LeaseHolder),
     /// The plan has a pause before this stage.
     BeforeStage {
         /// The stage's name.
         stage: String,
-        /// What the person should do first.
+        /// What the operator should do first.
         text: String,
     },
-    /// This stage can't be taken back, and nobody has said `--yes-through`.
+    /// This stage cannot be undone, and `--yes-through` does not cover it.
     NoWayBack {
         /// The stage's name.
         stage: String,
-        /// What can't be taken back.
+        /// What cannot be undone.
         text: String,
     },
-    /// The cluster can't be read for the next stage; why.
-    NoMap(String),
+    /// The topology cannot be read for the next stage. Holds the error.
+    #[serde(rename = "no-map")]
+    TopologyUnreadable(String),
 }
 
 impl StopCause {
-    /// A word for the kind of cause, for machines.
+    /// Returns a machine-readable name for the kind of cause.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Failures { .. } => "failures",
@@ -117,15 +120,15 @@ impl StopCause {
             Self::Requested => "requested",
             Self::Cancelled(_) => "cancelled",
             Self::Stuck => "stuck",
-            Self::Exposed(_) => "exposed",
+            Self::KeyspaceExposed(_) => "exposed",
             Self::GroupDone(_) => "group-done",
             Self::NotProposed => "not-proposed",
             Self::NoWindow => "no-window",
             Self::Strategy(_) => "strategy",
-            Self::Stolen(_) => "stolen",
+            Self::LeaseStolen(_) => "stolen",
             Self::BeforeStage { .. } => "before-stage",
             Self::NoWayBack { .. } => "no-way-back",
-            Self::NoMap(_) => "no-map",
+            Self::TopologyUnreadable(_) => "no-map",
         }
     }
 }
@@ -141,7 +144,7 @@ impl fmt::Display for StopCause {
             Self::Requested => f.write_str("on request"),
             Self::Cancelled(by) => write!(f, "cancelled by {by}"),
             Self::Stuck => f.write_str("what is left is held by nodes that didn't come back"),
-            Self::Exposed(keyspace) => write!(
+            Self::KeyspaceExposed(keyspace) => write!(
                 f,
                 "since a change of ring or schema, {keyspace} bears no node out; `continue` goes on all the same"
             ),
@@ -152,9 +155,11 @@ impl fmt::Display for StopCause {
             ),
             Self::BeforeStage { stage, .. } => write!(f, "the plan pauses before stage {stage}"),
             Self::NoWayBack { stage, .. } => write!(f, "stage {stage} needs --yes-through"),
-            Self::NoMap(why) => write!(f, "the cluster can't be read for the next stage: {why}"),
-            Self::Strategy(why) => write!(f, "the strategy failed: {why}"),
-            Self::Stolen(by) => {
+            Self::TopologyUnreadable(error) => {
+                write!(f, "the cluster can't be read for the next stage: {error}")
+            }
+            Self::Strategy(error) => write!(f, "the strategy failed: {error}"),
+            Self::LeaseStolen(by) => {
                 write!(f, "no lease: stolen by {}@{} for job {}", by.owner, by.host, by.job)
             }
         }

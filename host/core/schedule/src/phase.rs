@@ -1,10 +1,10 @@
-//! Where a target is, and how a job ended.
+//! The phase of a target, and the end state of a job.
 use serde::{Deserialize, Serialize};
 
-/// Where a target is.
+/// A target's progress in the job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Phase {
+pub enum NodePhase {
     /// Not started.
     #[default]
     Waiting,
@@ -16,13 +16,13 @@ pub enum Phase {
     Done,
     /// There was nothing to do.
     Skipped,
-    /// Its command failed, or its time was over.
+    /// Its command failed or timed out.
     Failed,
 }
 
-impl Phase {
-    /// One word, the same everywhere.
-    pub fn word(self) -> &'static str {
+impl NodePhase {
+    /// Returns the phase's name, which all outputs use.
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
             Self::Running => "running",
@@ -37,7 +37,7 @@ impl Phase {
 /// How a job, or this run of it, ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum End {
+pub enum JobEnd {
     /// Every target is done or skipped.
     Completed,
     /// Some failed; `left` were not started.

@@ -1,4 +1,5 @@
-//! What the operator and the command decided about a job. Immutable once the job exists.
+//! [`Policy`]: the guarantee, strategy, gates and limits that the operator and the command set for
+//! a job.
 use crate::{Consistency, Gate, Gauge, Windows, gates};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +10,7 @@ use quorate_contract::{AfterFailure, Stage};
 use quorate_ring::{KeyspaceName, NodeId, Replication};
 use serde::{Deserialize, Serialize};
 
-/// What a command does to its node. The greater does more.
+/// What a command does to its node, ordered from least to most disruptive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Impact {
@@ -21,7 +22,7 @@ pub enum Impact {
     Down,
 }
 
-/// Who proposes what runs together.
+/// The rule that proposes which nodes run together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
@@ -45,15 +46,17 @@ pub struct Guarantee {
     pub level: Consistency,
     /// Keyspaces with a level of their own; naming one puts it under guard.
     pub keyspaces: BTreeMap<KeyspaceName, Consistency>,
-    /// How keyspaces are replicated where the cluster doesn't tell it (`--rf`).
+    /// The replication of keyspaces for which the cluster does not report it (`--rf`).
     pub replications: BTreeMap<KeyspaceName, Replication>,
-    /// Only these are guarded, where any is named (`--keyspace`).
-    pub only: BTreeSet<KeyspaceName>,
+    /// If not empty, only these keyspaces are guarded (`--keyspace`).
+    #[serde(rename = "only")]
+    pub only_keyspaces: BTreeSet<KeyspaceName>,
     /// Keyspaces whose outage is accepted: it is neither named nor refused (`--accept-outage`).
-    pub accepted: BTreeSet<KeyspaceName>,
-    /// Most nodes of a data center out at a time, whatever the cause.
+    #[serde(rename = "accepted")]
+    pub accepted_outages: BTreeSet<KeyspaceName>,
+    /// The maximum number of a data center's nodes out at a time, whatever the cause.
     pub max_out: MaxOut,
-    /// Goes on where pending replicas can't be told.
+    /// Continue even if pending replicas are unknown.
     pub allow_topology_change: bool,
 }
 
@@ -63,18 +66,19 @@ pub struct Guarantee {
 pub enum MaxOut {
     /// Its largest rack or 40 % of it, rounded up, whichever is more.
     #[default]
-    Usual,
-    /// So many nodes.
+    #[serde(rename = "usual")]
+    Default,
+    /// A number of nodes.
     Nodes(u32),
-    /// So many of a hundred, rounded down, but one at least.
+    /// A percentage, rounded down, but at least one node.
     Percent(u8),
 }
 
 impl MaxOut {
-    /// The most nodes out in a data center of so many nodes with so many in its largest rack.
+    /// Returns the maximum number of nodes out for a data center of this size and largest rack.
     pub fn cap(self, nodes: usize, largest_rack: usize) -> usize {
         match self {
-            Self::Usual => largest_rack.max((nodes * 2).div_ceil(5)).max(1),
+            Self::Default => largest_rack.max((nodes * 2).div_ceil(5)).max(1),
             Self::Nodes(n) => n as usize,
             Self::Percent(percent) => (nodes * usize::from(percent) / 100).max(1),
         }
@@ -85,9 +89,9 @@ impl MaxOut {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FailureBudget {
-    /// So many nodes.
+    /// A number of nodes.
     Nodes(u32),
-    /// So many of a hundred targets, rounded down.
+    /// A percentage of the targets, rounded down.
     Percent(u8),
 }
 
@@ -105,11 +109,11 @@ impl FailureBudget {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct Policy {
-    /// Who proposes the order.
+    /// The strategy that proposes the order.
     pub strategy: Strategy,
     /// The strategy's component is asked again whenever a node has ended.
     pub strategy_is_dynamic: bool,
-    /// The guard is off: `--strategy all` given by hand, taken at its word.
+    /// The guard is off, because the operator gave `--strategy all` explicitly.
     pub unguarded: bool,
     /// The present stage's nodes serve throughout, so the guard does not count them as out.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
@@ -119,14 +123,15 @@ pub struct Policy {
     /// What the command does to its node.
     pub impact: Impact,
     /// Gates beyond those that hold for every node ([`Gate::ALWAYS`]).
-    #[serde(deserialize_with = "gates::read")]
+    #[serde(deserialize_with = "gates::deserialize_gates")]
     pub gates: BTreeSet<Gate>,
-    /// Those of [`Gate::ALWAYS`] that a person switched off.
+    /// The gates of [`Gate::ALWAYS`] that the operator switched off.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub no_gates: BTreeSet<Gate>,
+    #[serde(rename = "no-gates")]
+    pub disabled_gates: BTreeSet<Gate>,
     /// Data centers at the same time; otherwise one after the other.
     pub dc_parallel: bool,
-    /// Most nodes running or unconfirmed at a time.
+    /// The maximum number of nodes running or unconfirmed at a time.
     pub max_concurrency: Option<u32>,
     /// Failures that don't stop the job.
     pub max_failures: FailureBudget,
@@ -137,24 +142,26 @@ pub struct Policy {
     pub windows: Windows,
     /// Down targets are skipped.
     pub ignore_down_nodes: bool,
-    /// From a node's start to its confirmation; then it has failed and stays out.
+    /// The time limit from a node's start to its confirmation. After it, the node has failed and
+    /// stays out.
     pub timeout_ms: Option<u64>,
     /// How long the gates must hold.
     pub stable_ms: u64,
     /// Pause between two rounds while something waits.
     pub round_pause_ms: u64,
     /// Age at which a round is too old for a start.
-    pub round_max_age_ms: u64,
-    /// After this long a nodetool that only reads is given up.
+    #[serde(rename = "round-max-age-ms")]
+    pub max_round_age_ms: u64,
+    /// The time limit of a read-only nodetool call.
     pub nodetool_timeout_ms: u64,
-    /// None where the job is one pass over all targets. The policy that a job is made with is that
-    /// of its heaviest stage; a running job's is that of its present one.
+    /// Empty if the job is one pass over all targets. A new job's policy is that of its heaviest
+    /// stage; a running job's is that of its present stage.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stages: Vec<StagePolicy>,
     /// The stage's own limit beside [`Self::max_concurrency`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stage_concurrency: Option<u32>,
-    /// The job stops before no stage up to this one.
+    /// The job does not stop before any stage up to and including this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub yes_through: Option<String>,
 }
@@ -169,7 +176,7 @@ impl Default for Policy {
             guarantee: Guarantee::default(),
             impact: Impact::Down,
             gates: BTreeSet::new(),
-            no_gates: BTreeSet::new(),
+            disabled_gates: BTreeSet::new(),
             dc_parallel: false,
             max_concurrency: None,
             max_failures: FailureBudget::Nodes(0),
@@ -179,7 +186,7 @@ impl Default for Policy {
             timeout_ms: None,
             stable_ms: 5_000,
             round_pause_ms: 2_000,
-            round_max_age_ms: 5_000,
+            max_round_age_ms: 5_000,
             nodetool_timeout_ms: 60_000,
             stages: Vec::new(),
             stage_concurrency: None,
@@ -194,13 +201,13 @@ impl Policy {
         self.impact != Impact::None
     }
 
-    /// Whether clients may feel any stage of the job.
-    pub fn is_felt(&self) -> bool {
-        self.observes() || self.stages.iter().any(StagePolicy::is_felt)
+    /// Returns `true` if any stage of the job may affect clients.
+    pub fn affects_clients(&self) -> bool {
+        self.observes() || self.stages.iter().any(StagePolicy::affects_clients)
     }
 
     /// Whether the job goes on without a node that has failed in one of its stages.
-    pub fn outlives_failures(&self) -> bool {
+    pub fn continues_after_failures(&self) -> bool {
         self.stages.iter().any(|stage| stage.planned.after_failure == AfterFailure::GoOn)
     }
 
@@ -212,19 +219,19 @@ impl Policy {
         if self.stages.is_empty() { self.observes() } else { self.stages.iter().any(needs) }
     }
 
-    /// Most nodes running or unconfirmed at a time, by the operator and by the stage.
-    pub(crate) fn concurrency(&self) -> Option<u32> {
+    /// Returns the lower of the operator's and the stage's concurrency limits.
+    pub(crate) fn concurrency_limit(&self) -> Option<u32> {
         self.max_concurrency.into_iter().chain(self.stage_concurrency).min()
     }
 
     /// All gates that confirm a node.
     pub fn all_gates(&self) -> impl Iterator<Item = Gate> {
-        let always = Gate::ALWAYS.into_iter().filter(|gate| !self.no_gates.contains(gate));
+        let always = Gate::ALWAYS.into_iter().filter(|gate| !self.disabled_gates.contains(gate));
         always.chain(self.gates.iter().copied())
     }
 
     /// The gauges that gates limit, with their limits.
-    pub fn limits(&self) -> impl Iterator<Item = (Gauge, u64)> {
+    pub fn gauge_limits(&self) -> impl Iterator<Item = (Gauge, u64)> {
         self.gates.iter().filter_map(|gate| gate.limit()).filter(|_| self.observes())
     }
 
@@ -234,7 +241,7 @@ impl Policy {
     }
 
     /// Whether the guard decides about starts.
-    pub fn guards(&self) -> bool {
+    pub fn is_guarded(&self) -> bool {
         self.observes() && !self.unguarded && !self.keeps_serving
     }
 }
@@ -246,7 +253,8 @@ pub struct StagePolicy {
     /// What the command's plan says.
     pub planned: Stage,
     /// The nodes that the selector's keys name.
-    pub named: Option<BTreeSet<NodeId>>,
+    #[serde(rename = "named")]
+    pub named_nodes: Option<BTreeSet<NodeId>>,
     /// See [`Policy::impact`].
     pub impact: Impact,
     /// See [`Policy::strategy`].
@@ -262,8 +270,8 @@ pub struct StagePolicy {
 }
 
 impl StagePolicy {
-    /// Whether clients may feel the stage.
-    pub fn is_felt(&self) -> bool {
+    /// Returns `true` if the stage may affect clients.
+    pub fn affects_clients(&self) -> bool {
         self.impact != Impact::None || self.planned.claims || self.planned.keeps_serving
     }
 }

@@ -1,9 +1,9 @@
-//! What a look at a node finds before anything is done to it. Facts only; `troubles.rs` says which
-//! of them matter.
+//! The facts that a preflight collects about nodes before a job changes anything.
+//! `preflight_issues.rs` decides which of them matter.
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
 use quorate_ring::NodeId;
 
-/// What a node's own shell tells.
+/// The facts collected from a node's shell.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Probe {
     /// The user that everything runs as there; with `--sudo`, the one that sudo becomes.
@@ -11,39 +11,37 @@ pub struct Probe {
     /// Where actions keep their state: an absolute path on the node.
     pub directory: String,
     /// Why that directory can't be made or written to.
-    pub unwritable: Option<String>,
-    /// Why jobs of all accounts can't see each other there.
-    pub unseen: Option<String>,
-    /// What is left on its file system for that user, in KiB; `None` where `df` doesn't tell.
+    pub write_error: Option<String>,
+    /// Why the directory in which jobs of all accounts detect each other cannot be used.
+    pub shared_dir_error: Option<String>,
+    /// The free space on its file system for that user, in KiB. `None` if `df` does not report it.
     pub free_kib: Option<u64>,
-    /// How many more files it takes; `None` where the file system has no such limit or `df` doesn't
-    /// tell.
+    /// The number of free inodes. `None` if the file system has no such limit or `df` does not
+    /// report it.
     pub free_files: Option<u64>,
     /// The type of the file system, as the kernel calls it: `ext4`, `nfs4`, `tmpfs`.
     pub file_system: Option<String>,
     /// How an action leaves the session of its connection.
-    pub detaching: Detaching,
-    /// Programs that actions need of every node and that aren't there or don't do what they must:
-    /// `dd`, `ls -ln`.
-    pub missing: Vec<String>,
-    /// Programs that were asked for and aren't found: nodetool, `service`.
-    pub absent: Vec<String>,
-    /// The node's clock beside the operator's.
-    pub skew: Option<Skew>,
+    pub detach_method: DetachMethod,
+    /// Tools that every action needs and that are missing or do not work, such as `dd` or `ls -ln`.
+    pub missing_tools: Vec<String>,
+    /// Requested programs that were not found, such as nodetool or `service`.
+    pub missing_programs: Vec<String>,
+    /// The offset of the node's clock from the operator's.
+    pub clock_skew: Option<ClockSkew>,
     /// Identifies the machine since its last start.
-    pub boot: Option<String>,
-    /// Other nodes of this look that keep their state in the same directory: their keys and boot
-    /// ids.
-    pub sharing: Vec<Sharer>,
+    pub boot_id: Option<String>,
+    /// Other nodes of this preflight that keep their state in the same directory.
+    pub directory_peers: Vec<DirectoryPeer>,
     /// Actions that run there now.
-    pub live: Vec<LiveAction>,
-    /// Whether what was started outlived its connection; `None` where that wasn't tried.
-    pub outlives: Option<bool>,
-    /// Sessions that one connection may have, up to as many as are used; `None` where that wasn't
-    /// tried.
-    pub sessions: Option<u32>,
+    pub live_actions: Vec<LiveAction>,
+    /// Whether a started process outlived its connection. `None` if not tested.
+    pub survives_disconnect: Option<bool>,
+    /// The sessions that one connection may have, up to the number that is used. `None` if not
+    /// tested.
+    pub max_sessions: Option<u32>,
     /// Findings about `--service`; empty if there are none, or if it wasn't checked.
-    pub service: Vec<ServiceIssue>,
+    pub service_issues: Vec<ServiceIssue>,
 }
 
 /// A finding about the command that stops and starts Cassandra on a node.
@@ -77,40 +75,40 @@ impl ServiceIssue {
 
 /// How an action leaves the session of its connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Detaching {
+pub enum DetachMethod {
     /// By `setsid`.
     Setsid,
     /// By the job control of the node's `sh`.
     JobControl,
-    /// It can't.
+    /// It cannot detach.
     #[default]
     Impossible,
 }
 
-/// A clock beside the operator's: bounds, as far apart as the answer took. In milliseconds,
-/// positive where it is ahead.
+/// Bounds on a clock's offset from the operator's, in milliseconds; positive if it is ahead. The
+/// bounds are as far apart as the answer took.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Skew {
+pub struct ClockSkew {
     /// It is ahead by at least this.
-    pub least_ms: i64,
+    pub min_ms: i64,
     /// It is ahead by at most this.
-    pub most_ms: i64,
+    pub max_ms: i64,
 }
 
-impl Skew {
-    /// In the middle.
-    pub fn likely_ms(self) -> i64 {
-        self.least_ms.midpoint(self.most_ms)
+impl ClockSkew {
+    /// Returns the midpoint of the bounds.
+    pub fn midpoint_ms(self) -> i64 {
+        self.min_ms.midpoint(self.max_ms)
     }
 }
 
-/// A node whose mark is in the directory of another.
+/// A node whose preflight mark is in another node's directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sharer {
+pub struct DirectoryPeer {
     /// The node's key.
     pub node: String,
     /// Its boot id, where it has one.
-    pub boot: Option<String>,
+    pub boot_id: Option<String>,
 }
 
 /// An action that runs.
@@ -122,65 +120,64 @@ pub struct LiveAction {
     pub action: String,
 }
 
-/// A node that couldn't be looked at.
+/// The reason why a node could not be probed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unreached {
-    /// How far it went.
-    pub kind: UnreachedKind,
+pub struct ProbeFailure {
+    /// The step that failed.
+    pub kind: ProbeFailureKind,
     /// What happened.
     pub message: String,
     /// What to do about it.
     pub hint: String,
 }
 
-/// How far the way to a node went.
+/// The step at which a probe failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UnreachedKind {
-    /// Nobody answered, or not in time.
+pub enum ProbeFailureKind {
+    /// The node did not answer in time.
     NoAnswer,
-    /// It answered, and there was no login: host key, user, keys.
+    /// The node answered, but the login failed: host key, user or keys.
     NoLogin,
-    /// Logged in, sudo refused.
+    /// The login worked, but sudo refused.
     SudoDenied,
-    /// Logged in, and no `sh` of ours ran.
+    /// The login worked, but our `sh` script did not run.
     NoShell,
     /// The operator's own configuration or machine.
-    Ours,
+    Local,
 }
 
-/// All that was found out about a node.
+/// The preflight results for one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Checked {
+pub struct NodePreflight {
     /// The node.
     pub node: NodeId,
-    /// What its shell told, or why it couldn't.
-    pub probe: Result<Probe, Unreached>,
-    /// Its version as its own nodetool told it, or why it didn't; `None` where nodetool wasn't
-    /// asked.
-    pub version: Option<Result<String, NoVersion>>,
+    /// The facts from its shell, or the failure.
+    pub probe: Result<Probe, ProbeFailure>,
+    /// The version that its nodetool reported, or the failure. `None` if nodetool was not run.
+    pub version: Option<Result<String, VersionFailure>>,
 }
 
-/// A nodetool that gave no version.
+/// A failure of nodetool to report a version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NoVersion {
+pub struct VersionFailure {
     /// What happened.
     pub message: String,
     /// What to do about it.
     pub hint: String,
-    /// Whether a node that is down says just that: nothing answers there. Anything else keeps
-    /// nodetool from answering when the node is up again, too.
-    pub expected_of_down: bool,
+    /// `true` if this is the normal error for a down node: nothing answers. Any other error will
+    /// persist when the node is up again.
+    pub expected_if_down: bool,
 }
 
-/// What is decided about: nodes, and those of them that are shown as down.
+/// The results of a preflight, and the context needed to judge them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Look {
-    /// What was found out, a node once.
-    pub nodes: Vec<Checked>,
-    /// Nodes that the ring shows as down: their nodetool has nobody to ask.
+pub struct PreflightReport {
+    /// The results, one per node.
+    pub nodes: Vec<NodePreflight>,
+    /// Nodes that the ring shows as down. Their nodetool cannot connect.
     pub down: BTreeSet<NodeId>,
-    /// The job that the look is for: its own actions are no news.
+    /// The job that the preflight is for. Its own actions are not reported.
     pub job: Option<String>,
-    /// What identifies this machine since its last start, where the job reboots those of its nodes.
-    pub own_boot: Option<String>,
+    /// The boot id of the operator's machine, if the job reboots its nodes.
+    pub local_boot_id: Option<String>,
 }

@@ -1,5 +1,5 @@
-//! What a strategy's component proposes.
-use crate::Phase;
+//! The groups of nodes that a strategy's component proposes, checked against the job's targets.
+use crate::NodePhase;
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 use quorate_ring::{NodeId, Topology};
 use serde::{Deserialize, Serialize};
@@ -8,54 +8,54 @@ use serde::{Deserialize, Serialize};
 /// waits, runs or is unconfirmed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Proposed {
+pub struct CheckedProposal {
     /// The groups in order.
-    pub groups: Vec<Group>,
-    /// What of the answer couldn't be used, in words.
+    pub groups: Vec<NodeGroup>,
+    /// Descriptions of the parts of the response that could not be used.
     pub dropped: Vec<String>,
 }
 
-/// One group.
+/// A group of nodes in a proposal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Group {
+pub struct NodeGroup {
     /// Its nodes in the order in which they are tried.
     pub nodes: Vec<NodeId>,
-    /// Most of them out at a time.
+    /// The maximum number of them out at a time.
     pub max_out: Option<u32>,
     /// The job stops after this group.
     pub pause_after: bool,
 }
 
-impl Proposed {
-    /// Keeps what can be used of an answer: targets that wait, each once.
-    pub(crate) fn checked(
-        groups: Vec<Group>,
+impl CheckedProposal {
+    /// Keeps the usable part of a response: waiting targets, each once.
+    pub(crate) fn from_groups(
+        groups: Vec<NodeGroup>,
         topology: &Topology,
-        phase: impl Fn(NodeId) -> Option<Phase>,
+        phase: impl Fn(NodeId) -> Option<NodePhase>,
     ) -> Self {
         let mut named = BTreeSet::new();
         let mut dropped = Vec::new();
         let mut usable = |id: &NodeId| {
-            let why = match phase(*id) {
-                Some(Phase::Waiting) if named.insert(*id) => return true,
-                Some(Phase::Waiting) => "is named twice",
+            let reason = match phase(*id) {
+                Some(NodePhase::Waiting) if named.insert(*id) => return true,
+                Some(NodePhase::Waiting) => "is named twice",
                 Some(_) => "doesn't wait any more",
                 None => "is no target",
             };
             let name = topology.nodes.get(id.index()).map(|node| node.address);
             let name =
                 name.map_or_else(|| format!("node {}", id.0), |address| format!("{address}"));
-            dropped.push(format!("{name} {why}"));
+            dropped.push(format!("{name} {reason}"));
             false
         };
-        let mut kept = Vec::new();
+        let mut usable_groups = Vec::new();
         for mut group in groups {
             group.nodes.retain(&mut usable);
             if !group.nodes.is_empty() {
-                kept.push(group);
+                usable_groups.push(group);
             }
         }
-        Self { groups: kept, dropped }
+        Self { groups: usable_groups, dropped }
     }
 }

@@ -1,5 +1,6 @@
-//! Why a node waits. Reasons are values: plan, board, JSON and explanations show the same one.
-use crate::{Consistency, Excess, Moment, NoLease, Phase, StopCause, Suspicion};
+//! The reasons why a node waits. They are values, so the plan, the board, JSON and explanations all
+//! show the same one.
+use crate::{Consistency, GaugeExcess, MissingLease, NodePhase, StopCause, Suspicion, ZonedTime};
 use alloc::{
     boxed::Box,
     format,
@@ -7,27 +8,29 @@ use alloc::{
     vec::Vec,
 };
 use quorate_ring::{
-    DataCenter, Dispute, KeyspaceName, Liveness, NodeId, NodeStatus, Token, Topology, Unclear,
+    DataCenter, KeyspaceName, Liveness, NodeId, NodeStatus, RingDispute, Token, Topology,
+    UnknownPendingCause,
 };
 use serde::{Deserialize, Serialize};
 
 /// Why a node isn't started now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Reason {
+pub enum HoldReason {
     /// A replica set of the node can't lose it.
-    ReplicaSet(Box<SetReason>),
-    /// The ring changes, and which replicas are to come can't be told.
-    TopologyChange(Unclear),
-    /// So many nodes of its data center are out already (`--max-out`).
+    ReplicaSet(Box<ReplicaSetHold>),
+    /// The ring is changing, and the pending replicas are unknown.
+    TopologyChange(UnknownPendingCause),
+    /// The maximum number of nodes of its data center is out already (`--max-out`).
     MaxOut {
         /// The data center.
         data_center: DataCenter,
-        /// Most nodes out there at a time.
+        /// The maximum number of nodes out there at a time.
         cap: u32,
-        /// Some of those that are out there aren't out because of this job.
+        /// Some of those nodes are out for reasons other than this job.
         #[serde(default)]
-        others: bool,
+        #[serde(rename = "others")]
+        has_external_outages: bool,
     },
     /// A node that shares a range runs too, and the strategy keeps them apart.
     NeighbourRuns {
@@ -39,18 +42,18 @@ pub enum Reason {
     /// The node itself is neither up nor down: it joins, leaves or moves, or its observers
     /// disagree.
     Unsettled(Option<NodeStatus>),
-    /// Its gossip generation must be known before it is started, and can't be read; why.
+    /// Its gossip generation is needed before the start and cannot be read. Holds the error.
     NoBaseline(String),
-    /// The lookout saw a sign against the node itself.
+    /// The liveness monitor suspects the node itself.
     Suspected(Suspicion),
-    /// The lookout saw something after which the newest round allows nothing; what.
+    /// The liveness monitor saw something that invalidates the newest round. Holds a description.
     Alarm(String),
     /// The node or one of its neighbours has work that a gate waits for.
     Busy {
-        /// Who has the work.
+        /// The node that has the work.
         node: NodeId,
         /// Which work, and how much.
-        excess: Excess,
+        excess: GaugeExcess,
     },
     /// A down target runs first and alone.
     DownFirst(NodeId),
@@ -65,7 +68,7 @@ pub enum Reason {
         /// The node's group.
         group: u32,
     },
-    /// The strategy's component lets so many nodes of this group be out.
+    /// The group's limit of nodes out, set by the strategy's component, is reached.
     GroupFull(u32),
     /// The strategy's component hasn't named it.
     NotProposed,
@@ -82,27 +85,28 @@ pub enum Reason {
     },
     /// The newest round is too old; a new one is under way.
     NoFreshRound,
-    /// The cluster couldn't be observed; why.
+    /// The cluster could not be observed. Holds the error.
     RoundFailed(String),
-    /// The ring or the schema isn't what the map was made from; a new map is being read. What
-    /// changed.
-    NewMap(String),
+    /// The ring or the schema no longer matches the topology, which is being read again. Holds a
+    /// description of the change.
+    #[serde(rename = "new-map")]
+    TopologyOutdated(String),
     /// Observers show different rings.
     ViewsDiffer {
         /// The first member that they show differently.
-        dispute: Box<Dispute>,
+        dispute: Box<RingDispute>,
         /// How many more there are.
         more: u32,
     },
-    /// A person, named here, paused the job.
+    /// The named operator paused the job.
     Paused(String),
     /// The job's windows are closed; when they open next, if ever.
-    Window(Option<Moment>),
-    /// The job hasn't the lease on the cluster; why.
-    NoLease(NoLease),
+    Window(Option<ZonedTime>),
+    /// The job does not hold the cluster lease.
+    NoLease(MissingLease),
     /// Another job is at work on the node, which refused this one.
     Fenced {
-        /// Which job, in words.
+        /// A description of the other job.
         by: String,
         /// When the node is tried again, in milliseconds since 1970.
         until: u64,
@@ -111,51 +115,53 @@ pub enum Reason {
     Stopping(StopCause),
 }
 
-/// What has to happen before a reason passes.
+/// The event that clears a [`HoldReason`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PassesBy {
+pub enum ClearedBy {
     /// Nodes of this job end, are confirmed, or come back.
     ThisJob,
     /// The cluster changes, whatever this job does: only a new round shows it.
     Cluster,
-    /// Time: at this moment (milliseconds since 1970); none: soon, for what is awaited is under
-    /// way.
+    /// This time is reached (milliseconds since 1970). `None` means soon: the awaited step is in
+    /// progress.
     Time(Option<u64>),
-    /// Jobs of others end, or the nodes answer that the lease lies on.
+    /// Other jobs end, or the lease nodes answer.
     OtherJobs,
     /// A window opens, by the wall clock.
     Window,
-    /// A person resumes the job, or has it continued.
-    Person,
-    /// Nothing that is under way.
+    /// The operator resumes or continues the job.
+    Operator,
+    /// Nothing in progress will clear it.
     Never,
 }
 
 /// A replica set that can't lose another member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct SetReason {
+pub struct ReplicaSetHold {
     /// A keyspace of the set.
     pub keyspace: KeyspaceName,
     /// How many more have the same sets.
     pub more_keyspaces: u32,
-    /// Where the members are counted; none: over the whole cluster.
+    /// The data center in which members are counted, or `None` for the whole cluster.
     pub data_center: Option<DataCenter>,
     /// The level that is kept.
     pub level: Consistency,
     /// Only full replicas count, one of which must stay.
     pub full_only: bool,
-    /// A range that the set holds: start, exclusive, and end; none where placement follows no
+    /// One of the set's ranges, as exclusive start and end. `None` if placement does not follow
     /// tokens.
     pub range: Option<(Token, Token)>,
     /// Live members that the level needs, pending ones included.
-    pub need: u32,
+    #[serde(rename = "need")]
+    pub required: u32,
     /// Its replicas.
     pub members: u32,
     /// Nodes that will hold the range; they must answer too.
     pub pending: Vec<NodeId>,
-    /// It bears no member out in any order.
-    pub bears_none: bool,
+    /// The set tolerates no outage in any order.
+    #[serde(rename = "bears-none")]
+    pub tolerates_no_outage: bool,
     /// Its members that are out, and why.
     pub out: Vec<(NodeId, OutCause)>,
 }
@@ -165,41 +171,43 @@ pub struct SetReason {
 #[serde(rename_all = "kebab-case")]
 pub enum OutCause {
     /// This job started it and hasn't confirmed it since.
-    Job(Phase),
-    /// An observer shows it so; none: not at all.
-    Shown(Option<NodeStatus>),
-    /// The lookout saw a sign against it that no round has overruled.
+    Job(NodePhase),
+    /// An observer shows this status. `None` if it does not list the node.
+    #[serde(rename = "shown")]
+    Observed(Option<NodeStatus>),
+    /// The liveness monitor suspects the node, and no round has overruled that.
     Suspected(Suspicion),
 }
 
 impl OutCause {
-    /// Whether the cluster shows it, whatever this job does.
-    pub fn is_shown(&self) -> bool {
-        matches!(self, Self::Shown(_) | Self::Suspected(_))
+    /// Returns `true` if the outage was observed in the cluster, independently of this job.
+    pub fn is_observed(&self) -> bool {
+        matches!(self, Self::Observed(_) | Self::Suspected(_))
     }
 
-    /// In words, after the node's name.
+    /// Describes the cause, as a phrase that follows the node's name.
     pub fn text(&self) -> String {
         match self {
-            Self::Job(Phase::Running) => "is running".into(),
+            Self::Job(NodePhase::Running) => "is running".into(),
             // One that waits and is out has failed before.
-            Self::Job(Phase::Failed | Phase::Waiting) => "failed and isn't back".into(),
+            Self::Job(NodePhase::Failed | NodePhase::Waiting) => "failed and isn't back".into(),
             Self::Job(_) => "isn't confirmed yet".into(),
             Self::Suspected(suspicion) => suspicion.text().into(),
-            Self::Shown(None) => "isn't shown".into(),
-            Self::Shown(Some(status)) if status.liveness == Liveness::Down => "is down".into(),
-            Self::Shown(Some(status)) => format!("is {status}"),
+            Self::Observed(None) => "isn't shown".into(),
+            Self::Observed(Some(status)) if status.liveness == Liveness::Down => "is down".into(),
+            Self::Observed(Some(status)) => format!("is {status}"),
         }
     }
 }
 
-impl SetReason {
-    /// Whether it may pass without this job: a node comes back, or has joined.
-    pub fn may_pass(&self) -> bool {
-        !self.pending.is_empty() || self.out.iter().any(|(_, cause)| cause.is_shown())
+impl ReplicaSetHold {
+    /// Returns `true` if the hold may clear without this job, when a node comes back or finishes
+    /// joining.
+    pub fn may_clear_without_job(&self) -> bool {
+        !self.pending.is_empty() || self.out.iter().any(|(_, cause)| cause.is_observed())
     }
 
-    /// In words.
+    /// Describes the hold for the operator.
     pub fn text(&self, topology: &Topology) -> String {
         let name = |id: NodeId| topology.node(id).address.to_string();
         let mut text = match &self.range {
@@ -213,12 +221,12 @@ impl SetReason {
             text.push_str(&format!(" and {} more {keyspaces}", self.more_keyspaces));
         }
         let all = self.members + self.pending.len() as u32;
-        let place = self.data_center.as_ref().map(|dc| format!(" in {dc}"));
-        let place = place.unwrap_or_default();
-        text.push_str(&match (self.bears_none, self.full_only) {
-            (true, _) => format!(" bears none of its {all}{place} out: one at a time"),
-            (_, true) => format!(" needs {} full replica of {all}{place}", self.need),
-            _ => format!(" needs {} of {all}{place}", self.need),
+        let location = self.data_center.as_ref().map(|dc| format!(" in {dc}"));
+        let location = location.unwrap_or_default();
+        text.push_str(&match (self.tolerates_no_outage, self.full_only) {
+            (true, _) => format!(" bears none of its {all}{location} out: one at a time"),
+            (_, true) => format!(" needs {} full replica of {all}{location}", self.required),
+            _ => format!(" needs {} of {all}{location}", self.required),
         });
         if !self.pending.is_empty() {
             let pending: Vec<_> = self.pending.iter().map(|id| name(*id)).collect();
@@ -234,21 +242,21 @@ impl SetReason {
     }
 }
 
-impl Reason {
-    /// What has to happen before it passes.
-    pub fn passes_by(&self) -> PassesBy {
+impl HoldReason {
+    /// Returns what must happen for the hold to clear.
+    pub fn cleared_by(&self) -> ClearedBy {
         match self {
-            Self::ReplicaSet(set) if set.may_pass() => PassesBy::Cluster,
-            Self::MaxOut { others: true, .. } => PassesBy::Cluster,
+            Self::ReplicaSet(set) if set.may_clear_without_job() => ClearedBy::Cluster,
+            Self::MaxOut { has_external_outages: true, .. } => ClearedBy::Cluster,
             Self::ReplicaSet(_)
-            | Self::MaxOut { others: false, .. }
+            | Self::MaxOut { has_external_outages: false, .. }
             | Self::NeighbourRuns { .. }
             | Self::DownFirst(_)
             | Self::OneAtATime(_)
             | Self::DataCenterFirst(_)
             | Self::LaterGroup { .. }
             | Self::GroupFull(_)
-            | Self::Concurrency(_) => PassesBy::ThisJob,
+            | Self::Concurrency(_) => ClearedBy::ThisJob,
             Self::TopologyChange(_)
             | Self::Unsettled(_)
             | Self::NoBaseline(_)
@@ -256,32 +264,31 @@ impl Reason {
             | Self::Alarm(_)
             | Self::Busy { .. }
             | Self::RoundFailed(_)
-            | Self::NewMap(_)
-            | Self::ViewsDiffer { .. } => PassesBy::Cluster,
-            Self::Pause { until, .. } => PassesBy::Time(Some(*until)),
-            Self::NoFreshRound | Self::Proposing | Self::NoLease(NoLease::Asking) => {
-                PassesBy::Time(None)
+            | Self::TopologyOutdated(_)
+            | Self::ViewsDiffer { .. } => ClearedBy::Cluster,
+            Self::Pause { until, .. } => ClearedBy::Time(Some(*until)),
+            Self::NoFreshRound | Self::Proposing | Self::NoLease(MissingLease::Requesting) => {
+                ClearedBy::Time(None)
             }
-            Self::NoLease(NoLease::Notice(until)) => PassesBy::Time(Some(*until)),
-            Self::NoLease(NoLease::Held(_) | NoLease::Few { .. }) | Self::Fenced { .. } => {
-                PassesBy::OtherJobs
-            }
-            Self::Paused(_) | Self::Stopping(_) => PassesBy::Person,
-            Self::Window(Some(_)) => PassesBy::Window,
-            Self::NotProposed | Self::Window(None) => PassesBy::Never,
+            Self::NoLease(MissingLease::NoticePeriod(until)) => ClearedBy::Time(Some(*until)),
+            Self::NoLease(MissingLease::Held(_) | MissingLease::TooFewVotes { .. })
+            | Self::Fenced { .. } => ClearedBy::OtherJobs,
+            Self::Paused(_) | Self::Stopping(_) => ClearedBy::Operator,
+            Self::Window(Some(_)) => ClearedBy::Window,
+            Self::NotProposed | Self::Window(None) => ClearedBy::Never,
         }
     }
 
-    /// The reason in words; nodes are named by their addresses.
+    /// Describes the reason for the operator. Nodes are named by address.
     pub fn text(&self, topology: &Topology) -> String {
         let name = |id: NodeId| topology.node(id).address;
         match self {
             Self::ReplicaSet(set) => set.text(topology),
-            Self::TopologyChange(Unclear::Moving(node)) => format!(
+            Self::TopologyChange(UnknownPendingCause::Moving(node)) => format!(
                 "{} moves, and its new ranges aren't shown (--allow-topology-change goes on)",
                 name(*node)
             ),
-            Self::TopologyChange(Unclear::Tokenless(node)) => format!(
+            Self::TopologyChange(UnknownPendingCause::Tokenless(node)) => format!(
                 "{} has no tokens yet, or is being replaced: which ranges move isn't shown \
                  (--allow-topology-change goes on)",
                 name(*node)
@@ -296,7 +303,7 @@ impl Reason {
                 format!("it is {status} in the view of an observer")
             }
             Self::Unsettled(None) => String::from("an observer doesn't show it"),
-            Self::NoBaseline(why) => format!("its nodetool info can't be read: {why}"),
+            Self::NoBaseline(error) => format!("its nodetool info can't be read: {error}"),
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
             Self::Alarm(what) => format!("looking at the cluster again: {what}"),
             Self::Busy { node, excess } => format!("{} {}", name(*node), excess.text()),
@@ -319,26 +326,26 @@ impl Reason {
             Self::Concurrency(n) => format!("{n} at a time (--max-concurrency)"),
             Self::Pause { after, .. } => format!("pause after {}", name(*after)),
             Self::NoFreshRound => String::from("looking at the cluster"),
-            Self::RoundFailed(why) => format!("the cluster can't be observed: {why}"),
-            Self::NewMap(why) => format!("reading the ring anew: {why}"),
+            Self::RoundFailed(error) => format!("the cluster can't be observed: {error}"),
+            Self::TopologyOutdated(error) => format!("reading the ring anew: {error}"),
             Self::ViewsDiffer { dispute, more } => {
                 let more = match more {
                     0 => String::new(),
                     1 => String::from("; so it is with one more node"),
                     more => format!("; so it is with {more} more nodes"),
                 };
-                format!("views differ: {}{more}; {}", dispute.text(), dispute.cure())
+                format!("views differ: {}{more}; {}", dispute.describe(), dispute.hint())
             }
             Self::Paused(by) => format!("paused by {by}, until `quorate resume`"),
-            Self::Window(Some(opens)) => format!("the next window opens {}", opens.shown),
+            Self::Window(Some(opens)) => format!("the next window opens {}", opens.text),
             Self::Window(None) => StopCause::NoWindow.to_string(),
-            Self::NoLease(why) => format!("no lease: {why}"),
+            Self::NoLease(error) => format!("no lease: {error}"),
             Self::Fenced { by, .. } => by.clone(),
             Self::Stopping(cause) => format!("no further node is started: {cause}"),
         }
     }
 
-    /// A word for the kind of reason, for machines.
+    /// Returns a machine-readable name for the kind of reason.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::ReplicaSet(_) => "replica-set",
@@ -361,7 +368,7 @@ impl Reason {
             Self::Pause { .. } => "pause",
             Self::NoFreshRound => "no-fresh-round",
             Self::RoundFailed(_) => "round-failed",
-            Self::NewMap(_) => "new-map",
+            Self::TopologyOutdated(_) => "new-map",
             Self::ViewsDiffer { .. } => "views-differ",
             Self::Paused(_) => "paused",
             Self::Window(_) => "window",

@@ -1,51 +1,52 @@
-//! A round that a job wants made.
-use crate::{Gauge, Question};
+//! [`RoundRequest`]: the nodes and data that a job wants the next round to query.
+use crate::{Gauge, RoundQuery};
 use alloc::{collections::BTreeSet, vec::Vec};
 use quorate_ring::NodeId;
 
-/// A round that should be made.
+/// The description of a round for the runner to make.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoundRequest {
-    /// Whom to ask for the cluster's state.
+    /// The nodes to query about the cluster.
     pub observers: Vec<NodeId>,
-    /// Whom to ask about themselves: nodes that wait for their confirmation.
+    /// The nodes to query about themselves: those that wait for confirmation.
     pub subjects: Vec<NodeId>,
-    /// Those of them whose gates held at the last round: everything is asked at once. Whoever isn't
-    /// among them is asked for more once it says that it serves.
+    /// The subjects whose gates held in the last round. They get all queries at once; the others
+    /// get further queries only once they report that they serve.
     pub steady: BTreeSet<NodeId>,
-    /// Whose gossip generation to read: nodes that are about to start.
+    /// The nodes that are about to start, whose gossip generation is read.
     pub starters: Vec<NodeId>,
-    /// The observers' views are wanted at any rate. Otherwise they needn't be asked before one of
-    /// the subjects says that it serves: a node that is still starting.
-    pub views: bool,
-    /// What the gates of the subjects have to know.
-    pub questions: BTreeSet<Question>,
-    /// What to measure on which node, when the observers are asked.
+    /// The observers' views are needed in any case. If `false`, the observers need not be queried
+    /// until a starting subject reports that it serves.
+    pub needs_views: bool,
+    /// The queries that the subjects' gates need.
+    pub queries: BTreeSet<RoundQuery>,
+    /// The gauges to measure when the observers are queried.
     pub gauges: BTreeSet<(NodeId, Gauge)>,
-    /// How long those are waited for who are late.
-    pub patience: Patience,
+    /// How long to wait for late nodes.
+    pub wait: RoundWait,
 }
 
-/// How long a round waits for those who haven't answered when most have.
+/// How long a round waits for the remaining nodes once most have answered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Patience {
-    /// A node would start now: nobody is waited for long.
-    Hurry,
-    /// Subjects and starters are waited for no longer than observers. While a node waits for what
-    /// only a round can tell, every second round is like this: a node that hangs can't delay these,
-    /// and a slow node has its time in the others.
+pub enum RoundWait {
+    /// A node could start now, so no node is waited for long.
+    Minimal,
+    /// Subjects and starters get no more time than observers. While a node waits for something that
+    /// only a round can show, every second round is brief. A hanging node cannot delay these
+    /// rounds, and a slow node has time in the others.
     Brief,
-    /// Subjects and starters are waited for, until somebody gains by the round's end.
+    /// Subjects and starters are waited for, until some node would gain from ending the round.
     #[default]
-    Usual,
-    /// Subjects and starters are waited for, whoever gains by the round's end: some gave no answer
-    /// in the newest rounds, in which nobody was healthy; or a gauge was too slow.
+    Normal,
+    /// Subjects and starters are waited for, even if some node would gain from ending the round.
+    /// Used if some gave no answer in recent rounds in which none was healthy, or if a gauge was
+    /// too slow.
     Long,
 }
 
-impl Patience {
-    /// Whether single nodes aren't waited for as long as nodetool may take.
+impl RoundWait {
+    /// Returns `true` if single nodes get less time than nodetool's timeout.
     pub fn is_short(self) -> bool {
-        matches!(self, Self::Hurry | Self::Brief)
+        matches!(self, Self::Minimal | Self::Brief)
     }
 }

@@ -1,65 +1,64 @@
-//! Another observer beside the one that described the ring: what one node knows of it may be
+//! Cross-checks the ring with a second observer, because one node's knowledge of it may be
 //! incomplete.
-use crate::observers;
+use crate::pick_observers;
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
-use quorate_ring::{Address, Dispute, NodeId, Topology};
+use quorate_ring::{Address, NodeId, RingDispute, Topology};
 
-/// What another node shows of a ring that was read from one.
+/// The result of comparing a ring with a second node's view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SecondView {
     /// No other node is up.
-    Nobody,
+    NoOtherNode,
     /// It shows the same.
     Same,
-    /// It shows these members otherwise.
-    Differs(Vec<Dispute>),
+    /// It shows these members differently.
+    Differs(Vec<RingDispute>),
     /// It gave no view.
     Silent {
-        /// Who was asked; absent where it isn't known who described the ring.
+        /// The queried node. `None` if it is unknown which node described the ring.
         observer: Option<Address>,
-        /// Why there is none.
-        why: String,
+        /// The reason why there is no view.
+        error: String,
     },
 }
 
-/// Whom to ask beside the node that described the ring: one that is up, of another rack where there
-/// is one.
+/// Chooses the second observer: a node that is up, in another rack than `first` if possible.
 pub fn second_observer(topology: &Topology, first: NodeId) -> Option<NodeId> {
     let unfit: BTreeSet<NodeId> = topology
         .ids()
         .filter(|id| *id == first || !topology.node(*id).status.is_up_normal())
         .collect();
-    let candidates = observers(topology, &unfit, 0, topology.nodes.len());
-    let place = |id: NodeId| {
+    let candidates = pick_observers(topology, &unfit, 0, topology.nodes.len());
+    let location = |id: NodeId| {
         let node = topology.node(id);
         (&node.data_center, &node.rack)
     };
-    let elsewhere = candidates.iter().find(|id| place(**id) != place(first));
+    let elsewhere = candidates.iter().find(|id| location(**id) != location(first));
     elsewhere.or(candidates.first()).copied()
 }
 
 impl SecondView {
-    /// What a person should know of it, a sentence each.
+    /// Returns the findings for the operator, one sentence each.
     pub fn findings(&self) -> Vec<String> {
         match self {
-            Self::Nobody | Self::Same => Vec::new(),
+            Self::NoOtherNode | Self::Same => Vec::new(),
             Self::Differs(disputes) => {
-                let text = |dispute: &Dispute| {
-                    alloc::format!("views differ: {}; {}", dispute.text(), dispute.cure())
+                let text = |dispute: &RingDispute| {
+                    alloc::format!("views differ: {}; {}", dispute.describe(), dispute.hint())
                 };
                 disputes.iter().map(text).collect()
             }
-            Self::Silent { observer, why } => {
+            Self::Silent { observer, error } => {
                 let what = observer.map_or_else(
                     || {
                         alloc::format!(
-                            "it isn't known which node of it described it: {why}; give --seed-host with an address \
+                            "it isn't known which node of it described it: {error}; give --seed-host with an address \
                              that nodetool status shows"
                         )
                     },
                     |other| {
                         alloc::format!(
-                            "{other} was asked in vain: {why}; look at that node, or give another --seed-host"
+                            "{other} was asked in vain: {error}; look at that node, or give another --seed-host"
                         )
                     },
                 );

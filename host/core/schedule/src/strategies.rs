@@ -1,35 +1,36 @@
-//! Who runs together, besides what the guard allows: one file per strategy, and the list of them.
+//! Strategies, which decide which nodes run together in addition to the guard. One file per
+//! strategy.
 //!
-//! A native strategy is a file here, a variant of [`Strategy`] and a line in [`Strategy::rule`] and
-//! [`Strategy::NATIVE`]; flags and hints follow from these.
+//! To add a native strategy, add a file here, a variant of [`Strategy`], and a line in
+//! [`Strategy::rule`] and [`Strategy::NATIVE`]. Flags and hints follow from these.
 mod all;
 mod groups;
-mod occupied;
+mod occupancy;
 mod one;
 mod quorum;
 mod topology;
 
-use crate::{Limit, Reason, Strategy};
+use crate::{Bottleneck, HoldReason, Strategy};
 use quorate_ring::{DataCenter, NodeId};
 
-pub(crate) use occupied::{Apart, Occupied};
+pub(crate) use occupancy::{Occupancy, SeparatedNodes};
 
-/// What a strategy decides. The guard is asked besides, whatever is said here.
-pub(crate) trait Rule {
+/// The behaviour of a strategy. The guard is always asked as well.
+pub(crate) trait StrategyRule {
     /// The name that `--strategy` takes; empty for a component's, which has names of its own.
     fn name(&self) -> &'static str;
 
-    /// Why the node waits for others of the job.
-    fn holds(&self, node: NodeId, occupied: &Occupied<'_>) -> Option<Reason>;
+    /// Returns the reason why the node must wait for other nodes of the job.
+    fn hold_reason(&self, node: NodeId, occupancy: &Occupancy<'_>) -> Option<HoldReason>;
 
     /// Whether it keeps any two nodes apart that share a range within a data center.
     fn keeps_neighbours_apart(&self) -> bool {
         false
     }
 
-    /// The fewest waves that so many nodes of a data center need because of the strategy alone, and
-    /// why.
-    fn bound(&self, _center: &DataCenter, _nodes: usize) -> Option<(usize, Limit)> {
+    /// Returns the minimum number of waves that the strategy alone needs for this many nodes of a
+    /// data center, and the cause.
+    fn wave_bound(&self, _center: &DataCenter, _nodes: usize) -> Option<(usize, Bottleneck)> {
         None
     }
 
@@ -40,11 +41,11 @@ pub(crate) trait Rule {
 }
 
 impl Strategy {
-    /// Those that need no component.
+    /// The strategies that need no component.
     pub const NATIVE: [Self; 4] = [Self::One, Self::Topology, Self::Quorum, Self::All];
 
     /// The native strategy of this name.
-    pub fn native(name: &str) -> Option<Self> {
+    pub fn from_native_name(name: &str) -> Option<Self> {
         Self::NATIVE.into_iter().find(|strategy| strategy.name() == name)
     }
 
@@ -53,13 +54,13 @@ impl Strategy {
         self.rule().name()
     }
 
-    pub(crate) fn rule(self) -> &'static dyn Rule {
+    pub(crate) fn rule(self) -> &'static dyn StrategyRule {
         match self {
-            Self::One => &one::One,
-            Self::Topology => &topology::Topology,
-            Self::Quorum => &quorum::Quorum,
-            Self::All => &all::All,
-            Self::Component => &groups::Groups,
+            Self::One => &one::OneRule,
+            Self::Topology => &topology::TopologyRule,
+            Self::Quorum => &quorum::QuorumRule,
+            Self::All => &all::AllRule,
+            Self::Component => &groups::GroupsRule,
         }
     }
 }

@@ -1,52 +1,59 @@
-//! What changes a job. Transitions are journalled; applying them in order gives the job again.
-use crate::{GateFailure, Instructed, Outcome, Phase, Proposed, Reason, StopCause, Suspicion};
+//! The transitions that change a job. They are journalled, and applying them in order rebuilds the
+//! job.
+use crate::{
+    CheckedProposal, GateFailure, HoldReason, IssuedInstruction, NodePhase, Outcome, StopCause,
+    Suspicion,
+};
 use alloc::{
     boxed::Box,
     collections::{BTreeMap, BTreeSet},
     format,
     string::String,
 };
-use quorate_ring::{MapChange, NodeId, NodeStatus, Topology};
+use quorate_ring::{NodeId, NodeStatus, Topology, TopologyDiff};
 use serde::{Deserialize, Serialize};
 
-/// A transition that can't follow those before it.
+/// A transition that is illegal in the job's present state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{transition}` is told of node {}, which {}", node.0, place(*phase))]
+#[error("`{transition}` is told of node {}, which {}", node.0, describe_phase(*phase))]
 pub struct IllegalTransition {
-    /// What is told, as it is journalled.
+    /// The transition's name in the journal.
     pub transition: &'static str,
     /// The node.
     pub node: NodeId,
-    /// Where the node was; absent where it is no target.
-    pub phase: Option<Phase>,
+    /// The node's phase, or `None` if it is not a target.
+    pub phase: Option<NodePhase>,
 }
 
-fn place(phase: Option<Phase>) -> String {
-    phase.map_or("is no target".into(), |phase| format!("was {} then", phase.word()))
+fn describe_phase(phase: Option<NodePhase>) -> String {
+    phase.map_or("is no target".into(), |phase| format!("was {} then", phase.as_str()))
 }
 
 /// One change of a job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Transition {
-    /// A runner took the job up: at its creation and at every `continue`.
-    TakenUp {
-        /// `--stop-after` of this run; where it goes on, so many more.
+    /// A runner started on the job: at its creation and at every `continue`.
+    #[serde(rename = "taken-up")]
+    RunnerStarted {
+        /// `--stop-after` of this run. If the same run continues, the number of further starts.
         stop_after: Option<u32>,
-        /// The run before goes on, in another process: what bounds it counts on.
+        /// The previous run continues in another process, and its limits still apply.
         #[serde(default, skip_serializing_if = "core::ops::Not::not")]
         same_run: bool,
     },
     /// The next stage begins. The nodes of the stage before are forgotten, but for those that have
     /// failed or are out.
-    StageBegun {
-        /// Whom its selector gave.
+    #[serde(rename = "stage-begun")]
+    StageStarted {
+        /// The nodes that its selector returned.
         nodes: BTreeSet<NodeId>,
     },
     /// Nothing is left of the present stage, and no failure in it holds the next one.
     StageEnded,
     /// A stage for one node, or for a few, is tried on another.
-    Elsewhere {
+    #[serde(rename = "elsewhere")]
+    StageReassigned {
         /// The node that was left out; or that has failed, and counts as skipped from now on.
         node: NodeId,
         /// The other one.
@@ -62,16 +69,16 @@ pub enum Transition {
         /// it at its start); absent where it was down, or where nobody wants to know.
         generation: Option<u64>,
     },
-    /// The node's start came to nothing: writing it down took so long that the round which allowed
-    /// it was old by then. Nothing has reached the node in this attempt; it waits, and is out only
+    /// The node's start was undone: journalling it took so long that the round that allowed it
+    /// became stale. Nothing has reached the node in this attempt. It waits again, and is out only
     /// if it was before.
-    PutBack {
+    #[serde(rename = "put-back")]
+    Requeued {
         /// The node.
         node: NodeId,
     },
-    /// A person wants the node run again, which failed or was skipped: it waits as those that were
-    /// never started. What it
-    /// has out stays out meanwhile.
+    /// The operator retries a failed or skipped node. It waits like a node that never started. If
+    /// it is out, it stays out meanwhile.
     Retried {
         /// The node.
         node: NodeId,
@@ -80,7 +87,7 @@ pub enum Transition {
     Ended {
         /// The node.
         node: NodeId,
-        /// How.
+        /// The command's outcome.
         outcome: Outcome,
     },
     /// Its gates held for long enough: it is no longer out.
@@ -88,7 +95,7 @@ pub enum Transition {
         /// The node.
         node: NodeId,
     },
-    /// The node's time is over; it has failed and stays out.
+    /// The node timed out. It has failed and stays out.
     TimedOut {
         /// The node.
         node: NodeId,
@@ -97,14 +104,15 @@ pub enum Transition {
         /// The gate that didn't hold, where the command itself had ended.
         gate: Option<GateFailure>,
     },
-    /// A failed node's time is over too, or it isn't known what its command did: it is waited for
-    /// no more and stays out.
+    /// A failed node timed out too, or the effects of its command are unknown. It is no longer
+    /// waited for and stays out.
     GivenUp {
         /// The node.
         node: NodeId,
     },
     /// A down target isn't run (`--ignore-down-nodes`).
-    LeftDown {
+    #[serde(rename = "left-down")]
+    SkippedDown {
         /// The node.
         node: NodeId,
     },
@@ -113,31 +121,36 @@ pub enum Transition {
         /// The node.
         node: NodeId,
     },
-    /// What the newest round shows of nodes that aren't well, where it changed.
-    Looked {
-        /// Whom some observer doesn't show as `UN`, with what it shows; absent: not at all.
+    /// The set of unhealthy nodes changed in the newest round.
+    #[serde(rename = "looked")]
+    RoundObserved {
+        /// The nodes that some observer does not show as `UN`, with the status; `None` if not
+        /// listed.
         not_up: BTreeMap<NodeId, Option<NodeStatus>>,
         /// Those of them that every observer shows as down.
         down: BTreeSet<NodeId>,
     },
-    /// Who is under suspicion changed.
+    /// The set of suspects changed.
     Suspected {
-        /// The nodes that count as out by a sign of the lookout alone.
+        /// The nodes that count as out only because of a liveness signal.
         nodes: BTreeMap<NodeId, Suspicion>,
     },
-    /// The cluster was read anew; nodes keep their numbers. The whole map: earlier versions wrote
-    /// it so.
-    Mapped(Box<Topology>),
-    /// The cluster was read anew; nodes keep their numbers. What differs since the map before it.
-    Remapped(Box<MapChange>),
+    /// The topology was read again; nodes keep their numbers. Holds the whole topology, as earlier
+    /// versions wrote it.
+    #[serde(rename = "mapped")]
+    TopologyRead(Box<Topology>),
+    /// The topology was read again; nodes keep their numbers. Holds the difference from the
+    /// previous one.
+    #[serde(rename = "remapped")]
+    TopologyChanged(Box<TopologyDiff>),
     /// The strategy's component answered.
-    Proposed(Proposed),
+    Proposed(CheckedProposal),
     /// What holds the first waiting node of a data center changed.
     Held {
         /// The node.
         node: NodeId,
         /// Why it waits.
-        reason: Reason,
+        reason: HoldReason,
     },
     /// What keeps a node from being confirmed changed.
     Unconfirmed {
@@ -151,11 +164,12 @@ pub enum Transition {
         /// The node.
         node: NodeId,
     },
-    /// A person asked something of the job.
+    /// The operator issued an instruction.
     Instructed {
-        /// What, who, and when.
-        instructed: Instructed,
-        /// Why it isn't followed, if it isn't.
+        /// The instruction, its author and its time.
+        #[serde(rename = "instructed")]
+        issued: IssuedInstruction,
+        /// The reason why it was refused, if it was.
         refused: Option<String>,
     },
     /// No further node is started.
@@ -166,6 +180,6 @@ pub enum Transition {
     /// The job is over, or this run of it.
     Finished {
         /// How.
-        end: crate::End,
+        end: crate::JobEnd,
     },
 }

@@ -1,7 +1,8 @@
-//! What a job would do, wave after wave, were all commands to take equally long.
+//! Simulates a job wave by wave, assuming that all commands take equally long.
 use crate::{
-    Bound, Guard, Limit, NodeRun, OutCause, Phase, Policy, Proposed, Reason, Verdict, may_start,
-    strategies::{Apart, Occupied},
+    Bottleneck, CheckedProposal, Guard, HoldReason, NodePhase, NodeRun, OutCause, Policy, Verdict,
+    WaveBound, may_start,
+    strategies::{Occupancy, SeparatedNodes},
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -13,25 +14,25 @@ use quorate_ring::{Liveness, NodeId, Topology};
 /// The job itself doesn't wait for a wave's end: a node starts as soon as those that hold it are
 /// back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Waves {
+pub struct WavePlan {
     /// The order in which targets are tried.
     pub order: Vec<NodeId>,
     /// The waves.
     pub waves: Vec<Vec<NodeId>>,
-    /// Targets that aren't started as things are, and why.
-    pub held: Vec<(NodeId, Reason)>,
+    /// Targets that cannot start in the present state, with their reasons.
+    pub held: Vec<(NodeId, HoldReason)>,
     /// No order needs fewer waves than this.
-    pub bound: Bound,
+    pub bound: WaveBound,
 }
 
-/// Plays the job: `order` is tried from its front again and again.
-pub(crate) fn play(
+/// Simulates the job. Each wave tries `order` from its front.
+pub(crate) fn simulate_waves(
     topology: &Topology,
     guard: &Guard,
     policy: &Policy,
     order: &[NodeId],
-    proposed: Option<&Proposed>,
-) -> (Vec<Vec<NodeId>>, Vec<(NodeId, Reason)>) {
+    proposed: Option<&CheckedProposal>,
+) -> (Vec<Vec<NodeId>>, Vec<(NodeId, HoldReason)>) {
     let mut nodes: BTreeMap<NodeId, NodeRun> =
         order.iter().map(|id| (*id, NodeRun::default())).collect();
     let (mut not_up, mut down) = (BTreeMap::new(), BTreeSet::new());
@@ -44,32 +45,33 @@ pub(crate) fn play(
             down.insert(id);
         }
     }
-    let mut outs = guard.nobody_out();
-    let mut apart = Apart::default();
+    let mut outages = guard.no_outages();
+    let mut separated = SeparatedNodes::default();
     let (mut waves, mut waiting) = (Vec::new(), order.to_vec());
     if policy.ignore_down_nodes {
         waiting.retain(|id| !down.contains(id));
     }
     loop {
-        outs.update(guard, &not_up, &down, BTreeMap::new());
-        let mut occupied = Occupied::new(topology, policy, guard, &nodes, proposed, &mut apart, 0);
+        outages.update(guard, &not_up, &down, BTreeMap::new());
+        let mut occupancy =
+            Occupancy::new(topology, policy, guard, &nodes, proposed, &mut separated, 0);
         let first_down = waiting.iter().copied().find(|id| policy.observes() && down.contains(id));
         let (mut wave, mut held) = (Vec::new(), Vec::new());
         for node in &waiting {
             let reason = match first_down {
-                Some(first) if first != *node => Some(Reason::DownFirst(first)),
+                Some(first) if first != *node => Some(HoldReason::DownFirst(first)),
                 Some(_) => None,
-                None => occupied.holds(*node),
+                None => occupancy.hold_reason(*node),
             };
-            let guarded = || match may_start(topology, guard, &outs, *node) {
+            let guarded = || match may_start(topology, guard, &outages, *node) {
                 Verdict::Admit => None,
                 Verdict::Hold(reason) => Some(reason),
             };
             match reason.or_else(guarded) {
                 Some(reason) => held.push((*node, reason)),
                 None => {
-                    occupied.occupy(*node);
-                    outs.put_out(guard, *node, OutCause::Job(Phase::Running));
+                    occupancy.occupy(*node);
+                    outages.mark_out(guard, *node, OutCause::Job(NodePhase::Running));
                     wave.push(*node);
                 }
             }
@@ -81,7 +83,7 @@ pub(crate) fn play(
             not_up.remove(node);
             down.remove(node);
             if let Some(run) = nodes.get_mut(node) {
-                run.phase = Phase::Done;
+                run.phase = NodePhase::Done;
             }
         }
         waiting.retain(|id| !wave.contains(id));
@@ -92,41 +94,43 @@ pub(crate) fn play(
     }
 }
 
-impl Waves {
-    /// The schedule of each stage, over those that [`Policy::foreseen`] gives. A stage without
-    /// nodes has none, nor has one whose order a strategy's component will give.
-    pub fn of_stages(
+impl WavePlan {
+    /// Plans each stage for the nodes from [`Policy::predict_stage_nodes`]. A stage has no plan if
+    /// it has no nodes, or if a strategy's component will choose its order.
+    pub fn for_stages(
         topology: &Topology,
         policy: &Policy,
         nodes: &[BTreeSet<NodeId>],
     ) -> Vec<Option<Self>> {
         let mut policy = policy.clone();
-        let plan = |(place, nodes): (usize, &BTreeSet<NodeId>)| {
-            policy.enter(place);
+        let plan = |(index, nodes): (usize, &BTreeSet<NodeId>)| {
+            policy.enter_stage(index);
             let is_known = !nodes.is_empty() && policy.strategy != crate::Strategy::Component;
             is_known.then(|| Self::plan(topology, &Guard::new(topology, &policy), &policy, nodes))
         };
         nodes.iter().enumerate().map(plan).collect()
     }
 
-    /// The schedule of these groups of a strategy's component, or why it can't be one.
-    pub fn of_groups(
+    /// Plans the groups that a strategy's component proposed.
+    pub fn for_groups(
         topology: &Topology,
         guard: &Guard,
         policy: &Policy,
         targets: &BTreeSet<NodeId>,
-        groups: Vec<crate::Group>,
-    ) -> (Self, Proposed) {
-        let phase = |id: NodeId| targets.contains(&id).then_some(Phase::Waiting);
-        let proposed = Proposed::checked(groups, topology, phase);
+        groups: Vec<crate::NodeGroup>,
+    ) -> (Self, CheckedProposal) {
+        let phase = |id: NodeId| targets.contains(&id).then_some(NodePhase::Waiting);
+        let proposed = CheckedProposal::from_groups(groups, topology, phase);
         let named: Vec<NodeId> =
             proposed.groups.iter().flat_map(|group| group.nodes.iter().copied()).collect();
         let known: BTreeSet<NodeId> = named.iter().copied().collect();
         let order: Vec<NodeId> =
             named.iter().copied().chain(targets.difference(&known).copied()).collect();
-        let (waves, held) = play(topology, guard, policy, &order, Some(&proposed));
-        let bound =
-            Bound { waves: proposed.groups.len(), limit: Limit::Groups(proposed.groups.len()) };
+        let (waves, held) = simulate_waves(topology, guard, policy, &order, Some(&proposed));
+        let bound = WaveBound {
+            waves: proposed.groups.len(),
+            bottleneck: Bottleneck::Groups(proposed.groups.len()),
+        };
         (Self { order, waves, held, bound }, proposed)
     }
 }

@@ -1,12 +1,13 @@
-//! When a job may start nodes. Moments are milliseconds since 1970, by the wall clock.
-use crate::window::{DAY, Window};
+//! All windows of a job, which say when it may start nodes. Times are wall-clock milliseconds since
+//! 1970.
+use crate::window::{DAY_MS, Window};
 use alloc::{format, string::String, vec, vec::Vec};
 use core::fmt;
 use serde::{Deserialize, Serialize};
 
 /// How far a change is looked for beyond the last date that is named. Weeks and daylight saving
 /// have repeated by then.
-const HORIZON: u64 = 2 * 366 * DAY;
+const HORIZON_MS: u64 = 2 * 366 * DAY_MS;
 
 /// All windows of a job. They are *open* while nodes may start.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,13 +19,14 @@ pub struct Windows {
     pub not_between: Vec<Window>,
 }
 
-/// A moment, for programs and for people.
+/// A moment as a timestamp and as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Moment {
+pub struct ZonedTime {
     /// Milliseconds since 1970, by the wall clock.
     pub at: u64,
     /// In the zone of the first window: `Mon 2031-03-03 18:00 CET`.
-    pub shown: String,
+    #[serde(rename = "shown")]
+    pub text: String,
 }
 
 impl Windows {
@@ -41,7 +43,7 @@ impl Windows {
 
     /// When they open or close next after this moment, if ever.
     pub fn next_change(&self, mut at: u64) -> Option<u64> {
-        let end = self.all().filter_map(Window::after_dates).fold(at, u64::max) + HORIZON;
+        let end = self.all().filter_map(Window::after_dates).fold(at, u64::max) + HORIZON_MS;
         let was_open = self.is_open(at);
         while at < end {
             at = self.all().map(|window| window.next_edge(at)).min()?;
@@ -57,15 +59,15 @@ impl Windows {
         if self.is_open(at) { Some(at) } else { self.next_change(at) }
     }
 
-    /// Those of them in which no moment lies from this one on.
-    pub fn passed(&self, at: u64) -> impl Iterator<Item = &Window> {
+    /// Returns the windows that cover no moment from `at` on.
+    pub fn expired(&self, at: u64) -> impl Iterator<Item = &Window> {
         let alone = |window: &Window| Self { between: vec![window.clone()], ..Self::default() };
         self.all().filter(move |window| alone(window).next_open(at).is_none())
     }
 
-    /// A moment in the zone of the first window; none without a window.
-    pub fn moment(&self, at: u64) -> Option<Moment> {
-        self.all().next().map(|window| Moment { at, shown: window.shown(at) })
+    /// Returns `at` in the zone of the first window, or `None` if there are no windows.
+    pub fn zoned_time(&self, at: u64) -> Option<ZonedTime> {
+        self.all().next().map(|window| ZonedTime { at, text: window.format_time(at) })
     }
 
     fn all(&self) -> impl Iterator<Item = &Window> {

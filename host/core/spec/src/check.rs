@@ -1,53 +1,53 @@
-//! What a specification can't ask for, whatever the cluster is.
-use crate::{FORMAT, Place, Spec, duration::YEAR_MS};
+//! Validation of a [`Spec`] that needs no cluster.
+use crate::{ExecutionSite, SPEC_FORMAT, Spec, duration::YEAR_MS};
 use quorate_ring::{Keyspace, Replication};
 use quorate_schedule::{FailureBudget, MaxOut};
 use std::collections::BTreeSet;
 
-/// The command that may run on the operator's machine instead of the nodes: it runs what it is
-/// given, and nothing that is meant for a node.
-const MAY_RUN_HERE: &str = "run";
+/// The only command that may run on the operator's machine instead of the nodes. It runs only what
+/// it is given, and nothing that is meant for a node.
+const LOCAL_COMMAND: &str = "run";
 
-/// The most handshakes at a time that make sense.
-const MOST_HANDSHAKES: usize = 10_000;
+/// The upper limit of `--ssh-handshakes`.
+const MAX_HANDSHAKES: usize = 10_000;
 
-/// Something that makes no sense, by itself or beside something else.
+/// A setting that is invalid, alone or in combination with another.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Contradiction {
-    /// What it is, in the words of the command line.
-    pub what: String,
-    /// What to do about it; empty where that says it all.
+pub struct SpecError {
+    /// The problem, in terms of command-line flags.
+    pub message: String,
+    /// How to fix it. Empty if the message is enough.
     pub hint: String,
 }
 
-fn wrong(what: impl Into<String>, hint: &str) -> Contradiction {
-    Contradiction { what: what.into(), hint: hint.into() }
+fn spec_error(message: impl Into<String>, hint: &str) -> SpecError {
+    SpecError { message: message.into(), hint: hint.into() }
 }
 
 impl Spec {
-    /// Refuses what makes no sense, before anybody is asked for a password and a ring is read.
+    /// Validates the spec. Runs before any password prompt or ring read.
     ///
     /// # Errors
-    /// The first thing that doesn't.
-    pub fn check(&self) -> Result<(), Contradiction> {
-        if self.format != FORMAT {
-            let what = format!(
-                "the specification has format {}, this version reads {FORMAT}",
+    /// The first problem found.
+    pub fn validate(&self) -> Result<(), SpecError> {
+        if self.format != SPEC_FORMAT {
+            let message = format!(
+                "the specification has format {}, this version reads {SPEC_FORMAT}",
                 self.format
             );
-            return Err(wrong(what, ""));
+            return Err(spec_error(message, ""));
         }
         let targets = &self.targets;
         let files = [&targets.host_file, &targets.inventory];
         if targets.seeds.is_empty() && targets.hosts.is_empty() && files.iter().all(|f| f.is_none())
         {
-            return Err(wrong(
+            return Err(spec_error(
                 "no host is named",
                 "name one with --seed-host, --host, --host-file or --inventory",
             ));
         }
         if targets.inventory_group.is_some() && targets.inventory.is_none() {
-            return Err(wrong(
+            return Err(spec_error(
                 "--inventory-group is of no inventory",
                 "name its file with --inventory",
             ));
@@ -56,54 +56,64 @@ impl Spec {
             [("-j", self.order.max_concurrency), ("--stop-after", self.order.stop_after)]
         {
             if number == Some(0) {
-                return Err(wrong(
+                return Err(spec_error(
                     format!("{flag} 0 starts no node"),
                     "leave it out, or allow one node at least",
                 ));
             }
         }
-        self.numbers_make_sense()?;
-        self.notify.check().map_err(|what| wrong(what, ""))?;
-        if let Some(path) = self.clone().paths().find(|path| path.to_str().is_none()) {
-            let what = format!("{}: its name isn't UTF-8, and a job keeps it", path.display());
-            return Err(wrong(what, "name the file by another path"));
+        self.validate_numbers()?;
+        self.notify.validate().map_err(|message| spec_error(message, ""))?;
+        if let Some(path) = self.clone().paths_mut().find(|path| path.to_str().is_none()) {
+            let message = format!("{}: its name isn't UTF-8, and a job keeps it", path.display());
+            return Err(spec_error(message, "name the file by another path"));
         }
         let mut given = BTreeSet::new();
         if let Some(twice) =
             self.guarantee.replications.iter().find(|keyspace| !given.insert(&keyspace.name))
         {
-            return Err(wrong(
+            return Err(spec_error(
                 format!("--rf: keyspace {} is given twice", twice.name),
                 "all its data centers go into one: --rf KEYSPACE:DC=N,DC=N",
             ));
         }
         if let Some(id) = &self.job {
-            check_job_id(id)
-                .map_err(|what| wrong(format!("--enforced-job-id {id:?}: {what}"), ""))?;
+            check_job_id(id).map_err(|message| {
+                spec_error(format!("--enforced-job-id {id:?}: {message}"), "")
+            })?;
         }
-        // The others are Cassandra's own, and say that there is nothing to guard.
+        // The other strategies are Cassandra's own, and mean that there is nothing to guard.
         let can_be_given = |keyspace: &&Keyspace| match &keyspace.replication {
-            Replication::Simple(factor) => factor.all > 0,
-            Replication::NetworkTopology(factors) => factors.values().any(|factor| factor.all > 0),
+            Replication::Simple(factor) => factor.total > 0,
+            Replication::NetworkTopology(factors) => {
+                factors.values().any(|factor| factor.total > 0)
+            }
             Replication::Everywhere | Replication::Local | Replication::Meta(_) => false,
         };
         if let Some(bad) = self.guarantee.replications.iter().find(|given| !can_be_given(given)) {
-            let what = format!("--rf: {} would have no replica to guard", bad.name);
-            return Err(wrong(what, "KEYSPACE:DC=N,DC=N, or KEYSPACE=N for SimpleStrategy"));
+            let message = format!("--rf: {} would have no replica to guard", bad.name);
+            return Err(spec_error(
+                message,
+                "KEYSPACE:DC=N,DC=N, or KEYSPACE=N for SimpleStrategy",
+            ));
         }
         let is_alone = self.words.is_empty() && self.arguments.is_empty();
-        if self.line.is_some() && (self.place == Place::Node || !is_alone) {
-            return Err(wrong("a command line in one word is for `par`, and stands alone", ""));
+        if self.local_command_line.is_some() && (self.site == ExecutionSite::Node || !is_alone) {
+            return Err(spec_error(
+                "a command line in one word is for `par`, and stands alone",
+                "",
+            ));
         }
-        if self.place != Place::Node && self.command != MAY_RUN_HERE {
-            let what = format!("`{}` is for nodes, and can't run on this machine", self.command);
-            return Err(wrong(what, ""));
+        if self.site != ExecutionSite::Node && self.command != LOCAL_COMMAND {
+            let message = format!("`{}` is for nodes, and can't run on this machine", self.command);
+            return Err(spec_error(message, ""));
         }
         Ok(())
     }
 
-    /// A command line refuses these one by one; from JSON they come as they are.
-    fn numbers_make_sense(&self) -> Result<(), Contradiction> {
+    /// Checks the ranges of numbers. The command line checks each flag itself, but values from JSON
+    /// arrive unchecked.
+    fn validate_numbers(&self) -> Result<(), SpecError> {
         let (order, limits) = (&self.order, &self.limits);
         for (flag, ms) in [
             ("--node-done-pause", Some(order.node_done_pause_ms)),
@@ -113,26 +123,26 @@ impl Spec {
             ("--nodetool-timeout", Some(self.nodetool.timeout_ms)),
         ] {
             if ms.is_some_and(|ms| ms > YEAR_MS) {
-                return Err(wrong(format!("{flag}: a year is the most"), ""));
+                return Err(spec_error(format!("{flag}: a year is the most"), ""));
             }
         }
         if matches!(self.guarantee.max_out, MaxOut::Nodes(0) | MaxOut::Percent(0 | 101..)) {
-            return Err(wrong("--max-out: one node at least, or 1 to 100%", ""));
+            return Err(spec_error("--max-out: one node at least, or 1 to 100%", ""));
         }
         if matches!(order.max_failures, FailureBudget::Percent(101..)) {
-            return Err(wrong("--max-failures: 100% is the most", ""));
+            return Err(spec_error("--max-failures: 100% is the most", ""));
         }
-        if !(1..=MOST_HANDSHAKES).contains(&self.login.handshakes) {
-            return Err(wrong(format!("--ssh-handshakes: 1 to {MOST_HANDSHAKES}"), ""));
+        if !(1..=MAX_HANDSHAKES).contains(&self.login.max_handshakes) {
+            return Err(spec_error(format!("--ssh-handshakes: 1 to {MAX_HANDSHAKES}"), ""));
         }
         Ok(())
     }
 }
 
-/// Whether a text can be a job's id: a name that no file system minds.
+/// Checks that `text` can be a job id, which must be a safe file name.
 ///
 /// # Errors
-/// In words: what an id is.
+/// A description of valid ids.
 pub fn check_job_id(text: &str) -> Result<(), String> {
     let usable = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let begins = text.starts_with(|c: char| c.is_ascii_alphanumeric());
@@ -149,7 +159,7 @@ mod tests {
     use quorate_ring::KeyspaceName;
 
     #[test]
-    fn an_id_is_a_name_that_no_file_system_minds() {
+    fn job_id_must_be_a_safe_file_name() {
         for good in ["90642c11-4714-44c4-a13a-94b86f09e3bb", "OPS-1234.1", "7"] {
             assert!(check_job_id(good).is_ok(), "{good}");
         }
@@ -159,16 +169,16 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_told_and_nothing_else_is() {
+    fn validate_rejects_only_invalid_specs() {
         let good =
             || Spec::new("restart", Targets { seeds: vec!["n1".into()], ..Targets::default() });
-        assert_eq!(good().check(), Ok(()));
+        assert_eq!(good().validate(), Ok(()));
         let with = |change: fn(&mut Spec)| {
             let mut spec = good();
             change(&mut spec);
-            spec.check().unwrap_err().what
+            spec.validate().unwrap_err().message
         };
-        for (what, text) in [
+        for (message, text) in [
             (with(|spec| spec.format = 9), "format 9"),
             (with(|spec| spec.targets.seeds.clear()), "no host"),
             (with(|spec| spec.targets.inventory_group = Some("db".into())), "no inventory"),
@@ -179,7 +189,7 @@ mod tests {
             (with(|spec| spec.guarantee.max_out = MaxOut::Nodes(0)), "--max-out"),
             (with(|spec| spec.guarantee.max_out = MaxOut::Percent(120)), "--max-out"),
             (with(|spec| spec.order.max_failures = FailureBudget::Percent(101)), "--max-failures"),
-            (with(|spec| spec.login.handshakes = 0), "--ssh-handshakes"),
+            (with(|spec| spec.login.max_handshakes = 0), "--ssh-handshakes"),
             (
                 with(|spec| {
                     let replication = Replication::Local;
@@ -189,16 +199,21 @@ mod tests {
                 "no replica to guard",
             ),
             (
-                with(|spec| spec.place = Place::Here { directory: "/".into(), nodetool: true }),
+                with(|spec| {
+                    spec.site = ExecutionSite::Local { directory: "/".into(), nodetool: true }
+                }),
                 "`restart` is for nodes",
             ),
             (with(|spec| spec.job = Some("..".into())), "--enforced-job-id"),
             (with(|spec| spec.notify.commands.push(" ".into())), "--notify:"),
-            (with(|spec| spec.notify.urls.push(WebAddress::given("hooks"))), "--notify-url:"),
+            (
+                with(|spec| spec.notify.urls.push(WebAddress::new_unchecked("hooks"))),
+                "--notify-url:",
+            ),
             (with(|spec| spec.notify.after_ms = u64::MAX), "--notify-after"),
-            (with(|spec| spec.line = Some("ssh {}".into())), "for `par`"),
+            (with(|spec| spec.local_command_line = Some("ssh {}".into())), "for `par`"),
         ] {
-            assert!(what.contains(text), "{what}");
+            assert!(message.contains(text), "{message}");
         }
     }
 }

@@ -1,42 +1,45 @@
-//! Whether and how nodes are asked over CQL. The password is named, never held.
+//! Settings for querying nodes over CQL. They name the password's source and never hold the
+//! password.
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
-/// What answers the questions that both CQL and nodetool can answer.
+/// The source used for queries that both CQL and nodetool can answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Via {
+pub enum QueryVia {
     /// CQL where it answers, else nodetool.
     Auto,
     /// CQL; a port that fails is an error.
-    Cql,
+    #[serde(rename = "cql")]
+    CqlOnly,
     /// nodetool; no CQL port is touched.
-    Nodetool,
+    #[serde(rename = "nodetool")]
+    NodetoolOnly,
 }
 
-impl Via {
-    /// As `--via` takes it.
+impl QueryVia {
+    /// Returns the value as `--via` takes it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Auto => "auto",
-            Self::Cql => "cql",
-            Self::Nodetool => "nodetool",
+            Self::CqlOnly => "cql",
+            Self::NodetoolOnly => "nodetool",
         }
     }
 }
 
-/// What is checked of a node's certificate.
+/// The checks made on a node's certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verify {
+pub enum TlsVerify {
     /// Its signature, its dates, and that it names the node.
     Full,
     /// Its signature and its dates.
     Ca,
 }
 
-impl Verify {
-    /// As `--cql-verify` takes it.
+impl TlsVerify {
+    /// Returns the value as `--cql-verify` takes it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Full => "full",
@@ -48,9 +51,9 @@ impl Verify {
 /// How CQL ports are reached and logged in to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Cql {
-    /// Absent: [`Via::Auto`].
-    pub via: Option<Via>,
+pub struct CqlSettings {
+    /// Absent: [`QueryVia::Auto`].
+    pub via: Option<QueryVia>,
     /// TCP from this machine, instead of a channel of each node's SSH connection.
     pub direct: bool,
     /// The port of all nodes.
@@ -61,9 +64,9 @@ pub struct Cql {
     pub user: Option<String>,
     /// A file whose first line is the role's password.
     pub password_file: Option<PathBuf>,
-    /// A `cqlshrc` that tells what isn't told here.
+    /// A `cqlshrc` that supplies the settings not given here.
     pub cqlshrc: Option<PathBuf>,
-    /// The ports want TLS; each of the following says so as well.
+    /// Use TLS. Each of the following fields implies it.
     pub tls: bool,
     /// The authorities that sign the nodes' certificates, in PEM.
     pub ca: Option<PathBuf>,
@@ -71,13 +74,13 @@ pub struct Cql {
     pub cert: Option<PathBuf>,
     /// The key of the client's certificate, in PEM.
     pub key: Option<PathBuf>,
-    /// Absent: [`Verify::Ca`] through SSH with an own authority, else [`Verify::Full`].
-    pub verify: Option<Verify>,
+    /// Absent: [`TlsVerify::Ca`] through SSH with an own authority, else [`TlsVerify::Full`].
+    pub verify: Option<TlsVerify>,
 }
 
-impl Cql {
-    /// These settings, and the `other` ones where these say nothing.
-    pub fn or(self, other: Self) -> Self {
+impl CqlSettings {
+    /// Returns these settings, with unset ones taken from `other`.
+    pub fn or_fallback(self, other: Self) -> Self {
         // Another role has another password.
         let same_role = self.user.is_none() || self.user == other.user;
         Self {
@@ -97,7 +100,7 @@ impl Cql {
     }
 
     /// Every path that the settings name.
-    pub fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
+    pub fn paths_mut(&mut self) -> impl Iterator<Item = &mut PathBuf> {
         let Self { password_file, cqlshrc, ca, cert, key, .. } = self;
         [password_file, cqlshrc, ca, cert, key].into_iter().flatten()
     }

@@ -1,14 +1,14 @@
-//! Durations as they are typed.
+//! Parses durations as they are typed on the command line.
 
 /// The longest duration that can be asked for: a year.
 pub(crate) const YEAR_MS: u64 = 365 * 86_400_000;
 
-/// A duration with its unit: `500ms`, `90s`, `1.5m`, `1h`; in milliseconds. Without a unit:
-/// seconds, as cstar has them.
+/// Parses a duration such as `500ms`, `90s`, `1.5m` or `1h` into milliseconds. A number without a
+/// unit means seconds, as in cstar.
 ///
 /// # Errors
-/// In words: what a duration is.
-pub fn duration(text: &str) -> Result<u64, String> {
+/// A description of valid durations.
+pub fn parse_duration(text: &str) -> Result<u64, String> {
     let split = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (digits, unit) = text.split_at(split);
     let factor = match unit {
@@ -21,7 +21,7 @@ pub fn duration(text: &str) -> Result<u64, String> {
     let wrong = |_| "a duration begins with a number, such as 90s".to_owned();
     let (whole, part) = digits.split_once('.').unwrap_or((digits, ""));
     let number: u64 = whole.parse().map_err(wrong)?;
-    // More than nanoseconds of a day aren't told apart.
+    // Ignore fractional digits beyond the ninth.
     let part = &part[..part.len().min(9)];
     let more = match part.is_empty() {
         true => 0,
@@ -39,16 +39,16 @@ mod tests {
 
     #[test]
     fn durations_have_units() {
-        assert_eq!(duration("500ms"), Ok(500));
-        assert_eq!(duration("90"), Ok(90_000));
-        assert_eq!(duration("10m"), Ok(600_000));
-        assert_eq!(duration("0.5"), Ok(500));
-        assert_eq!(duration("1.25m"), Ok(75_000));
-        assert_eq!(duration("2.s"), Ok(2_000));
-        assert!(duration(".5s").is_err());
-        assert!(duration("1.2.3s").is_err());
-        assert!(duration("1d").is_err());
-        assert!(duration("s").is_err());
-        assert!(duration("99999999999999999h").is_err());
+        assert_eq!(parse_duration("500ms"), Ok(500));
+        assert_eq!(parse_duration("90"), Ok(90_000));
+        assert_eq!(parse_duration("10m"), Ok(600_000));
+        assert_eq!(parse_duration("0.5"), Ok(500));
+        assert_eq!(parse_duration("1.25m"), Ok(75_000));
+        assert_eq!(parse_duration("2.s"), Ok(2_000));
+        assert!(parse_duration(".5s").is_err());
+        assert!(parse_duration("1.2.3s").is_err());
+        assert!(parse_duration("1d").is_err());
+        assert!(parse_duration("s").is_err());
+        assert!(parse_duration("99999999999999999h").is_err());
     }
 }

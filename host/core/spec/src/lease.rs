@@ -1,14 +1,14 @@
-//! How a job stands to jobs of others on the same cluster.
+//! The operator's options for the cluster lease.
 use serde::{Deserialize, Serialize};
 
-/// What a person says of the lease on the cluster: of all jobs that may take nodes down there, one
-/// at a time starts nodes.
+/// Options for the cluster lease. Of all jobs that may take a cluster's nodes down, only the lease
+/// holder starts nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct LeaseWish {
-    /// It is taken from this job (`--steal-lease`).
+pub struct LeaseOptions {
+    /// The job to steal the lease from (`--steal-lease`).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub steal: Option<String>,
-    /// Of the nodes that it lies on, those that don't answer are left out.
+    /// Leave out lease nodes that do not answer.
     pub accept_missing: bool,
 }

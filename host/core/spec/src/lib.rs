@@ -1,48 +1,46 @@
-//! What a person asks for: one command on the nodes of some clusters, with everything that bounds
-//! it.
+//! The operator's request: one command on the nodes of some clusters, with all its limits.
 //!
-//! A [`Spec`] is a value: it comes from a command line or from JSON, a job's first record holds it,
-//! and [`Spec::to_line`] gives the command line again. It names where secrets come from and never
-//! holds one. Whether the nodes, keyspaces and files that it names exist is found out by whoever
-//! carries it out.
+//! A [`Spec`] is a value. It comes from a command line or from JSON, a job's first record holds it,
+//! and [`Spec::to_command_line`] returns the command line again. It names the sources of secrets
+//! and never holds one. The code that runs it checks whether its nodes, keyspaces and files exist.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod check;
+mod command_line;
 mod cql;
 mod duration;
+mod execution_site;
 mod lease;
-mod line;
 mod login;
 mod notify;
 mod order;
-mod place;
 mod targets;
 
-pub use check::{Contradiction, check_job_id};
-pub use cql::{Cql, Verify, Via};
-pub use duration::duration;
-pub use lease::LeaseWish;
-pub use line::quoted;
-pub use login::{JmxPassword, Login, Nodetool, PasswordFrom, Sudo};
-pub use notify::{Notify, Renotify, WebAddress};
-pub use order::{Guarded, Keep, Limits, Order};
-pub use place::Place;
-pub use targets::{Reach, Targets};
+pub use check::{SpecError, check_job_id};
+pub use command_line::shell_quote;
+pub use cql::{CqlSettings, QueryVia, TlsVerify};
+pub use duration::parse_duration;
+pub use execution_site::ExecutionSite;
+pub use lease::LeaseOptions;
+pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
+pub use notify::{NotifyChanges, NotifySettings, WebAddress};
+pub use order::{GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings};
+pub use targets::{Addressing, Targets};
 
 use quorate_schedule::{Gate, Impact};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, path::PathBuf};
 
 /// The version of [`Spec`] that this crate writes and reads.
-pub const FORMAT: u32 = 1;
+pub const SPEC_FORMAT: u32 = 1;
 
-/// What was given for one of a command's own arguments.
+/// The value given for one of a command's own arguments.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Given {
+pub enum ArgumentValue {
     /// A flag, which takes no value.
     Flag(bool),
-    /// A text for each time that it was given; of a file its path.
+    /// One text per occurrence. For a file, its path.
     Texts(Vec<String>),
 }
 
@@ -51,44 +49,48 @@ pub enum Given {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Spec {
-    /// [`FORMAT`].
+    /// The format version: [`SPEC_FORMAT`].
     pub format: u32,
     /// The command's name.
     pub command: String,
     /// Its own arguments, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub arguments: BTreeMap<String, Given>,
-    /// What stands behind `--`: a program and its arguments.
+    pub arguments: BTreeMap<String, ArgumentValue>,
+    /// The words after `--`: a program and its arguments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub words: Vec<String>,
-    /// A command line in one word, for a command that runs here: split as a shell would.
+    /// A command line in one word, for a command that runs locally. It is split as a shell would
+    /// split it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub line: Option<String>,
+    #[serde(rename = "line")]
+    pub local_command_line: Option<String>,
     /// Where its actions run.
-    #[serde(default, skip_serializing_if = "Place::is_node")]
-    pub place: Place,
+    #[serde(default, skip_serializing_if = "ExecutionSite::is_node")]
+    #[serde(rename = "place")]
+    pub site: ExecutionSite,
     /// Which clusters, and which of their nodes.
     #[serde(default)]
     pub targets: Targets,
-    /// How nodes are reached, and called.
+    /// How nodes are addressed and named.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub reach: Reach,
+    #[serde(rename = "reach")]
+    pub addressing: Addressing,
     /// How nodes are logged in to.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub login: Login,
+    pub login: LoginSettings,
     /// How nodetool is called.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub nodetool: Nodetool,
-    /// Whether and how nodes are asked over CQL.
+    pub nodetool: NodetoolSettings,
+    /// Whether and how nodes are queried over CQL.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub cql: Cql,
+    pub cql: CqlSettings,
     /// In which order, and how many at a time.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub order: Order,
+    pub order: OrderSettings,
     /// What must go on working meanwhile.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub guarantee: Guarded,
-    /// What the command does to its node; absent: as the command says.
+    pub guarantee: GuaranteeSettings,
+    /// What the command does to its node. `None` uses the command's own value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub impact: Option<Impact>,
     /// What else must hold before a node counts as back.
@@ -96,29 +98,30 @@ pub struct Spec {
     pub gates: Vec<Gate>,
     /// The names of gates that are left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub no_gates: Vec<String>,
+    #[serde(rename = "no-gates")]
+    pub disabled_gates: Vec<String>,
     /// How long things may take.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub limits: Limits,
-    /// A person consents to what would otherwise be refused (`--force`).
+    pub limits: LimitSettings,
+    /// The operator accepts what would otherwise be refused (`--force`).
     #[serde(default, skip_serializing_if = "is_default")]
     pub force: bool,
-    /// How the job stands to jobs of others.
+    /// Options for the cluster lease.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub lease: LeaseWish,
-    /// A file with variables for single hosts. Its values may be secret, and are read anew each
+    pub lease: LeaseOptions,
+    /// A file with variables for single hosts. Its values may be secret, so it is read again each
     /// time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hosts_variables: Option<PathBuf>,
-    /// The job's id, where a person chose it.
+    /// The job's id, if the operator chose it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job: Option<String>,
     /// Where outputs go, if not below the home directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output_directory: Option<PathBuf>,
-    /// Who is told of the job without watching it.
+    /// The receivers of the job's notices.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub notify: Notify,
+    pub notify: NotifySettings,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -126,56 +129,56 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 }
 
 impl Spec {
-    /// A command on nodes, with nothing else said.
+    /// Creates a spec for a command on these targets, with defaults for everything else.
     pub fn new(command: impl Into<String>, targets: Targets) -> Self {
         Self {
-            format: FORMAT,
+            format: SPEC_FORMAT,
             command: command.into(),
             arguments: BTreeMap::new(),
             words: Vec::new(),
-            line: None,
-            place: Place::Node,
+            local_command_line: None,
+            site: ExecutionSite::Node,
             targets,
-            reach: Reach::default(),
-            login: Login::default(),
-            nodetool: Nodetool::default(),
-            cql: Cql::default(),
-            order: Order::default(),
-            guarantee: Guarded::default(),
+            addressing: Addressing::default(),
+            login: LoginSettings::default(),
+            nodetool: NodetoolSettings::default(),
+            cql: CqlSettings::default(),
+            order: OrderSettings::default(),
+            guarantee: GuaranteeSettings::default(),
             impact: None,
             gates: Vec::new(),
-            no_gates: Vec::new(),
-            limits: Limits::default(),
+            disabled_gates: Vec::new(),
+            limits: LimitSettings::default(),
             force: false,
-            lease: LeaseWish::default(),
+            lease: LeaseOptions::default(),
             hosts_variables: None,
             job: None,
             output_directory: None,
-            notify: Notify::default(),
+            notify: NotifySettings::default(),
         }
     }
 }
 
 impl Spec {
     /// Every path that it names, but for those in arguments of the command.
-    pub fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
+    pub fn paths_mut(&mut self) -> impl Iterator<Item = &mut PathBuf> {
         let targets = [&mut self.targets.host_file, &mut self.targets.inventory];
         let others = [
-            &mut self.reach.host_map,
+            &mut self.addressing.host_map,
             &mut self.login.config,
             &mut self.hosts_variables,
             &mut self.output_directory,
         ];
         let password = match &mut self.login.password {
-            Some(PasswordFrom::File(path)) => Some(path),
-            Some(PasswordFrom::Asked) | None => None,
+            Some(PasswordSource::File(path)) => Some(path),
+            Some(PasswordSource::Prompt) | None => None,
         };
         let jmx = match &mut self.nodetool.password {
             Some(JmxPassword::File(path)) => Some(path),
-            Some(JmxPassword::Asked | JmxPassword::OnNodes(_)) | None => None,
+            Some(JmxPassword::Prompt | JmxPassword::OnNodes(_)) | None => None,
         };
         let named = targets.into_iter().chain(others).flatten();
         let several = self.login.identity_files.iter_mut().chain(&mut self.notify.url_files);
-        named.chain(password).chain(jmx).chain(several).chain(self.cql.paths())
+        named.chain(password).chain(jmx).chain(several).chain(self.cql.paths_mut())
     }
 }

@@ -1,13 +1,15 @@
-//! How nodes are logged in to, and how nodetool is called there. Secrets are named, never held.
+//! Settings for logging in to nodes and for calling nodetool there. They name the sources of
+//! secrets and never hold one.
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
 /// Where a password comes from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum PasswordFrom {
-    /// Whoever starts the job is asked for it.
-    Asked,
+pub enum PasswordSource {
+    /// Prompt the operator who starts the job.
+    #[serde(rename = "asked")]
+    Prompt,
     /// The first line of this file.
     File(PathBuf),
 }
@@ -15,8 +17,8 @@ pub enum PasswordFrom {
 /// How nodes are logged in to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Login {
-    /// An `ssh_config` to read instead of the usual ones; `none`: no one.
+pub struct LoginSettings {
+    /// An `ssh_config` to read instead of the usual ones. The value `none` reads no file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub config: Option<PathBuf>,
     /// The user.
@@ -25,26 +27,28 @@ pub struct Login {
     /// Private keys to log in with.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub identity_files: Vec<PathBuf>,
-    /// Jump hosts, one after the other, as `ssh -J` takes them; `none`: no one.
+    /// Jump hosts in order, as `ssh -J` takes them. The value `none` uses no jump host.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jump: Option<String>,
-    /// A password, tried behind the keys.
+    /// A password, tried after the keys.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub password: Option<PasswordFrom>,
-    /// Most SSH handshakes at a time.
-    pub handshakes: usize,
+    pub password: Option<PasswordSource>,
+    /// The maximum number of SSH handshakes at a time.
+    #[serde(rename = "handshakes")]
+    pub max_handshakes: usize,
     /// Where actions keep their state on the nodes, if not in the usual place.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remote_dir: Option<String>,
-    /// Where jobs of all accounts see each other on the nodes, if not below `/tmp`.
+    /// The directory on the nodes in which jobs of all accounts detect each other, if not below
+    /// `/tmp`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_dir: Option<String>,
     /// Everything on the nodes runs under sudo.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub sudo: Option<Sudo>,
+    pub sudo: Option<SudoSettings>,
 }
 
-impl Default for Login {
+impl Default for LoginSettings {
     fn default() -> Self {
         Self {
             config: None,
@@ -52,7 +56,7 @@ impl Default for Login {
             identity_files: Vec::new(),
             jump: None,
             password: None,
-            handshakes: 64,
+            max_handshakes: 64,
             remote_dir: None,
             lease_dir: None,
             sudo: None,
@@ -63,7 +67,7 @@ impl Default for Login {
 /// How sudo is called.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Sudo {
+pub struct SudoSettings {
     /// Whom to become, if not root.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
@@ -76,9 +80,10 @@ pub struct Sudo {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JmxPassword {
-    /// Whoever starts the job is asked for it.
-    Asked,
-    /// A file here: the password alone, or beside its user.
+    /// Prompt the operator who starts the job.
+    #[serde(rename = "asked")]
+    Prompt,
+    /// A local file with the password, alone or next to its user.
     File(PathBuf),
     /// A file on every node, for nodetool's `-pwf`.
     OnNodes(String),
@@ -87,7 +92,7 @@ pub enum JmxPassword {
 /// How nodetool is called.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Nodetool {
+pub struct NodetoolSettings {
     /// Its name or path on the nodes, or a command line that ends in it, quoted as for a shell.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
@@ -97,17 +102,17 @@ pub struct Nodetool {
     /// The JMX user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// Its password; absent: as [`JmxPassword::Asked`], where there is a user.
+    /// Its password. If there is a user, `None` means [`JmxPassword::Prompt`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<JmxPassword>,
     /// More words for nodetool, before its command, quoted as for a shell.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub args: Option<String>,
-    /// After so many milliseconds one that only reads is given up.
+    /// The time limit of a read-only nodetool call.
     pub timeout_ms: u64,
 }
 
-impl Default for Nodetool {
+impl Default for NodetoolSettings {
     fn default() -> Self {
         Self {
             command: None,

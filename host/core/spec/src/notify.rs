@@ -1,64 +1,66 @@
-//! Who is told of a job without watching it, and how.
+//! Settings for a job's notices: their receivers and their delay.
 use crate::duration::YEAR_MS;
 use serde::{Deserialize, Serialize};
 use std::{fmt, path::PathBuf};
 
-/// How long a job holds until somebody is told, where nothing else is said: ten minutes.
-const USUAL_AFTER_MS: u64 = 600_000;
+/// The default time for which a job may be held before a notice is sent: ten minutes.
+const DEFAULT_AFTER_MS: u64 = 600_000;
 
-/// Who is told of a job without watching it.
+/// The receivers of a job's notices.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields, default)]
-pub struct Notify {
-    /// Command lines that run here, through `sh -c`, once for each notice.
+pub struct NotifySettings {
+    /// Command lines that run locally through `sh -c`, once per notice.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<String>,
     /// Web addresses that get each notice as JSON.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub urls: Vec<WebAddress>,
-    /// Files that hold such an address, for one that is secret. They are read anew whenever a
-    /// process takes the job up.
+    /// Files that hold a secret address. They are read again whenever a process starts running the
+    /// job.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub url_files: Vec<PathBuf>,
-    /// The directory that commands run in. Absent where there are none, in what a person asks for,
-    /// and in jobs that were begun before it was kept: it is that of whoever tells then.
+    /// The directory in which the commands run. `None` if there are no commands, in the operator's
+    /// request, and in jobs from before it was stored. Then the notifying process's directory is
+    /// used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
-    /// How long a node's start or confirmation is held until that is told, in milliseconds.
+    /// How long a node's start or confirmation may be held before a notice is sent.
     pub after_ms: u64,
 }
 
-impl Default for Notify {
+impl Default for NotifySettings {
     fn default() -> Self {
         let (commands, urls, url_files) = (Vec::new(), Vec::new(), Vec::new());
-        Self { commands, urls, url_files, directory: None, after_ms: USUAL_AFTER_MS }
+        Self { commands, urls, url_files, directory: None, after_ms: DEFAULT_AFTER_MS }
     }
 }
 
-impl Notify {
-    /// How many there are to tell.
-    pub fn receivers(&self) -> usize {
+impl NotifySettings {
+    /// Returns the number of receivers.
+    pub fn receiver_count(&self) -> usize {
         self.commands.len() + self.urls.len() + self.url_files.len()
     }
 
-    /// The same with what a person says anew: whoever is named replaces all who were told before.
-    pub fn changed(&self, to: Renotify) -> Self {
+    /// Returns these settings with the operator's changes. If the changes name any receiver, they
+    /// replace all earlier receivers.
+    pub fn with_changes(&self, to: NotifyChanges) -> Self {
         let after_ms = to.after_ms.unwrap_or(self.after_ms);
-        let Renotify { commands, urls, url_files, .. } = to;
+        let NotifyChanges { commands, urls, url_files, .. } = to;
         let named = Self { commands, urls, url_files, directory: None, after_ms };
-        match named.receivers() {
+        match named.receiver_count() {
             0 => Self { after_ms, ..self.clone() },
             _ => named,
         }
     }
 
-    /// Whether somebody can be told so.
+    /// Validates the settings.
     ///
     /// # Errors
-    /// In the words of the command line: what can't be. An address isn't repeated.
-    pub fn check(&self) -> Result<(), String> {
+    /// The problem, in terms of command-line flags. Never contains an address.
+    pub fn validate(&self) -> Result<(), String> {
         for address in &self.urls {
-            address.check().map_err(|what| format!("--notify-url: {what}"))?;
+            address.validate().map_err(|error| format!("--notify-url: {error}"))?;
         }
         if self.commands.iter().any(|command| command.trim().is_empty()) {
             return Err("--notify: there is no command in it".into());
@@ -70,45 +72,45 @@ impl Notify {
     }
 }
 
-/// What a person says of those who are told. What isn't said stays as it was.
+/// Changes to a job's [`NotifySettings`]. Anything not given stays as it is.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Renotify {
-    /// As [`Notify::commands`].
+pub struct NotifyChanges {
+    /// As [`NotifySettings::commands`].
     pub commands: Vec<String>,
-    /// As [`Notify::urls`].
+    /// As [`NotifySettings::urls`].
     pub urls: Vec<WebAddress>,
-    /// As [`Notify::url_files`].
+    /// As [`NotifySettings::url_files`].
     pub url_files: Vec<PathBuf>,
-    /// As [`Notify::after_ms`].
+    /// As [`NotifySettings::after_ms`].
     pub after_ms: Option<u64>,
 }
 
-/// A web address. It may hold a token, so that only its scheme and host are ever shown.
+/// A web address. It may hold a token, so only its scheme and host are ever shown.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct WebAddress(String);
 
 impl WebAddress {
-    /// An address as a person gave it, without the white space around it.
+    /// Trims and validates an address.
     ///
     /// # Errors
-    /// In words: what it has to be. The address itself isn't repeated.
+    /// A description of valid addresses. It does not contain the address.
     pub fn new(text: &str) -> Result<Self, String> {
-        let address = Self::given(text);
-        address.check()?;
+        let address = Self::new_unchecked(text);
+        address.validate()?;
         Ok(address)
     }
 
-    /// What a person gave for an address, which may be none: [`check`](Self::check) tells.
-    pub fn given(text: &str) -> Self {
+    /// Trims an address without validating it; see [`validate`](Self::validate).
+    pub fn new_unchecked(text: &str) -> Self {
         Self(text.trim().to_owned())
     }
 
-    /// Whether something can be sent there.
+    /// Checks that a notice can be sent to the address.
     ///
     /// # Errors
-    /// In words: what it has to be.
-    pub fn check(&self) -> Result<(), String> {
+    /// A description of valid addresses.
+    pub fn validate(&self) -> Result<(), String> {
         let parts = self.parts().filter(|(_, host, _)| !host.is_empty());
         match parts.is_some() && self.0.chars().all(|c| c.is_ascii_graphic()) {
             true => Ok(()),
@@ -118,22 +120,22 @@ impl WebAddress {
         }
     }
 
-    /// All of it, to send something there.
-    pub fn secret(&self) -> &str {
+    /// Returns the full address, for sending.
+    pub fn expose(&self) -> &str {
         &self.0
     }
 
-    /// Its scheme, its host with the port, and what is behind.
+    /// Returns the scheme, the host with its port, and the rest.
     fn parts(&self) -> Option<(&str, &str, &str)> {
         let (scheme, rest) = self.0.split_once("://")?;
         if !["http", "https"].contains(&scheme) {
             return None;
         }
         let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
-        let (authority, behind) = rest.split_at(end);
-        // A name and a password may stand before it.
+        let (authority, path) = rest.split_at(end);
+        // A user name and a password may precede the host.
         let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
-        Some((scheme, host, behind))
+        Some((scheme, host, path))
     }
 }
 
@@ -141,9 +143,9 @@ impl WebAddress {
 impl fmt::Display for WebAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some((scheme, host, _)) = self.parts() else { return f.write_str("…") };
-        let shown = format!("{scheme}://{host}");
-        let rest = if shown == self.0 { "" } else { "/…" };
-        write!(f, "{shown}{rest}")
+        let displayed = format!("{scheme}://{host}");
+        let rest = if displayed == self.0 { "" } else { "/…" };
+        write!(f, "{displayed}{rest}")
     }
 }
 
@@ -158,8 +160,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_an_address_only_scheme_and_host_are_shown() {
-        for (address, shown) in [
+    fn address_displays_only_scheme_and_host() {
+        for (address, displayed) in [
             ("https://hooks.example/services/T0/B0/secret", "https://hooks.example/…"),
             ("https://ann:secret@hooks.example:8443", "https://hooks.example:8443/…"),
             ("http://[::1]:80?key=secret", "http://[::1]:80/…"),
@@ -167,35 +169,38 @@ mod tests {
             ("https://hooks.example", "https://hooks.example"),
         ] {
             let address = WebAddress::new(address).unwrap();
-            assert_eq!(address.to_string(), shown);
-            assert_eq!(format!("{address:?}"), format!("WebAddress({shown})"));
+            assert_eq!(address.to_string(), displayed);
+            assert_eq!(format!("{address:?}"), format!("WebAddress({displayed})"));
         }
     }
 
     #[test]
-    fn what_is_no_address_is_refused_and_not_repeated() {
+    fn invalid_address_is_rejected_without_echo() {
         for bad in ["", "hooks.example/secret", "ftp://a/secret", "https:///secret", "http://a/ b"]
         {
             let refused = WebAddress::new(bad).unwrap_err();
             assert!(!refused.contains("secret"), "{refused}");
         }
-        assert_eq!(WebAddress::new(" http://a/b\n").unwrap().secret(), "http://a/b");
+        assert_eq!(WebAddress::new(" http://a/b\n").unwrap().expose(), "http://a/b");
     }
 
     #[test]
-    fn what_is_said_anew_replaces_that_and_nothing_else() {
-        let before = Notify {
+    fn changes_replace_only_what_they_name() {
+        let before = NotifySettings {
             commands: vec!["mail ops".into()],
             directory: Some("/work".into()),
             after_ms: 5,
-            ..Notify::default()
+            ..NotifySettings::default()
         };
-        let later = before.changed(Renotify { after_ms: Some(7), ..Renotify::default() });
-        assert_eq!(later, Notify { after_ms: 7, ..before.clone() });
+        let later =
+            before.with_changes(NotifyChanges { after_ms: Some(7), ..NotifyChanges::default() });
+        assert_eq!(later, NotifySettings { after_ms: 7, ..before.clone() });
         let url_files = vec![PathBuf::from("/url")];
-        let others =
-            before.changed(Renotify { url_files: url_files.clone(), ..Renotify::default() });
-        assert_eq!(others, Notify { url_files, after_ms: 5, ..Notify::default() });
-        assert_eq!(before.changed(Renotify::default()), before);
+        let others = before.with_changes(NotifyChanges {
+            url_files: url_files.clone(),
+            ..NotifyChanges::default()
+        });
+        assert_eq!(others, NotifySettings { url_files, after_ms: 5, ..NotifySettings::default() });
+        assert_eq!(before.with_changes(NotifyChanges::default()), before);
     }
 }

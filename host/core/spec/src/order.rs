@@ -1,14 +1,14 @@
-//! In which order nodes are taken, what must go on working meanwhile, and how long things may take.
+//! Settings for the order of nodes, the guarantee to keep, and time limits.
 use quorate_ring::{Keyspace, KeyspaceName, Replication};
 use quorate_schedule::{Consistency, FailureBudget, MaxOut, Windows};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// In which order, and how many at a time.
+/// The order of nodes, and how many run at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Order {
-    /// Who may run together: a native strategy, or a component; absent: as the command says.
+pub struct OrderSettings {
+    /// The name of a native strategy or of a component. `None` uses the command's own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub strategy: Option<String>,
     /// Arguments of the strategy's component, as `NAME=VALUE`.
@@ -21,13 +21,13 @@ pub struct Order {
     /// Data centers at the same time, or one after the other; absent: as the command says.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dcs_in_parallel: Option<bool>,
-    /// Most nodes at a time.
+    /// The maximum number of nodes at a time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_concurrency: Option<u32>,
     /// No more than so many nodes are started.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stop_after: Option<u32>,
-    /// The job stops before no stage up to this one.
+    /// The job does not stop before any stage up to and including this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub yes_through: Option<String>,
     /// Failures that don't stop the job.
@@ -44,7 +44,7 @@ pub struct Order {
     pub allow_long_down: bool,
 }
 
-impl Default for Order {
+impl Default for OrderSettings {
     fn default() -> Self {
         Self {
             strategy: None,
@@ -63,10 +63,10 @@ impl Default for Order {
     }
 }
 
-/// A level for everything, or for one keyspace.
+/// A consistency level to keep, for all keyspaces or for one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub struct Keep {
+pub struct KeepLevel {
     /// The keyspace; absent: all that have no level of their own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keyspace: Option<String>,
@@ -77,29 +77,28 @@ pub struct Keep {
 /// What must go on working while nodes are out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Guarded {
+pub struct GuaranteeSettings {
     /// Consistency levels at which requests must go on succeeding.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub keep: Vec<Keep>,
+    pub keep: Vec<KeepLevel>,
     /// Only these keyspaces are guarded, where any is named.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub keyspaces: Vec<String>,
-    /// How keyspaces are replicated, where the cluster doesn't tell it (`--rf`).
+    /// The replication of keyspaces for which the cluster does not report it (`--rf`).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replications: Vec<Keyspace>,
     /// Keyspaces whose outage is accepted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub accept_outage: Vec<String>,
-    /// Most nodes of a data center out at a time, whatever the cause.
+    /// The maximum number of a data center's nodes out at a time, whatever the cause.
     pub max_out: MaxOut,
-    /// Goes on beside a node that joins, leaves or moves where it isn't known which ranges it
-    /// takes.
+    /// Continue while a node joins, leaves or moves, even if its new ranges are unknown.
     pub allow_topology_change: bool,
-    /// Refuses to start where a keyspace bears no node out in any order.
+    /// Refuse to start if a keyspace tolerates no outage in any order.
     pub strict: bool,
 }
 
-impl Guarded {
+impl GuaranteeSettings {
     /// How keyspaces are replicated, by name.
     pub fn replications(&self) -> BTreeMap<KeyspaceName, Replication> {
         let given = self.replications.iter();
@@ -107,10 +106,10 @@ impl Guarded {
     }
 }
 
-/// How long things may take, in milliseconds.
+/// Time limits in milliseconds, and the limits of the command's component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Limits {
+pub struct LimitSettings {
     /// A node's time from its start to its confirmation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
@@ -123,7 +122,7 @@ pub struct Limits {
     pub plugin: Vec<String>,
 }
 
-impl Default for Limits {
+impl Default for LimitSettings {
     fn default() -> Self {
         Self { timeout_ms: None, stable_ms: 5_000, round_pause_ms: 2_000, plugin: Vec::new() }
     }

@@ -2,11 +2,11 @@
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
-/// Which clusters, and which of their nodes. One of the first four must say something.
+/// The clusters and nodes to run on. At least one of the first four fields must be set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
 pub struct Targets {
-    /// Nodes to ask for the ring (`--seed-host`); none: those to run on are asked.
+    /// Nodes to query for the ring (`--seed-host`). If empty, the targets are queried.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub seeds: Vec<String>,
     /// Nodes to run on (`--host`).
@@ -26,14 +26,13 @@ pub struct Targets {
     pub data_centers: Vec<String>,
 }
 
-/// How nodes are reached, and called.
+/// How nodes are addressed and named.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
-pub struct Reach {
-    /// A file that says how nodes are reached that aren't reached by the addresses that gossip
-    /// shows.
+pub struct Addressing {
+    /// A host map, for nodes that are not reached at the addresses that gossip shows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host_map: Option<PathBuf>,
-    /// Nodes are called and reached by the names that DNS has for their addresses.
+    /// Name and reach nodes by the DNS names of their addresses.
     pub resolve_hostnames: bool,
 }

@@ -1,31 +1,31 @@
-//! The board: the whole job on one screen.
+//! Renders the board: a whole job on one screen.
 use crate::{
-    Paint,
-    cells::{LEGEND, cell},
-    lines::{self, health},
-    paint::Hue,
-    progress::{Progress, progress},
+    Palette,
+    cells::{LEGEND, node_cell},
+    colour::TextStyle,
+    lines::{self, confirmation_text},
+    progress::{PhaseCounts, count_phases},
     rollback::is_still_out,
-    stages::position,
+    stages::position_text,
     time::duration,
 };
 use quorate_journal::{JobView, LogLevel};
 use quorate_ring::{NodeId, parse::is_unprintable};
-use quorate_schedule::{Outcome, Phase, Reason};
+use quorate_schedule::{HoldReason, NodePhase, Outcome};
 use std::collections::BTreeMap;
 
-/// What is known of a running job beside its journal.
+/// The state of a running job that is not in its journal.
 #[derive(Clone, Debug, Default)]
-pub struct Glance {
-    /// Per node the last line that it printed.
+pub struct LiveStatus {
+    /// The last line that each node printed.
     pub last_lines: BTreeMap<NodeId, String>,
-    /// Why waiting nodes wait.
-    pub holds: Vec<(NodeId, Reason)>,
-    /// Why the journal can't be written now; nothing starts meanwhile.
-    pub journal: Option<String>,
+    /// The reasons why nodes wait.
+    pub holds: Vec<(NodeId, HoldReason)>,
+    /// The reason why the journal cannot be written now. Nothing starts meanwhile.
+    pub journal_error: Option<String>,
 }
 
-/// How to draw.
+/// The size and drawing options of a board.
 #[derive(Clone, Copy, Debug)]
 pub struct Board {
     /// Columns.
@@ -33,18 +33,18 @@ pub struct Board {
     /// Rows.
     pub height: usize,
     /// Colours or none.
-    pub paint: Paint,
-    /// The node that is picked, if one is.
-    pub picked: Option<NodeId>,
+    pub paint: Palette,
+    /// The selected node, if any.
+    pub selected: Option<NodeId>,
 }
 
-/// A job in one line, beside another's board.
+/// Summarises a job in one line, for display next to another job's board.
 pub fn board_summary(view: &JobView) -> String {
-    let created = &view.created;
-    format!("{}  {}  {}", created.job, created.topology.cluster, counts(&progress(view)))
+    let created = &view.definition;
+    format!("{}  {}  {}", created.job, created.topology.cluster, counts_line(&count_phases(view)))
 }
 
-fn counts(sum: &Progress) -> String {
+fn counts_line(sum: &PhaseCounts) -> String {
     let text = format!(
         "{} of {} over: {} done, {} failed, {} skipped; {} running, {} confirming, {} waiting",
         sum.done + sum.skipped + sum.failed,
@@ -63,33 +63,33 @@ fn counts(sum: &Progress) -> String {
 }
 
 impl Board {
-    /// The board's lines, at most `height` of them, none wider than `width`. `now` is milliseconds
-    /// since 1970.
-    pub fn draw(&self, view: &JobView, glance: &Glance, now: u64) -> Vec<String> {
-        let mut lines = vec![self.head(view), self.quiet(LEGEND), String::new()];
-        let foot = self.foot(view, now);
-        let detail = self.picked.map(|node| self.detail(view, glance, node, now));
+    /// Returns the board's lines: at most `height`, none wider than `width`. `now` is in
+    /// milliseconds since 1970.
+    pub fn draw(&self, view: &JobView, live: &LiveStatus, now: u64) -> Vec<String> {
+        let mut lines = vec![self.header(view), self.dimmed(LEGEND), String::new()];
+        let foot = self.footer(view, now);
+        let detail = self.selected.map(|node| self.detail_lines(view, live, node, now));
         let detail = detail.unwrap_or_default();
-        // The grid goes first, but leaves room for the counts and a few lines of what matters.
+        // The grid has priority, but leaves room for the counts and a few important lines.
         let reserved = lines.len() + foot.len() + detail.len() + 4;
         let room = self.height.saturating_sub(reserved).max(1);
         let mut grid = self.grid(view);
         if grid.len() > room {
             let hidden = grid.len() - room + 1;
             grid.truncate(room - 1);
-            grid.push(self.quiet(&format!("… {hidden} more lines: a larger window shows them")));
+            grid.push(self.dimmed(&format!("… {hidden} more lines: a larger window shows them")));
         }
         lines.append(&mut grid);
         lines.push(String::new());
         lines.extend(foot);
         lines.extend(detail);
         let room = self.height.saturating_sub(lines.len());
-        lines.extend(self.now(view, glance, now, room));
+        lines.extend(self.activity_lines(view, live, now, room));
         lines.truncate(self.height);
         lines
     }
 
-    fn cut(&self, text: &str) -> String {
+    fn truncate(&self, text: &str) -> String {
         let clean = text.chars().map(|c| if is_unprintable(c) { ' ' } else { c });
         if text.chars().count() <= self.width {
             return clean.collect();
@@ -98,26 +98,30 @@ impl Board {
         format!("{kept}…")
     }
 
-    /// One line; or two where it is too long and has a second half, which says who is out.
-    fn in_two(&self, text: &str) -> Vec<String> {
+    /// Returns one line, or two if the text is too long and has a second half, which says who is
+    /// out.
+    fn split_if_long(&self, text: &str) -> Vec<String> {
         match text.rsplit_once("; ").filter(|_| text.chars().count() > self.width) {
-            Some((first, second)) => vec![self.cut(first), self.cut(&format!("    {second}"))],
-            None => vec![self.cut(text)],
+            Some((first, second)) => {
+                vec![self.truncate(first), self.truncate(&format!("    {second}"))]
+            }
+            None => vec![self.truncate(text)],
         }
     }
 
-    fn quiet(&self, text: &str) -> String {
-        self.paint.with(Hue::Quiet, &self.cut(text))
+    fn dimmed(&self, text: &str) -> String {
+        self.paint.apply(TextStyle::Dim, &self.truncate(text))
     }
 
-    fn head(&self, view: &JobView) -> String {
-        let created = &view.created;
+    fn header(&self, view: &JobView) -> String {
+        let created = &view.definition;
         let text =
             format!("{}  {}  {}", created.job, created.topology.cluster, created.command.summary);
-        self.paint.with(Hue::Strong, &self.cut(&text))
+        self.paint.apply(TextStyle::Bold, &self.truncate(&text))
     }
 
-    /// Per data center its racks, one character a node, wrapped under the data center's name.
+    /// Renders the racks of each data center, one character per node, wrapped under the data
+    /// center's name.
     fn grid(&self, view: &JobView) -> Vec<String> {
         let topology = view.job.topology();
         let names = topology.data_centers().iter().map(|dc| dc.as_str().chars().count()).max();
@@ -125,7 +129,7 @@ impl Board {
         let mut lines = Vec::new();
         let mut current: Option<(&str, &str)> = None;
         let (mut line, mut used) = (String::new(), 0);
-        for id in topology.in_order() {
+        for id in topology.sorted_ids() {
             let node = topology.node(id);
             let place = (node.data_center.as_str(), node.rack.as_str());
             if current.map(|(dc, _)| dc) != Some(place.0) {
@@ -146,166 +150,184 @@ impl Board {
                 let rack: String = place.1.chars().take(20).collect();
                 let gap = if used > indent { "  " } else { "" };
                 line.push_str(gap);
-                line.push_str(&self.paint.with(Hue::Quiet, &rack));
+                line.push_str(&self.paint.apply(TextStyle::Dim, &rack));
                 line.push(' ');
                 used += gap.len() + rack.chars().count() + 1;
                 current = Some(place);
             }
-            let cell = cell(view, id);
-            let hue = if self.picked == Some(id) { Hue::Picked } else { cell.hue };
-            line.push_str(&self.paint.with(hue, &cell.character.to_string()));
+            let cell = node_cell(view, id);
+            let hue = if self.selected == Some(id) { TextStyle::Selected } else { cell.hue };
+            line.push_str(&self.paint.apply(hue, &cell.character.to_string()));
             used += 1;
         }
         lines.push(line);
         lines
     }
 
-    fn foot(&self, view: &JobView, now: u64) -> Vec<String> {
-        let sum = progress(view);
-        let over = sum.done + sum.skipped + sum.failed;
+    fn footer(&self, view: &JobView, now: u64) -> Vec<String> {
+        let sum = count_phases(view);
+        let finished = sum.done + sum.skipped + sum.failed;
         let elapsed = now.saturating_sub(view.created_at);
-        let stage = position(view, now).map(|it| self.paint.with(Hue::Strong, &self.cut(&it)));
+        let stage = position_text(view, now)
+            .map(|it| self.paint.apply(TextStyle::Bold, &self.truncate(&it)));
         let mut time = format!("{} elapsed", duration(elapsed));
-        // In percents of a node. What runs and doesn't say how far it is counts as half done.
-        let told = || view.job.in_phase(Phase::Running).map(|node| view.parts.get(&node));
-        let running: usize = told().map(|part| part.map_or(50, |it| it.percent().into())).sum();
-        let done = 100 * over + 50 * sum.confirming + running;
+        // The unit is a percent of a node. A running node that reports no progress counts as half
+        // done.
+        let parts =
+            || view.job.in_phase(NodePhase::Running).map(|node| view.progress_counts.get(&node));
+        let running: usize = parts().map(|part| part.map_or(50, |it| it.percent().into())).sum();
+        let done = 100 * finished + 50 * sum.confirming + running;
         let left = 100 * sum.targets - done;
-        let is_told = sum.running > 0 && told().all(|part| part.is_some());
-        if is_told {
+        let all_report_progress = sum.running > 0 && parts().all(|part| part.is_some());
+        if all_report_progress {
             time.push_str(&format!(", {} %", done / sum.targets));
         }
-        let goes_on = view.job.end().is_none() && view.job.paused().is_none();
-        if (over > 0 || is_told) && done > 0 && left > 0 && goes_on {
+        let is_active = view.job.end().is_none() && view.job.paused().is_none();
+        if (finished > 0 || all_report_progress) && done > 0 && left > 0 && is_active {
             let elapsed =
-                view.job.stages().last().map_or(elapsed, |it| now.saturating_sub(it.began_at));
+                view.job.stages().last().map_or(elapsed, |it| now.saturating_sub(it.started_at));
             let of = if stage.is_some() { " of this stage" } else { "" };
             time.push_str(&format!(
                 ", about {} left{of}",
                 duration(elapsed * left as u64 / done as u64)
             ));
-            if over > 0 {
-                let rate = over as f64 * 60_000.0 / elapsed.max(1) as f64;
+            if finished > 0 {
+                let rate = finished as f64 * 60_000.0 / elapsed.max(1) as f64;
                 time.push_str(&format!(", {rate:.1} nodes a minute"));
             }
         }
         if let Some(cause) = view.job.stopping() {
             time.push_str(&format!("; no further node is started: {cause}"));
         }
-        stage.into_iter().chain([self.cut(&counts(&sum)), self.cut(&time)]).collect()
+        stage.into_iter().chain([self.truncate(&counts_line(&sum)), self.truncate(&time)]).collect()
     }
 
-    /// What runs, what isn't confirmed, what failed, what holds the next start, the newest
-    /// messages. Where the room is short, what runs gives way.
-    fn now(&self, view: &JobView, glance: &Glance, now: u64, room: usize) -> Vec<String> {
-        let mut matters: Vec<String> = Vec::new();
-        let journal = glance.journal.as_deref();
-        matters.extend(journal.map(|why| self.cut(&format!("! {}", lines::journal_text(why)))));
-        matters.extend(self.failures(view));
-        matters.extend(self.holds(view, glance));
-        matters.extend(self.messages(view));
-        let mut lines = self.active(view, glance, now);
-        let room = room.saturating_sub(matters.len() + 1).max(2);
+    /// Renders running, unconfirmed and failed nodes, what blocks the next start, and the latest
+    /// messages. If room is short, running nodes are cut first.
+    fn activity_lines(
+        &self,
+        view: &JobView,
+        live: &LiveStatus,
+        now: u64,
+        room: usize,
+    ) -> Vec<String> {
+        let mut important: Vec<String> = Vec::new();
+        let journal = live.journal_error.as_deref();
+        important.extend(
+            journal.map(|why| self.truncate(&format!("! {}", lines::journal_error_text(why)))),
+        );
+        important.extend(self.failure_lines(view));
+        important.extend(self.hold_lines(view, live));
+        important.extend(self.message_lines(view));
+        let mut lines = self.active_lines(view, live, now);
+        let room = room.saturating_sub(important.len() + 1).max(2);
         if lines.len() > room {
             let hidden = lines.len() - room + 1;
             lines.truncate(room - 1);
-            lines.push(self.quiet(&format!("  … {hidden} more run or are being confirmed")));
+            lines.push(self.dimmed(&format!("  … {hidden} more run or are being confirmed")));
         }
         lines.insert(0, String::new());
-        lines.append(&mut matters);
+        lines.append(&mut important);
         lines
     }
 
-    fn active(&self, view: &JobView, glance: &Glance, now: u64) -> Vec<String> {
+    fn active_lines(&self, view: &JobView, live: &LiveStatus, now: u64) -> Vec<String> {
         let mut lines = Vec::new();
         for (node, run) in view.job.nodes() {
             let since = |at: Option<u64>| duration(now.saturating_sub(at.unwrap_or(now)));
             let (mark, text) = match run.phase {
-                Phase::Running => {
+                NodePhase::Running => {
                     let doing = view.progress.get(node).map_or("running", String::as_str);
                     let action = view.actions.get(node).filter(|a| a.close.is_none());
                     let waits =
                         action.is_none() && (run.gate.is_some() || run.healthy_at.is_some());
-                    let more = match glance.last_lines.get(node) {
-                        _ if waits => format!(": {}", health(view, run, now)),
+                    let more = match live.last_lines.get(node) {
+                        _ if waits => format!(": {}", confirmation_text(view, run, now)),
                         Some(last) => format!("  {last}"),
                         None => String::new(),
                     };
                     ('*', format!("{doing} {}{more}", since(run.started_at)))
                 }
-                Phase::Confirming => {
+                NodePhase::Confirming => {
                     let time = since(run.ended_at);
-                    ('~', format!("confirming {time}: {}", health(view, run, now)))
+                    ('~', format!("confirming {time}: {}", confirmation_text(view, run, now)))
                 }
                 _ => continue,
             };
-            lines.push(self.cut(&format!("{mark} {}  {text}", view.key(*node))));
+            lines.push(self.truncate(&format!("{mark} {}  {text}", view.key(*node))));
         }
         lines
     }
 
-    fn failures(&self, view: &JobView) -> Vec<String> {
-        let line = |node: NodeId| format!("! {}  {}", view.key(node), failure(view, node));
-        view.job.in_phase(Phase::Failed).map(|node| self.cut(&line(node))).collect()
+    fn failure_lines(&self, view: &JobView) -> Vec<String> {
+        let line =
+            |node: NodeId| format!("! {}  {}", view.key(node), node_failure_text(view, node));
+        view.job.in_phase(NodePhase::Failed).map(|node| self.truncate(&line(node))).collect()
     }
 
-    /// The first waiting node of each data center, and why it waits.
-    fn holds(&self, view: &JobView, glance: &Glance) -> Vec<String> {
+    /// Renders the first waiting node of each data center, with its reason.
+    fn hold_lines(&self, view: &JobView, live: &LiveStatus) -> Vec<String> {
         let topology = view.job.topology();
         let (mut lines, mut centers) = (Vec::new(), Vec::new());
-        for (node, reason) in &glance.holds {
+        for (node, reason) in &live.holds {
             let dc = &topology.node(*node).data_center;
             if !centers.contains(&dc) {
                 centers.push(dc);
                 let text = format!(". {}  waits: {}", view.key(*node), reason.text(topology));
-                lines.extend(self.in_two(&text));
+                lines.extend(self.split_if_long(&text));
             }
         }
         lines
     }
 
-    fn messages(&self, view: &JobView) -> Vec<String> {
+    fn message_lines(&self, view: &JobView) -> Vec<String> {
         let mut lines = Vec::new();
         for message in view.messages.iter().rev().filter(|m| m.level > LogLevel::Debug).take(3) {
             let node = message.node.map(|n| format!("{}  ", view.key(n))).unwrap_or_default();
-            lines.push(self.quiet(&format!("  {node}{}", message.text)));
+            lines.push(self.dimmed(&format!("  {node}{}", message.text)));
         }
         lines
     }
 
-    /// The picked node.
-    fn detail(&self, view: &JobView, glance: &Glance, node: NodeId, now: u64) -> Vec<String> {
+    /// Renders the details of the selected node.
+    fn detail_lines(
+        &self,
+        view: &JobView,
+        live: &LiveStatus,
+        node: NodeId,
+        now: u64,
+    ) -> Vec<String> {
         let place = view.job.topology().node(node);
         let mut text = format!("> {}  {} {}", view.key(node), place.data_center, place.rack);
         if let Some(run) = view.job.nodes().get(&node) {
-            text.push_str(&format!("  {}", run.phase.word()));
+            text.push_str(&format!("  {}", run.phase.as_str()));
             if let Some(start) = run.started_at {
                 let end = run.confirmed_at.or(run.ended_at).unwrap_or(now);
                 text.push_str(&format!(" {}", duration(end.saturating_sub(start))));
             }
         }
-        let hold = glance.holds.iter().find(|(id, _)| *id == node);
+        let hold = live.holds.iter().find(|(id, _)| *id == node);
         let last = match hold {
             Some((_, reason)) => format!("  waits: {}", reason.text(view.job.topology())),
-            None => glance.last_lines.get(&node).map(|l| format!("  {l}")).unwrap_or_default(),
+            None => live.last_lines.get(&node).map(|l| format!("  {l}")).unwrap_or_default(),
         };
         let ended = view.job.nodes().get(&node).and_then(|run| run.outcome.as_ref());
         let last = match ended {
             Some(Outcome::Done(text) | Outcome::Skipped(text)) => format!("  {text}"),
-            Some(Outcome::Failed { .. }) => format!("  {}", failure(view, node)),
+            Some(Outcome::Failed { .. }) => format!("  {}", node_failure_text(view, node)),
             None => last,
         };
-        vec![self.cut(&text), self.cut(&last)]
+        vec![self.truncate(&text), self.truncate(&last)]
     }
 }
 
-fn failure(view: &JobView, node: NodeId) -> String {
+fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let run = &view.job.nodes()[&node];
     let out = if is_still_out(view, run) { ", still out" } else { "" };
     match &run.outcome {
         Some(Outcome::Failed { code, message }) => {
-            format!("{}{out}", lines::failure(code, message))
+            format!("{}{out}", lines::failure_text(code, message))
         }
-        _ => format!("{}{out}", lines::out_of_time(view, node, run)),
+        _ => format!("{}{out}", lines::timeout_text(view, node, run)),
     }
 }

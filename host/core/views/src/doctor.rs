@@ -1,52 +1,52 @@
-//! What `doctor` found: one table, then a line for each trouble with its cure.
+//! Renders the findings of `doctor`: one table, then a line for each issue with its hint.
 use crate::{counted, table::table};
 use quorate_ring::{NodeId, Topology};
-use quorate_schedule::{Checked, Look, NodeKey, Probe, Trouble};
+use quorate_schedule::{NodeKey, NodePreflight, PreflightIssue, PreflightReport, Probe};
 use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write,
 };
 
-/// A look at a cluster.
+/// The preflight results of a cluster, for rendering.
 #[derive(Clone, Copy, Debug)]
 pub struct DoctorView<'a> {
     /// The cluster.
     pub topology: &'a Topology,
-    /// What each node is called, by [`NodeId`].
+    /// The name of each node, indexed by [`NodeId`].
     pub keys: &'a [NodeKey],
-    /// What was found out.
-    pub look: &'a Look,
-    /// What of it is a trouble.
-    pub troubles: &'a [Trouble],
-    /// What isn't as it should be in the ring, and may pass by itself.
+    /// The facts collected from the nodes.
+    pub preflight: &'a PreflightReport,
+    /// The issues among those facts.
+    pub issues: &'a [PreflightIssue],
+    /// Problems in the ring that may resolve themselves.
     pub unsettled: &'a [String],
-    /// What a person should know of the ring.
+    /// Notes on the ring for the operator.
     pub notes: &'a [String],
 }
 
-/// Nodes that a line names before it counts the rest.
-const NAMED: usize = 3;
+/// The number of nodes that a line names before it counts the rest.
+const MAX_NAMED_NODES: usize = 3;
 
-/// `10.0.0.1, 10.0.0.2 and 5 more: what it is`.
-pub fn trouble_line(trouble: &Trouble, keys: &[NodeKey]) -> String {
-    format!("{}: {}", names(&trouble.nodes, keys), trouble.text)
+/// Renders an issue: `10.0.0.1, 10.0.0.2 and 5 more: description`.
+pub fn issue_line(issue: &PreflightIssue, keys: &[NodeKey]) -> String {
+    format!("{}: {}", node_names(&issue.nodes, keys), issue.text)
 }
 
-pub(crate) fn names(nodes: &[NodeId], keys: &[NodeKey]) -> String {
+pub(crate) fn node_names(nodes: &[NodeId], keys: &[NodeKey]) -> String {
     let name = |node: &NodeId| keys.get(node.index()).map_or_else(String::new, |key| key.0.clone());
-    let shown: Vec<String> = nodes.iter().take(NAMED).map(name).collect();
+    let shown: Vec<String> = nodes.iter().take(MAX_NAMED_NODES).map(name).collect();
     match nodes.len() {
-        0..=NAMED => shown.join(", "),
-        n => format!("{} and {} more", shown.join(", "), n - NAMED),
+        0..=MAX_NAMED_NODES => shown.join(", "),
+        n => format!("{} and {} more", shown.join(", "), n - MAX_NAMED_NODES),
     }
 }
 
-/// What nodes have in common in a row of the table.
+/// The values that all nodes in a row of the table share.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Row {
-    /// Troubles first: how many, the worst of them negative, so that they come first.
-    worst: i32,
+struct RowKey {
+    /// The negated weight of the issues, so that the worst rows sort first.
+    rank: i32,
     verdict: String,
     user: String,
     directory: String,
@@ -54,25 +54,25 @@ struct Row {
     version: String,
 }
 
-/// What differs among them.
+/// The nodes of a row, and the values that differ among them.
 #[derive(Default)]
-struct Members {
+struct RowMembers {
     nodes: Vec<NodeId>,
-    least_kib: Option<u64>,
-    furthest_ms: Option<i64>,
+    min_free_kib: Option<u64>,
+    max_skew_ms: Option<i64>,
 }
 
 impl DoctorView<'_> {
-    /// Whether there is nothing to see to.
+    /// Returns whether nothing needs attention.
     pub fn is_fine(&self) -> bool {
-        self.troubles.is_empty() && self.unsettled.is_empty()
+        self.issues.is_empty() && self.unsettled.is_empty()
     }
 
-    /// For people.
+    /// Renders the findings as text.
     pub fn text(&self) -> String {
         let mut text = String::new();
         let versions: BTreeSet<&str> = self
-            .look
+            .preflight
             .nodes
             .iter()
             .filter_map(|node| node.version.as_ref()?.as_deref().ok())
@@ -82,16 +82,16 @@ impl DoctorView<'_> {
             [] => String::new(),
             versions => format!(", Cassandra {}", versions.join(" and ")),
         };
-        let nodes = counted(self.look.nodes.len(), "node");
+        let nodes = counted(self.preflight.nodes.len(), "node");
         let _ = writeln!(text, "{}: {nodes}{cassandra}", self.topology.cluster);
         let _ = writeln!(text);
         text.push_str(&self.table());
         let _ = writeln!(text);
-        for trouble in self.troubles {
-            let grade = if trouble.breaks { "trouble" } else { "warning" };
-            let _ = writeln!(text, "{grade}: {}", trouble_line(trouble, self.keys));
-            if !trouble.cure.is_empty() {
-                let _ = writeln!(text, "   cure: {}", trouble.cure);
+        for issue in self.issues {
+            let grade = if issue.is_fatal { "trouble" } else { "warning" };
+            let _ = writeln!(text, "{grade}: {}", issue_line(issue, self.keys));
+            if !issue.hint.is_empty() {
+                let _ = writeln!(text, "   cure: {}", issue.hint);
             }
         }
         for line in self.unsettled {
@@ -106,38 +106,39 @@ impl DoctorView<'_> {
         text
     }
 
-    fn rows(&self) -> BTreeMap<Row, Members> {
-        let mut rows: BTreeMap<Row, Members> = BTreeMap::new();
-        for checked in &self.look.nodes {
-            let members = rows.entry(self.row(checked)).or_default();
+    fn rows(&self) -> BTreeMap<RowKey, RowMembers> {
+        let mut rows: BTreeMap<RowKey, RowMembers> = BTreeMap::new();
+        for checked in &self.preflight.nodes {
+            let members = rows.entry(self.row_key(checked)).or_default();
             members.nodes.push(checked.node);
             let Ok(probe) = &checked.probe else { continue };
             if let Some(free) = probe.free_kib {
-                members.least_kib = Some(members.least_kib.map_or(free, |least| least.min(free)));
+                members.min_free_kib =
+                    Some(members.min_free_kib.map_or(free, |least| least.min(free)));
             }
-            if let Some(skew) = probe.skew {
-                let ms = certain(skew.least_ms, skew.most_ms);
-                let further = members.furthest_ms.is_none_or(|known| ms.abs() > known.abs());
-                members.furthest_ms = if further { Some(ms) } else { members.furthest_ms };
+            if let Some(skew) = probe.clock_skew {
+                let ms = certain_skew_ms(skew.min_ms, skew.max_ms);
+                let further = members.max_skew_ms.is_none_or(|known| ms.abs() > known.abs());
+                members.max_skew_ms = if further { Some(ms) } else { members.max_skew_ms };
             }
         }
         rows
     }
 
-    fn row(&self, checked: &Checked) -> Row {
-        let own: Vec<&Trouble> =
-            self.troubles.iter().filter(|trouble| trouble.nodes.contains(&checked.node)).collect();
-        let words: BTreeSet<&str> = own.iter().map(|trouble| trouble.kind.word()).collect();
+    fn row_key(&self, checked: &NodePreflight) -> RowKey {
+        let own: Vec<&PreflightIssue> =
+            self.issues.iter().filter(|issue| issue.nodes.contains(&checked.node)).collect();
+        let words: BTreeSet<&str> = own.iter().map(|issue| issue.kind.as_str()).collect();
         let words: Vec<&str> = words.into_iter().collect();
-        let breaking = own.iter().filter(|trouble| trouble.breaks).count() as i32;
+        let breaking = own.iter().filter(|issue| issue.is_fatal).count() as i32;
         let probe = checked.probe.as_ref().ok();
         let of = |get: fn(&Probe) -> String| probe.map_or_else(|| "-".to_owned(), get);
         let version = match &checked.version {
             Some(Ok(version)) => version.clone(),
             _ => "-".to_owned(),
         };
-        Row {
-            worst: -(breaking * 1000 + own.len() as i32),
+        RowKey {
+            rank: -(breaking * 1000 + own.len() as i32),
             verdict: if words.is_empty() { "fine".into() } else { words.join(", ") },
             user: of(|probe| probe.user.clone()),
             directory: of(|probe| probe.directory.clone()),
@@ -151,12 +152,13 @@ impl DoctorView<'_> {
         let mut lines: Vec<[String; 8]> = vec![head.map(str::to_owned)];
         for (row, members) in self.rows() {
             let nodes = match members.nodes.len() {
-                1..=NAMED => names(&members.nodes, self.keys),
+                1..=MAX_NAMED_NODES => node_names(&members.nodes, self.keys),
                 n => format!("{n} nodes"),
             };
             let many = members.nodes.len() > 1;
-            let free = members.least_kib.map_or_else(|| "-".to_owned(), |kib| size(kib, many));
-            let clock = members.furthest_ms.map_or_else(|| "-".to_owned(), clock);
+            let free =
+                members.min_free_kib.map_or_else(|| "-".to_owned(), |kib| size_text(kib, many));
+            let clock = members.max_skew_ms.map_or_else(|| "-".to_owned(), skew_text);
             lines.push([
                 nodes,
                 row.user,
@@ -171,21 +173,21 @@ impl DoctorView<'_> {
         table(&lines)
     }
 
-    /// One object.
+    /// Renders the findings as one JSON object.
     pub fn json(&self) -> Value {
         let name = |node: &NodeId| self.keys.get(node.index()).map(|key| key.0.clone());
-        let troubles = self.troubles.iter().map(|trouble| {
+        let issues = self.issues.iter().map(|issue| {
             json!({
-                "kind": trouble.kind.word(),
-                "breaks": trouble.breaks,
-                "nodes": trouble.nodes.iter().map(name).collect::<Vec<_>>(),
-                "text": trouble.text,
-                "cure": trouble.cure,
+                "kind": issue.kind.as_str(),
+                "breaks": issue.is_fatal,
+                "nodes": issue.nodes.iter().map(name).collect::<Vec<_>>(),
+                "text": issue.text,
+                "cure": issue.hint,
             })
         });
-        let nodes = self.look.nodes.iter().map(|checked| {
+        let nodes = self.preflight.nodes.iter().map(|checked| {
             let mut node = match &checked.probe {
-                Ok(probe) => facts(probe),
+                Ok(probe) => probe_json(probe),
                 Err(unreached) => json!({ "reached": false, "error": unreached.message }),
             };
             node["node"] = json!(name(&checked.node));
@@ -199,44 +201,44 @@ impl DoctorView<'_> {
             "cluster": self.topology.cluster.to_string(),
             "fine": self.is_fine(),
             "nodes": nodes.collect::<Vec<_>>(),
-            "troubles": troubles.collect::<Vec<_>>(),
+            "troubles": issues.collect::<Vec<_>>(),
             "unsettled": self.unsettled,
             "notes": self.notes,
         })
     }
 }
 
-fn facts(probe: &Probe) -> Value {
+fn probe_json(probe: &Probe) -> Value {
     json!({
         "reached": true,
         "user": probe.user,
         "directory": probe.directory,
-        "writable": probe.unwritable.is_none(),
+        "writable": probe.write_error.is_none(),
         "file_system": probe.file_system,
         "free_kib": probe.free_kib,
         "free_files": probe.free_files,
-        "clock_ahead_ms": probe.skew.map(|skew| [skew.least_ms, skew.most_ms]),
-        "boot_id": probe.boot,
-        "outlives_connection": probe.outlives,
-        "sessions": probe.sessions,
-        "actions": probe.live.iter().map(|a| format!("{}/{}", a.job, a.action)).collect::<Vec<_>>(),
+        "clock_ahead_ms": probe.clock_skew.map(|skew| [skew.min_ms, skew.max_ms]),
+        "boot_id": probe.boot_id,
+        "outlives_connection": probe.survives_disconnect,
+        "sessions": probe.max_sessions,
+        "actions": probe.live_actions.iter().map(|a| format!("{}/{}", a.job, a.action)).collect::<Vec<_>>(),
     })
 }
 
-/// How far off for certain; 0 where it may be right.
-fn certain(least_ms: i64, most_ms: i64) -> i64 {
-    if least_ms > 0 { least_ms } else { most_ms.min(0) }
+/// Returns the clock skew that is certain, or 0 if the clock may be right.
+fn certain_skew_ms(min_ms: i64, max_ms: i64) -> i64 {
+    if min_ms > 0 { min_ms } else { max_ms.min(0) }
 }
 
-fn clock(ms: i64) -> String {
+fn skew_text(ms: i64) -> String {
     match ms {
         -99..=99 => "right".into(),
         ms => format!("{:+.1} s", ms as f64 / 1000.0),
     }
 }
 
-/// At least so much, where several have it.
-fn size(kib: u64, many: bool) -> String {
+/// Formats a size. With `many`, marks it as the minimum of several nodes.
+fn size_text(kib: u64, many: bool) -> String {
     let more = if many { "+" } else { "" };
     match kib {
         0..1024 => format!("{kib} KiB{more}"),

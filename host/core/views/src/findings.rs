@@ -1,47 +1,49 @@
-//! What a person should know of a cluster before anything is done to it.
+//! Derives warnings about a cluster from its topology, guard and policy, before anything is done to
+//! it.
 use crate::counted;
 use quorate_ring::{DataCenter, Keyspace, Replication, Topology};
-use quorate_schedule::{Family, Guard, Outs, Policy, Reason, SchemaView};
+use quorate_schedule::{Guard, HoldReason, Outages, Policy, ReplicationGroup, SchemaView};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One sentence each; none where all is well.
+/// Returns one sentence for each finding; none if all is well.
 pub fn findings(topology: &Topology, guard: &Guard, policy: &Policy) -> Vec<String> {
     let mut found = Vec::new();
-    if policy.guards() {
-        found.extend(bears_none(guard, policy));
-        found.extend(open(guard));
-        found.extend(below(topology, guard));
-        found.extend(unclear(topology, policy));
+    if policy.is_guarded() {
+        found.extend(no_tolerance_finding(guard, policy));
+        found.extend(unknown_rf_findings(guard));
+        found.extend(below_level_findings(topology, guard));
+        found.extend(topology_change_findings(topology, policy));
     }
-    found.extend(phantoms(topology));
-    found.extend(unheld(topology, policy));
-    found.extend(system_auth(topology, policy));
-    found.extend(simple_in_several(topology, policy));
-    found.extend(topology.doubts.iter().map(|doubt| doubt.text(topology)));
-    found.extend(unsettled(topology));
+    found.extend(missing_dc_findings(topology));
+    found.extend(unguarded_dc_findings(topology, policy));
+    found.extend(system_auth_finding(topology, policy));
+    found.extend(simple_strategy_finding(topology, policy));
+    found.extend(topology.mismatches.iter().map(|doubt| doubt.describe(topology)));
+    found.extend(transient_findings(topology));
     found
 }
 
-/// Who isn't up, whose place isn't known, and schemas that differ: what may pass by itself.
-pub fn unsettled(topology: &Topology) -> Vec<String> {
-    let mut found: Vec<String> = not_up(topology).into_iter().collect();
-    found.extend(nowhere(topology));
-    found.extend(schema(topology));
+/// Returns the findings that may resolve themselves: nodes that are not up, unknown locations and
+/// differing schemas.
+pub fn transient_findings(topology: &Topology) -> Vec<String> {
+    let mut found: Vec<String> = not_up_finding(topology).into_iter().collect();
+    found.extend(unknown_location_finding(topology));
+    found.extend(schema_findings(topology));
     found
 }
 
-/// Keyspaces that lose their level with any one node, whatever the order: the first by name, the
-/// rest counted; none whose outage is accepted.
-fn bears_none(guard: &Guard, policy: &Policy) -> Option<String> {
-    let families = guard.bears_none();
-    let costly = |family: &Family| -> Vec<String> {
-        let accepted = &policy.guarantee.accepted;
-        let names = family.keyspaces.iter().filter(|name| !accepted.contains(name));
+/// Reports keyspaces that lose their level when any one node is out, in any order. Names the first
+/// and counts the rest. Omits those whose outage is accepted.
+fn no_tolerance_finding(guard: &Guard, policy: &Policy) -> Option<String> {
+    let groups = guard.groups_tolerating_no_outage();
+    let costly = |group: &ReplicationGroup| -> Vec<String> {
+        let accepted = &policy.guarantee.accepted_outages;
+        let names = group.keyspaces.iter().filter(|name| !accepted.contains(name));
         names.map(ToString::to_string).collect()
     };
-    let (first, nodes) = families.iter().find(|(family, _)| !costly(family).is_empty())?;
-    let keyspaces: BTreeSet<String> = families.iter().flat_map(|(f, _)| costly(f)).collect();
-    let place = match &first.data_center {
+    let (first, nodes) = groups.iter().find(|(group, _)| !costly(group).is_empty())?;
+    let keyspaces: BTreeSet<String> = groups.iter().flat_map(|(f, _)| costly(f)).collect();
+    let location = match &first.data_center {
         Some(dc) => format!(" in {dc}"),
         None => String::new(),
     };
@@ -56,7 +58,7 @@ fn bears_none(guard: &Guard, policy: &Policy) -> Option<String> {
         n => format!("; so it is with {} more keyspaces", n - 1),
     };
     Some(format!(
-        "{} (RF {}{place}) bears no {replica} out at {}: {who}, some ranges fail, in any order; they go one \
+        "{} (RF {}{location}) bears no {replica} out at {}: {who}, some ranges fail, in any order; they go one \
          at a time{others}",
         costly(first)[0],
         first.factor,
@@ -64,72 +66,76 @@ fn bears_none(guard: &Guard, policy: &Policy) -> Option<String> {
     ))
 }
 
-/// Keyspaces whose replication factor nobody tells and that may need every one of their nodes.
-fn open(guard: &Guard) -> Vec<String> {
-    let mut told: BTreeMap<Option<&DataCenter>, (&Family, BTreeSet<&str>)> = BTreeMap::new();
-    for (family, _) in guard.open() {
+/// Reports keyspaces whose replication factor is unknown and that may need all of their nodes.
+fn unknown_rf_findings(guard: &Guard) -> Vec<String> {
+    let mut by_dc: BTreeMap<Option<&DataCenter>, (&ReplicationGroup, BTreeSet<&str>)> =
+        BTreeMap::new();
+    for (group, _) in guard.groups_with_unknown_rf() {
         let (_, names) =
-            told.entry(family.data_center.as_ref()).or_insert_with(|| (family, BTreeSet::new()));
-        names.extend(family.keyspaces.iter().map(|name| name.as_str()));
+            by_dc.entry(group.data_center.as_ref()).or_insert_with(|| (group, BTreeSet::new()));
+        names.extend(group.keyspaces.iter().map(|name| name.as_str()));
     }
-    let text = |(place, (family, names)): (Option<&DataCenter>, (&Family, BTreeSet<&str>))| {
-        let shown = family.keyspaces[0].as_str();
+    let text = |(location, (group, names)): (
+        Option<&DataCenter>,
+        (&ReplicationGroup, BTreeSet<&str>),
+    )| {
+        let shown = group.keyspaces[0].as_str();
         let others = match names.len() {
             1 => String::new(),
             n => format!(" (so it is with {} more)", n - 1),
         };
-        let (place, example) = match place {
+        let (location, example) = match location {
             Some(dc) => (format!(" in {dc}"), format!("{shown}:{dc}=N")),
             None => (String::new(), format!("{shown}:DC=N,DC=N (or {shown}=N)")),
         };
         format!(
-            "{shown} has {}{place}, and nobody tells whether it is configured for more{others}: its \
+            "{shown} has {}{location}, and nobody tells whether it is configured for more{others}: its \
              nodes go one at a time; --rf {example} says it",
-            counted(family.factor as usize, "replica")
+            counted(group.factor as usize, "replica")
         )
     };
-    told.into_iter().map(text).collect()
+    by_dc.into_iter().map(text).collect()
 }
 
-/// Who is out as the map shows it.
-pub(crate) fn outs_as_shown(topology: &Topology, guard: &Guard) -> Outs {
-    let mut outs = guard.nobody_out();
+/// Returns the nodes that are out according to the topology.
+pub(crate) fn observed_outages(topology: &Topology, guard: &Guard) -> Outages {
+    let mut outages = guard.no_outages();
     let shown = topology.ids().map(|id| (id, topology.node(id).status));
     let not_up = shown.filter(|(_, s)| !s.is_up_normal()).map(|(id, s)| (id, Some(s))).collect();
-    outs.update(guard, &not_up, &BTreeSet::new(), BTreeMap::new());
-    outs
+    outages.update(guard, &not_up, &BTreeSet::new(), BTreeMap::new());
+    outages
 }
 
-/// Ranges that have lost their level already.
-fn below(topology: &Topology, guard: &Guard) -> Vec<String> {
-    let outs = outs_as_shown(topology, guard);
-    let text = |set: quorate_schedule::SetReason| {
+/// Reports ranges that have already lost their level.
+fn below_level_findings(topology: &Topology, guard: &Guard) -> Vec<String> {
+    let outages = observed_outages(topology, guard);
+    let text = |set: quorate_schedule::ReplicaSetHold| {
         format!("below its level already: {}", set.text(topology))
     };
-    guard.below(topology, &outs).into_iter().map(text).collect()
+    guard.sets_below_level(topology, &outages).into_iter().map(text).collect()
 }
 
-/// Data centers in which nothing that is up is started, since nobody can tell who is to hold which
-/// range.
-fn unclear(topology: &Topology, policy: &Policy) -> Vec<String> {
+/// Reports data centers in which no live node is started, because the future owners of their ranges
+/// are unknown.
+fn topology_change_findings(topology: &Topology, policy: &Policy) -> Vec<String> {
     if policy.guarantee.allow_topology_change {
         return Vec::new();
     }
     let found = |dc: &DataCenter| {
-        let change = Reason::TopologyChange(topology.unclear(Some(dc))?);
+        let change = HoldReason::TopologyChange(topology.unknown_pending_cause(Some(dc))?);
         Some(format!("no node of {dc} that is up is started: {}", change.text(topology)))
     };
     topology.data_centers().into_iter().filter_map(found).collect()
 }
 
-/// Data centers that keyspaces list and no node is in.
-fn phantoms(topology: &Topology) -> Vec<String> {
+/// Reports data centers that keyspaces list and that have no nodes.
+fn missing_dc_findings(topology: &Topology) -> Vec<String> {
     let living: BTreeSet<&DataCenter> = topology.data_centers().into_iter().collect();
     let mut gone: BTreeMap<&DataCenter, Vec<&str>> = BTreeMap::new();
     for keyspace in &topology.keyspaces {
         if let Replication::NetworkTopology(factors) = &keyspace.replication {
             for (dc, factor) in factors {
-                if factor.all > 0 && !living.contains(dc) {
+                if factor.total > 0 && !living.contains(dc) {
                     gone.entry(dc).or_default().push(keyspace.name.as_str());
                 }
             }
@@ -138,21 +144,21 @@ fn phantoms(topology: &Topology) -> Vec<String> {
     let text = |(dc, keyspaces): (&DataCenter, Vec<&str>)| {
         format!(
             "{} replicated to {dc}, which has no node: it holds nothing here, but QUORUM counts it",
-            are(&keyspaces)
+            subject_with_verb(&keyspaces)
         )
     };
     gone.into_iter().map(text).collect()
 }
 
-/// Data centers whose nodes hold nothing that is guarded, though others' do: nothing keeps them
+/// Reports data centers that hold no guarded data although others do: nothing keeps their nodes
 /// apart.
-fn unheld(topology: &Topology, policy: &Policy) -> Vec<String> {
-    let kept = |ks: &&Keyspace| policy.guarantee.level_of(ks).is_some() || ks.is_guarded();
-    let kept: Vec<&Keyspace> = topology.keyspaces.iter().filter(kept).collect();
+fn unguarded_dc_findings(topology: &Topology, policy: &Policy) -> Vec<String> {
+    let guarded = |ks: &&Keyspace| policy.guarantee.level_of(ks).is_some() || ks.is_guarded();
+    let guarded: Vec<&Keyspace> = topology.keyspaces.iter().filter(guarded).collect();
     let holds = |dc: &DataCenter| {
-        kept.iter().any(|keyspace| match &keyspace.replication {
+        guarded.iter().any(|keyspace| match &keyspace.replication {
             Replication::NetworkTopology(factors) => {
-                factors.iter().any(|(name, factor)| name == dc && factor.all > 0)
+                factors.iter().any(|(name, factor)| name == dc && factor.total > 0)
             }
             Replication::Simple(_) | Replication::Everywhere => true,
             _ => false,
@@ -173,10 +179,10 @@ fn unheld(topology: &Topology, policy: &Policy) -> Vec<String> {
     centers.into_iter().filter(|dc| !holds(dc)).map(text).collect()
 }
 
-/// Nodes whose data center or rack the node that was asked doesn't know.
-fn nowhere(topology: &Topology) -> Option<String> {
+/// Reports nodes whose data center or rack the queried node does not know.
+fn unknown_location_finding(topology: &Topology) -> Option<String> {
     let nodes: Vec<_> = topology.ids().map(|id| topology.node(id)).collect();
-    let lost: Vec<_> = nodes.into_iter().filter(|node| node.is_nowhere()).collect();
+    let lost: Vec<_> = nodes.into_iter().filter(|node| node.has_unknown_location()).collect();
     let first = lost.first()?;
     let names: Vec<String> = lost.iter().map(|node| node.address.to_string()).collect();
     let (is, them) = if lost.len() == 1 { ("is", "it") } else { ("are", "them") };
@@ -190,7 +196,7 @@ fn nowhere(topology: &Topology) -> Option<String> {
     ))
 }
 
-/// At most three names, and how many more there are.
+/// Lists at most three names and counts the rest.
 fn first_few(names: &[String]) -> String {
     match names.len() {
         0..=3 => names.join(", "),
@@ -198,7 +204,7 @@ fn first_few(names: &[String]) -> String {
     }
 }
 
-fn are(names: &[&str]) -> String {
+fn subject_with_verb(names: &[&str]) -> String {
     match names {
         [one] => format!("{one} is"),
         [one, other] => format!("{one} and {other} are"),
@@ -207,8 +213,9 @@ fn are(names: &[&str]) -> String {
     }
 }
 
-/// Logins read `system_auth`; as it comes it has one replica.
-fn system_auth(topology: &Topology, policy: &Policy) -> Option<String> {
+/// Reports a `system_auth` with too few replicas. Logins read it, and by default it has one
+/// replica.
+fn system_auth_finding(topology: &Topology, policy: &Policy) -> Option<String> {
     let keyspace = topology.keyspaces.iter().find(|ks| ks.name.as_str() == "system_auth")?;
     // `--keep system_auth=…` guards it as it is.
     if keyspace.is_guarded() || policy.guarantee.keyspaces.contains_key(&keyspace.name) {
@@ -233,7 +240,7 @@ fn system_auth(topology: &Topology, policy: &Policy) -> Option<String> {
     ))
 }
 
-fn simple_in_several(topology: &Topology, policy: &Policy) -> Option<String> {
+fn simple_strategy_finding(topology: &Topology, policy: &Policy) -> Option<String> {
     let several = topology.data_centers().len() > 1;
     let simple = |ks: &&Keyspace| {
         let is_simple = matches!(ks.replication, Replication::Simple(_));
@@ -244,12 +251,12 @@ fn simple_in_several(topology: &Topology, policy: &Policy) -> Option<String> {
     (!names.is_empty()).then(|| {
         format!(
             "{} replicated by SimpleStrategy, which knows no data centers: its quorum is taken over all of them",
-            are(&names)
+            subject_with_verb(&names)
         )
     })
 }
 
-fn not_up(topology: &Topology) -> Option<String> {
+fn not_up_finding(topology: &Topology) -> Option<String> {
     let other = topology.ids().map(|id| topology.node(id)).filter(|n| !n.status.is_up_normal());
     let shown: Vec<String> = other
         .map(|node| format!("{} of {} is {}", node.address, node.data_center, node.status))
@@ -261,8 +268,8 @@ fn not_up(topology: &Topology) -> Option<String> {
     (!shown.is_empty()).then(|| format!("{}{more}", shown[..shown.len().min(5)].join(", ")))
 }
 
-fn schema(topology: &Topology) -> Vec<String> {
-    let counts = SchemaView::of(topology).counts();
+fn schema_findings(topology: &Topology) -> Vec<String> {
+    let counts = SchemaView::from_topology(topology).versions_per_release();
     let several = counts.into_iter().filter(|(_, versions)| *versions > 1);
     several
         .map(|(release, versions)| match release.is_empty() {

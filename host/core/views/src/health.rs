@@ -1,12 +1,12 @@
-//! What `health` found: a row for all nodes that are alike, the worst first.
-use crate::{counted, doctor::names, table::table, timestamp};
+//! Renders the findings of `health`: one row for each group of similar nodes, the worst first.
+use crate::{counted, doctor::node_names, table::table, timestamp};
 use quorate_ring::{NodeId, Topology};
-use quorate_schedule::{Gauge, Health, NodeHealth, NodeKey, PortState};
+use quorate_schedule::{ClusterHealth, CqlPortState, Gauge, NodeHealth, NodeKey};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// A process that began less than so many seconds ago is somebody's restart.
-const RECENT_S: u64 = 600;
+/// A process younger than this counts as a recent restart.
+const RECENT_RESTART_S: u64 = 600;
 
 /// Each gauge with its column and its name in JSON.
 const GAUGES: [(Gauge, &str, &str); 5] = [
@@ -22,21 +22,21 @@ const GAUGES: [(Gauge, &str, &str); 5] = [
 pub struct HealthView<'a> {
     /// The cluster.
     pub topology: &'a Topology,
-    /// What each node is called, by [`NodeId`].
+    /// The name of each node, indexed by [`NodeId`].
     pub keys: &'a [NodeKey],
-    /// What was found.
-    pub health: &'a Health,
-    /// What else a person should know.
+    /// The results of the health check.
+    pub health: &'a ClusterHealth,
+    /// Further notes for the operator.
     pub notes: &'a [String],
-    /// When the nodes were asked, in milliseconds since 1970.
+    /// The time of the check, in milliseconds since 1970.
     pub at: u64,
 }
 
-/// What the nodes of a row have in common, in the order that sorts the rows.
+/// The values that the nodes of a row share, in sort order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Alike<'a> {
+struct RowKey<'a> {
     is_well: bool,
-    port: Option<PortState>,
+    port: Option<CqlPortState>,
     up_for: usize,
     is_idle: Vec<Option<bool>>,
     schema: Option<&'a str>,
@@ -48,57 +48,60 @@ impl HealthView<'_> {
         versions.find(|(_, nodes)| nodes.contains(&node)).map(|(version, _)| version.as_str())
     }
 
-    fn rows(&self) -> BTreeMap<Alike<'_>, Vec<NodeId>> {
+    fn rows(&self) -> BTreeMap<RowKey<'_>, Vec<NodeId>> {
         let mut rows: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
-        for (node, told) in &self.health.nodes {
+        for (node, health) in &self.health.nodes {
             let work = GAUGES.iter().filter(|(gauge, ..)| *gauge != Gauge::Latency);
-            let alike = Alike {
-                is_well: self.health.is_well(*node),
-                port: told.port,
-                up_for: self.health.views.len() - self.health.dissent(*node).count(),
-                is_idle: work.map(|(gauge, ..)| told.gauges.get(gauge).map(|n| *n == 0)).collect(),
+            let row_key = RowKey {
+                is_well: self.health.is_node_healthy(*node),
+                port: health.port,
+                up_for: self.health.views.len()
+                    - self.health.observers_not_showing_up(*node).count(),
+                is_idle: work
+                    .map(|(gauge, ..)| health.gauges.get(gauge).map(|n| *n == 0))
+                    .collect(),
                 schema: self.schema(*node),
             };
-            rows.entry(alike).or_default().push(*node);
+            rows.entry(row_key).or_default().push(*node);
         }
         rows
     }
 
-    fn cells(&self, alike: &Alike<'_>, nodes: &[NodeId]) -> Vec<String> {
+    fn cells(&self, row_key: &RowKey<'_>, nodes: &[NodeId]) -> Vec<String> {
         let span = |gauge: Gauge| {
             let values = nodes.iter().filter_map(|id| self.health.nodes[id].gauges.get(&gauge));
             match values.clone().min().zip(values.max()) {
                 None => "-".into(),
-                Some((least, most)) if least == most => most.to_string(),
-                Some((least, most)) => format!("{least}-{most}"),
+                Some((min, max)) if min == max => max.to_string(),
+                Some((min, max)) => format!("{min}-{max}"),
             }
         };
-        let mut cells = vec![alike.port.map_or("-", PortState::word).to_owned()];
+        let mut cells = vec![row_key.port.map_or("-", CqlPortState::as_str).to_owned()];
         cells.extend(GAUGES.map(|(gauge, ..)| span(gauge)));
         cells.extend([
-            format!("{} of {}", alike.up_for, self.health.views.len()),
-            alike.schema.unwrap_or("-").chars().take(8).collect(),
-            names(nodes, self.keys),
+            format!("{} of {}", row_key.up_for, self.health.views.len()),
+            row_key.schema.unwrap_or("-").chars().take(8).collect(),
+            node_names(nodes, self.keys),
         ]);
         cells
     }
 
-    /// For people.
+    /// Renders the report as text.
     pub fn text(&self) -> String {
-        let Health { nodes, silent, .. } = self.health;
-        let well = nodes.keys().filter(|node| self.health.is_well(**node)).count();
+        let ClusterHealth { nodes, observer_errors, .. } = self.health;
+        let well = nodes.keys().filter(|node| self.health.is_node_healthy(**node)).count();
         let schema = if self.health.schema_is_agreed() { "" } else { "; schemas disagree" };
         let (cluster, all) = (&self.topology.cluster, counted(nodes.len(), "node"));
         let title = format!("{cluster}: {well} of {all} well{schema} ({})", timestamp(self.at));
         let head = [&["CQL"][..], &GAUGES.map(|it| it.1), &["UN FOR", "SCHEMA", "NODES"]].concat();
         let rows = self.rows();
         let mut cells = vec![head.into_iter().map(str::to_owned).collect()];
-        cells.extend(rows.iter().map(|(alike, nodes)| self.cells(alike, nodes)));
+        cells.extend(rows.iter().map(|(row_key, nodes)| self.cells(row_key, nodes)));
         let mut lines = vec![title, String::new(), table(&cells)];
-        // One node speaks for its row; JSON has all.
+        // The first node stands for its row; the JSON has all nodes.
         for node in rows.values().map(|nodes| nodes[0]) {
             lines.extend(nodes[&node].problem.iter().map(|why| format!("problem: {why}")));
-            if let Some((observer, status)) = self.health.dissent(node).next() {
+            if let Some((observer, status)) = self.health.observers_not_showing_up(node).next() {
                 let shown = status.map_or("not at all".into(), |status| format!("as {status}"));
                 lines.push(format!(
                     "problem: {} shows {} {shown}",
@@ -107,7 +110,9 @@ impl HealthView<'_> {
                 ));
             }
         }
-        lines.extend(silent.iter().map(|why| format!("problem: an observer gave no view: {why}")));
+        lines.extend(
+            observer_errors.iter().map(|why| format!("problem: an observer gave no view: {why}")),
+        );
         lines.extend(self.notes.iter().map(|note| format!("note: {note}")));
         lines.join("\n")
     }
@@ -116,24 +121,24 @@ impl HealthView<'_> {
         &self.keys[node.index()].0
     }
 
-    /// For programs. Every field is always there, and null where nothing is known.
+    /// Renders the report as JSON. Every field is always present, and null if its value is unknown.
     pub fn json(&self) -> Value {
-        let node = |(id, told): (&NodeId, &NodeHealth)| {
+        let node = |(id, health): (&NodeId, &NodeHealth)| {
             let shown = self.health.views.iter().map(|view| {
                 let status = view.statuses.get(id).map(ToString::to_string);
                 (self.key(view.observer).to_owned(), json!(status))
             });
             let mut value = json!({
                 "node": self.key(*id),
-                "well": self.health.is_well(*id),
-                "cql": told.port.map(PortState::word),
+                "well": self.health.is_node_healthy(*id),
+                "cql": health.port.map(CqlPortState::as_str),
                 "shown": shown.collect::<Map<_, _>>(),
                 "schema": self.schema(*id),
-                "generation": told.started,
-                "problem": told.problem,
+                "generation": health.started_at_s,
+                "problem": health.problem,
             });
             for (gauge, _, name) in GAUGES {
-                value[name] = json!(told.gauges.get(&gauge));
+                value[name] = json!(health.gauges.get(&gauge));
             }
             value
         };
@@ -141,32 +146,33 @@ impl HealthView<'_> {
             "format": 1,
             "cluster": self.topology.cluster,
             "at": timestamp(self.at),
-            "fine": self.health.is_fine(),
+            "fine": self.health.is_healthy(),
             "schema_agreed": self.health.schema_is_agreed(),
             "nodes": self.health.nodes.iter().map(node).collect::<Vec<_>>(),
-            "silent_observers": self.health.silent,
+            "silent_observers": self.health.observer_errors,
             "notes": self.notes,
         })
     }
 }
 
-/// What others do to the cluster, as far as its nodes told: a sentence each. `now` is milliseconds
-/// since 1970.
-pub fn work_of_others(
+/// Returns one sentence for each activity by others that the nodes reported. `now` is in
+/// milliseconds since 1970.
+pub fn concurrent_activity(
     topology: &Topology,
     keys: &[NodeKey],
-    told: &BTreeMap<NodeId, NodeHealth>,
+    health: &BTreeMap<NodeId, NodeHealth>,
     now: u64,
 ) -> Vec<String> {
     let on = |what: &str, holds: &dyn Fn(&NodeHealth) -> bool| {
-        let nodes: Vec<NodeId> = told.keys().copied().filter(|id| holds(&told[id])).collect();
-        (!nodes.is_empty()).then(|| format!("{what} on {}", names(&nodes, keys)))
+        let nodes: Vec<NodeId> = health.keys().copied().filter(|id| holds(&health[id])).collect();
+        (!nodes.is_empty()).then(|| format!("{what} on {}", node_names(&nodes, keys)))
     };
-    let is_new = |it: &NodeHealth| it.started.is_some_and(|at| at + RECENT_S > now / 1000);
+    let is_new =
+        |it: &NodeHealth| it.started_at_s.is_some_and(|at| at + RECENT_RESTART_S > now / 1000);
     let has_reaper = topology.keyspaces.iter().any(|it| it.name.as_str() == "reaper_db");
     let found = [
         on("a repair runs", &|it| it.gauges.get(&Gauge::Repairs).is_some_and(|n| *n > 0)),
-        on("auto repair is switched on", &|it| it.repairs_by_itself),
+        on("auto repair is switched on", &|it| it.has_auto_repair),
         on("Cassandra started within the last 10 minutes", &is_new),
         has_reaper.then(|| "keyspace reaper_db is there: Reaper may begin repairs any time".into()),
     ];

@@ -1,8 +1,8 @@
-//! What `jobs` prints: a line for each job, or JSON.
+//! Renders the output of `jobs`: one line for each job, or JSON.
 use crate::{
-    events::counts,
-    progress::{progress, state},
-    stages::counted_in,
+    json_events::counts_json,
+    progress::{count_phases, job_state_word},
+    stages::counted_stage_suffix,
     time::{date_time, timestamp},
 };
 use quorate_journal::JobView;
@@ -14,51 +14,51 @@ use std::fmt::Write;
 pub struct JobRow<'a> {
     /// The job.
     pub view: &'a JobView,
-    /// A process runs it now.
+    /// Whether a process is running it now.
     pub running: bool,
 }
 
-/// One line per job, newest last.
+/// Renders one line per job, newest last.
 pub fn jobs_table(rows: &[JobRow<'_>]) -> String {
     let mut table = String::from(
         "JOB       CREATED (UTC)     STATE       DONE FAILED LEFT  CLUSTER: COMMAND\n",
     );
     for row in rows {
         let view = row.view;
-        let sum = progress(view);
+        let sum = count_phases(view);
         let left = sum.targets - sum.done - sum.skipped - sum.failed;
         let _ = writeln!(
             table,
             "{:<9} {}  {:<11} {:>4} {:>6} {:>4}  {}: {}{}",
-            view.created.job,
+            view.definition.job,
             date_time(view.created_at),
-            state(view, row.running),
+            job_state_word(view, row.running),
             sum.done + sum.skipped,
             sum.failed,
             left,
-            view.created.topology.cluster,
-            view.created.command.summary,
-            counted_in(view),
+            view.definition.topology.cluster,
+            view.definition.command.summary,
+            counted_stage_suffix(view),
         );
     }
     table
 }
 
-/// All jobs, oldest first.
+/// Renders all jobs as JSON, oldest first.
 pub fn jobs_json(rows: &[JobRow<'_>]) -> Value {
-    let jobs: Vec<Value> = rows.iter().map(|row| head(row.view, row.running)).collect();
+    let jobs: Vec<Value> = rows.iter().map(|row| job_summary_json(row.view, row.running)).collect();
     json!({ "format": 1, "jobs": jobs })
 }
 
-/// What is told of a job, wherever it is told as JSON.
-pub(crate) fn head(view: &JobView, running: bool) -> Value {
+/// Returns the members that `jobs` and `show` both have in JSON.
+pub(crate) fn job_summary_json(view: &JobView, running: bool) -> Value {
     json!({
-        "job": view.created.job.0,
-        "cluster": view.created.topology.cluster.as_str(),
-        "command": { "name": view.created.command.name, "summary": view.created.command.summary },
+        "job": view.definition.job.0,
+        "cluster": view.definition.topology.cluster.as_str(),
+        "command": { "name": view.definition.command.name, "summary": view.definition.command.summary },
         "created": timestamp(view.created_at),
-        "newest": timestamp(view.newest_at),
-        "state": state(view, running),
-        "counts": counts(view),
+        "newest": timestamp(view.last_record_at),
+        "state": job_state_word(view, running),
+        "counts": counts_json(view),
     })
 }

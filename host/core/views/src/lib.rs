@@ -1,20 +1,21 @@
-//! What a person sees of a job: cells, boards, lines and tables. Returns text, prints nothing.
+//! Renders jobs, plans and clusters as boards, lines, tables, JSON and SVG. Returns text and prints
+//! nothing.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod board;
 mod cells;
-mod counted;
+mod colour;
 mod doctor;
-mod events;
 mod findings;
 mod forecast;
 mod health;
 mod jobs;
+mod json_events;
 mod lines;
+mod node_output;
 mod notice;
-mod output;
-mod paint;
 mod plan;
+mod plural;
 mod progress;
 mod reasons;
 mod rollback;
@@ -25,26 +26,26 @@ mod table;
 mod time;
 mod topology;
 
-pub use board::{Board, Glance, board_summary};
-pub use cells::{Cell, cell};
+pub use board::{Board, LiveStatus, board_summary};
+pub use cells::{NodeCell, node_cell};
 
-pub use counted::counted;
-pub use doctor::{DoctorView, trouble_line};
-pub use events::{
-    ErrorView, asked_json, ended_json, error_json, event_json, journal_json, left_json,
-    left_out_json, not_begun_json, output_json, waiting_json,
-};
-pub use findings::{findings, unsettled};
-pub use health::{HealthView, work_of_others};
+pub use colour::Palette;
+pub use doctor::{DoctorView, issue_line};
+pub use findings::{findings, transient_findings};
+pub use health::{HealthView, concurrent_activity};
 pub use jobs::{JobRow, jobs_json, jobs_table};
-pub use lines::{event_line, journal_line, waiting_lines};
+pub use json_events::{
+    ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
+    journal_status_json, not_started_json, output_json, stop_requested_json, waiting_json,
+};
+pub use lines::{event_line, journal_status_line, waiting_lines};
+pub use node_output::{LineSplitter, OutputLine};
 pub use notice::{notice_json, notice_text};
-pub use output::{OutputLine, OutputLines};
-pub use paint::Paint;
 pub use plan::PlanView;
-pub use progress::{Progress, end_line, progress};
+pub use plural::counted;
+pub use progress::{PhaseCounts, count_phases, end_line};
 pub use reasons::{explain, explain_json, reason_json};
-pub use show::{job_json, job_report, left_lines};
+pub use show::{interrupted_lines, job_json, job_report};
 pub use stages::stage_lines;
 pub use time::{clock_time, date_time, duration, timestamp};
 pub use topology::{TopologyView, ranges_json, ranges_text};

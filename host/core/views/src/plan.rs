@@ -1,38 +1,38 @@
-//! What a job would do: its waves, what limits them, and what a person should know before.
+//! Renders a plan: its waves, what limits them, and its warnings.
 use crate::{
     counted,
     forecast::{forecast_json, forecast_text},
     reasons::reason_json,
     stages::{impact_text, planned_json, stage_lines},
 };
-use quorate_journal::Created;
+use quorate_journal::JobDefinition;
 use quorate_ring::NodeId;
-use quorate_schedule::{Forecast, Impact, Waves};
+use quorate_schedule::{Impact, WavePlan, WindowForecast};
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, fmt::Write as _};
 
-/// Nodes of one rack that are named in a wave; the rest are counted.
-const NAMED: usize = 8;
+/// The number of nodes of one rack that a wave names. The rest are counted.
+const MAX_NAMED_NODES: usize = 8;
 
-const LAST: &str = "\nA node starts as soon as those that hold it are back; no wave is waited for. Nothing was touched.\n";
+const FOOTER: &str = "\nA node starts as soon as those that hold it are back; no wave is waited for. Nothing was touched.\n";
 
-/// A plan, to be shown.
+/// A plan, for rendering.
 #[derive(Clone, Copy, Debug)]
 pub struct PlanView<'a> {
-    /// The job that would be made.
-    pub created: &'a Created,
+    /// The job that would be created.
+    pub created: &'a JobDefinition,
     /// Its schedule.
-    pub waves: &'a Waves,
-    /// What a person should know before.
+    pub waves: &'a WavePlan,
+    /// Warnings for the operator.
     pub warnings: &'a [String],
-    /// Name every node.
-    pub whole: bool,
-    /// What the wall clock shows, in milliseconds since 1970: windows go by it.
-    pub wall: u64,
+    /// Whether to name every node.
+    pub verbose: bool,
+    /// The wall-clock time in milliseconds since 1970, which windows follow.
+    pub wall_clock_ms: u64,
 }
 
 impl PlanView<'_> {
-    /// As text.
+    /// Renders the plan as text.
     pub fn text(&self) -> String {
         let Self { created, waves, warnings, .. } = self;
         let mut text = String::new();
@@ -43,8 +43,13 @@ impl PlanView<'_> {
             created.topology.cluster,
             counted(created.targets.len(), "target")
         );
-        let _ = writeln!(text, "keeps    {}", keeps(created));
-        let _ = writeln!(text, "order    strategy {}, {}", strategy(created), self.centers());
+        let _ = writeln!(text, "keeps    {}", guarantee_text(created));
+        let _ = writeln!(
+            text,
+            "order    strategy {}, {}",
+            strategy_name(created),
+            self.dc_order_text()
+        );
         let is_one_pass = created.policy.stages.is_empty();
         if is_one_pass {
             let _ = writeln!(
@@ -54,15 +59,15 @@ impl PlanView<'_> {
                 impact_text(created.policy.impact)
             );
             let _ = match waves.waves.iter().map(Vec::len).max() {
-                Some(most) => writeln!(
+                Some(largest) => writeln!(
                     text,
-                    "waves    {}, {most} at most at a time; no order needs fewer than {}",
+                    "waves    {}, {largest} at most at a time; no order needs fewer than {}",
                     waves.waves.len(),
                     waves.bound.waves
                 ),
                 None => writeln!(text, "waves    none, as things are"),
             };
-            let _ = writeln!(text, "limit    {}", waves.bound.limit.text());
+            let _ = writeln!(text, "limit    {}", waves.bound.bottleneck.text());
         }
         if let Some(forecast) = self.forecast() {
             text.push_str(&forecast_text(created, &forecast));
@@ -70,14 +75,14 @@ impl PlanView<'_> {
         for warning in *warnings {
             let _ = writeln!(text, "warning  {warning}");
         }
-        text + &if is_one_pass { self.waves_text(waves) } else { self.stages_text() } + LAST
+        text + &if is_one_pass { self.waves_text(waves) } else { self.stages_text() } + FOOTER
     }
 
-    /// Each stage with the nodes that it would select, and with their schedule.
-    fn stages(&self) -> impl Iterator<Item = (BTreeSet<NodeId>, Option<Waves>)> {
-        let Created { topology, policy, targets, .. } = self.created;
-        let nodes = policy.foreseen(topology, targets);
-        let waves = Waves::of_stages(topology, policy, &nodes);
+    /// Returns, for each stage, the nodes that it would select and their schedule.
+    fn stages(&self) -> impl Iterator<Item = (BTreeSet<NodeId>, Option<WavePlan>)> {
+        let JobDefinition { topology, policy, targets, .. } = self.created;
+        let nodes = policy.predict_stage_nodes(topology, targets);
+        let waves = WavePlan::for_stages(topology, policy, &nodes);
         nodes.into_iter().zip(waves)
     }
 
@@ -88,7 +93,7 @@ impl PlanView<'_> {
                 waves.as_ref().map(|it| format!(" in {}", counted(it.waves.len(), "wave")));
             let extent = counted(nodes.len(), "node") + &in_waves.unwrap_or_default();
             let _ = writeln!(text, "\n{}", stage_lines(policy, place, &extent).join("\n"));
-            let is_shown = self.whole
+            let is_shown = self.verbose
                 || policy.stages[place].impact != Impact::None
                 || policy.stages[place].planned.keeps_serving;
             let waves =
@@ -100,14 +105,15 @@ impl PlanView<'_> {
         text + "\nEach stage selects its nodes when it begins."
     }
 
-    fn waves_text(&self, waves: &Waves) -> String {
+    fn waves_text(&self, waves: &WavePlan) -> String {
         let (created, mut text) = (self.created, String::new());
         let digits = waves.waves.len().to_string().len();
         for (number, wave) in (1..).zip(&waves.waves) {
             let nodes = if wave.len() == 1 { "node" } else { "nodes" };
             let _ = writeln!(text, "\nwave {number:>digits$}  {} {nodes}", wave.len());
             for (place, names) in self.by_rack(wave) {
-                let shown = if self.whole { names.len() } else { NAMED.min(names.len()) };
+                let shown =
+                    if self.verbose { names.len() } else { MAX_NAMED_NODES.min(names.len()) };
                 let more = match names.len() - shown {
                     0 => String::new(),
                     more => format!(" and {more} more"),
@@ -117,7 +123,8 @@ impl PlanView<'_> {
         }
         if !waves.held.is_empty() {
             let _ = writeln!(text, "\nnot started as things are: {}", waves.held.len());
-            let shown = if self.whole { waves.held.len() } else { NAMED.min(waves.held.len()) };
+            let shown =
+                if self.verbose { waves.held.len() } else { MAX_NAMED_NODES.min(waves.held.len()) };
             for (node, reason) in &waves.held[..shown] {
                 let _ = writeln!(text, "  {}  {}", self.key(*node), reason.text(&created.topology));
             }
@@ -128,36 +135,36 @@ impl PlanView<'_> {
         text
     }
 
-    fn waves_json(&self, waves: &Waves, mut stage: Value) -> Value {
+    fn waves_json(&self, waves: &WavePlan, mut stage: Value) -> Value {
         let names = |wave: &Vec<NodeId>| wave.iter().map(|id| self.key(*id)).collect::<Value>();
         let held = waves.held.iter().map(|(node, reason)| {
             json!({ "node": self.key(*node), "reason": reason_json(&self.created.topology, reason) })
         });
         stage["waves"] = waves.waves.iter().map(names).collect();
         stage["lower_bound"] = json!(waves.bound.waves);
-        stage["limit"] = json!(waves.bound.limit.text());
+        stage["limit"] = json!(waves.bound.bottleneck.text());
         stage["held"] = held.collect();
         stage
     }
 
     fn stages_json(&self) -> Vec<Value> {
-        let Created { policy, command, .. } = self.created;
+        let JobDefinition { policy, command, .. } = self.created;
         if policy.stages.is_empty() {
             let only = json!({ "name": command.stage, "impact": impact_text(policy.impact) });
             return vec![self.waves_json(self.waves, only)];
         }
         let stages = policy.stages.iter().zip(self.stages());
-        let told = stages.map(|(planned, (nodes, waves))| {
+        let rendered = stages.map(|(planned, (nodes, waves))| {
             let mut stage = planned_json(planned);
-            // In words, as in a plan without stages.
+            // As text, like in a plan without stages.
             stage["impact"] = json!(impact_text(planned.impact));
             stage["nodes"] = nodes.iter().map(|id| self.key(*id)).collect();
             waves.iter().fold(stage, |stage, waves| self.waves_json(waves, stage))
         });
-        told.collect()
+        rendered.collect()
     }
 
-    /// As JSON.
+    /// Renders the plan as JSON.
     pub fn json(&self) -> Value {
         let Self { created, warnings, .. } = self;
         let mut plan = json!({
@@ -165,8 +172,8 @@ impl PlanView<'_> {
             "command": created.command.name,
             "cluster": created.topology.cluster.as_str(),
             "targets": created.targets.len(),
-            "keeps": keeps(created),
-            "strategy": strategy(created),
+            "keeps": guarantee_text(created),
+            "strategy": strategy_name(created),
             "stages": self.stages_json(),
             "warnings": warnings,
         });
@@ -176,15 +183,20 @@ impl PlanView<'_> {
         plan
     }
 
-    fn forecast(&self) -> Option<Forecast> {
-        Forecast::new(&self.created.policy, &self.waves.waves, &self.created.durations, self.wall)
+    fn forecast(&self) -> Option<WindowForecast> {
+        WindowForecast::new(
+            &self.created.policy,
+            &self.waves.waves,
+            &self.created.durations,
+            self.wall_clock_ms,
+        )
     }
 
     fn key(&self, node: NodeId) -> &str {
         &self.created.hosts[node.index()].key.0
     }
 
-    fn centers(&self) -> &'static str {
+    fn dc_order_text(&self) -> &'static str {
         match (self.created.topology.data_centers().len(), self.created.policy.dc_parallel) {
             (1, _) => "one data center",
             (_, true) => "data centers at the same time",
@@ -196,11 +208,11 @@ impl PlanView<'_> {
         }
     }
 
-    /// The nodes of a wave by data center and rack, in order.
+    /// Groups the nodes of a wave by data center and rack, in order.
     fn by_rack(&self, wave: &[NodeId]) -> Vec<(String, Vec<&str>)> {
         let topology = &self.created.topology;
         let mut racks: Vec<(String, Vec<&str>)> = Vec::new();
-        for id in topology.in_order().into_iter().filter(|id| wave.contains(id)) {
+        for id in topology.sorted_ids().into_iter().filter(|id| wave.contains(id)) {
             let node = topology.node(id);
             let place = format!("{} {}", node.data_center, node.rack);
             match racks.last_mut().filter(|(known, _)| *known == place) {
@@ -212,12 +224,12 @@ impl PlanView<'_> {
     }
 }
 
-/// What is kept while nodes are out.
-pub(crate) fn keeps(created: &Created) -> String {
+/// Describes what is guaranteed while nodes are out.
+pub(crate) fn guarantee_text(created: &JobDefinition) -> String {
     let policy = &created.policy;
     match (policy.observes(), policy.unguarded) {
         _ if policy.keeps_serving => "every node serving; no node counts as out".into(),
-        (false, _) if policy.is_felt() => {
+        (false, _) if policy.affects_clients() => {
             "every node serving; no replica works for two at once".into()
         }
         (false, _) => "nothing: the command has no impact".into(),
@@ -226,8 +238,8 @@ pub(crate) fn keeps(created: &Created) -> String {
     }
 }
 
-/// The strategy's name.
-pub(crate) fn strategy(created: &Created) -> &str {
+/// Returns the strategy's name.
+pub(crate) fn strategy_name(created: &JobDefinition) -> &str {
     match &created.strategy {
         Some(component) => &component.name,
         None => created.policy.strategy.name(),

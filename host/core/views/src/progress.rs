@@ -1,17 +1,17 @@
-//! How far a job is, and how a run of it ended.
+//! Counts a job's progress and describes how a run ended.
 use crate::{
     counted,
     rollback::all_rolled_back,
-    stages::{dropped, position, stopped_between},
+    stages::{dropped_targets, position_text, stopped_between_stages_text},
     time::duration,
 };
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Phase};
+use quorate_schedule::{JobEnd, NodePhase};
 
-/// Targets by where they are.
+/// The number of targets in each phase.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
+pub struct PhaseCounts {
     /// All targets.
     pub targets: usize,
     /// Done and confirmed.
@@ -29,51 +29,51 @@ pub struct Progress {
 }
 
 /// Counts a job's targets.
-pub fn progress(view: &JobView) -> Progress {
-    let mut sum = Progress { targets: view.job.nodes().len(), ..Progress::default() };
+pub fn count_phases(view: &JobView) -> PhaseCounts {
+    let mut sum = PhaseCounts { targets: view.job.nodes().len(), ..PhaseCounts::default() };
     for run in view.job.nodes().values() {
         *match run.phase {
-            Phase::Waiting => &mut sum.waiting,
-            Phase::Running => &mut sum.running,
-            Phase::Confirming => &mut sum.confirming,
-            Phase::Done => &mut sum.done,
-            Phase::Skipped => &mut sum.skipped,
-            Phase::Failed => &mut sum.failed,
+            NodePhase::Waiting => &mut sum.waiting,
+            NodePhase::Running => &mut sum.running,
+            NodePhase::Confirming => &mut sum.confirming,
+            NodePhase::Done => &mut sum.done,
+            NodePhase::Skipped => &mut sum.skipped,
+            NodePhase::Failed => &mut sum.failed,
         } += 1;
     }
     sum
 }
 
-/// Where a job is, in a word.
-pub(crate) fn state(view: &JobView, running: bool) -> &'static str {
+/// Returns a job's state as one word.
+pub(crate) fn job_state_word(view: &JobView, running: bool) -> &'static str {
     match view.job.end() {
         _ if running && view.job.paused().is_some() => "paused",
         _ if running => "running",
         _ if view.handed_over => "exported",
-        Some(End::Completed) => "done",
+        Some(JobEnd::Completed) => "done",
         _ if view.job.cancelled().is_some() => "cancelled",
-        Some(End::Failed { .. }) => "failed",
-        Some(End::Stopped { .. }) => "stopped",
+        Some(JobEnd::Failed { .. }) => "failed",
+        Some(JobEnd::Stopped { .. }) => "stopped",
         None => "interrupted",
     }
 }
 
-/// The nodes that are done, and those that were skipped if there are any.
-fn over(sum: &Progress) -> String {
+/// Describes the number of done nodes, and of skipped ones if there are any.
+fn finished_text(sum: &PhaseCounts) -> String {
     let done = format!("{} done", sum.done);
     if sum.skipped == 0 { done } else { format!("{done}, {} skipped", sum.skipped) }
 }
 
-/// How a run of a job ended, with what to type next.
-pub fn end_line(view: &JobView, end: Option<&End>) -> String {
+/// Describes how a run of a job ended, and what to type next.
+pub fn end_line(view: &JobView, end: Option<&JobEnd>) -> String {
     let job = match view.job.cancelled() {
-        None => view.created.job.to_string(),
-        Some(_) => format!("{} --reopen", view.created.job),
+        None => view.definition.job.to_string(),
+        Some(_) => format!("{} --reopen", view.definition.job),
     };
-    let time = duration(view.newest_at.saturating_sub(view.created_at));
+    let time = duration(view.last_record_at.saturating_sub(view.created_at));
     let stages = view.job.policy().stages.len();
-    if stages > 0 && end == Some(&End::Completed) {
-        let dropped = dropped(view).len();
+    if stages > 0 && end == Some(&JobEnd::Completed) {
+        let dropped = dropped_targets(view).len();
         let without = if dropped > 0 {
             format!(", {} left out", counted(dropped, "node"))
         } else {
@@ -81,18 +81,19 @@ pub fn end_line(view: &JobView, end: Option<&End>) -> String {
         };
         return format!("{} done in {time}{without}", counted(stages, "stage"));
     }
-    if let Some(line) = end.and_then(|_| stopped_between(view, &job)) {
+    if let Some(line) = end.and_then(|_| stopped_between_stages_text(view, &job)) {
         return line;
     }
-    let stage = position(view, view.newest_at).map(|it| format!("{it}: ")).unwrap_or_default();
-    stage + &nodes_end(view, end, &job, &time) + &missing_nodes(view, end)
+    let stage =
+        position_text(view, view.last_record_at).map(|it| format!("{it}: ")).unwrap_or_default();
+    stage + &stage_end_text(view, end, &job, &time) + &failed_nodes_text(view, end)
 }
 
 /// Names the failed nodes of a job that went on without them: their failures may be hours old.
-fn missing_nodes(view: &JobView, end: Option<&End>) -> String {
+fn failed_nodes_text(view: &JobView, end: Option<&JobEnd>) -> String {
     const MAX_NAMES: usize = 20;
-    let goes_on = view.job.policy().outlives_failures();
-    if !goes_on || !matches!(end, Some(End::Failed { .. })) {
+    let goes_on = view.job.policy().continues_after_failures();
+    if !goes_on || !matches!(end, Some(JobEnd::Failed { .. })) {
         return String::new();
     }
     let failed = view.job.failed_nodes();
@@ -105,27 +106,27 @@ fn missing_nodes(view: &JobView, end: Option<&End>) -> String {
     format!("; not done on {}{more}", names.join(", "))
 }
 
-/// The same of the nodes of one stage. `job`: as `continue` takes it.
-fn nodes_end(view: &JobView, end: Option<&End>, job: &str, time: &str) -> String {
-    let sum = progress(view);
+/// Describes how the nodes of one stage ended. `job` is the argument for `continue`.
+fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -> String {
+    let sum = count_phases(view);
     match end {
-        Some(End::Completed) if sum.skipped == 0 && sum.done != 1 => {
+        Some(JobEnd::Completed) if sum.skipped == 0 && sum.done != 1 => {
             format!("all {} nodes done in {time}", sum.done)
         }
-        Some(End::Completed) if sum.skipped == 0 => format!("1 node done in {time}"),
-        Some(End::Completed) => {
+        Some(JobEnd::Completed) if sum.skipped == 0 => format!("1 node done in {time}"),
+        Some(JobEnd::Completed) => {
             format!("{} done, {} skipped in {time}", counted(sum.done, "node"), sum.skipped)
         }
-        Some(End::Failed { failed, left }) => format!(
+        Some(JobEnd::Failed { failed, left }) => format!(
             "{}, {failed} failed, {left} left; see `quorate show {}`{}",
-            over(&sum),
-            view.created.job,
+            finished_text(&sum),
+            view.definition.job,
             if !view.lost_nodes().is_empty() {
                 // It may still run there.
                 format!(
                     "; look at those that were lost, then `quorate continue {job} --retry-lost`"
                 )
-            } else if let Some(node) = lacking_data(view) {
+            } else if let Some(node) = node_lacking_data(view) {
                 let key = view.key(node);
                 format!(
                     "; {key} may lack data, and stays out until `quorate continue {job} --retry {key}` has run there"
@@ -137,24 +138,24 @@ fn nodes_end(view: &JobView, end: Option<&End>, job: &str, time: &str) -> String
                 format!(
                     "; fix the service command: `quorate continue {job} --retry-failed` takes --sudo and --service"
                 )
-            } else if view.job.next_stage().is_some() && !view.job.has_stage_to_come() {
+            } else if view.job.next_stage().is_some() && !view.job.has_pending_stage() {
                 format!(
                     "; no later stage begins before `quorate continue {job} --retry-failed` or `quorate skip`"
                 )
             } else if *left > 0 {
                 format!(", go on with `quorate continue {job}`")
-            } else if !view.job.in_phase(Phase::Failed).any(|node| view.job.may_retry(node)) {
+            } else if !view.job.in_phase(NodePhase::Failed).any(|node| view.job.may_retry(node)) {
                 String::new()
             } else {
                 format!(", run these again with `quorate continue {job} --retry-failed`")
             }
         ),
-        Some(End::Stopped { left }) if view.job.cancelled().is_some() => format!(
+        Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
             "cancelled with {} and {left} left; `quorate continue {job}` goes on with it",
-            over(&sum)
+            finished_text(&sum)
         ),
-        Some(End::Stopped { left }) => {
-            format!("{}, {left} left; go on with `quorate continue {job}`", over(&sum))
+        Some(JobEnd::Stopped { left }) => {
+            format!("{}, {left} left; go on with `quorate continue {job}`", finished_text(&sum))
         }
         None => format!(
             "left with {} running and {} unconfirmed; go on with `quorate continue {job}`",
@@ -163,25 +164,29 @@ fn nodes_end(view: &JobView, end: Option<&End>, job: &str, time: &str) -> String
     }
 }
 
-/// A node of the present stage that no round confirms, however healthy it looks.
-fn lacking_data(view: &JobView) -> Option<NodeId> {
-    let mut failed = view.job.in_phase(Phase::Failed);
-    failed.find(|node| view.job.nodes()[node].lacks_data && view.job.takes_part(*node))
+/// Returns a node of the current stage that may lack data. No round confirms it, however healthy it
+/// looks.
+fn node_lacking_data(view: &JobView) -> Option<NodeId> {
+    let mut failed = view.job.in_phase(NodePhase::Failed);
+    failed.find(|node| view.job.nodes()[node].lacks_data && view.job.is_in_stage(*node))
 }
 
 /// Whether a node failed in a way that another `--service`, or `--sudo`, can fix.
 fn failed_on_service(view: &JobView) -> bool {
     use quorate_schedule::Outcome;
-    view.job.in_phase(Phase::Failed).filter(|node| view.job.may_retry(*node)).any(|node| {
+    view.job.in_phase(NodePhase::Failed).filter(|node| view.job.may_retry(*node)).any(|node| {
         let outcome = &view.job.nodes()[&node].outcome;
         matches!(outcome, Some(Outcome::Failed { code, .. }) if code == "service")
     })
 }
 
-/// What the command of a node did last whose process died, and what goes on with it.
-pub(crate) fn cut_off(view: &JobView, node: NodeId) -> String {
+/// Describes the last step of an interrupted node's command, and how to continue it.
+pub(crate) fn interrupted_text(view: &JobView, node: NodeId) -> String {
     let progress = view.progress.get(&node).map_or("its command ran", String::as_str);
-    let is_over = view.job.end().is_some() && view.job.cancelled().is_some();
-    let reopen = if is_over { " --reopen" } else { "" };
-    format!("left while {progress}; `quorate continue {}{reopen}` goes on there", view.created.job)
+    let is_cancelled = view.job.end().is_some() && view.job.cancelled().is_some();
+    let reopen = if is_cancelled { " --reopen" } else { "" };
+    format!(
+        "left while {progress}; `quorate continue {}{reopen}` goes on there",
+        view.definition.job
+    )
 }

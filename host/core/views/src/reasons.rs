@@ -1,22 +1,22 @@
-//! Why a node waits, in words and as JSON.
+//! Renders why a node waits, as text and as JSON.
 use crate::{
-    lines::{health, out_of_time},
-    progress::cut_off,
-    stages::position,
+    lines::{confirmation_text, timeout_text},
+    progress::interrupted_text,
+    stages::position_text,
     timestamp,
 };
 use quorate_journal::JobView;
-use quorate_ring::{NodeId, Saying, Topology};
-use quorate_schedule::{Holder, NoLease, OutCause, Outcome, Phase, Reason};
+use quorate_ring::{MemberAccount, NodeId, Topology};
+use quorate_schedule::{HoldReason, LeaseHolder, MissingLease, NodePhase, OutCause, Outcome};
 use serde_json::{Value, json};
 
-/// A reason as JSON: `kind` is a word, `text` a sentence; the rest depends on the kind. Nodes are
-/// named by their addresses.
-pub fn reason_json(topology: &Topology, reason: &Reason) -> Value {
+/// Renders a reason as JSON: `kind` is a word and `text` a sentence; the rest depends on the kind.
+/// Nodes are named by their addresses.
+pub fn reason_json(topology: &Topology, reason: &HoldReason) -> Value {
     let mut value = json!({ "kind": reason.kind(), "text": reason.text(topology) });
     let name = |id: &NodeId| topology.node(*id).address.to_string();
     match reason {
-        Reason::ReplicaSet(set) => {
+        HoldReason::ReplicaSet(set) => {
             let out =
                 |(id, cause): &(NodeId, OutCause)| json!({ "node": name(id), "why": cause.text() });
             let range = set.range.as_ref();
@@ -25,60 +25,68 @@ pub fn reason_json(topology: &Topology, reason: &Reason) -> Value {
             value["data_center"] = json!(set.data_center.as_ref().map(|dc| dc.as_str()));
             value["level"] = json!(set.level.to_string());
             value["range"] = json!(range.map(|(start, end)| [start.to_string(), end.to_string()]));
-            value["need"] = json!(set.need);
+            value["need"] = json!(set.required);
             value["replicas"] = json!(set.members);
             value["pending"] = set.pending.iter().map(name).collect();
-            value["bears_none"] = json!(set.bears_none);
+            value["bears_none"] = json!(set.tolerates_no_outage);
             value["out"] = set.out.iter().map(out).collect();
         }
-        Reason::MaxOut { data_center, cap, .. } => {
+        HoldReason::MaxOut { data_center, cap, .. } => {
             value["data_center"] = json!(data_center.as_str());
             value["cap"] = json!(cap);
         }
-        Reason::NeighbourRuns { other, keyspace } => {
+        HoldReason::NeighbourRuns { other, keyspace } => {
             value["node"] = json!(name(other));
             value["keyspace"] = json!(keyspace.as_str());
         }
-        Reason::DownFirst(node) | Reason::OneAtATime(node) | Reason::Pause { after: node, .. } => {
+        HoldReason::DownFirst(node)
+        | HoldReason::OneAtATime(node)
+        | HoldReason::Pause { after: node, .. } => {
             value["node"] = json!(name(node));
         }
-        Reason::ViewsDiffer { dispute, .. } => {
-            let says = |saying: &Saying| {
+        HoldReason::ViewsDiffer { dispute, .. } => {
+            let says = |saying: &MemberAccount| {
                 let observers = saying.observers.iter().map(ToString::to_string);
-                json!({ "observers": observers.collect::<Vec<_>>(), "how": saying.how })
+                json!({ "observers": observers.collect::<Vec<_>>(), "how": saying.description })
             };
             value["node"] = json!(dispute.member.to_string());
-            value["says"] = dispute.says.iter().map(says).collect();
-            value["cure"] = json!(dispute.cure());
+            value["says"] = dispute.accounts.iter().map(says).collect();
+            value["cure"] = json!(dispute.hint());
         }
-        Reason::NoLease(NoLease::Held(holder)) => value["holder"] = holder_json(holder),
-        Reason::DataCenterFirst(dc) => value["data_center"] = json!(dc.as_str()),
-        Reason::Window(opens) => value["opens"] = json!(opens.as_ref().map(|it| timestamp(it.at))),
-        // The text tells all of these.
-        Reason::TopologyChange(_)
-        | Reason::Unsettled(_)
-        | Reason::NoBaseline(_)
-        | Reason::Suspected(_)
-        | Reason::Alarm(_)
-        | Reason::Busy { .. }
-        | Reason::LaterGroup { .. }
-        | Reason::GroupFull(_)
-        | Reason::NotProposed
-        | Reason::Proposing
-        | Reason::Concurrency(_)
-        | Reason::NoFreshRound
-        | Reason::RoundFailed(_)
-        | Reason::NewMap(_)
-        | Reason::Paused(_)
-        | Reason::NoLease(NoLease::Asking | NoLease::Few { .. } | NoLease::Notice(_))
-        | Reason::Fenced { .. }
-        | Reason::Stopping(_) => {}
+        HoldReason::NoLease(MissingLease::Held(holder)) => value["holder"] = holder_json(holder),
+        HoldReason::DataCenterFirst(dc) => value["data_center"] = json!(dc.as_str()),
+        HoldReason::Window(opens) => {
+            value["opens"] = json!(opens.as_ref().map(|it| timestamp(it.at)))
+        }
+        // The text says everything about these.
+        HoldReason::TopologyChange(_)
+        | HoldReason::Unsettled(_)
+        | HoldReason::NoBaseline(_)
+        | HoldReason::Suspected(_)
+        | HoldReason::Alarm(_)
+        | HoldReason::Busy { .. }
+        | HoldReason::LaterGroup { .. }
+        | HoldReason::GroupFull(_)
+        | HoldReason::NotProposed
+        | HoldReason::Proposing
+        | HoldReason::Concurrency(_)
+        | HoldReason::NoFreshRound
+        | HoldReason::RoundFailed(_)
+        | HoldReason::TopologyOutdated(_)
+        | HoldReason::Paused(_)
+        | HoldReason::NoLease(
+            MissingLease::Requesting
+            | MissingLease::TooFewVotes { .. }
+            | MissingLease::NoticePeriod(_),
+        )
+        | HoldReason::Fenced { .. }
+        | HoldReason::Stopping(_) => {}
     }
     value
 }
 
-/// Whose a lease is: `job`, `owner`, `host`, `command`, and `since` when.
-fn holder_json(holder: &Holder) -> Value {
+/// Renders a lease holder: `job`, `owner`, `host`, `command` and `since`.
+fn holder_json(holder: &LeaseHolder) -> Value {
     json!({
         "job": holder.job.0,
         "owner": holder.owner,
@@ -88,21 +96,23 @@ fn holder_json(holder: &Holder) -> Value {
     })
 }
 
-/// Where a node of a job is, and why it waits if it does. `running`: a process runs the job now.
+/// Describes the state of a node, and why it waits if it does. `running` says whether a process is
+/// running the job now.
 pub fn explain(
     view: &JobView,
     node: NodeId,
-    reason: Option<&Reason>,
+    reason: Option<&HoldReason>,
     now: u64,
     running: bool,
 ) -> String {
-    let Some(position) = position(view, now).filter(|_| view.created.targets.contains(&node))
+    let Some(position) =
+        position_text(view, now).filter(|_| view.definition.targets.contains(&node))
     else {
-        return of_node(view, node, reason, now, running);
+        return node_state_text(view, node, reason, now, running);
     };
     let key = view.key(node);
     let text = match view.job.nodes().contains_key(&node) {
-        true => of_node(view, node, reason, now, running),
+        true => node_state_text(view, node, reason, now, running),
         false if view.job.is_dropped(node) => format!("{key} was skipped, and is left out"),
         false if view.job.next_stage().is_some() => {
             format!("{key} waits for a stage that selects it")
@@ -113,10 +123,10 @@ pub fn explain(
     format!("{text} ({position}{})", stops.unwrap_or_default())
 }
 
-fn of_node(
+fn node_state_text(
     view: &JobView,
     node: NodeId,
-    reason: Option<&Reason>,
+    reason: Option<&HoldReason>,
     now: u64,
     running: bool,
 ) -> String {
@@ -124,20 +134,20 @@ fn of_node(
     let Some(run) = view.job.nodes().get(&node) else {
         return format!("{key} is no target of this job");
     };
-    if let (Phase::Waiting, Some(reason)) = (run.phase, reason) {
+    if let (NodePhase::Waiting, Some(reason)) = (run.phase, reason) {
         return format!("{key} waits: {}", reason.text(view.job.topology()));
     }
-    if run.phase == Phase::Waiting {
+    if run.phase == NodePhase::Waiting {
         return format!("{key} waits for its turn: nothing else holds it now");
     }
-    if run.phase == Phase::Running && !running {
-        return format!("{key} was {}", cut_off(view, node));
+    if run.phase == NodePhase::Running && !running {
+        return format!("{key} was {}", interrupted_text(view, node));
     }
     let more = match (run.phase, &run.outcome) {
-        (Phase::Running | Phase::Confirming, _)
+        (NodePhase::Running | NodePhase::Confirming, _)
             if run.gate.is_some() || run.healthy_at.is_some() =>
         {
-            format!(": {}", health(view, run, now))
+            format!(": {}", confirmation_text(view, run, now))
         }
         (_, Some(Outcome::Done(text) | Outcome::Skipped(text))) if !text.is_empty() => {
             format!(": {text}")
@@ -146,36 +156,36 @@ fn of_node(
             let is_out = crate::rollback::is_still_out(view, run);
             format!(": {message}{}", if is_out { "; it is still out" } else { "" })
         }
-        (Phase::Failed, None) => {
+        (NodePhase::Failed, None) => {
             let out = if run.out { "; it is still out" } else { "" };
-            format!(": {}{out}", out_of_time(view, node, run))
+            format!(": {}{out}", timeout_text(view, node, run))
         }
-        (Phase::Running, _) if view.job.stage().is_some() => {
+        (NodePhase::Running, _) if view.job.stage().is_some() => {
             let held = reason
                 .map(|it| format!("; its next claim waits: {}", it.text(view.job.topology())));
             view.progress.get(&node).map(|it| format!(": {it}")).into_iter().chain(held).collect()
         }
         _ => String::new(),
     };
-    format!("{key} is {}{more}", run.phase.word())
+    format!("{key} is {}{more}", run.phase.as_str())
 }
 
 /// [`explain`] as JSON: `job`, `node`, `state`, and `reason` where it waits.
 pub fn explain_json(
     view: &JobView,
     node: NodeId,
-    reason: Option<&Reason>,
+    reason: Option<&HoldReason>,
     now: u64,
     running: bool,
 ) -> Value {
     let run = view.job.nodes().get(&node);
-    let outside = if view.created.targets.contains(&node) { "other stage" } else { "no target" };
-    let waits = reason.filter(|_| run.is_some_and(|run| run.phase == Phase::Waiting));
+    let outside = if view.definition.targets.contains(&node) { "other stage" } else { "no target" };
+    let waits = reason.filter(|_| run.is_some_and(|run| run.phase == NodePhase::Waiting));
     json!({
         "format": 1,
-        "job": view.created.job.0,
+        "job": view.definition.job.0,
         "node": view.key(node).0,
-        "state": run.map_or(outside, |run| run.phase.word()),
+        "state": run.map_or(outside, |run| run.phase.as_str()),
         "text": explain(view, node, reason, now, running),
         "reason": waits.map(|reason| reason_json(view.job.topology(), reason)),
     })

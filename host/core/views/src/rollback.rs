@@ -1,6 +1,7 @@
-//! Nodes whose command took its change back: `configure` and `upgrade` after a failed start.
+//! Recognises nodes whose command rolled its change back, as `configure` and `upgrade` do after a
+//! failed start.
 use quorate_journal::JobView;
-use quorate_schedule::{NodeRun, Outcome, Phase};
+use quorate_schedule::{NodePhase, NodeRun, Outcome};
 
 /// Whether the command rolled its change back and then saw the node pass every gate. The code alone
 /// doesn't say so: `configure` also gives it to a node that serves and isn't healthy.
@@ -18,6 +19,6 @@ pub(crate) fn is_still_out(view: &JobView, run: &NodeRun) -> bool {
 
 /// Whether nodes have failed in the present stage, and all of them were rolled back.
 pub(crate) fn all_rolled_back(view: &JobView) -> bool {
-    let mut failed = view.job.in_phase(Phase::Failed).peekable();
+    let mut failed = view.job.in_phase(NodePhase::Failed).peekable();
     failed.peek().is_some() && failed.all(|node| is_rolled_back(&view.job.nodes()[&node]))
 }

@@ -1,45 +1,45 @@
-//! What `show` prints of a job: its head and a line for each target, or JSON.
+//! Renders the output of `show`: a job's header and one line for each target, or JSON.
 use crate::{
-    events::{gate_json, outcome_json},
-    jobs::head,
-    lines::{failure, held, out_of_time},
-    progress::{cut_off, progress, state},
+    jobs::job_summary_json,
+    json_events::{gate_json, outcome_json},
+    lines::{failure_text, hold_reason, timeout_text},
+    progress::{count_phases, interrupted_text, job_state_word},
     reasons::reason_json,
     rollback::is_still_out,
-    stages::{counted_in, dropped, stages_json, stages_table},
+    stages::{counted_stage_suffix, dropped_targets, stages_json, stages_table},
     time::{duration, timestamp},
 };
-use quorate_journal::{Asked, JobView};
+use quorate_journal::{JobView, StoredSpec};
 use quorate_ring::NodeId;
-use quorate_schedule::{NodeRun, Outcome, Phase};
+use quorate_schedule::{NodePhase, NodeRun, Outcome};
 use serde_json::{Value, json};
 use std::fmt::Write;
 
-/// Everything about one job: its head, then one line per target.
+/// Renders one job: its header, then one line per target.
 pub fn job_report(view: &JobView, running: bool) -> String {
     let mut text = String::new();
-    let sum = progress(view);
-    let elapsed = duration(view.newest_at - view.created_at);
-    let _ = writeln!(text, "job      {}", view.created.job);
-    let _ = writeln!(text, "command  {}", view.created.command.summary);
-    let _ = writeln!(text, "cluster  {}", view.created.topology.cluster);
+    let sum = count_phases(view);
+    let elapsed = duration(view.last_record_at - view.created_at);
+    let _ = writeln!(text, "job      {}", view.definition.job);
+    let _ = writeln!(text, "command  {}", view.definition.command.summary);
+    let _ = writeln!(text, "cluster  {}", view.definition.topology.cluster);
     let _ = writeln!(
         text,
         "state    {}, {} of {} done, {} failed, {} skipped{}, {elapsed}",
-        state(view, running),
+        job_state_word(view, running),
         sum.done,
         sum.targets,
         sum.failed,
         sum.skipped,
-        counted_in(view)
+        counted_stage_suffix(view)
     );
     text.push_str(&stages_table(view));
-    let dropped = dropped(view).join(", ");
+    let dropped = dropped_targets(view).join(", ");
     if view.job.stage().is_some() && !dropped.is_empty() {
         let _ = writeln!(text, "left out {dropped}");
     }
     let _ = writeln!(text);
-    // A job ends with runs only where they wait for a claim.
+    // A job ends with running nodes only if they wait for a claim.
     let left = if view.job.end().is_some() { "stopped" } else { "cut off" };
     let width = view.roster.hosts.iter().map(|h| h.key.0.len()).max().unwrap_or(0);
     for (node, run) in view.job.nodes() {
@@ -53,52 +53,51 @@ pub fn job_report(view: &JobView, running: bool) -> String {
             view.key(*node),
             place.data_center,
             place.rack,
-            if run.phase == Phase::Running && !running { left } else { run.phase.word() },
+            if run.phase == NodePhase::Running && !running { left } else { run.phase.as_str() },
             spent,
-            what(view, *node, run, running),
+            node_detail(view, *node, run, running),
         );
         let _ = writeln!(text, "{}", line.trim_end());
     }
     text
 }
 
-fn what(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> String {
+fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> String {
     let topology = view.job.topology();
     let gate = || run.gate.as_ref().map(|gate| gate.text(topology)).unwrap_or_default();
     match (&run.outcome, run.phase) {
         (Some(Outcome::Failed { code, message }), _) => {
             let out = if is_still_out(view, run) { ", still out" } else { "" };
-            format!("{}{out}", failure(code, message))
+            format!("{}{out}", failure_text(code, message))
         }
-        (None, Phase::Failed) => out_of_time(view, node, run),
-        (_, Phase::Confirming) => gate(),
+        (None, NodePhase::Failed) => timeout_text(view, node, run),
+        (_, NodePhase::Confirming) => gate(),
         (Some(Outcome::Done(text) | Outcome::Skipped(text)), _) => text.clone(),
-        (None, Phase::Running) if !running => cut_off(view, node),
-        // What held it when the job ended says nothing of now.
-        (None, Phase::Waiting) if running => {
-            held(view, run).map(|reason| reason.text(topology)).unwrap_or_default()
+        (None, NodePhase::Running) if !running => interrupted_text(view, node),
+        // The reason that held it when the job ended is out of date.
+        (None, NodePhase::Waiting) if running => {
+            hold_reason(view, run).map(|reason| reason.text(topology)).unwrap_or_default()
         }
         (None, _) => String::new(),
     }
 }
 
-/// One line for each node that was left in the middle of its command, which `continue` goes on
-/// with.
-pub fn left_lines(view: &JobView) -> Vec<String> {
-    let line = |node: NodeId| format!("{} was {}", view.key(node), cut_off(view, node));
-    view.job.in_phase(Phase::Running).map(line).collect()
+/// Returns one line for each node that was interrupted in its command, which `continue` picks up.
+pub fn interrupted_lines(view: &JobView) -> Vec<String> {
+    let line = |node: NodeId| format!("{} was {}", view.key(node), interrupted_text(view, node));
+    view.job.in_phase(NodePhase::Running).map(line).collect()
 }
 
-/// One job: its head, and each of its targets.
+/// Renders one job as JSON: its summary and each of its targets.
 pub fn job_json(view: &JobView, running: bool) -> Value {
-    let mut value = head(view, running);
+    let mut value = job_summary_json(view, running);
     value["format"] = json!(1);
-    if let Some(Asked::Known(spec)) = &view.created.spec {
-        value["line"] = json!(spec.to_line());
+    if let Some(StoredSpec::Known(spec)) = &view.definition.spec {
+        value["line"] = json!(spec.to_command_line());
     }
     if !view.job.policy().stages.is_empty() {
         value["stages"] = stages_json(view);
-        value["left_out"] = json!(dropped(view));
+        value["left_out"] = json!(dropped_targets(view));
     }
     value["nodes"] =
         view.job.nodes().iter().map(|(node, run)| node_json(view, *node, run, running)).collect();
@@ -112,11 +111,11 @@ fn node_json(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> Valu
         "host": view.roster.hosts[node.index()].host,
         "data_center": place.data_center.as_str(),
         "rack": place.rack.as_str(),
-        "state": run.phase.word(),
+        "state": run.phase.as_str(),
         "out": run.out,
         "attempt": run.attempt,
-        // Its command was cut off, and nobody goes on with it.
-        "left": run.phase == Phase::Running && !running,
+        // Its command was interrupted, and no process continues it.
+        "left": run.phase == NodePhase::Running && !running,
     });
     let times = [
         ("started", run.started_at),
@@ -134,8 +133,8 @@ fn node_json(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> Valu
     if let Some(gate) = &run.gate {
         value["gate"] = gate_json(topology, gate);
     }
-    // What held it when the job ended says nothing of now.
-    if let (Phase::Waiting, true, Some(reason)) = (run.phase, running, held(view, run)) {
+    // The reason that held it when the job ended is out of date.
+    if let (NodePhase::Waiting, true, Some(reason)) = (run.phase, running, hold_reason(view, run)) {
         value["reason"] = reason_json(topology, &reason);
     }
     if let Some(progress) = view.progress.get(&node) {

@@ -1,12 +1,12 @@
-//! The cluster as a picture: a ring per data center, tokens in the colours of their racks, and
-//! below it every node with its state and its slack.
+//! Renders a cluster as SVG: one ring per data center with tokens in the colours of their racks,
+//! and below it every node with its state and slack.
 //!
-//! Nothing is told by colour alone, and the picture stays readable where there are a quarter of a
-//! million tokens: what is narrower than a line can be is drawn together.
+//! No information depends on colour alone. The picture stays readable with a quarter of a million
+//! tokens, because arcs that are too narrow to draw are merged.
 mod rings;
 
-use crate::{TopologyView, counted, findings::findings, topology::Row};
-use quorate_ring::{DataCenter, Liveness, Mode, NodeStatus};
+use crate::{TopologyView, counted, findings::findings, topology::NodeRow};
+use quorate_ring::{DataCenter, Liveness, NodeMode, NodeStatus};
 use std::{collections::BTreeMap, fmt::Write as _};
 
 const WIDTH: f64 = 1200.0;
@@ -14,17 +14,18 @@ const MARGIN: f64 = 24.0;
 /// The rings' centre and the radius of the outermost.
 const CENTRE: (f64, f64) = (314.0, 390.0);
 const RADIUS: f64 = 290.0;
-/// Where the words beside the rings begin, where those below begin, and what fits beside.
-const BESIDE: f64 = 650.0;
-const BELOW: f64 = 720.0;
-const LINE: f64 = 18.0;
+/// The left edge of the sidebar and the top of the node list, then the limits of the sidebar's
+/// text.
+const SIDEBAR_X: f64 = 650.0;
+const NODES_Y: f64 = 720.0;
+const LINE_HEIGHT: f64 = 18.0;
 const LINE_CHARACTERS: usize = 88;
 const FINDING_LINES: usize = 24;
 /// The most nodes that are drawn with their names.
-const WITH_NAMES: usize = 96;
-/// How many colours there are for racks; a data center with more begins anew.
+const MAX_LABELLED_NODES: usize = 96;
+/// The number of rack colours. They repeat in a data center with more racks.
 const COLOURS: usize = 7;
-const CHARACTER: f64 = 7.0;
+const CHAR_WIDTH: f64 = 7.0;
 
 /// Pale colours that people with most kinds of colour blindness tell apart and that dark letters
 /// stand out from (after Paul Tol's `light` scheme), on both backgrounds. Red is kept for nodes
@@ -43,44 +44,49 @@ const STYLE: &str = "\
 const LEGEND: [(&str, &str, &str); 5] = [
     ("c0", "", "a node that is up, in the colour of its rack, and its slack: how many more"),
     ("back", "", "members its tightest replica set bears out"),
-    ("c0 zero", ZERO, "slack 0: no further member may go out; marked inside of the ring"),
+    (
+        "c0 zero",
+        ZERO_SLACK_BORDER,
+        "slack 0: no further member may go out; marked inside of the ring",
+    ),
     ("out", "", "a node that is out; marked outside of the ring"),
-    ("c0", JOINS, "a node that joins: its tokens aren't on the ring yet"),
+    ("c0", JOINING_BORDER, "a node that joins: its tokens aren't on the ring yet"),
 ];
-const ZERO: &str = " stroke-width=\"2.5\"";
-const JOINS: &str = " fill-opacity=\"0.4\" stroke=\"#888\" stroke-dasharray=\"4 3\"";
-const JOINS_ZERO: &str = " fill-opacity=\"0.4\" stroke-width=\"2.5\" stroke-dasharray=\"4 3\"";
+const ZERO_SLACK_BORDER: &str = " stroke-width=\"2.5\"";
+const JOINING_BORDER: &str = " fill-opacity=\"0.4\" stroke=\"#888\" stroke-dasharray=\"4 3\"";
+const JOINING_ZERO_SLACK_BORDER: &str =
+    " fill-opacity=\"0.4\" stroke-width=\"2.5\" stroke-dasharray=\"4 3\"";
 
 /// How a node is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Drawn {
+enum NodeStyle {
     Up,
-    /// It joins, and is no replica yet.
-    Joins,
+    /// The node is joining and is not a replica yet.
+    Joining,
     Out,
 }
 
-fn drawn(status: NodeStatus) -> Drawn {
+fn node_style(status: NodeStatus) -> NodeStyle {
     match (status.liveness, status.mode) {
-        _ if status.is_up_normal() => Drawn::Up,
-        (Liveness::Up, Mode::Joining) => Drawn::Joins,
-        _ => Drawn::Out,
+        _ if status.is_up_normal() => NodeStyle::Up,
+        (Liveness::Up, NodeMode::Joining) => NodeStyle::Joining,
+        _ => NodeStyle::Out,
     }
 }
 
 impl TopologyView<'_> {
-    /// The picture: one SVG document that needs nothing else, for light and dark backgrounds.
+    /// Renders one self-contained SVG document, for light and dark backgrounds.
     pub fn svg(&self) -> String {
         let rows = self.rows();
         let mut body = String::new();
-        self.head(&mut body, &rows);
+        self.draw_header(&mut body, &rows);
         let thickness = rings::thickness(rows.len());
-        for (place, (dc, rows)) in rows.iter().enumerate() {
-            let outer = RADIUS - place as f64 * thickness;
-            rings::ring(&mut body, self.topology, dc, rows, outer, thickness);
+        for (index, (dc, rows)) in rows.iter().enumerate() {
+            let outer = RADIUS - index as f64 * thickness;
+            rings::draw_ring(&mut body, self.topology, dc, rows, outer, thickness);
         }
-        self.beside(&mut body);
-        let height = nodes(&mut body, &rows);
+        self.draw_sidebar(&mut body);
+        let height = draw_nodes(&mut body, &rows);
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height:.0}\" width=\"{WIDTH}\" \
              height=\"{height:.0}\" font-family=\"ui-sans-serif,system-ui,sans-serif\" font-size=\"12\">\n\
@@ -88,7 +94,7 @@ impl TopologyView<'_> {
         )
     }
 
-    fn head(&self, body: &mut String, rows: &BTreeMap<&DataCenter, Vec<Row<'_>>>) {
+    fn draw_header(&self, body: &mut String, rows: &BTreeMap<&DataCenter, Vec<NodeRow<'_>>>) {
         let all = || rows.values().flatten();
         let other = all().filter(|row| !row.node.status.is_up_normal()).count();
         let up = all().filter(|row| row.node.status.is_up_normal());
@@ -96,7 +102,7 @@ impl TopologyView<'_> {
         let _ = writeln!(
             body,
             "<text class=\"ink\" x=\"{MARGIN}\" y=\"40\" font-size=\"22\">{}</text>",
-            escaped(self.topology.cluster.as_str())
+            escape_xml(self.topology.cluster.as_str())
         );
         let text = format!(
             "{} in {}, {}, {}; {} kept; {other} not UN, {zero} of the others with slack 0",
@@ -106,51 +112,51 @@ impl TopologyView<'_> {
             self.topology.partitioner.class(),
             self.policy.guarantee.text(),
         );
-        words(body, "soft", MARGIN, 64.0, &text);
+        draw_text(body, "soft", MARGIN, 64.0, &text);
     }
 
-    /// What the marks mean, and the findings.
-    fn beside(&self, body: &mut String) {
+    /// Draws the legend and the findings.
+    fn draw_sidebar(&self, body: &mut String) {
         let mut y = 110.0;
         for (class, border, text) in LEGEND {
             let _ = write!(
                 body,
-                "<rect class=\"{class}\" x=\"{BESIDE}\" y=\"{:.0}\" width=\"14\" height=\"14\" rx=\"2\"{border}/>",
+                "<rect class=\"{class}\" x=\"{SIDEBAR_X}\" y=\"{:.0}\" width=\"14\" height=\"14\" rx=\"2\"{border}/>",
                 y - 11.0
             );
-            words(body, "ink", BESIDE + 24.0, y, text);
-            y += LINE + 4.0;
+            draw_text(body, "ink", SIDEBAR_X + 24.0, y, text);
+            y += LINE_HEIGHT + 4.0;
         }
-        y += LINE;
+        y += LINE_HEIGHT;
         let found = findings(self.topology, self.guard, self.policy);
-        let lines: Vec<String> = found.iter().flat_map(|finding| wrapped(finding)).collect();
+        let lines: Vec<String> = found.iter().flat_map(|finding| wrap_finding(finding)).collect();
         let fits = if lines.len() > FINDING_LINES { FINDING_LINES - 1 } else { lines.len() };
         for line in &lines[..fits] {
-            words(body, "ink", BESIDE, y, line);
-            y += LINE;
+            draw_text(body, "ink", SIDEBAR_X, y, line);
+            y += LINE_HEIGHT;
         }
         if fits < lines.len() {
-            words(body, "soft", BESIDE, y, "… the table and the JSON have all of it");
+            draw_text(body, "soft", SIDEBAR_X, y, "… the table and the JSON have all of it");
         }
     }
 }
 
-/// Every node, by data center and rack. Gives the height of the whole picture.
-fn nodes(body: &mut String, centers: &BTreeMap<&DataCenter, Vec<Row<'_>>>) -> f64 {
+/// Draws every node, by data center and rack. Returns the height of the whole picture.
+fn draw_nodes(body: &mut String, centers: &BTreeMap<&DataCenter, Vec<NodeRow<'_>>>) -> f64 {
     let all = || centers.values().flatten();
     let longest = all().map(|row| row.node.address.to_string().len()).max().unwrap_or(0);
-    let (wide, high) = match all().count() <= WITH_NAMES {
-        true => ((longest as f64 * CHARACTER + 14.0).max(96.0), 38.0),
+    let (wide, high) = match all().count() <= MAX_LABELLED_NODES {
+        true => ((longest as f64 * CHAR_WIDTH + 14.0).max(96.0), 38.0),
         false => (20.0, 18.0),
     };
-    let mut top = BELOW;
+    let mut top = NODES_Y;
     for (dc, rows) in centers {
-        let colours = colours(rows);
+        let colours = rack_colours(rows);
         let title = format!("{dc}: {}", counted(rows.len(), "node"));
         let _ = writeln!(
             body,
             "<text class=\"ink\" x=\"{MARGIN}\" y=\"{top:.0}\" font-size=\"15\">{}</text>",
-            escaped(&title)
+            escape_xml(&title)
         );
         top += 12.0;
         let (mut x, mut lowest) = (MARGIN, top);
@@ -158,15 +164,15 @@ fn nodes(body: &mut String, centers: &BTreeMap<&DataCenter, Vec<Row<'_>>>) -> f6
             let name = rack[0].node.rack.as_str();
             let fits = (((WIDTH - 2.0 * MARGIN) / wide) as usize).max(1);
             let columns = rack.len().min(fits);
-            let block = (columns as f64 * wide).max(name.chars().count() as f64 * CHARACTER);
+            let block = (columns as f64 * wide).max(name.chars().count() as f64 * CHAR_WIDTH);
             if x > MARGIN && x + block > WIDTH - MARGIN {
                 (x, top) = (MARGIN, lowest);
             }
-            words(body, "soft", x, top + 14.0, name);
-            for (place, row) in rack.iter().enumerate() {
-                let left = x + (place % columns) as f64 * wide;
-                let y = top + 20.0 + (place / columns) as f64 * high;
-                cell(body, row, colours[name], (left, y), (wide - 4.0, high - 4.0));
+            draw_text(body, "soft", x, top + 14.0, name);
+            for (index, row) in rack.iter().enumerate() {
+                let left = x + (index % columns) as f64 * wide;
+                let y = top + 20.0 + (index / columns) as f64 * high;
+                draw_node(body, row, colours[name], (left, y), (wide - 4.0, high - 4.0));
             }
             let end = top + 20.0 + rack.len().div_ceil(columns) as f64 * high + 8.0;
             lowest = lowest.max(end);
@@ -177,49 +183,55 @@ fn nodes(body: &mut String, centers: &BTreeMap<&DataCenter, Vec<Row<'_>>>) -> f6
     top
 }
 
-/// The colour of each rack of a data center.
-fn colours<'a>(rows: &[Row<'a>]) -> BTreeMap<&'a str, usize> {
+/// Assigns a colour to each rack of a data center.
+fn rack_colours<'a>(rows: &[NodeRow<'a>]) -> BTreeMap<&'a str, usize> {
     let racks = rows.chunk_by(|a, b| a.node.rack == b.node.rack);
     (0..).zip(racks).map(|(n, rack)| (rack[0].node.rack.as_str(), n % COLOURS)).collect()
 }
 
-/// One node: large with its name, or small with what matters of it.
-fn cell(body: &mut String, row: &Row<'_>, colour: usize, (x, y): (f64, f64), (w, h): (f64, f64)) {
-    let drawn = drawn(row.node.status);
-    let fill = match drawn {
-        Drawn::Out => "out".to_owned(),
-        Drawn::Up | Drawn::Joins => format!("c{colour}"),
+/// Draws one node: large with its name, or small with only its slack or status.
+fn draw_node(
+    body: &mut String,
+    row: &NodeRow<'_>,
+    colour: usize,
+    (x, y): (f64, f64),
+    (w, h): (f64, f64),
+) {
+    let style = node_style(row.node.status);
+    let fill = match style {
+        NodeStyle::Out => "out".to_owned(),
+        NodeStyle::Up | NodeStyle::Joining => format!("c{colour}"),
     };
-    let zero = row.slack == Some(0) && drawn != Drawn::Out;
-    let border = match (drawn, zero) {
-        (Drawn::Joins, true) => JOINS_ZERO,
-        (Drawn::Joins, false) => JOINS,
-        (_, true) => ZERO,
+    let zero = row.slack == Some(0) && style != NodeStyle::Out;
+    let border = match (style, zero) {
+        (NodeStyle::Joining, true) => JOINING_ZERO_SLACK_BORDER,
+        (NodeStyle::Joining, false) => JOINING_BORDER,
+        (_, true) => ZERO_SLACK_BORDER,
         (_, false) => "",
     };
     let class = if zero { format!("{fill} zero") } else { fill };
-    let ink = match drawn {
-        Drawn::Out => "white",
-        Drawn::Joins => "ink",
-        Drawn::Up => "cell",
+    let ink = match style {
+        NodeStyle::Out => "white",
+        NodeStyle::Joining => "ink",
+        NodeStyle::Up => "cell",
     };
     let _ = write!(
         body,
         "<g><title>{}</title><rect class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\" width=\"{w:.1}\" \
          height=\"{h:.1}\" rx=\"2\"{border}/>",
-        escaped(&tooltip(row))
+        escape_xml(&tooltip(row))
     );
     if h > 20.0 {
         let slack = match row.slack {
             Some(slack) => format!("{}  slack {slack}", row.node.status),
             None => row.node.status.to_string(),
         };
-        words(body, ink, x + 6.0, y + 14.0, &row.node.address.to_string());
-        words(body, ink, x + 6.0, y + 28.0, &slack);
+        draw_text(body, ink, x + 6.0, y + 14.0, &row.node.address.to_string());
+        draw_text(body, ink, x + 6.0, y + 28.0, &slack);
     } else {
-        let what = match drawn {
-            Drawn::Up => row.slack.map(|slack| slack.to_string()).unwrap_or_default(),
-            Drawn::Joins | Drawn::Out => row.node.status.to_string(),
+        let what = match style {
+            NodeStyle::Up => row.slack.map(|slack| slack.to_string()).unwrap_or_default(),
+            NodeStyle::Joining | NodeStyle::Out => row.node.status.to_string(),
         };
         let _ = write!(
             body,
@@ -231,8 +243,8 @@ fn cell(body: &mut String, row: &Row<'_>, colour: usize, (x, y): (f64, f64), (w,
     body.push_str("</g>\n");
 }
 
-fn tooltip(row: &Row<'_>) -> String {
-    let Row { node, tokens, .. } = row;
+fn tooltip(row: &NodeRow<'_>) -> String {
+    let NodeRow { node, tokens, .. } = row;
     let mut text = format!("{}, {} {}, {}", node.address, node.data_center, node.rack, node.status);
     if let Some(version) = &node.version {
         let _ = write!(text, ", {version}");
@@ -250,13 +262,13 @@ fn tooltip(row: &Row<'_>) -> String {
     text
 }
 
-fn words(body: &mut String, class: &str, x: f64, y: f64, text: &str) {
-    let text = escaped(text);
+fn draw_text(body: &mut String, class: &str, x: f64, y: f64, text: &str) {
+    let text = escape_xml(text);
     let _ = writeln!(body, "<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\">{text}</text>");
 }
 
-/// Lines that fit beside the rings; further ones of a sentence begin indented.
-fn wrapped(text: &str) -> Vec<String> {
+/// Wraps a finding to the width of the sidebar, with continuation lines indented.
+fn wrap_finding(text: &str) -> Vec<String> {
     let mut lines = vec![String::from("•")];
     for word in text.split_whitespace() {
         let last = lines.last().map_or(0, |line| line.chars().count());
@@ -271,8 +283,8 @@ fn wrapped(text: &str) -> Vec<String> {
     lines
 }
 
-/// Text as XML has it. Characters that XML can't hold become blanks.
-fn escaped(text: &str) -> String {
+/// Escapes text for XML. Characters that XML cannot hold become blanks.
+fn escape_xml(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

@@ -1,6 +1,6 @@
-//! Columns of text.
+//! Aligns text in columns.
 
-/// Lines whose cells stand below each other. Each line ends with a line end.
+/// Renders rows with aligned cells. Each line ends with a newline.
 pub(crate) fn table(lines: &[impl AsRef<[String]>]) -> String {
     let lines: Vec<&[String]> = lines.iter().map(AsRef::as_ref).collect();
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max();

@@ -1,4 +1,4 @@
-//! Times and durations in words.
+//! Formats times and durations.
 
 /// A time of day in UTC: `02:51:07Z`.
 pub fn clock_time(unix_ms: u64) -> String {
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dates_are_those_of_the_calendar() {
+    fn formats_calendar_dates() {
         assert_eq!(date_time(0), "1970-01-01 00:00");
         assert_eq!(date_time(951_782_400_000), "2000-02-29 00:00");
         assert_eq!(date_time(981_173_106_000), "2001-02-03 04:05");

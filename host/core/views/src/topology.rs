@@ -1,68 +1,69 @@
-//! The cluster as it was read: nodes, keyspaces, and what could be lost.
+//! Renders a cluster's topology as text and JSON: nodes, keyspaces, slack and findings.
 mod ranges;
 mod share;
 
 use crate::{
     counted,
-    findings::{findings, outs_as_shown},
+    findings::{findings, observed_outages},
 };
 use quorate_ring::{DataCenter, Keyspace, Node, NodeId, Replication, Topology};
 use quorate_schedule::{Consistency, Guard, Policy};
 pub use ranges::{ranges_json, ranges_text};
 use serde_json::{Value, json};
-pub(crate) use share::{owned_in, places};
+pub(crate) use share::{dc_tokens, token_positions};
 use std::{collections::BTreeMap, fmt::Write as _};
 
-/// Keyspaces that are named in a line; the rest are counted.
-const NAMED: usize = 8;
+/// The number of keyspaces that a line names. The rest are counted.
+const MAX_NAMED_KEYSPACES: usize = 8;
 
-/// A cluster to be shown.
+/// A cluster, for rendering.
 #[derive(Clone, Copy, Debug)]
 pub struct TopologyView<'a> {
     /// The cluster.
     pub topology: &'a Topology,
     /// Its replica sets under the policy.
     pub guard: &'a Guard,
-    /// What is guarded, at which level.
+    /// The policy that says which keyspaces are guarded, at which level.
     pub policy: &'a Policy,
-    /// What is to be said of other nodes' views.
-    pub others: &'a [String],
+    /// Findings from other nodes' views of the ring.
+    pub view_findings: &'a [String],
 }
 
-/// What is shown of a node.
+/// The displayed values of a node.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Row<'a> {
+pub(crate) struct NodeRow<'a> {
     pub(crate) id: NodeId,
     pub(crate) node: &'a Node,
     /// How many tokens it has, or will have once it has joined.
     pub(crate) tokens: usize,
-    /// Its part of its data center's ring; none where distances between tokens mean nothing.
+    /// Its part of its data center's ring; `None` if distances between tokens have no meaning.
     pub(crate) share: Option<f64>,
-    /// How many more members the tightest of its replica sets bears out; none: it is in no guarded
-    /// set.
+    /// The number of further members that its tightest replica set tolerates being out; `None` if
+    /// it is in no guarded set.
     pub(crate) slack: Option<u32>,
 }
 
-impl Row<'_> {
-    /// The share in percent.
+impl NodeRow<'_> {
+    /// Formats the share in percent.
     pub(crate) fn percent(&self) -> String {
         self.share.map_or_else(|| "-".into(), |share| format!("{:.1}%", share * 100.0))
     }
 
-    /// The slack as a word.
-    pub(crate) fn slack_word(&self) -> String {
+    /// Formats the slack.
+    pub(crate) fn slack_text(&self) -> String {
         self.slack.map_or_else(|| "-".into(), |slack| slack.to_string())
     }
 }
 
-/// Whether a keyspace is guarded: the level that is kept, or why none is.
-type Kept = Result<Consistency, &'static str>;
+/// The level at which a keyspace is guarded, or the reason why it is not guarded.
+type GuardedLevel = Result<Consistency, &'static str>;
 
 impl TopologyView<'_> {
-    /// The nodes by data center, rack and address, with who is out as the map shows it.
-    pub(crate) fn rows(&self) -> BTreeMap<&DataCenter, Vec<Row<'_>>> {
+    /// Returns the nodes by data center, rack and address. Slack counts the nodes that the topology
+    /// shows as out.
+    pub(crate) fn rows(&self) -> BTreeMap<&DataCenter, Vec<NodeRow<'_>>> {
         let topology = self.topology;
-        let outs = outs_as_shown(topology, self.guard);
+        let outages = observed_outages(topology, self.guard);
         let mut tokens: BTreeMap<NodeId, usize> = BTreeMap::new();
         for (_, id) in topology.ring.owned() {
             *tokens.entry(*id).or_default() += 1;
@@ -71,25 +72,25 @@ impl TopologyView<'_> {
             let taken = tokens.get(&replacement.by).copied().unwrap_or(0);
             tokens.insert(replacement.dead, taken);
         }
-        let mut rows: BTreeMap<&DataCenter, Vec<Row<'_>>> = BTreeMap::new();
+        let mut rows: BTreeMap<&DataCenter, Vec<NodeRow<'_>>> = BTreeMap::new();
         let centers = topology.data_centers();
         let shares: BTreeMap<&DataCenter, _> =
             centers.into_iter().map(|dc| (dc, share::shares(topology, dc))).collect();
-        for id in topology.in_order() {
+        for id in topology.sorted_ids() {
             let node = topology.node(id);
             let share = |all: &BTreeMap<NodeId, f64>| all.get(&id).copied().unwrap_or(0.0);
-            rows.entry(&node.data_center).or_default().push(Row {
+            rows.entry(&node.data_center).or_default().push(NodeRow {
                 id,
                 node,
                 tokens: tokens.get(&id).copied().unwrap_or(0),
                 share: shares[&node.data_center].as_ref().map(share),
-                slack: self.guard.slack(&outs, id),
+                slack: self.guard.slack(&outages, id),
             });
         }
         rows
     }
 
-    /// As a table.
+    /// Renders the cluster as a table.
     pub fn text(&self) -> String {
         let rows = self.rows();
         let all = || rows.values().flatten();
@@ -110,7 +111,7 @@ impl TopologyView<'_> {
         );
         let _ = writeln!(text, "keeps        {}", self.policy.guarantee.text());
         let mut cells: Vec<[String; 7]> = all().map(row_cells).collect();
-        cells.insert(0, HEADS.map(str::to_owned));
+        cells.insert(0, HEADINGS.map(str::to_owned));
         let widths: [usize; 7] = std::array::from_fn(|at| {
             cells.iter().map(|c| c[at].chars().count()).max().unwrap_or(0)
         });
@@ -123,7 +124,7 @@ impl TopologyView<'_> {
             });
         }
         text.push_str("\nkeyspaces\n");
-        text.push_str(&self.keyspaces());
+        text.push_str(&self.keyspaces_text());
         text.push_str("\nfindings\n");
         let mut found = self.findings();
         if found.is_empty() {
@@ -137,41 +138,43 @@ impl TopologyView<'_> {
 
     fn findings(&self) -> Vec<String> {
         let mut found = findings(self.topology, self.guard, self.policy);
-        found.extend(self.others.iter().cloned());
+        found.extend(self.view_findings.iter().cloned());
         found
     }
 
-    /// Keyspaces that are replicated and kept alike, a line each; those that are kept first.
-    fn keyspaces(&self) -> String {
-        let mut folded: BTreeMap<(bool, String, Kept), Vec<&str>> = BTreeMap::new();
+    /// Renders one entry for keyspaces with the same replication and level. Guarded ones come
+    /// first.
+    fn keyspaces_text(&self) -> String {
+        let mut folded: BTreeMap<(bool, String, GuardedLevel), Vec<&str>> = BTreeMap::new();
         for keyspace in &self.topology.keyspaces {
-            let kept = self.kept(keyspace);
-            let key = (kept.is_err(), keyspace.replication.to_string(), kept);
+            let guarded = self.guarded_level(keyspace);
+            let key = (guarded.is_err(), keyspace.replication.to_string(), guarded);
             folded.entry(key).or_default().push(keyspace.name.as_str());
         }
         let mut text = String::new();
-        for ((_, replication, kept), names) in folded {
-            let kept = match kept {
+        for ((_, replication, guarded), names) in folded {
+            let guarded = match guarded {
                 Ok(level) => format!("kept at {level}"),
                 Err(why) => format!("not guarded: {why}"),
             };
-            let more = match names.len().saturating_sub(NAMED) {
+            let more = match names.len().saturating_sub(MAX_NAMED_KEYSPACES) {
                 0 => String::new(),
                 more => format!(" and {more} more"),
             };
-            let names = names[..names.len().min(NAMED)].join(" ");
-            let _ = writeln!(text, "  {names}{more}\n    {replication}, {kept}");
+            let names = names[..names.len().min(MAX_NAMED_KEYSPACES)].join(" ");
+            let _ = writeln!(text, "  {names}{more}\n    {replication}, {guarded}");
         }
         text
     }
 
-    /// What the guard counts for a keyspace. It is asked itself, so that what is shown can't differ
-    /// from what is kept.
-    fn kept(&self, keyspace: &Keyspace) -> Kept {
+    /// Returns the level at which a keyspace is guarded. It asks the guard itself, so that the
+    /// display cannot differ from what is enforced.
+    fn guarded_level(&self, keyspace: &Keyspace) -> GuardedLevel {
         let guarantee = &self.policy.guarantee;
-        let family = self.guard.families().iter().find(|f| f.keyspaces.contains(&keyspace.name));
-        if let Some(family) = family {
-            return Ok(family.level);
+        let group =
+            self.guard.replication_groups().iter().find(|f| f.keyspaces.contains(&keyspace.name));
+        if let Some(group) = group {
+            return Ok(group.level);
         }
         Err(match &keyspace.replication {
             Replication::Local => "every node has its own",
@@ -184,10 +187,10 @@ impl TopologyView<'_> {
         })
     }
 
-    /// As JSON.
+    /// Renders the cluster as JSON.
     pub fn json(&self) -> Value {
         let rows = self.rows();
-        let node = |row: &Row<'_>| {
+        let node = |row: &NodeRow<'_>| {
             json!({
                 "address": row.node.address.to_string(),
                 "host_id": row.node.host_id.as_ref().map(ToString::to_string),
@@ -201,13 +204,13 @@ impl TopologyView<'_> {
             })
         };
         let keyspace = |keyspace: &Keyspace| {
-            let kept = self.kept(keyspace);
+            let guarded = self.guarded_level(keyspace);
             json!({
                 "name": keyspace.name.as_str(),
                 "replication": keyspace.replication.to_string(),
-                "guarded": kept.is_ok(),
-                "level": kept.ok().map(|level| level.to_string()),
-                "why_not": kept.err(),
+                "guarded": guarded.is_ok(),
+                "level": guarded.ok().map(|level| level.to_string()),
+                "why_not": guarded.err(),
             })
         };
         json!({
@@ -221,9 +224,9 @@ impl TopologyView<'_> {
     }
 }
 
-const HEADS: [&str; 7] = ["RACK", "ADDRESS", "STATE", "VERSION", "TOKENS", "SHARE", "SLACK"];
+const HEADINGS: [&str; 7] = ["RACK", "ADDRESS", "STATE", "VERSION", "TOKENS", "SHARE", "SLACK"];
 
-fn row_cells(row: &Row<'_>) -> [String; 7] {
+fn row_cells(row: &NodeRow<'_>) -> [String; 7] {
     [
         row.node.rack.to_string(),
         row.node.address.to_string(),
@@ -231,11 +234,11 @@ fn row_cells(row: &Row<'_>) -> [String; 7] {
         row.node.version.clone().unwrap_or_else(|| "-".into()),
         row.tokens.to_string(),
         row.percent(),
-        row.slack_word(),
+        row.slack_text(),
     ]
 }
 
-/// Words to the left, numbers to the right.
+/// Aligns text to the left and numbers to the right.
 fn row_line(cells: &[String; 7], widths: &[usize; 7]) -> String {
     let mut line = String::from(" ");
     for (at, (cell, width)) in cells.iter().zip(widths).enumerate() {

@@ -1,5 +1,6 @@
-//! Where a component is taken from: a file, a directory that holds one, or a registry.
-use crate::Error;
+//! Fetches a component from a file, a directory that holds one, an image layout directory or a
+//! registry.
+use crate::EngineError;
 use quorate_ring::parse::is_unprintable;
 use std::{
     fs::{self, File},
@@ -7,35 +8,39 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
-/// The largest component that is taken. One of Python has 18 MB.
-const LARGEST: u64 = 64 << 20;
+/// The size limit of a component. One written in Python has 18 MB.
+const MAX_COMPONENT_BYTES: u64 = 64 << 20;
 
-/// What was taken from a source.
-pub(super) struct Taken {
-    /// The source, as another process finds it again.
+/// A component's bytes, with its source and signature.
+pub(super) struct FetchedComponent {
+    /// The source, in a form that works from any directory.
     pub(super) source: String,
     pub(super) bytes: Vec<u8>,
     /// The text of its signature.
     pub(super) signature: Option<String>,
 }
 
-/// Takes a component from where a person says that it is. `signature` is a file; without it
-/// `FILE.sig` counts, where there is one.
-pub(super) fn take(source: &str, signature: Option<&Path>) -> Result<Taken, Error> {
-    let fault = |error| Error::unreadable(error).at(source);
+/// Fetches a component from the source that the operator named. `signature` is a file; the default
+/// is `FILE.sig`, if it exists.
+pub(super) fn fetch_component(
+    source: &str,
+    signature: Option<&Path>,
+) -> Result<FetchedComponent, EngineError> {
+    let fault = |error| EngineError::unreadable(error).at(source);
     check_name(source)?;
-    let whole = match source.starts_with("oci:") {
+    let full_source = match source.starts_with("oci:") {
         true => source.to_owned(),
-        // With the tag that may follow a layout directory.
+        // Keeps the tag that may follow a layout directory.
         false => path::absolute(source).map_err(fault)?.display().to_string(),
     };
-    if let Some(place) = quorate_registry::Source::named(&whole)? {
-        let fetched = quorate_registry::fetch(&place, &quorate_registry::Access::default())?;
+    if let Some(place) = quorate_registry::ComponentSource::parse(&full_source)? {
+        let fetched =
+            quorate_registry::fetch(&place, &quorate_registry::RegistryAccess::default())?;
         let signature = signature.map(read_signature).transpose()?;
-        return Ok(Taken { source: place.to_string(), bytes: fetched.bytes, signature });
+        return Ok(FetchedComponent { source: place.to_string(), bytes: fetched.bytes, signature });
     }
     let path = Path::new(source);
-    let fault = |error| Error::unreadable(error).at(path.display());
+    let fault = |error| EngineError::unreadable(error).at(path.display());
     let path = fs::canonicalize(path).map_err(|error| {
         let is_missing = error.kind() == io::ErrorKind::NotFound;
         let error = fault(error);
@@ -46,40 +51,42 @@ pub(super) fn take(source: &str, signature: Option<&Path>) -> Result<Taken, Erro
     })?;
     let path = if path.is_dir() { only_component(&path)? } else { path };
     check_name(&path.display().to_string())?;
-    let bytes = read(&path, LARGEST)?;
-    let beside = PathBuf::from(format!("{}.sig", path.display()));
+    let bytes = read_bounded(&path, MAX_COMPONENT_BYTES)?;
+    let default_signature = PathBuf::from(format!("{}.sig", path.display()));
     let signature = match signature {
         Some(named) => Some(named.to_owned()),
-        None => beside.exists().then_some(beside),
+        None => default_signature.exists().then_some(default_signature),
     };
     let signature = signature.as_deref().map(read_signature).transpose()?;
-    Ok(Taken { source: path.display().to_string(), bytes, signature })
+    Ok(FetchedComponent { source: path.display().to_string(), bytes, signature })
 }
 
-/// Refuses a name that could write what it likes above a question.
-fn check_name(source: &str) -> Result<(), Error> {
+/// Refuses a name with unprintable characters, which could forge text above a confirmation prompt.
+fn check_name(source: &str) -> Result<(), EngineError> {
     match source.contains(is_unprintable) {
-        true => Err(Error::unreadable("its name has characters that can't be printed: rename it")
-            .at(source.escape_debug())),
+        true => {
+            Err(EngineError::unreadable("its name has characters that can't be printed: rename it")
+                .at(source.escape_debug()))
+        }
         false => Ok(()),
     }
 }
 
-fn read_signature(path: &Path) -> Result<String, Error> {
-    let none = |_| Error::unreadable("it is no signature").at(path.display());
-    String::from_utf8(read(path, 64 << 10)?).map_err(none)
+fn read_signature(path: &Path) -> Result<String, EngineError> {
+    let none = |_| EngineError::unreadable("it is no signature").at(path.display());
+    String::from_utf8(read_bounded(path, 64 << 10)?).map_err(none)
 }
 
-/// A component that a registry or a layout directory doesn't give.
-impl From<quorate_registry::Error> for Error {
-    fn from(error: quorate_registry::Error) -> Self {
-        Self::unreadable(error.what).items(error.items).hint(error.hint)
+/// A failure to fetch a component from a registry or a layout directory.
+impl From<quorate_registry::RegistryError> for EngineError {
+    fn from(error: quorate_registry::RegistryError) -> Self {
+        Self::unreadable(error.message).items(error.items).hint(error.hint)
     }
 }
 
-/// The one file of a directory that ends as components do.
-fn only_component(directory: &Path) -> Result<PathBuf, Error> {
-    let fault = |error| Error::unreadable(error).at(directory.display());
+/// Returns the only `.wasm` file of a directory.
+fn only_component(directory: &Path) -> Result<PathBuf, EngineError> {
+    let fault = |error| EngineError::unreadable(error).at(directory.display());
     let mut found = Vec::new();
     for entry in fs::read_dir(directory).map_err(fault)? {
         let path = entry.map_err(fault)?.path();
@@ -90,32 +97,32 @@ fn only_component(directory: &Path) -> Result<PathBuf, Error> {
     found.sort();
     match found.as_slice() {
         [only] => Ok(only.clone()),
-        [] => Err(Error::unreadable(
+        [] => Err(EngineError::unreadable(
             "no component is in this directory: no file there ends with .wasm",
         )
         .at(directory.display())),
         several => {
             let names: Vec<_> = several.iter().map(|path| path.display().to_string()).collect();
-            Err(Error::unreadable("several components are in this directory")
+            Err(EngineError::unreadable("several components are in this directory")
                 .at(directory.display())
                 .hint(format!("name one: {}", names.join(", "))))
         }
     }
 }
 
-/// Reads a regular file that isn't larger than this. A pipe would be waited for.
-fn read(path: &Path, largest: u64) -> Result<Vec<u8>, Error> {
-    let fault = |error| Error::unreadable(error).at(path.display());
+/// Reads a regular file of at most `max_bytes`. Reading a pipe could block.
+fn read_bounded(path: &Path, max_bytes: u64) -> Result<Vec<u8>, EngineError> {
+    let fault = |error| EngineError::unreadable(error).at(path.display());
     let metadata = fs::metadata(path).map_err(fault)?;
     if !metadata.is_file() {
-        return Err(Error::unreadable("it isn't a regular file").at(path.display()));
+        return Err(EngineError::unreadable("it isn't a regular file").at(path.display()));
     }
     let mut bytes = Vec::new();
     File::open(path)
-        .and_then(|file| file.take(largest + 1).read_to_end(&mut bytes))
+        .and_then(|file| file.take(max_bytes + 1).read_to_end(&mut bytes))
         .map_err(fault)?;
-    match bytes.len() as u64 > largest {
-        true => Err(Error::unreadable(format!("it is larger than {} MiB", largest >> 20))
+    match bytes.len() as u64 > max_bytes {
+        true => Err(EngineError::unreadable(format!("it is larger than {} MiB", max_bytes >> 20))
             .at(path.display())),
         false => Ok(bytes),
     }

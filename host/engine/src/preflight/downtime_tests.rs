@@ -12,9 +12,9 @@ const SEGMENT: &str = "var/lib/cassandra/commitlog/CommitLog-7-1.log";
 const NEW_SEGMENT: &str = "var/lib/cassandra/commitlog/CommitLog-7-2.log";
 const HOUR: u64 = 3600;
 
-struct Node(TempDir);
+struct TestNode(TempDir);
 
-impl Node {
+impl TestNode {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -27,7 +27,7 @@ impl Node {
         File::options().write(true).open(path).unwrap().set_modified(time).unwrap();
     }
 
-    fn verdict(&self, gc_grace: &GcGrace) -> Verdict {
+    fn verdict(&self, gc_grace: &GcGrace) -> DowntimeVerdict {
         let output = Command::new("sh")
             .args(["-c", include_str!("downtime.sh"), "sh", ""])
             .env_clear()
@@ -42,11 +42,14 @@ impl Node {
     fn expect_too_long(&self, age: &str) {
         let verdict = self.verdict(&None);
         let expected = format!("has been down for {age}, longer than gc_grace_seconds (10 days");
-        assert!(matches!(&verdict, Verdict::TooLong(t) if t.starts_with(&expected)), "{verdict:?}");
+        assert!(
+            matches!(&verdict, DowntimeVerdict::TooLong(t) if t.starts_with(&expected)),
+            "{verdict:?}"
+        );
     }
 }
 
-fn line(seconds_ago: u64, text: &str) -> String {
+fn log_line(seconds_ago: u64, text: &str) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let time = quorate_views::date_time((now - seconds_ago) * 1000);
     format!("INFO  [main] {time}:00,123 CassandraDaemon.java:1 - {text}\n")
@@ -54,30 +57,32 @@ fn line(seconds_ago: u64, text: &str) -> String {
 
 /// A run that began 100 days ago and logged its last line so long ago.
 fn served_until(seconds_ago: u64) -> String {
-    line(100 * DAY, "Configuration location: file:/etc/cassandra/cassandra.yaml")
-        + &line(100 * DAY, "Startup complete")
-        + &line(seconds_ago, "Redistributing index summaries")
+    log_line(100 * DAY, "Configuration location: file:/etc/cassandra/cassandra.yaml")
+        + &log_line(100 * DAY, "Startup complete")
+        + &log_line(seconds_ago, "Redistributing index summaries")
 }
 
 fn failed_start(seconds_ago: u64) -> String {
-    line(seconds_ago, "Configuration location: file:/etc/cassandra/cassandra.yaml")
-        + &line(seconds_ago, "Exception encountered during startup")
+    log_line(seconds_ago, "Configuration location: file:/etc/cassandra/cassandra.yaml")
+        + &log_line(seconds_ago, "Exception encountered during startup")
 }
 
 #[test]
-fn age_is_held_against_hint_window_and_gc_grace() {
-    let node = Node::new();
+fn age_is_compared_with_hint_window_and_gc_grace() {
+    let node = TestNode::new();
     node.write(SEGMENT, HOUR, "");
-    assert_eq!(node.verdict(&None), Verdict::Harmless);
+    assert_eq!(node.verdict(&None), DowntimeVerdict::Harmless);
     let short = Some((600, "shop.queue".to_owned()));
     let text =
         "has been down for 60 minutes, longer than gc_grace_seconds (10 minutes, shop.queue)";
-    assert_eq!(node.verdict(&short), Verdict::TooLong(text.into()));
+    assert_eq!(node.verdict(&short), DowntimeVerdict::TooLong(text.into()));
     node.write(SEGMENT, 5 * HOUR, "");
-    assert!(matches!(node.verdict(&None), Verdict::Warn(text) if text.contains("needs a repair")));
+    assert!(
+        matches!(node.verdict(&None), DowntimeVerdict::Warn(text) if text.contains("needs a repair"))
+    );
     for yaml in ["max_hint_window: 1d # long\n", "max_hint_window_in_ms: 21600000\n"] {
         node.write("etc/cassandra/cassandra.yaml", 0, yaml);
-        assert_eq!(node.verdict(&None), Verdict::Harmless, "{yaml}");
+        assert_eq!(node.verdict(&None), DowntimeVerdict::Harmless, "{yaml}");
     }
     node.write(SEGMENT, 40 * DAY, "");
     node.expect_too_long("40 days");
@@ -85,7 +90,7 @@ fn age_is_held_against_hint_window_and_gc_grace() {
 
 #[test]
 fn commit_log_is_found_through_the_yaml() {
-    let node = Node::new();
+    let node = TestNode::new();
     let yaml = format!("commitlog_directory: '{}/a b'\r\n", node.0.path().display());
     node.write("etc/cassandra/cassandra.yaml", 0, &yaml);
     node.write("a b/CommitLog-7-1.log", 11 * DAY, "");
@@ -94,13 +99,13 @@ fn commit_log_is_found_through_the_yaml() {
 
 #[test]
 fn failed_start_does_not_make_node_fresh() {
-    let node = Node::new();
+    let node = TestNode::new();
     node.write(NEW_SEGMENT, HOUR, "");
     node.write(LOG, HOUR, &(served_until(40 * DAY) + &failed_start(DAY) + &failed_start(HOUR)));
     node.expect_too_long("40 days");
-    let bound = line(HOUR, "Cassandra version: 4.1.9")
-        + &line(HOUR, "Starting listening for CQL clients on /10.0.0.1:9042")
-        + &line(HOUR, "Exception encountered during startup");
+    let bound = log_line(HOUR, "Cassandra version: 4.1.9")
+        + &log_line(HOUR, "Starting listening for CQL clients on /10.0.0.1:9042")
+        + &log_line(HOUR, "Exception encountered during startup");
     node.write(LOG, HOUR, &(served_until(40 * DAY) + &bound));
     node.expect_too_long("40 days");
     node.write(LOG, HOUR, &(failed_start(12 * DAY) + &failed_start(HOUR)));
@@ -111,7 +116,7 @@ fn failed_start_does_not_make_node_fresh() {
 
 #[test]
 fn log_rotation_does_not_make_node_fresh() {
-    let node = Node::new();
+    let node = TestNode::new();
     node.write(LOG, 0, "");
     node.write(&format!("{LOG}.1"), HOUR, &served_until(40 * DAY));
     node.expect_too_long("40 days");
@@ -121,14 +126,17 @@ fn log_rotation_does_not_make_node_fresh() {
 
 #[test]
 fn start_that_completed_resets_the_age() {
-    let node = Node::new();
-    let again = line(HOUR, "Cassandra version: 5.0.4") + &line(HOUR, "Startup complete");
+    let node = TestNode::new();
+    let again = log_line(HOUR, "Cassandra version: 5.0.4") + &log_line(HOUR, "Startup complete");
     node.write(LOG, 0, &(served_until(40 * DAY) + &failed_start(DAY) + &again + &failed_start(0)));
-    assert_eq!(node.verdict(&None), Verdict::Harmless);
+    assert_eq!(node.verdict(&None), DowntimeVerdict::Harmless);
 }
 
 #[test]
 fn unknown_age_is_reported() {
-    let verdict = Node::new().verdict(&None);
-    assert!(matches!(&verdict, Verdict::Warn(t) if t.starts_with("cannot tell")), "{verdict:?}");
+    let verdict = TestNode::new().verdict(&None);
+    assert!(
+        matches!(&verdict, DowntimeVerdict::Warn(t) if t.starts_with("cannot tell")),
+        "{verdict:?}"
+    );
 }

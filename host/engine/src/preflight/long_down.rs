@@ -1,49 +1,50 @@
 //! The refusal of jobs that could start a node after `gc_grace_seconds`.
 use super::{
-    Ground,
-    downtime::{Downtime, GcGrace, Verdict},
+    PreflightContext,
+    downtime::{Downtime, DowntimeVerdict, GcGrace},
 };
-use crate::Error;
-use quorate_journal::{Created, Place};
+use crate::EngineError;
+use quorate_journal::{ExecutionSite, JobDefinition};
 use quorate_ports::CqlNode;
 use quorate_ring::NodeId;
-use quorate_schedule::observers;
+use quorate_schedule::pick_observers;
 use std::collections::BTreeSet;
 use tokio::task::JoinSet;
 
-/// So many nodes that are up are asked for `gc_grace_seconds` before the default is assumed.
+/// The number of live nodes that are queried for `gc_grace_seconds` before the default is assumed.
 const MAX_WITNESSES: usize = 3;
 
-impl Ground<'_> {
+impl PreflightContext<'_> {
     /// Checks how long those of `nodes` that are down have been down. Returns warnings.
     ///
     /// # Errors
     /// A node has been down longer than `gc_grace_seconds`, and `allowed` is false.
     pub(crate) async fn check_downtime(
         &self,
-        created: &Created,
+        created: &JobDefinition,
         nodes: &BTreeSet<NodeId>,
         allowed: bool,
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, EngineError> {
         let conf_dir = created.command.arguments.get("conf-dir").and_then(|dir| dir.as_str());
-        let logs_in = !matches!(created.place, Place::Here { nodetool: true, .. });
+        let logs_in =
+            !matches!(created.execution_site, ExecutionSite::Local { nodetool: true, .. });
         let (mut warnings, mut refused) = (Vec::new(), Vec::new());
         for (key, verdict) in self.verdicts(nodes, conf_dir.unwrap_or_default(), logs_in).await {
             match verdict {
-                Verdict::Harmless => {}
-                Verdict::Warn(text) => warnings.push(format!("{key}: {text}")),
-                Verdict::TooLong(text) if allowed => warnings.push(format!(
+                DowntimeVerdict::Harmless => {}
+                DowntimeVerdict::Warn(text) => warnings.push(format!("{key}: {text}")),
+                DowntimeVerdict::TooLong(text) if allowed => warnings.push(format!(
                     "{key}: {text}. --allow-long-down lets it start: deleted rows may come back, \
                      and it needs a repair"
                 )),
-                Verdict::TooLong(text) => refused.push(format!("{key}: {text}")),
+                DowntimeVerdict::TooLong(text) => refused.push(format!("{key}: {text}")),
             }
         }
         if refused.is_empty() {
             return Ok(warnings);
         }
         let what = "the job could start a node that would bring deleted rows back";
-        Err(Error::not_started(what)
+        Err(EngineError::not_started(what)
             .causes(refused)
             .hint("replace the node, or leave it out of the job")
             .hint("for a new job: --ignore-down-nodes; before `continue`: quorate skip JOB NODE")
@@ -53,9 +54,9 @@ impl Ground<'_> {
     /// Describes the downtime of those of `nodes` that are down, for `doctor`.
     pub(crate) async fn downtime_notes(&self, nodes: &BTreeSet<NodeId>) -> Vec<String> {
         let note = |(key, verdict)| match verdict {
-            Verdict::Harmless => None,
-            Verdict::Warn(text) => Some(format!("{key}: {text}")),
-            Verdict::TooLong(text) => Some(format!(
+            DowntimeVerdict::Harmless => None,
+            DowntimeVerdict::Warn(text) => Some(format!("{key}: {text}")),
+            DowntimeVerdict::TooLong(text) => Some(format!(
                 "{key}: {text}. Replace the node. No job starts it without --allow-long-down"
             )),
         };
@@ -67,11 +68,11 @@ impl Ground<'_> {
         nodes: &BTreeSet<NodeId>,
         conf_dir: &str,
         logs_in: bool,
-    ) -> Vec<(String, Verdict)> {
+    ) -> Vec<(String, DowntimeVerdict)> {
         let down = self.down();
         let mut reads = JoinSet::new();
         for node in nodes.intersection(&down).copied() {
-            let (transport, host) = (self.transport.clone(), self.hosts[node.index()].clone());
+            let (transport, host) = (self.logins.clone(), self.hosts[node.index()].clone());
             let conf_dir = conf_dir.to_owned();
             reads.spawn(async move {
                 let downtime = match logs_in {
@@ -90,8 +91,8 @@ impl Ground<'_> {
     }
 
     async fn gc_grace(&self, down: &BTreeSet<NodeId>) -> GcGrace {
-        let cql = self.cluster.cql().filter(|cql| cql.is_promising())?;
-        for id in observers(self.topology, down, 0, MAX_WITNESSES) {
+        let cql = self.cluster.cql().filter(|cql| cql.is_worth_trying())?;
+        for id in pick_observers(self.topology, down, 0, MAX_WITNESSES) {
             let node = CqlNode::new(&self.hosts[id.index()], self.topology.node(id));
             if let Ok(grace) = async { cql.connect(&node).await?.smallest_gc_grace().await }.await {
                 return grace;

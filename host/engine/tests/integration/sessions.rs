@@ -1,7 +1,7 @@
 //! Several jobs in one process, without a command line and a terminal.
-use quorate_engine::{Client, Continue, Session, SystemClock};
-use quorate_journal::{Record, Stamped};
-use quorate_schedule::End;
+use quorate_engine::{Client, ContinueRequest, Session, SystemClock};
+use quorate_journal::{JournalEntry, Record};
+use quorate_schedule::JobEnd;
 use quorate_sim::{Sim, SimSpec, Timings};
 use quorate_spec::Spec;
 use quorate_store::Home;
@@ -11,19 +11,19 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// Who remembers what it was told, and is asked nothing.
+/// A client that records its messages and the created jobs.
 #[derive(Default)]
-struct Listener {
+struct RecordingClient {
     lines: Mutex<Vec<String>>,
     created: Mutex<Vec<String>>,
 }
 
-impl Client for Listener {
-    fn tell(&self, line: &str) {
+impl Client for RecordingClient {
+    fn report(&self, line: &str) {
         self.lines.lock().unwrap().push(line.to_owned());
     }
 
-    fn recorded(&self, _view: &quorate_journal::JobView, record: &Stamped) {
+    fn on_record(&self, _view: &quorate_journal::JobView, record: &JournalEntry) {
         if let Record::Created(created) = &record.record {
             self.created.lock().unwrap().push(created.job.0.clone());
         }
@@ -38,13 +38,13 @@ async fn cluster(name: &str) -> Sim {
     Sim::start(spec).await.unwrap()
 }
 
-fn session(home: &Path, client: &Arc<Listener>) -> Session {
+fn session(home: &Path, client: &Arc<RecordingClient>) -> Session {
     let clock = Arc::new(SystemClock::default());
     Session::open(Home::open(home).unwrap(), clock, client.clone()).unwrap()
 }
 
-/// A restart of a cluster, as a program would ask for it.
-fn restart(sim: &Sim, order: serde_json::Value) -> Spec {
+/// Builds the spec of a restart from JSON, as a program would.
+fn restart_spec(sim: &Sim, order: serde_json::Value) -> Spec {
     let text = json!({
         "format": 1,
         "command": "restart",
@@ -57,28 +57,28 @@ fn restart(sim: &Sim, order: serde_json::Value) -> Spec {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_jobs_run_at_once_and_another_session_goes_on_with_one() {
+async fn jobs_run_concurrently_and_continue_in_new_session() {
     let (one, other) = (cluster("one").await, cluster("another").await);
     let home = tempfile::tempdir().unwrap();
     let home = home.path().join("home");
-    let client = Arc::new(Listener::default());
+    let client = Arc::new(RecordingClient::default());
     let first = session(&home, &client);
-    let beside = first.of(client.clone());
-    let (whole, begun) = tokio::join!(
-        first.launch(restart(&one, json!({}))),
-        beside.launch(restart(&other, json!({ "stop-after": 1 }))),
+    let concurrent = first.with_client(client.clone());
+    let (whole, partial) = tokio::join!(
+        first.launch(restart_spec(&one, json!({}))),
+        concurrent.launch(restart_spec(&other, json!({ "stop-after": 1 }))),
     );
-    let (whole, begun) = (whole.unwrap(), begun.unwrap());
-    assert_eq!(whole.ended[0].end, Some(End::Completed));
-    assert_eq!(begun.ended[0].end, Some(End::Stopped { left: 2 }));
-    let job = begun.ended[0].view.created.job.clone();
-    drop((first, beside));
+    let (whole, partial) = (whole.unwrap(), partial.unwrap());
+    assert_eq!(whole.jobs[0].end, Some(JobEnd::Completed));
+    assert_eq!(partial.jobs[0].end, Some(JobEnd::Stopped { left: 2 }));
+    let job = partial.jobs[0].view.definition.job.clone();
+    drop((first, concurrent));
 
     let second = session(&home, &client);
-    let how = Continue { job: job.0.clone(), ..Continue::default() };
-    let ended = second.go_on(&how).await.unwrap();
-    assert_eq!(ended[0].end, Some(End::Completed));
-    // Each of its nodes ran once, whoever ran it.
+    let request = ContinueRequest { job: job.0.clone(), ..ContinueRequest::default() };
+    let ended = second.continue_job(&request).await.unwrap();
+    assert_eq!(ended[0].end, Some(JobEnd::Completed));
+    // Each node ran once, in either session.
     let view = second.view(&job).unwrap();
     assert!(view.job.nodes().values().all(|run| run.attempt == 1));
     assert_eq!(client.created.lock().unwrap().len(), 2);
@@ -90,12 +90,12 @@ async fn two_jobs_run_at_once_and_another_session_goes_on_with_one() {
 }
 
 #[tokio::test]
-async fn what_a_specification_lacks_or_has_too_much_is_told() {
+async fn rejects_incomplete_or_unknown_spec_fields() {
     let home = tempfile::tempdir().unwrap();
     let session = session(&home.path().join("home"), &Arc::default());
     let error = session.launch(Spec::new("restart", Default::default())).await.unwrap_err();
-    assert!(error.what.contains("no host is named"), "{error}");
-    // Nothing that a program says is passed over: a node would be drained that mustn't be.
+    assert!(error.message.contains("no host is named"), "{error}");
+    // No argument may be ignored: a node could be drained that must not be.
     for (arguments, complaint) in [
         (json!({ "no-drain": ["true"] }), "--no-drain takes no value"),
         (json!({ "service": true }), "--service needs a value"),
@@ -110,7 +110,7 @@ async fn what_a_specification_lacks_or_has_too_much_is_told() {
         });
         let spec = serde_json::from_value(text).unwrap();
         let error = session.launch(spec).await.unwrap_err();
-        assert_eq!(error.what, complaint);
+        assert_eq!(error.message, complaint);
     }
     let unknown = json!({ "format": 1, "command": "restart", "targets": {}, "colour": "red" });
     let error = serde_json::from_str::<Spec>(&unknown.to_string()).unwrap_err().to_string();

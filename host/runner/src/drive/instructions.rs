@@ -1,88 +1,98 @@
-//! What people ask of the job while it runs.
+//! Delivers operators' instructions to the running job, and prepares nodes that are to run again.
 use super::Driver;
-use crate::host_calls::Note;
+use crate::host_calls::DriverMessage;
 use quorate_journal::Record;
 use quorate_ring::NodeId;
-use quorate_schedule::{Event, Instructed, Instruction, Phase, StopCause};
+use quorate_schedule::{Instruction, IssuedInstruction, JobEvent, NodePhase, StopCause};
 use std::time::Duration;
 use tokio::task::AbortHandle;
 
-/// How often it is looked whether a run that was ended is over.
-pub(super) const MOMENT: Duration = Duration::from_millis(5);
+/// How often to check whether an aborted run has finished.
+pub(super) const ABORT_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The pause after instructions couldn't be read.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 impl Driver {
-    /// Hears instructions from now on.
-    pub(super) fn listen(&self) {
-        let (control, notes) = (self.deps.control.clone(), self.notes.clone());
-        let (journal, mut above) = (self.journal.clone(), self.job.answered());
-        let listens = async move {
-            let mut told = String::new();
+    /// Starts the task that forwards instructions to the loop.
+    pub(super) fn listen_for_instructions(&self) {
+        let (control, messages) = (self.deps.control.clone(), self.messages.clone());
+        let (journal, mut last_id) = (self.journal.clone(), self.job.last_instruction_id());
+        let listener = async move {
+            let mut last_warning = String::new();
             loop {
-                match control.instructions(&journal.job, above).await {
+                match control.next_instructions(&journal.job, last_id).await {
                     Ok(instructions) => {
                         for instructed in instructions {
-                            above = above.max(instructed.id);
-                            let _ = notes.send(Note::Event(Event::Instructed(instructed)));
+                            last_id = last_id.max(instructed.id);
+                            let _ = messages
+                                .send(DriverMessage::Event(JobEvent::Instructed(instructed)));
                         }
                     }
                     Err(error) => {
                         let text = format!("what people ask of the job can't be read: {error}");
-                        if text != told {
+                        if text != last_warning {
                             journal.write_later(Record::Warning { text: text.clone() });
-                            told = text;
+                            last_warning = text;
                         }
-                        tokio::time::sleep(AGAIN).await;
+                        tokio::time::sleep(RETRY_PAUSE).await;
                     }
                 }
             }
         };
-        let notes = self.notes.clone();
+        let messages = self.messages.clone();
         tokio::spawn(async move {
             tokio::select! {
-                () = listens => {}
+                () = listener => {}
                 // The loop is over.
-                () = notes.closed() => {}
+                () = messages.closed() => {}
             }
         });
     }
 
-    /// Whether a person has asked already that no further node be started.
-    pub(super) fn is_told_to_stop(&self) -> bool {
+    /// Returns `true` if the operator has already asked that no further node be started.
+    pub(super) fn is_stop_requested(&self) -> bool {
         matches!(self.job.stopping(), Some(StopCause::Requested | StopCause::Cancelled(_)))
     }
 
-    /// The instruction that a signal is.
-    pub(super) fn stop_by_signal(&self) -> Event {
+    /// Returns the stop instruction that a signal stands for.
+    pub(super) fn signal_stop_event(&self) -> JobEvent {
         let by = self.deps.operator.clone();
-        Event::Instructed(Instructed { id: 0, at: self.now(), by, what: Instruction::Stop })
+        JobEvent::Instructed(IssuedInstruction {
+            id: 0,
+            at: self.now(),
+            by,
+            instruction: Instruction::Stop,
+        })
     }
 
-    /// Another run is to come on this node: nothing of the last one is written down afterwards.
-    pub(super) async fn silence(&mut self, node: NodeId) {
-        let last = self.ending.remove(&node).inspect(AbortHandle::abort);
+    /// Aborts the node's previous run and flushes its records, so that none is journalled after the
+    /// next run starts.
+    pub(super) async fn finish_previous_run(&mut self, node: NodeId) {
+        let last = self.cancelled_runs.remove(&node).inspect(AbortHandle::abort);
         while last.as_ref().is_some_and(|last| !last.is_finished()) {
-            tokio::time::sleep(MOMENT).await;
+            tokio::time::sleep(ABORT_POLL_INTERVAL).await;
         }
         // A run's last answers, if written after the node's next start, would be replayed to the
         // next run.
         self.journal.flush().await;
     }
 
-    /// The node that may have something of an earlier run on it and waits again after this event.
-    /// Nothing of that run is written down any more from here on.
-    pub(super) async fn waits_again(&mut self, event: &Event) -> Option<NodeId> {
+    /// Returns the node that waits again after this event, and that may still have actions of an
+    /// earlier run. That run journals nothing from here on.
+    pub(super) async fn prepare_requeue(&mut self, event: &JobEvent) -> Option<NodeId> {
         match event {
-            Event::PutBack(node) | Event::Fenced(node, _) => Some(*node),
-            Event::Instructed(Instructed { what: Instruction::Retry(node), .. }) => {
+            JobEvent::Requeued(node) | JobEvent::Fenced(node, _) => Some(*node),
+            JobEvent::Instructed(IssuedInstruction {
+                instruction: Instruction::Retry(node),
+                ..
+            }) => {
                 let phase = self.job.nodes().get(node)?.phase;
-                if !matches!(phase, Phase::Failed | Phase::Skipped) {
+                if !matches!(phase, NodePhase::Failed | NodePhase::Skipped) {
                     return None;
                 }
-                self.silence(*node).await;
-                self.handed_on.get(node)?.run_is_over();
+                self.finish_previous_run(*node).await;
+                self.unsettled.get(node)?.end_run();
                 Some(*node)
             }
             _ => None,

@@ -3,12 +3,12 @@
 //! Such an action outlives its quorate and its lease, and may take its node down at any time. No
 //! other job starts a node while this one has the lease, so the nodes are checked once each time
 //! the lease is acquired. Only those with an action are then polled, until it has ended.
-use super::{Driver, Leased, lease::fence_id};
-use crate::{host_calls::Note, journal::Journal, whereabouts::Whereabouts};
+use super::{Driver, LeaseConfig, lease::fence_id};
+use crate::{host_calls::DriverMessage, journal::RunnerJournal, locate::locator::NodeLocator};
 use quorate_journal::Record;
-use quorate_ports::{Leases, Nonce, RunningAction, SharedPlace};
+use quorate_ports::{Leases, Nonce, RunningAction, SharedDir};
 use quorate_ring::{Liveness, NodeId};
-use quorate_schedule::{Event, Standing};
+use quorate_schedule::{JobEvent, LeaseState};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::{
     sync::{Semaphore, mpsc::UnboundedSender},
@@ -17,36 +17,40 @@ use tokio::{
 };
 
 /// The pause between two polls of a node with an action.
-const POLL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The most nodes that are asked at the same time.
-const PARALLEL: usize = 64;
+const MAX_PARALLEL: usize = 64;
 
-/// Where a job sees the fences of other jobs.
+/// The location of the fences through which a job sees other jobs.
 #[derive(Clone)]
-pub struct Fences {
+pub struct FenceConfig {
     /// Asks the nodes.
     pub leases: Arc<dyn Leases>,
     /// Their directory on the nodes.
-    pub place: SharedPlace,
+    pub shared_dir: SharedDir,
     /// Identifies the job's own fences, which do not count.
-    pub own: Nonce,
+    pub own_nonce: Nonce,
 }
 
-impl Fences {
-    /// Returns the fences that lie beside a job's lease.
-    pub(super) fn beside(Leased { leases, lease, .. }: &Leased) -> Self {
-        Self { leases: leases.clone(), place: lease.place.clone(), own: lease.tenant.nonce }
+impl FenceConfig {
+    /// Returns the configuration for the fences stored next to a job's lease.
+    pub(super) fn from_lease(LeaseConfig { leases, lease, .. }: &LeaseConfig) -> Self {
+        Self {
+            leases: leases.clone(),
+            shared_dir: lease.shared_dir.clone(),
+            own_nonce: lease.identity.nonce,
+        }
     }
 }
 
 /// The driver's state of the checks.
 #[derive(Default)]
-pub(super) struct Checks {
+pub(super) struct OtherJobChecks {
     /// `None` if the job does not log in to nodes.
-    fences: Option<Fences>,
+    fences: Option<FenceConfig>,
     /// Until when the job is known to have the lease; 0 without it.
     held_until: u64,
     /// A check has begun since the lease was acquired.
@@ -57,39 +61,42 @@ pub(super) struct Checks {
     task: JoinSet<()>,
 }
 
-impl Checks {
-    pub(super) fn new(fences: Option<Fences>) -> Self {
+impl OtherJobChecks {
+    pub(super) fn new(fences: Option<FenceConfig>) -> Self {
         Self { fences, ..Self::default() }
     }
 }
 
-type Answers = JoinSet<(NodeId, Result<Vec<RunningAction>, String>)>;
+type QueryTasks = JoinSet<(NodeId, Result<Vec<RunningAction>, String>)>;
 
 /// One check, and the polls that follow it.
-struct Check {
+struct OtherJobCheck {
     number: u32,
-    fences: Fences,
-    whereabouts: Arc<Whereabouts>,
-    journal: Journal,
-    notes: UnboundedSender<Note>,
+    fences: FenceConfig,
+    locator: Arc<NodeLocator>,
+    journal: RunnerJournal,
+    messages: UnboundedSender<DriverMessage>,
     slots: Arc<Semaphore>,
     /// The nodes whose connections stay open. The job has file descriptors for its targets only.
     connected: BTreeSet<NodeId>,
 }
 
-impl Check {
+impl OtherJobCheck {
     async fn run(self, nodes: BTreeSet<NodeId>, mut occupied: BTreeSet<NodeId>) {
-        let mut answers = Answers::new();
-        nodes.union(&occupied).for_each(|node| self.ask(&mut answers, *node, Duration::ZERO));
+        let mut answers = QueryTasks::new();
+        nodes
+            .union(&occupied)
+            .for_each(|node| self.spawn_query(&mut answers, *node, Duration::ZERO));
         // A node that is down counts as out anyway, and its machine may never answer.
-        let topology = self.whereabouts.topology();
+        let topology = self.locator.topology();
         let is_up = |node: &NodeId| topology.node(*node).status.liveness != Liveness::Down;
         let mut awaited: BTreeSet<NodeId> = nodes.into_iter().filter(is_up).collect();
         let (mut reported, mut failures) = (None, Vec::new());
         loop {
             if awaited.is_empty() && reported.as_ref() != Some(&occupied) {
                 self.warn_of_failures(&std::mem::take(&mut failures));
-                let _ = self.notes.send(Note::OtherActions(self.number, occupied.clone()));
+                let _ =
+                    self.messages.send(DriverMessage::OtherActions(self.number, occupied.clone()));
                 reported = Some(occupied.clone());
             }
             let (node, answer) = match answers.join_next().await {
@@ -108,13 +115,13 @@ impl Check {
                 Ok(_) | Err(_) => {}
             }
             if occupied.contains(&node) {
-                self.ask(&mut answers, node, POLL);
+                self.spawn_query(&mut answers, node, POLL_INTERVAL);
             }
         }
     }
 
-    fn ask(&self, answers: &mut Answers, node: NodeId, after: Duration) {
-        let (fences, whereabouts) = (self.fences.clone(), self.whereabouts.clone());
+    fn spawn_query(&self, answers: &mut QueryTasks, node: NodeId, after: Duration) {
+        let (fences, locator) = (self.fences.clone(), self.locator.clone());
         let slots = self.slots.clone();
         let stays_connected = self.connected.contains(&node) || !after.is_zero();
         answers.spawn(async move {
@@ -122,11 +129,12 @@ impl Check {
                 sleep(after).await;
             }
             let _slot = slots.acquire().await;
-            let (target, id) = (whereabouts.target(node), fence_id(&whereabouts.topology(), node));
-            let asked = fences.leases.running(&target, &fences.place, &id, stays_connected);
-            let answer = match timeout(TIMEOUT, asked).await {
+            let (target, id) = (locator.target(node), fence_id(&locator.topology(), node));
+            let query =
+                fences.leases.running_actions(&target, &fences.shared_dir, &id, stays_connected);
+            let answer = match timeout(TIMEOUT, query).await {
                 Ok(Ok(mut actions)) => {
-                    actions.retain(|action| action.tenant.nonce != fences.own);
+                    actions.retain(|action| action.identity.nonce != fences.own_nonce);
                     Ok(actions)
                 }
                 Ok(Err(error)) => Err(error.to_string()),
@@ -138,12 +146,12 @@ impl Check {
 
     fn warn_of_actions(&self, node: NodeId, actions: &[RunningAction]) {
         let Some(first) = actions.first() else { return };
-        let of_job = actions.iter().filter(|action| action.tenant.nonce == first.tenant.nonce);
+        let of_job = actions.iter().filter(|action| action.identity.nonce == first.identity.nonce);
         let pids: Vec<String> = of_job.map(|action| action.pid.to_string()).collect();
         let text = format!(
             "{} still runs an action on {} (pid {}): the node counts as out until that has ended",
-            first.tenant.holder,
-            self.whereabouts.target(node).key,
+            first.identity.holder,
+            self.locator.target(node).key,
             pids.join(", ")
         );
         self.journal.write_later(Record::Warning { text });
@@ -161,15 +169,15 @@ impl Check {
 }
 
 impl Driver {
-    /// Notes how the job stands to the lease. Comes before the job itself learns of it, so that no
-    /// start precedes the check.
-    pub(super) fn follow_lease(&mut self, event: &Event) {
-        let Event::Lease(standing) = event else { return };
+    /// Notes the state of the lease. Called before the job itself learns of it, so that no start
+    /// precedes the check.
+    pub(super) fn track_lease_state(&mut self, event: &JobEvent) {
+        let JobEvent::Lease(state) = event else { return };
         // Another job may have come and gone while the lease had lapsed.
-        self.checks.is_current &= self.now() < self.checks.held_until;
-        self.checks.held_until = match standing {
-            Standing::Held { until, .. } => *until,
-            Standing::Missing(_) | Standing::Stolen(_) => 0,
+        self.other_job_checks.is_current &= self.now() < self.other_job_checks.held_until;
+        self.other_job_checks.held_until = match state {
+            LeaseState::Held { until, .. } => *until,
+            LeaseState::Missing(_) | LeaseState::Stolen(_) => 0,
         };
         self.check_other_jobs();
     }
@@ -177,32 +185,40 @@ impl Driver {
     /// Begins a check if one is due. A job that needs no lease checks whenever its window opens.
     pub(super) fn check_other_jobs(&mut self) {
         if self.job.is_idle() {
-            (self.checks.held_until, self.checks.is_current) = (0, false);
+            (self.other_job_checks.held_until, self.other_job_checks.is_current) = (0, false);
             return;
         }
-        let lacks_lease = self.deps.leased.is_some() && self.checks.held_until == 0;
-        if self.checks.is_current || lacks_lease || !self.job.policy().guards() {
+        let lacks_lease = self.deps.lease_config.is_some() && self.other_job_checks.held_until == 0;
+        if self.other_job_checks.is_current || lacks_lease || !self.job.policy().is_guarded() {
             return;
         }
-        let Some(fences) = self.checks.fences.clone() else { return };
-        let (number, nodes) = (self.checks.number + 1, self.job.check_other_actions());
-        let connected = if nodes.len() > PARALLEL { &self.created.targets } else { &nodes };
-        let check = Check {
+        let Some(fences) = self.other_job_checks.fences.clone() else { return };
+        let (number, nodes) = (self.other_job_checks.number + 1, self.job.check_other_actions());
+        let connected = if nodes.len() > MAX_PARALLEL { &self.definition.targets } else { &nodes };
+        let check = OtherJobCheck {
             number,
             fences,
-            whereabouts: self.whereabouts.clone(),
+            locator: self.locator.clone(),
             journal: self.journal.clone(),
-            notes: self.notes.clone(),
-            slots: Arc::new(Semaphore::new(PARALLEL)),
+            messages: self.messages.clone(),
+            slots: Arc::new(Semaphore::new(MAX_PARALLEL)),
             connected: connected.clone(),
         };
         let mut task = JoinSet::new();
-        task.spawn(check.run(nodes, self.job.occupied().clone()));
-        (self.checks.is_current, self.checks.number, self.checks.task) = (true, number, task);
+        task.spawn(check.run(nodes, self.job.nodes_with_other_actions().clone()));
+        (
+            self.other_job_checks.is_current,
+            self.other_job_checks.number,
+            self.other_job_checks.task,
+        ) = (true, number, task);
     }
 
     /// Returns the event for a check's result.
-    pub(super) fn other_actions(&self, number: u32, nodes: BTreeSet<NodeId>) -> Event {
-        if number == self.checks.number { Event::OtherActions(nodes) } else { Event::Tick }
+    pub(super) fn other_actions_event(&self, number: u32, nodes: BTreeSet<NodeId>) -> JobEvent {
+        if number == self.other_job_checks.number {
+            JobEvent::OtherActions(nodes)
+        } else {
+            JobEvent::Tick
+        }
     }
 }

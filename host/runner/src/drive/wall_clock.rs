@@ -1,21 +1,21 @@
-//! The wall clock, by which a job's windows go.
+//! Gives the job the wall-clock time, on which its windows depend.
 use super::{Driver, earlier};
 
-/// How soon a job with windows notices that the wall clock was set, where nothing else happens.
-const GLANCE_MS: u64 = 1_000;
+/// How soon an otherwise idle job with windows notices that the wall clock was set.
+const POLL_INTERVAL_MS: u64 = 1_000;
 
 impl Driver {
-    /// Comes before the job decides anything.
+    /// Gives the job the current wall-clock time. Call it before the job decides anything.
     pub(super) fn read_wall_clock(&mut self) {
-        self.job.wall_clock_shows(self.deps.clock.wall(), self.now());
+        self.job.set_wall_clock(self.deps.clock.wall_now(), self.now());
     }
 
-    /// When the job has to be told the time at the latest.
+    /// Returns the latest time at which the job must get its next tick.
     pub(super) fn next_deadline(&self) -> Option<u64> {
         let deadline = self.job.next_deadline();
         match self.job.policy().windows.is_empty() {
             true => deadline,
-            false => Some(earlier(deadline, self.now() + GLANCE_MS)),
+            false => Some(earlier(deadline, self.now() + POLL_INTERVAL_MS)),
         }
     }
 }

@@ -1,88 +1,94 @@
-//! Actions: each is on disk before it is sent, and again when it has ended.
+//! Runs the actions of a node's run. Each action is journalled before it is sent, and again when it
+//! has ended.
+//!
+//! `run_action` loops over `try_action`, which calls `start_action` for a new action or
+//! `reattach_action` for an interrupted one.
 use super::{
     access::NodeAccess,
+    admission::{AdmissionControl, DeliveryObserver},
     builder::ActionBuilder,
+    call_error,
     call_log::CallLog,
     claims::ReplicaClaims,
-    digest::summary,
-    endings::ActionTerminator,
-    handed_on::HandedOn,
-    link::{DriverLink, Note},
-    other,
-    reboot::{Went, until_rebooted},
+    digest::action_summary,
+    link::{DriverLink, DriverMessage},
+    reboot::{RebootOutcome, wait_for_reboot},
     state::{ActionCall, CallStep, RunState},
-    way::{AdmissionControl, Delivery},
+    terminate::ActionTerminator,
+    unsettled_actions::UnsettledActions,
 };
 use crate::{
-    captures::Watch,
-    clock_wait::until,
-    kept_outputs::Nowhere,
-    uploads::{Payload, Uploads},
+    action_io::{
+        capture::ActionObserver,
+        run_outputs::DiscardedOutput,
+        uploads::{Payload, Uploads},
+    },
+    clock_wait::sleep_until_ms,
 };
-use quorate_journal::{ActionClose, Answer, PastAction, Record, Request, Sent};
+use quorate_journal::{ActionClose, ActionDetails, CallAnswer, CallRequest, PastAction, Record};
 use quorate_ports::{
-    ActionEnd, ActionId, ActionOutcome, Boot, BoxFuture, CallError, Exit, FaultKind, NodeHost,
-    NodeOutput, OnLost, TransportError, Work,
+    ActionEnd, ActionId, ActionOutcome, ActionRequest, BootId, BoxFuture, CallError, Exit,
+    NodeHost, NodeOutput, OnLost, TransportError, TransportErrorKind,
 };
-use quorate_schedule::{Event, NodeRun};
+use quorate_schedule::{JobEvent, NodeRun};
 use std::{
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 use tokio::task::JoinSet;
 
-/// Of shorter actions it isn't written down that their nodes have them.
-const A_WHILE: Duration = Duration::from_millis(200);
+/// The node's acknowledgement is journalled only for actions that run longer than this.
+const CLAIM_RECORD_DELAY: Duration = Duration::from_millis(200);
 
-/// How long the end of an action may come after its node's time: a supervisor gives a program ten
-/// seconds between the two signals.
-pub(crate) const LAST_WORD: Duration = Duration::from_secs(15);
+/// How long after the node's time limit the end of an action is still awaited. The supervisor gives
+/// a program ten seconds between its two signals.
+pub(crate) const EXIT_GRACE: Duration = Duration::from_secs(15);
 
 /// Removals on nodes under way: nobody waits for one, the runner waits for all at its end.
-pub(crate) type Forgets = Arc<Mutex<JoinSet<()>>>;
+pub(crate) type CleanupTasks = Arc<Mutex<JoinSet<()>>>;
 
 /// The inputs of a component's call for an action, which are the same for each try.
 struct CallInput<'a> {
     ordinal: u32,
-    work: &'a Work,
+    work: &'a ActionRequest,
     payload: Option<Payload>,
 }
 
-/// What became of one try of a call.
+/// The outcome of one try of a call.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, and nobody keeps it")]
-enum Tried {
-    /// There is no action.
-    Not(CallError),
-    /// There was one that never came to the node, and never will; why.
+enum TryOutcome {
+    /// No action was created.
+    NoAction(CallError),
+    /// The action never reached the node, and never will. Holds the reason.
     Unsent(ActionId, String),
-    /// It is over.
+    /// The action has ended.
     Ended {
         action: ActionId,
         close: ActionClose,
-        /// What the component is told, unless there is another try.
+        /// The component's answer, unless there is another try.
         end: Result<ActionOutcome, CallError>,
-        /// Where it ran, if it did and its end is known.
-        ran: Option<Ran>,
+        /// Set if the action ran and its end is known.
+        completed: Option<CompletedAction>,
     },
 }
 
-impl Tried {
-    fn unstarted(action: ActionId, error: &TransportError) -> Self {
+impl TryOutcome {
+    fn not_started(action: ActionId, error: &TransportError) -> Self {
         let told = match error.hint.as_str() {
             "" => error.to_string(),
             hint => format!("{error} ({hint})"),
         };
         let close = ActionClose::NotStarted(error.to_string());
-        Self::Ended { action, close, end: Err(other("transport", told)), ran: None }
+        Self::Ended { action, close, end: Err(call_error("transport", told)), completed: None }
     }
 }
 
-/// An action that has ended, and where.
-struct Ran {
+/// An action that has ended, with the data needed to clean up after it.
+struct CompletedAction {
     target: NodeHost,
     output: Arc<dyn NodeOutput>,
     id: ActionId,
-    /// Where it ended by itself.
+    /// Set if the action exited by itself.
     exit: Option<Exit>,
 }
 
@@ -96,166 +102,183 @@ pub(crate) struct ActionRunner {
     pub(super) admission: AdmissionControl,
     pub(super) terminator: ActionTerminator,
     pub(super) claims: Arc<ReplicaClaims>,
-    pub(crate) handed_on: Arc<HandedOn>,
+    pub(crate) handed_on: Arc<UnsettledActions>,
     pub(crate) uploads: Uploads,
-    pub(super) forgets: Forgets,
+    pub(super) forgets: CleanupTasks,
 }
 
 impl ActionRunner {
     /// Ends what still runs of earlier attempts, where this one did nothing that would have ended
     /// it.
-    pub(crate) async fn end_earlier(&self) {
+    pub(crate) async fn terminate_earlier_attempts(&self) {
         let is_left =
-            self.handed_on.unended().iter().any(|past| past.id.attempt < self.builder.attempt);
+            self.handed_on.leftover().iter().any(|past| past.id.attempt < self.builder.attempt);
         if is_left
-            && self.admission.may_go_on().await.is_ok()
+            && self.admission.ensure_admitted().await.is_ok()
             && let Ok(target) = self.access.target().await
         {
             // Where it can't be ended, the node stays lost.
-            let _ = self.terminator.end_lost(&target).await;
+            let _ = self.terminator.terminate_leftovers(&target).await;
         }
     }
 
-    /// Runs an action; again, as a new one, where it was lost and may be repeated. `past` is what
-    /// became of the call before the run was cut off.
+    /// Runs an action. If it is lost and may be repeated, retries it as a new action. `past` holds
+    /// the call's tries from before an interruption.
     pub(crate) async fn run(
         &self,
-        work: Work,
+        work: ActionRequest,
         past: Vec<PastAction>,
         payload: Option<Payload>,
     ) -> Result<ActionOutcome, CallError> {
         let mut call = ActionCall::begin(&self.state, work.on_lost, past);
-        // Nothing says that these were ended before the run was cut off.
+        // No record says that these were terminated before the interruption.
         for lost in call.tries().iter().filter(|past| past.is_lost()) {
             self.handed_on.must_end(lost.clone());
         }
         let input = CallInput { ordinal: self.log.next_call(), work: &work, payload };
         loop {
-            let tried = match self.builder.refused(&work, &*self.access.cluster) {
-                Some(what) => Tried::Not(CallError::Invalid(what.into())),
-                None => self.once(&input, &mut call).await?,
+            let outcome = match self.builder.refusal_reason(&work, &*self.access.cluster) {
+                Some(what) => TryOutcome::NoAction(CallError::Invalid(what.into())),
+                None => self.try_action(&input, &mut call).await?,
             };
             let (mut records, mut after) = (Vec::new(), None);
-            let end = match tried {
-                Tried::Unsent(action, why) => {
+            let end = match outcome {
+                TryOutcome::Unsent(action, why) => {
                     call.withdraw();
-                    self.handed_on.settled(&action);
+                    self.handed_on.settle(&action);
                     let close = ActionClose::NotStarted(why);
                     self.log
                         .write(vec![Record::Finished { action, node: self.access.node, close }])
                         .await?;
                     continue;
                 }
-                Tried::Not(error) => Err(error),
-                Tried::Ended { action, close, end, ran } => {
+                TryOutcome::NoAction(error) => Err(error),
+                TryOutcome::Ended { action, close, end, completed } => {
                     call.close(close.clone());
                     if !matches!(close, ActionClose::Lost(_)) {
-                        self.handed_on.settled(&action);
+                        self.handed_on.settle(&action);
                     }
                     records.push(Record::Finished { action, node: self.access.node, close });
-                    after = ran;
+                    after = completed;
                     end
                 }
             };
             if call.conclude(&end) == CallStep::Retry {
                 self.log.write(records).await?;
-                // The next try doesn't begin beside it.
+                // The lost try is terminated before the next one starts.
                 if let Some(lost) = call.tries().last() {
                     self.handed_on.must_end(lost.clone());
                 }
                 continue;
             }
-            self.claims.mind_claim(&end);
-            let request = call.tries().is_empty().then(|| Request::Act(work.clone()));
-            self.log.answered(input.ordinal, request, Answer::Act(end.clone()), &mut records)?;
+            self.claims.note_claim_action_end(&end);
+            let request = call.tries().is_empty().then(|| CallRequest::Act(work.clone()));
+            self.log.push_answer(
+                input.ordinal,
+                request,
+                CallAnswer::Act(end.clone()),
+                &mut records,
+            )?;
             self.log.write(records).await?;
-            if let Some(ran) = after {
-                self.clean_up(ran).await;
+            if let Some(completed) = after {
+                self.clean_up(completed).await;
             }
             return end;
         }
     }
 
-    /// One try of a call: goes on with the last one where it has no known end.
-    async fn once(
+    /// Makes one try of a call. Reattaches to the last try if that has no journalled end.
+    async fn try_action(
         &self,
         input: &CallInput<'_>,
         call: &mut ActionCall<'_>,
-    ) -> Result<Tried, CallError> {
+    ) -> Result<TryOutcome, CallError> {
         let (work, open) = (input.work, call.open_try().cloned());
-        // An action that was sent may still run, whatever keeps this process from looking.
-        let not = |code: &str, why: String| match &open {
-            None => Tried::Not(other(code, why)),
+        // An action that was sent may still run, even if this process cannot check on it.
+        let fail = |code: &str, why: String| match &open {
+            None => TryOutcome::NoAction(call_error(code, why)),
             Some(past) => {
                 self.state.touch();
                 let (action, close) = (past.id.clone(), ActionClose::Lost(why.clone()));
-                Tried::Ended { action, close, end: Err(CallError::Lost(why)), ran: None }
+                TryOutcome::Ended { action, close, end: Err(CallError::Lost(why)), completed: None }
             }
         };
         let allowed = open.is_none()
             && !self.state.is_never_held(&work.kind)
-            && self.admission.may_go_on().await?;
-        // A run whose node's time is over starts nothing more.
-        let asked = self.access.clock.now();
-        if self.access.is_over() {
-            return Ok(not("time-over", "the node's time is over".into()));
+            && self.admission.ensure_admitted().await?;
+        // A run that has timed out starts nothing more.
+        let checked_at = self.access.clock.now();
+        if self.access.is_timed_out() {
+            return Ok(fail("time-over", "the node's time is over".into()));
         }
-        let target = match self.access.target_again().await {
+        let target = match self.access.relocate_target().await {
             Ok(target) => target,
-            Err(error) => return Ok(not("moved", error.to_string())),
+            Err(error) => return Ok(fail("moved", error.to_string())),
         };
-        // What allows an action, if anything had to, was seen before that moment.
+        // If the action needed admission, the observation behind it predates `checked_at`.
         let counts = allowed || !self.state.is_touched();
-        let allowed_at = (open.is_none() && counts).then_some(asked);
-        if self.handed_on.has_unended() {
-            // To end a program may take the node down, as an action may: the way there comes first,
-            // and whoever can't go it can't end anything.
-            let _ = self.access.ready(&target).await;
-            if self.admission.too_late(allowed_at).is_some() {
+        let allowed_at = (open.is_none() && counts).then_some(checked_at);
+        if self.handed_on.has_leftover() {
+            // Terminating a program may take the node down, as an action may. So connect first, and
+            // then check that the admission is still fresh. Without a connection nothing is
+            // terminated anyway.
+            let _ = self.access.connect(&target).await;
+            if self.admission.stale_admission_ms(allowed_at).is_some() {
                 self.state.expire_admission();
-                return Box::pin(self.once(input, call)).await;
+                return Box::pin(self.try_action(input, call)).await;
             }
-            if let Err(error) = self.terminator.end_lost(&target).await {
-                return Ok(Tried::Not(error));
+            if let Err(error) = self.terminator.terminate_leftovers(&target).await {
+                return Ok(TryOutcome::NoAction(error));
             }
         }
-        let nowhere: Arc<dyn NodeOutput> = Arc::new(Nowhere);
-        let output = if work.internal { &nowhere } else { self.access.kept.open().await };
+        let discard: Arc<dyn NodeOutput> = Arc::new(DiscardedOutput);
+        let output = if work.internal { &discard } else { self.access.kept.open().await };
         match open {
-            Some(past) => self.take_up(&target, output, past, work).await,
+            Some(past) => self.reattach_action(&target, output, past, work).await,
             None => self.start(&target, output, input, call, allowed_at).await,
         }
     }
 
-    /// Goes on with an action that was written down before this run was cut off.
-    async fn take_up(
+    /// Reattaches to an action that was journalled before this run was interrupted.
+    async fn reattach_action(
         &self,
         target: &NodeHost,
         output: &Arc<dyn NodeOutput>,
         past: PastAction,
-        work: &Work,
-    ) -> Result<Tried, CallError> {
-        // Whoever has the job by now may write these outputs: a process that was deposed ends here.
-        self.log.journal.write(Vec::new()).await.map_err(|error| self.log.unwritable(error))?;
-        self.access.kept.cut(&**output, past.outputs).await;
-        self.handed_on.begins(past.clone());
-        let watch = self.watch(output, work);
-        let end = self.access.transport.take_up(target, &past, &watch);
-        let end = self.until_late(end, &past.id, &watch).await;
+        work: &ActionRequest,
+    ) -> Result<TryOutcome, CallError> {
+        // The job's new owner may be writing these outputs. The empty write ends a deposed process
+        // here.
+        self.log.journal.write(Vec::new()).await.map_err(|error| self.log.journal_failed(error))?;
+        self.access.kept.truncate(&**output, past.output_lengths).await;
+        self.handed_on.track(past.clone());
+        let observer = self.action_observer(output, work);
+        let end = self.access.transport.reattach(target, &past, &observer);
+        let end = self.await_action_end(end, &past.id, &observer).await;
         if let Err(error) = &end
-            && error.kind == FaultKind::Foreign
+            && error.kind == TransportErrorKind::Foreign
         {
-            self.taken(past.id, error).await;
+            self.abort_for_other_copy(past.id, error).await;
         }
         if end.is_err() {
-            return Ok(Tried::Unsent(past.id, "quorate was gone before it was sent".into()));
+            return Ok(TryOutcome::Unsent(past.id, "quorate was gone before it was sent".into()));
         }
-        let went = until_rebooted(&self.access, work, &past.boot, &end, &watch).await;
-        Ok(self.ended(target, output, past.id, (end, went), watch, work))
+        let reboot = wait_for_reboot(&self.access, work, &past.boot, &end, &observer).await;
+        Ok(self.try_outcome(target, output, past.id, (end, reboot), observer, work))
     }
 
-    fn watch<'a>(&'a self, output: &'a Arc<dyn NodeOutput>, work: &Work) -> Watch<'a> {
-        Watch::new(self.access.node, &self.access.kept, &self.log.journal.live, &**output, work)
+    fn action_observer<'a>(
+        &'a self,
+        output: &'a Arc<dyn NodeOutput>,
+        work: &ActionRequest,
+    ) -> ActionObserver<'a> {
+        ActionObserver::new(
+            self.access.node,
+            &self.access.kept,
+            &self.log.journal.events,
+            &**output,
+            work,
+        )
     }
 
     /// Starts an action. It is on disk before anything is sent that could start it.
@@ -266,203 +289,234 @@ impl ActionRunner {
         input: &CallInput<'_>,
         call: &mut ActionCall<'_>,
         allowed_at: Option<u64>,
-    ) -> Result<Tried, CallError> {
+    ) -> Result<TryOutcome, CallError> {
         let work = input.work;
         let mut action =
             self.builder.build(work.clone(), self.state.next_action(), &self.access, target);
-        // What was observed of the node before this action counts no more.
-        self.link.event(Event::Acting(self.access.node));
-        let outputs = self.access.kept.lengths(&**output).await;
-        let ready = self.access.ready(target).await;
-        let boot = ready.as_ref().map_or_else(|_| Boot::default(), |ready| ready.boot().clone());
+        // Observations of the node from before this action no longer count.
+        self.link.event(JobEvent::ActionStarting(self.access.node));
+        let output_lengths = self.access.kept.lengths(&**output).await;
+        let ready = self.access.connect(target).await;
+        let boot = ready.as_ref().map_or_else(|_| BootId::default(), |ready| ready.boot().clone());
         let mut records = Vec::new();
-        let request = self.log.note(Request::Act(work.clone()), &mut records)?;
+        let request = self.log.record_value(CallRequest::Act(work.clone()), &mut records)?;
         records.push(Record::Intended {
             action: action.id.clone(),
             node: self.access.node,
             digest: action.digest.clone(),
-            summary: summary(&work.kind),
+            summary: action_summary(&work.kind),
             first_try: call.tries().first().map(|past| past.id.seq),
-            sent: Some(Box::new(Sent {
+            details: Some(Box::new(ActionDetails {
                 call: input.ordinal,
                 request,
                 boot: boot.clone(),
-                outputs,
-                goes_down: work.on_lost == OnLost::Expected,
+                output_lengths,
+                takes_node_down: work.on_lost == OnLost::Expected,
             })),
         });
         let past = PastAction {
             id: action.id.clone(),
             digest: action.digest.clone(),
             boot: boot.clone(),
-            outputs,
+            output_lengths,
             claimed: false,
             close: None,
         };
-        self.handed_on.begins(past.clone());
+        self.handed_on.track(past.clone());
         self.log.write(records).await?;
         call.intend(past);
         let ready = match ready {
             Ok(ready) => ready,
-            Err(error) => return Ok(Tried::unstarted(action.id, &error)),
+            Err(error) => return Ok(TryOutcome::not_started(action.id, &error)),
         };
-        let not = |code: &str, what: String| {
-            let (close, end) = (ActionClose::NotStarted(what.clone()), other(code, what));
-            Ok(Tried::Ended { action: action.id.clone(), close, end: Err(end), ran: None })
+        let fail = |code: &str, what: String| {
+            let (close, end) = (ActionClose::NotStarted(what.clone()), call_error(code, what));
+            Ok(TryOutcome::Ended {
+                action: action.id.clone(),
+                close,
+                end: Err(end),
+                completed: None,
+            })
         };
         if work.on_lost == OnLost::Expected && boot.0.is_empty() {
             let what =
                 "the node doesn't tell one boot from another, so that its reboot wouldn't be seen";
-            return not("no-boot-id", what.into());
+            return fail("no-boot-id", what.into());
         }
-        let _room = match self.uploads.load(input.payload.as_ref(), &mut action.stdin).await {
-            Ok(room) => room,
-            Err(why) => return not("file", why),
+        let _permit = match self.uploads.load(input.payload.as_ref(), &mut action.stdin).await {
+            Ok(permit) => permit,
+            Err(why) => return fail("file", why),
         };
-        // Until an action is written down, and its node reached, long may pass.
-        if self.access.is_over() {
-            return not("time-over", "the node's time is over".into());
+        // Journalling the action and reaching the node may have taken long.
+        if self.access.is_timed_out() {
+            return fail("time-over", "the node's time is over".into());
         }
-        if let Some(what) = self.admission.withheld(work) {
-            return Ok(Tried::Unsent(action.id, what.into()));
+        if let Some(what) = self.admission.withhold_reason(work) {
+            return Ok(TryOutcome::Unsent(action.id, what.into()));
         }
-        if let Some(took) = self.admission.too_late(allowed_at) {
+        if let Some(took) = self.admission.stale_admission_ms(allowed_at) {
             let what =
                 format!("it could be sent after {took} ms only, and what was seen is too old");
             self.state.expire_admission();
-            return Ok(Tried::Unsent(action.id, what));
+            return Ok(TryOutcome::Unsent(action.id, what));
         }
         // The node's supervisor ends what the host no longer waits for.
-        action.timeout_ms = work.timeout_ms.into_iter().chain(self.access.left()).min();
-        let watch = self.watch(output, work);
-        let delivery = Delivery::new(&self.admission, work, &watch);
-        let end = self.until_late(ready.act(&action, &delivery), &action.id, &watch).await;
+        action.timeout_ms = work.timeout_ms.into_iter().chain(self.access.remaining_ms()).min();
+        let observer = self.action_observer(output, work);
+        let delivery = DeliveryObserver::new(&self.admission, work, &observer);
+        let end = self
+            .await_action_end(ready.run_action(&action, &delivery), &action.id, &observer)
+            .await;
         if end.is_ok() {
             self.state.action_started(action.id.seq);
         }
-        if let Some(why) = end.as_ref().err().and_then(|error| self.sends_anew(error, &delivery)) {
-            return Ok(Tried::Unsent(action.id, why));
+        if let Some(why) = end.as_ref().err().and_then(|error| self.resend_reason(error, &delivery))
+        {
+            return Ok(TryOutcome::Unsent(action.id, why));
         }
         match &end {
-            Err(error) if error.kind == FaultKind::Foreign => self.taken(action.id, error).await,
-            Err(error) if error.kind == FaultKind::Fenced => self.fenced(action.id, error).await,
+            Err(error) if error.kind == TransportErrorKind::Foreign => {
+                self.abort_for_other_copy(action.id, error).await
+            }
+            Err(error) if error.kind == TransportErrorKind::Fenced => {
+                self.abort_for_fence(action.id, error).await
+            }
             _ => {}
         }
-        let went = until_rebooted(&self.access, work, &boot, &end, &watch).await;
-        Ok(self.ended(target, output, action.id, (end, went), watch, work))
+        let reboot = wait_for_reboot(&self.access, work, &boot, &end, &observer).await;
+        Ok(self.try_outcome(target, output, action.id, (end, reboot), observer, work))
     }
 
-    /// Returns why an action that never started is asked for again under a new id, if it is.
-    fn sends_anew(&self, error: &TransportError, delivery: &Delivery<'_>) -> Option<String> {
-        match error.kind == FaultKind::Foreign {
+    /// Returns why an action that never started is to be sent again under a new id, if it is.
+    fn resend_reason(
+        &self,
+        error: &TransportError,
+        delivery: &DeliveryObserver<'_>,
+    ) -> Option<String> {
+        match error.kind == TransportErrorKind::Foreign {
             true => self.state.overrides_copy().then(|| error.to_string()),
-            false => delivery.withheld().map(String::from),
+            false => delivery.withheld_reason().map(String::from),
         }
     }
 
-    /// Another copy of the job has been at this point of its command on the node, or is there now:
-    /// nothing of this run may follow. It ends here.
-    async fn taken(&self, action: ActionId, error: &TransportError) -> ! {
+    /// Ends the run because another copy of the job has reached this point of the command on the
+    /// node. Nothing more of this run may execute.
+    async fn abort_for_other_copy(&self, action: ActionId, error: &TransportError) -> ! {
         let text = format!(
             "another copy of this job got there first, and this one starts nothing there: {error}"
         );
         let close = ActionClose::NotStarted(error.to_string());
-        // Where it can't be written, the job ends anyway.
+        // If the write fails, the job ends anyway.
         let _ =
             self.log.write(vec![Record::Finished { action, node: self.access.node, close }]).await;
-        self.link.end_run(Note::CutShort(self.access.node, NodeRun::TAKEN, text)).await
+        self.link.end_run(DriverMessage::AbortRun(self.access.node, NodeRun::TAKEN, text)).await
     }
 
-    /// Another job is at work on the node, and this one has begun nothing there: the run is ended
-    /// here, and the node waits.
-    async fn fenced(&self, action: ActionId, error: &TransportError) -> ! {
-        self.handed_on.settled(&action);
+    /// Ends the run because another job works on the node, on which this one has started nothing.
+    /// The node waits again.
+    async fn abort_for_fence(&self, action: ActionId, error: &TransportError) -> ! {
+        self.handed_on.settle(&action);
         let close = ActionClose::NotStarted(error.message.clone());
         let record = Record::Finished { action, node: self.access.node, close };
-        // Where it can't be written, the job ends anyway.
+        // If the write fails, the job ends anyway.
         let _ = self.log.write(vec![record]).await;
-        self.link.end_run(Note::Event(Event::Fenced(self.access.node, error.message.clone()))).await
+        self.link
+            .end_run(DriverMessage::Event(JobEvent::Fenced(
+                self.access.node,
+                error.message.clone(),
+            )))
+            .await
     }
 
-    /// What the end of an action means, and of a node that it was to take down.
-    fn ended(
+    /// Derives the outcome of a try from the action's end and, for a reboot, from what the node
+    /// did.
+    fn try_outcome(
         &self,
         target: &NodeHost,
         output: &Arc<dyn NodeOutput>,
         action: ActionId,
-        (end, went): (Result<ActionEnd, TransportError>, Option<Went>),
-        watch: Watch<'_>,
-        work: &Work,
-    ) -> Tried {
-        let [stdout, stderr] = watch.finish();
+        (end, reboot): (Result<ActionEnd, TransportError>, Option<RebootOutcome>),
+        observer: ActionObserver<'_>,
+        work: &ActionRequest,
+    ) -> TryOutcome {
+        let [stdout, stderr] = observer.finish();
         let end = match end {
             Ok(end) => end,
-            Err(error) => return Tried::unstarted(action, &error),
+            Err(error) => return TryOutcome::not_started(action, &error),
         };
         self.state.touch();
         let id = action.clone();
-        let ran = |exit| Some(Ran { target: target.clone(), output: output.clone(), id, exit });
-        let (close, end, ran) = match end {
-            _ if went == Some(Went::Rebooted) => {
-                (ActionClose::TookDown, Ok(Exit::Code(0)), ran(None))
+        let completed = |exit| {
+            Some(CompletedAction { target: target.clone(), output: output.clone(), id, exit })
+        };
+        let (close, end, completed) = match end {
+            _ if reboot == Some(RebootOutcome::Rebooted) => {
+                (ActionClose::TookNodeDown, Ok(Exit::Code(0)), completed(None))
             }
-            _ if went == Some(Went::Away) => {
+            _ if reboot == Some(RebootOutcome::NotBack) => {
                 let what = "the node went down, and wasn't back when its time was over";
-                (ActionClose::TookDown, Err(other("not-back", what.into())), None)
+                (ActionClose::TookNodeDown, Err(call_error("not-back", what.into())), None)
             }
-            ActionEnd::Exited(exit @ Exit::Code(0)) if let Some(Went::Stays(ms)) = went => {
+            ActionEnd::Exited(exit @ Exit::Code(0))
+                if let Some(RebootOutcome::StillUp(ms)) = reboot =>
+            {
                 let what = format!(
                     "it ended well, and the node wasn't started anew in {} s",
                     ms.div_ceil(1000)
                 );
-                (ActionClose::Exited(exit), Err(other("no-reboot", what)), ran(Some(exit)))
+                (
+                    ActionClose::Exited(exit),
+                    Err(call_error("no-reboot", what)),
+                    completed(Some(exit)),
+                )
             }
-            ActionEnd::Exited(exit) => (ActionClose::Exited(exit), Ok(exit), ran(Some(exit))),
+            ActionEnd::Exited(exit) => (ActionClose::Exited(exit), Ok(exit), completed(Some(exit))),
             ActionEnd::TimedOut { limit_ms } => {
                 let own = work.timeout_ms.unwrap_or(limit_ms);
-                (ActionClose::TimedOut(limit_ms), Err(CallError::TimedOut(own)), ran(None))
+                (ActionClose::TimedOut(limit_ms), Err(CallError::TimedOut(own)), completed(None))
             }
-            // It stays there, for whoever looks at the node.
+            // The action's files stay on the node, for inspection.
             ActionEnd::Lost(why) => {
                 (ActionClose::Lost(why.clone()), Err(CallError::Lost(why)), None)
             }
         };
         let end = match end {
             Ok(exit) => Ok(ActionOutcome { exit, stdout, stderr }),
-            Err(error) => Err(error.after(stdout, stderr)),
+            Err(error) => Err(error.with_output(stdout, stderr)),
         };
-        Tried::Ended { action, close, end, ran }
+        TryOutcome::Ended { action, close, end, completed }
     }
 
-    /// An action's end is on disk: its status is written down beside its outputs, and what lies on
-    /// the node is removed beside everything else, once the outputs here would outlast a power cut.
-    async fn clean_up(&self, ran: Ran) {
-        let Ran { target, output, id, exit } = ran;
+    /// Cleans up after an action whose end is journalled. Stores its status next to its outputs.
+    /// Then, in the background, syncs the outputs to disk and removes the action's files from the
+    /// node.
+    async fn clean_up(&self, completed: CompletedAction) {
+        let CompletedAction { target, output, id, exit } = completed;
         if let Some(exit) = exit {
             self.access.kept.write_status(&*output, exit).await;
         }
         let transport = self.access.transport.clone();
-        let mut forgets = self.forgets.lock().unwrap_or_else(PoisonError::into_inner);
-        forgets.spawn(async move {
+        let mut cleanup_tasks = self.forgets.lock().unwrap_or_else(PoisonError::into_inner);
+        cleanup_tasks.spawn(async move {
             let synced = tokio::task::spawn_blocking(move || output.sync()).await;
             if let Ok(Ok(())) = synced {
-                // What stays behind is small, and says which job it is of.
-                let _ = transport.forget(&target, &id).await;
+                // Files that stay behind are small, and name their job.
+                let _ = transport.remove_action(&target, &id).await;
             }
         });
-        while forgets.try_join_next().is_some() {}
+        while cleanup_tasks.try_join_next().is_some() {}
     }
 
-    /// Of an action that takes a while it is written down that its node has it, beside it.
-    async fn told_claimed(
+    /// Awaits an action. If it runs for long, journals meanwhile that the node has acknowledged it.
+    async fn journal_claim_while(
         &self,
         mut act: BoxFuture<'_, Result<ActionEnd, TransportError>>,
         action: &ActionId,
-        watch: &Watch<'_>,
+        observer: &ActionObserver<'_>,
     ) -> Result<ActionEnd, TransportError> {
         let claimed = async {
-            watch.claimed.notified().await;
-            tokio::time::sleep(A_WHILE).await;
+            observer.claimed.notified().await;
+            tokio::time::sleep(CLAIM_RECORD_DELAY).await;
         };
         tokio::select! {
             biased;
@@ -474,28 +528,28 @@ impl ActionRunner {
         act.await
     }
 
-    /// An action whose node's time is over is ended by its supervisor, which then says so; one from
-    /// which no such word comes is lost.
-    async fn until_late(
+    /// Awaits the end of an action. After the node's time limit, the supervisor terminates the
+    /// action and reports that. If no report arrives within the grace time, the action is lost.
+    async fn await_action_end(
         &self,
         act: BoxFuture<'_, Result<ActionEnd, TransportError>>,
         action: &ActionId,
-        watch: &Watch<'_>,
+        observer: &ActionObserver<'_>,
     ) -> Result<ActionEnd, TransportError> {
-        let act = self.told_claimed(act, action, watch);
+        let act = self.journal_claim_while(act, action, observer);
         let Some(deadline) = self.state.deadline() else {
             return act.await;
         };
-        // A machine that slept when it was over still has that long to hear of it; and one that
-        // can't keep what the node prints, which comes before the end, has it from when it can.
-        let over = async {
-            until(&*self.access.clock, deadline).await;
-            self.access.kept.quiet(LAST_WORD).await;
+        // A machine that was suspended at the deadline still gets the full grace time. The output
+        // precedes the end, so if it cannot be stored, the grace time starts once it can.
+        let timed_out = async {
+            sleep_until_ms(&*self.access.clock, deadline).await;
+            self.access.kept.wait_unblocked_for(EXIT_GRACE).await;
         };
         tokio::select! {
             biased;
             end = act => end,
-            () = over => {
+            () = timed_out => {
                 Ok(ActionEnd::Lost("the node's time is over, and no word came of its end".into()))
             }
         }

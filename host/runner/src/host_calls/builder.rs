@@ -1,9 +1,11 @@
 //! Makes an action of a component's request: its id, program, variables, fence and digest.
-use super::{access::NodeAccess, digest::digest, program::program, state::ActionSlot};
-use crate::node_variables::NodeVariables;
+use super::{
+    access::NodeAccess, digest::action_digest, program::action_program, state::ActionSlot,
+};
+use crate::action_io::node_variables::NodeVariables;
 use quorate_contract::NodeFacts;
 use quorate_ports::{
-    Action, ActionId, Cluster, Fence, JobId, NodeHost, Nonce, OnLost, Work, WorkKind,
+    Action, ActionId, ActionKind, ActionRequest, Cluster, Fence, JobId, NodeHost, Nonce, OnLost,
 };
 
 /// The inputs that all actions of a run have in common.
@@ -27,17 +29,18 @@ pub(crate) struct ActionBuilder {
 impl ActionBuilder {
     pub(super) fn build(
         &self,
-        work: Work,
+        work: ActionRequest,
         slot: ActionSlot,
         access: &NodeAccess,
         target: &NodeHost,
     ) -> Action {
-        let (mut program, private) = program(work.kind, &*access.cluster, &target.host);
+        let (mut program, private_files) =
+            action_program(work.kind, &*access.cluster, &target.host);
         let mut env = work.env;
-        if let Some(told) = self.variables_at(access, target) {
-            program = told.address_in(program);
-            // The last of a name counts: what it is told of the node is true.
-            env.extend(told.variables);
+        if let Some(response) = self.local_variables(access, target) {
+            program = response.substitute_address(program);
+            // Append the node's variables last, so that they override the component's.
+            env.extend(response.variables);
         }
         let ActionSlot { seq, is_first, known } = slot;
         let mut action = Action {
@@ -53,35 +56,40 @@ impl ActionBuilder {
             program,
             stdin: work.stdin,
             env,
-            // What is left of the node's time is known when it is sent.
+            // Set when the action is sent, from the node's remaining time.
             timeout_ms: None,
-            private,
-            // What was begun goes on, whoever else is there.
-            fence: self.fence.clone().map(|fence| Fence { first: is_first, ..fence }),
+            private_files,
+            // A command that has touched its node continues, whatever other job is there.
+            fence: self.fence.clone().map(|fence| Fence { is_first_action: is_first, ..fence }),
             // Jobs without a nonce share their directory with other jobs of the same id.
-            known: known.filter(|_| self.nonce.is_some()),
+            known_actions: known.filter(|_| self.nonce.is_some()),
         };
-        action.digest = digest(&action, &self.variables, self.mark);
+        action.digest = action_digest(&action, &self.variables, self.mark);
         // The command's own variables win.
         action.env.splice(..0, self.variables.iter().cloned());
         action
     }
 
-    /// What an action here is told of the node, which may have moved since its run began.
-    fn variables_at(&self, access: &NodeAccess, target: &NodeHost) -> Option<NodeVariables> {
+    /// Returns the variables that describe the node to a local action, or `None` if actions run on
+    /// the node. The node may have moved since its run started.
+    fn local_variables(&self, access: &NodeAccess, target: &NodeHost) -> Option<NodeVariables> {
         let mut facts = self.tells.clone()?;
         facts.address.clone_from(&access.whereabouts.facts()[access.node.index()].address);
-        Some(NodeVariables::of(&facts, target, &self.cluster_name))
+        Some(NodeVariables::new(&facts, target, &self.cluster_name))
     }
 
-    /// Why this can't be an action.
-    pub(super) fn refused(&self, work: &Work, cluster: &dyn Cluster) -> Option<&'static str> {
-        let on_node = self.tells.is_none() || cluster.asks_from_here();
+    /// Returns why this request cannot be run as an action, if there is a reason.
+    pub(super) fn refusal_reason(
+        &self,
+        work: &ActionRequest,
+        cluster: &dyn Cluster,
+    ) -> Option<&'static str> {
+        let on_node = self.tells.is_none() || cluster.runs_locally();
         match &work.kind {
             _ if work.on_lost == OnLost::Expected && self.tells.is_some() => {
                 Some("where actions run here, it would take down this machine and not the node")
             }
-            WorkKind::Nodetool(_) if !on_node => {
+            ActionKind::Nodetool(_) if !on_node => {
                 Some("where actions run here, nodetool on the node is no action")
             }
             _ => None,

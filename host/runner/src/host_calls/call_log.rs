@@ -1,10 +1,10 @@
 //! Numbers a run's calls, and journals their answers in the order in which they were given.
 use super::{
-    link::{DriverLink, Note},
-    other,
+    call_error,
+    link::{DriverLink, DriverMessage},
 };
-use crate::journal::Journal;
-use quorate_journal::{Answer, LogLevel, Noted, Record, Request};
+use crate::journal::RunnerJournal;
+use quorate_journal::{CallAnswer, CallRequest, LogLevel, Record, RecordValue};
 use quorate_ports::{CallError, StoreError};
 use quorate_ring::NodeId;
 use serde::Serialize;
@@ -13,23 +13,23 @@ use std::sync::{
     atomic::{AtomicU32, Ordering},
 };
 
-/// So many answers that merely tell something wait in memory for the next action at the most.
-const MOST_TOLD: usize = 256;
+/// The most answers without side effects that wait in memory for the next write.
+const MAX_BUFFERED_ANSWERS: usize = 256;
 
 /// A run's writer to the journal.
 pub(crate) struct CallLog {
     node: NodeId,
-    pub(super) journal: Journal,
+    pub(super) journal: RunnerJournal,
     link: DriverLink,
     /// The number of calls that the run has made.
     made: AtomicU32,
     /// Buffered answers of calls without an effect. They are on disk before the next action.
-    told: Mutex<Vec<Record>>,
+    buffered: Mutex<Vec<Record>>,
 }
 
 impl CallLog {
-    pub(super) fn new(node: NodeId, journal: Journal, link: DriverLink) -> Self {
-        Self { node, journal, link, made: AtomicU32::new(0), told: Mutex::default() }
+    pub(super) fn new(node: NodeId, journal: RunnerJournal, link: DriverLink) -> Self {
+        Self { node, journal, link, made: AtomicU32::new(0), buffered: Mutex::default() }
     }
 
     /// Journals a log line of the run, without waiting for the disk.
@@ -37,102 +37,113 @@ impl CallLog {
         self.journal.write_later(log(Some(self.node), level, text));
     }
 
-    /// Writes records down behind what was told since the last ones.
+    /// Journals the buffered answers, followed by these records.
     pub(super) async fn write(&self, records: Vec<Record>) -> Result<(), CallError> {
-        let mut all = self.take_told();
+        let mut all = self.take_buffered();
         all.extend(records);
         if all.is_empty() {
             return Ok(());
         }
-        self.journal.write(all).await.map_err(|error| self.unwritable(error))
+        self.journal.write(all).await.map_err(|error| self.journal_failed(error))
     }
 
-    /// Nothing may follow from what can't be written down: the job ends.
-    pub(super) fn unwritable(&self, error: StoreError) -> CallError {
-        self.link.send(Note::Broken(error.clone()));
-        other("journal", error.to_string())
+    /// Reports a journal failure to the driver, which ends the job: nothing may follow from a step
+    /// that is not journalled.
+    pub(super) fn journal_failed(&self, error: StoreError) -> CallError {
+        self.link.send(DriverMessage::JournalFailed(error.clone()));
+        call_error("journal", error.to_string())
     }
 
-    /// Takes a value for a record; see [`Journal::note`].
-    pub(super) fn note<T: Serialize>(
+    /// Wraps a value for a record; see [`RunnerJournal::record_value`].
+    pub(super) fn record_value<T: Serialize>(
         &self,
         value: T,
         records: &mut Vec<Record>,
-    ) -> Result<Noted<T>, CallError> {
-        self.journal.note(value, records).map_err(|error| {
+    ) -> Result<RecordValue<T>, CallError> {
+        self.journal.record_value(value, records).map_err(|error| {
             let path = format!("the journal of {}", self.journal.job);
-            self.unwritable(StoreError::Storage { path, message: error.to_string() })
+            self.journal_failed(StoreError::Storage { path, message: error.to_string() })
         })
     }
 
-    fn take_told(&self) -> Vec<Record> {
-        std::mem::take(&mut *self.told.lock().unwrap_or_else(PoisonError::into_inner))
+    fn take_buffered(&self) -> Vec<Record> {
+        std::mem::take(&mut *self.buffered.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The ordinal of a new call.
+    /// Returns the ordinal for a new call.
     pub(crate) fn next_call(&self) -> u32 {
         self.made.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// The record of an answer, behind what has to come before it.
-    pub(super) fn answered(
+    /// Appends the record of an answer to `records`, after the blobs that it needs.
+    pub(super) fn push_answer(
         &self,
         call: u32,
-        request: Option<Request>,
-        answer: Answer,
+        request: Option<CallRequest>,
+        answer: CallAnswer,
         records: &mut Vec<Record>,
     ) -> Result<(), CallError> {
-        let request = request.map(|request| self.note(request, records)).transpose()?;
+        let request = request.map(|request| self.record_value(request, records)).transpose()?;
         let request = request.map(Box::new);
-        let answer = Box::new(self.note(answer, records)?);
+        let answer = Box::new(self.record_value(answer, records)?);
         records.push(Record::Answered { node: self.node, call, request, answer });
         Ok(())
     }
 
-    /// Keeps an answer that merely tells something.
-    pub(super) async fn tell(&self, request: Request, answer: Answer) -> Result<(), CallError> {
+    /// Buffers the answer to a call without side effects.
+    pub(super) async fn buffer_answer(
+        &self,
+        request: CallRequest,
+        answer: CallAnswer,
+    ) -> Result<(), CallError> {
         let mut new = Vec::new();
-        self.answered(self.next_call(), Some(request), answer, &mut new)?;
+        self.push_answer(self.next_call(), Some(request), answer, &mut new)?;
         let waiting = {
-            let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut response = self.buffered.lock().unwrap_or_else(PoisonError::into_inner);
             for record in new {
-                // A long value that waits already, such as the same topology, isn't kept again.
-                if !(matches!(record, Record::Blob(_)) && told.contains(&record)) {
-                    told.push(record);
+                // A blob that is buffered already, such as the same topology, is not added again.
+                if !(matches!(record, Record::Blob(_)) && response.contains(&record)) {
+                    response.push(record);
                 }
             }
-            told.len()
+            response.len()
         };
-        if waiting < MOST_TOLD { Ok(()) } else { self.write(Vec::new()).await }
+        if waiting < MAX_BUFFERED_ANSWERS { Ok(()) } else { self.write(Vec::new()).await }
     }
 
-    /// The run is over: nothing waits for what it was told last.
+    /// Queues the buffered answers of a finished run for the journal, without waiting.
     pub(crate) fn finish(&self) {
-        self.take_told().into_iter().for_each(|record| self.journal.write_later(record));
+        self.take_buffered().into_iter().for_each(|record| self.journal.write_later(record));
     }
 
-    /// The run asks for something else than before it was cut off. It ends here.
-    pub(crate) async fn diverged(&self, call: u32, before: &Request, now: Option<&Request>) -> ! {
-        let (before, now) = differing(before, now);
+    /// Ends a replay that made a different call than the interrupted run.
+    pub(crate) async fn abort_diverged(
+        &self,
+        call: u32,
+        before: &CallRequest,
+        now: Option<&CallRequest>,
+    ) -> ! {
+        let (before, now) = describe_divergence(before, now);
         let text = format!("call {call} was `{before}` before it was cut off, and is `{now}` now");
-        // Where it can't be written, the job ends anyway.
+        // If the write fails, the job ends anyway.
         let _ = self.write(vec![Record::Diverged { node: self.node, call, before, now }]).await;
-        self.link.end_run(Note::CutShort(self.node, "diverged", text)).await
+        self.link.end_run(DriverMessage::AbortRun(self.node, "diverged", text)).await
     }
 }
 
-/// A line of a component, as it is journalled.
+/// Returns the record for a log line of a component.
 pub(crate) fn log(node: Option<NodeId>, level: LogLevel, text: String) -> Record {
     Record::Log { node, level, text }
 }
 
-/// Two requests as a person can tell them apart; without a second one the run has ended.
-fn differing(before: &Request, now: Option<&Request>) -> (String, String) {
-    let Some(now) = now else { return (shortened(&before.to_string()), "its end".into()) };
+/// Describes two requests so that the operator can tell them apart. `now` is `None` if the run has
+/// ended.
+fn describe_divergence(before: &CallRequest, now: Option<&CallRequest>) -> (String, String) {
+    let Some(now) = now else { return (truncate_text(&before.to_string()), "its end".into()) };
     let (text, other) = (before.to_string(), now.to_string());
     let more = match (before, now) {
-        // What else a program is given may be secret.
-        (Request::Act(before), Request::Act(now)) if text == other => [
+        // Name the differing inputs without their values, which may be secret.
+        (CallRequest::Act(before), CallRequest::Act(now)) if text == other => [
             ("input", before.stdin != now.stdin),
             ("variables", before.env != now.env),
             ("limits", before.timeout_ms != now.timeout_ms || before.on_lost != now.on_lost),
@@ -144,12 +155,12 @@ fn differing(before: &Request, now: Option<&Request>) -> (String, String) {
         .collect(),
         _ => String::new(),
     };
-    (shortened(&text), shortened(&other) + &more)
+    (truncate_text(&text), truncate_text(&other) + &more)
 }
 
-fn shortened(text: &str) -> String {
-    const MOST: usize = 400;
-    match text.char_indices().nth(MOST) {
+fn truncate_text(text: &str) -> String {
+    const MAX_CHARS: usize = 400;
+    match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }

@@ -1,14 +1,14 @@
-//! What an action is known by: its digest, and a name for people.
-use quorate_ports::{Action, Nonce, Program, WorkKind};
+//! The digest that identifies an action's content, and the summary that names it for display.
+use quorate_ports::{Action, ActionKind, Nonce, Program};
 use sha2::{Digest, Sha256};
 
-/// SHA-256 over everything that makes the action what it is, but for what may be secret: a password
-/// could be guessed from its digest. Of the node's variables and the private files the names count.
-/// `mark`: that of the job's copy, so that each has actions of its own.
-pub(super) fn digest(
+/// Returns the SHA-256 of everything that defines the action, except possible secrets: a password
+/// could be guessed from its digest. Only the names of node variables and private files count.
+/// `copy_nonce` gives each copy of a job its own digests.
+pub(super) fn action_digest(
     action: &Action,
     variables: &[(String, String)],
-    mark: Option<Nonce>,
+    copy_nonce: Option<Nonce>,
 ) -> String {
     let mut hash = Sha256::new();
     let mut part = |bytes: &[u8]| {
@@ -33,21 +33,21 @@ pub(super) fn digest(
         part(value.as_bytes());
     }
     variables.iter().for_each(|(name, _)| part(name.as_bytes()));
-    action.private.iter().for_each(|file| part(file.name.as_bytes()));
-    mark.iter().for_each(|mark| part(mark.to_string().as_bytes()));
+    action.private_files.iter().for_each(|file| part(file.name.as_bytes()));
+    copy_nonce.iter().for_each(|copy_nonce| part(copy_nonce.to_string().as_bytes()));
     format!("{:x}", hash.finalize())
 }
 
-/// The program's name, for people. Arguments may hold what shouldn't be shown.
-pub(super) fn summary(work: &WorkKind) -> String {
+/// Returns the program's name, for display. Arguments are left out, since they may be sensitive.
+pub(super) fn action_summary(work: &ActionKind) -> String {
     match work {
-        WorkKind::Files(words) => format!("files {}", words[..words.len().min(2)].join(" ")),
-        WorkKind::Script { .. } => "script".into(),
-        WorkKind::Nodetool(args) => match args.first() {
+        ActionKind::Files(words) => format!("files {}", words[..words.len().min(2)].join(" ")),
+        ActionKind::Script { .. } => "script".into(),
+        ActionKind::Nodetool(args) => match args.first() {
             Some(command) => format!("nodetool {command}"),
             None => "nodetool".into(),
         },
-        WorkKind::Shell(argv) => match argv.as_slice() {
+        ActionKind::Shell(argv) => match argv.as_slice() {
             [tool, command, ..] if tool.ends_with("nodetool") && !command.starts_with('-') => {
                 format!("nodetool {command}")
             }

@@ -1,6 +1,6 @@
 //! The connection between a run and the driver: messages to it, and its news for the run.
 use quorate_ring::NodeId;
-use quorate_schedule::{Event, GateFailure, Outcome};
+use quorate_schedule::{GateFailure, JobEvent, Outcome};
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,37 +11,37 @@ use std::{
 };
 use tokio::sync::{mpsc::UnboundedSender, oneshot, watch};
 
-/// What a node's run tells the loop.
-pub(crate) enum Note {
-    /// Something for the job.
-    Event(Event),
-    /// The command of this attempt ended; `unknown`: it isn't known what it did.
-    Ended { node: NodeId, attempt: u32, outcome: Outcome, unknown: bool },
+/// A message from a run or a background task to the driver's loop.
+pub(crate) enum DriverMessage {
+    /// An event for the job.
+    Event(JobEvent),
+    /// The command of this attempt ended. `unknown` is set if its effect on the node is not known.
+    RunEnded { node: NodeId, attempt: u32, outcome: Outcome, unknown: bool },
     /// Wake this run when the node is healthy.
-    Healthy(NodeId, oneshot::Sender<()>),
-    /// Tell this run which gate of the node failed last.
-    WhichGate(NodeId, oneshot::Sender<Option<GateFailure>>),
+    WaitHealthy(NodeId, oneshot::Sender<()>),
+    /// Send this run the node's last gate failure.
+    QueryFailedGate(NodeId, oneshot::Sender<Option<GateFailure>>),
     /// Wake this run when the guard lets it touch the node again.
-    GoOn(NodeId, oneshot::Sender<()>),
+    Readmit(NodeId, oneshot::Sender<()>),
     /// The check with this number has found actions of other jobs on these nodes.
     OtherActions(u32, BTreeSet<NodeId>),
     /// Wake this run when it has these replicas.
-    Claims(NodeId, BTreeSet<NodeId>, oneshot::Sender<()>),
-    /// Tell this run the arguments that people have changed.
-    Tunables(oneshot::Sender<BTreeMap<String, Value>>),
-    /// This run can't go on, and why, as a code and in words: end it.
-    CutShort(NodeId, &'static str, String),
+    ClaimReplicas(NodeId, BTreeSet<NodeId>, oneshot::Sender<()>),
+    /// Send this run the arguments that operators have changed.
+    QueryTunables(oneshot::Sender<BTreeMap<String, Value>>),
+    /// End this run, which cannot continue. Holds an error code and a message.
+    AbortRun(NodeId, &'static str, String),
     /// The journal can't be written any more.
-    Broken(quorate_ports::StoreError),
+    JournalFailed(quorate_ports::StoreError),
 }
 
 /// A run's end of the channels to the driver.
 #[derive(Clone)]
 pub(crate) struct DriverLink {
-    pub(crate) notes: UnboundedSender<Note>,
+    pub(crate) notes: UnboundedSender<DriverMessage>,
     /// Changes when a node comes under suspicion. Never marked as seen.
     pub(crate) suspects: watch::Receiver<Vec<NodeId>>,
-    /// See [`quorate_schedule::Job::must_ask`].
+    /// See [`quorate_schedule::Job::needs_readmission`].
     pub(crate) must_ask: watch::Receiver<BTreeSet<NodeId>>,
     /// The number of times that this machine has been suspended.
     pub(crate) slept: Arc<AtomicU32>,
@@ -49,16 +49,16 @@ pub(crate) struct DriverLink {
 
 impl DriverLink {
     /// Sends a message. If the driver is gone, so is the job, and the message is dropped.
-    pub(super) fn send(&self, note: Note) {
+    pub(super) fn send(&self, note: DriverMessage) {
         let _ = self.notes.send(note);
     }
 
-    pub(super) fn event(&self, event: Event) {
-        self.send(Note::Event(event));
+    pub(super) fn event(&self, event: JobEvent) {
+        self.send(DriverMessage::Event(event));
     }
 
     /// Sends a message upon which the driver cancels the run, and waits for that.
-    pub(super) async fn end_run(&self, note: Note) -> ! {
+    pub(super) async fn end_run(&self, note: DriverMessage) -> ! {
         self.send(note);
         std::future::pending().await
     }

@@ -5,18 +5,18 @@
 use super::{
     access::NodeAccess,
     call_log::CallLog,
-    link::{DriverLink, Note},
+    link::{DriverLink, DriverMessage},
     state::RunState,
-    stopped,
+    stopped_error,
 };
-use quorate_ports::{CallError, ClusterFault, CommandLine, Exit, LogLevel, Query};
-use quorate_schedule::Event;
+use quorate_ports::{CallError, ClusterErrorKind, CommandLine, Exit, LogLevel, Query};
+use quorate_schedule::JobEvent;
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::oneshot, time::sleep};
 
 /// The first and the longest pause between two probes of a held node. Each may start a JVM.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 
 const NODETOOL_TIMEOUT: Duration = Duration::from_secs(60);
 const NODETOOL_MAX_OUTPUT: usize = 1 << 20;
@@ -24,9 +24,9 @@ const NODETOOL_MAX_OUTPUT: usize = 1 << 20;
 /// The operation modes in which a node is no live replica.
 const DOWN_MODES: [&str; 3] = ["DRAINING", "DRAINED", "STARTING"];
 
-/// What a node says of its Cassandra.
+/// The state of a node's Cassandra, as the node reports it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Liveness {
+enum CassandraState {
     /// It is stopped, drained or starting.
     Down,
     /// It accepts CQL clients.
@@ -47,15 +47,15 @@ impl OutageHold {
     /// Waits until the guard readmits the node, or its Cassandra is found down. Returns `true` in
     /// the second case.
     pub(super) async fn wait_for_guard(&self) -> Result<bool, CallError> {
-        let mut liveness = self.liveness().await;
-        if liveness == Liveness::Down {
+        let mut state = self.probe_cassandra().await;
+        if state == CassandraState::Down {
             return Ok(true);
         }
         let (wake, mut woken) = oneshot::channel();
-        self.link.send(Note::GoOn(self.access.node, wake));
+        self.link.send(DriverMessage::Readmit(self.access.node, wake));
         let closed_by = self.state.port_closed_by();
         // A process before this one may have opened the port.
-        let mut may_be_open = liveness == Liveness::Serving;
+        let mut may_be_open = state == CassandraState::Serving;
         // After a crash the next round usually readmits the node: that is no hold yet.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
@@ -63,25 +63,25 @@ impl OutageHold {
             self.log.message(LogLevel::Warn, text.into());
         }
         loop {
-            if is_held && closed_by.is_some() && liveness == Liveness::NotServing {
+            if is_held && closed_by.is_some() && state == CassandraState::NotServing {
                 may_be_open = true;
                 self.switch_port(&["enablebinary".into()], "open the CQL port while held").await;
             }
             // Rounds may fail for as long as the outage lasts, so the node is asked as well.
             let probe = async {
                 sleep(pause).await;
-                self.liveness().await
+                self.probe_cassandra().await
             };
-            liveness = tokio::select! {
+            state = tokio::select! {
                 biased;
-                woken = &mut woken => break woken.map_err(|_| stopped())?,
-                liveness = probe => liveness,
+                woken = &mut woken => break woken.map_err(|_| stopped_error())?,
+                state = probe => state,
             };
-            if liveness == Liveness::Down {
-                self.link.event(Event::GoesOnUnasked(self.access.node));
+            if state == CassandraState::Down {
+                self.link.event(JobEvent::ContinuedWithoutGuard(self.access.node));
                 return Ok(true);
             }
-            (is_held, pause) = (true, (pause * 2).min(LONGEST_PAUSE));
+            (is_held, pause) = (true, (pause * 2).min(MAX_PAUSE));
         }
         if let Some(args) = closed_by.filter(|_| may_be_open) {
             self.switch_port(&args, "close the CQL port again").await;
@@ -89,18 +89,18 @@ impl OutageHold {
         Ok(false)
     }
 
-    async fn liveness(&self) -> Liveness {
+    async fn probe_cassandra(&self) -> CassandraState {
         let is_drained = self.state.is_drained();
-        let unknown = if is_drained { Liveness::Down } else { Liveness::NotServing };
+        let unknown = if is_drained { CassandraState::Down } else { CassandraState::NotServing };
         let Ok(target) = self.access.target().await else { return unknown };
-        match self.access.cluster.own(&target).await {
-            Ok(own) if own.serving => Liveness::Serving,
+        match self.access.cluster.own_state(&target).await {
+            Ok(own) if own.serving => CassandraState::Serving,
             Ok(_) => match self.access.cluster.mode(&target).await {
-                Ok(mode) if DOWN_MODES.contains(&mode.as_str()) => Liveness::Down,
-                Ok(_) => Liveness::NotServing,
+                Ok(mode) if DOWN_MODES.contains(&mode.as_str()) => CassandraState::Down,
+                Ok(_) => CassandraState::NotServing,
                 Err(_) => unknown,
             },
-            Err(error) if error.fault == ClusterFault::Stopped => Liveness::Down,
+            Err(error) if error.kind == ClusterErrorKind::Stopped => CassandraState::Down,
             Err(_) => unknown,
         }
     }
@@ -112,10 +112,13 @@ impl OutageHold {
             // A process that was deposed ends here.
             self.log.journal.write(Vec::new()).await.map_err(|error| error.to_string())?;
             let target = self.access.target().await.map_err(|error| error.to_string())?;
-            let CommandLine { argv, private } = self.access.cluster.nodetool(&target.host, args);
-            let (timeout, max_output) = (NODETOOL_TIMEOUT, NODETOOL_MAX_OUTPUT);
-            let query =
-                self.access.transport.query(&target, Query { argv, timeout, max_output, private });
+            let CommandLine { argv, private_files } =
+                self.access.cluster.nodetool_command(&target.host, args);
+            let (timeout, max_output_bytes) = (NODETOOL_TIMEOUT, NODETOOL_MAX_OUTPUT);
+            let query = self
+                .access
+                .transport
+                .query(&target, Query { argv, timeout, max_output_bytes, private_files });
             match query.await.map_err(|error| error.to_string())?.exit {
                 Exit::Code(0) => Ok(()),
                 exit => Err(exit.to_string()),

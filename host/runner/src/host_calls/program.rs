@@ -1,29 +1,29 @@
-//! What runs on a node for a component's wish.
+//! Turns a component's action request into the program that runs on the node.
 use super::files;
 use quorate_contract::NODETOOL_CALL;
-use quorate_ports::{Cluster, CommandLine, PrivateFile, Program, WorkKind};
+use quorate_ports::{ActionKind, Cluster, CommandLine, PrivateFile, Program};
 
-/// The program of an action on this host, and the private files that the program needs.
-pub(super) fn program(
-    kind: WorkKind,
+/// Returns the program of an action on this host, and the private files that the program needs.
+pub(super) fn action_program(
+    kind: ActionKind,
     cluster: &dyn Cluster,
     host: &str,
 ) -> (Program, Vec<PrivateFile>) {
     match kind {
-        WorkKind::Shell(argv) => (Program::Argv(argv), Vec::new()),
-        WorkKind::Files(words) => (files::program(words), Vec::new()),
-        WorkKind::Nodetool(args) => {
-            let CommandLine { argv, private } = cluster.nodetool(host, &args);
-            (Program::Argv(argv), private)
+        ActionKind::Shell(argv) => (Program::Argv(argv), Vec::new()),
+        ActionKind::Files(words) => (files::program(words), Vec::new()),
+        ActionKind::Nodetool(args) => {
+            let CommandLine { argv, private_files } = cluster.nodetool_command(host, &args);
+            (Program::Argv(argv), private_files)
         }
-        WorkKind::Script { text, interpreter, mut args } => {
-            let mut private = Vec::new();
+        ActionKind::Script { text, interpreter, mut args } => {
+            let mut private_files = Vec::new();
             if args.pop_if(|last| last.as_str() == NODETOOL_CALL).is_some() {
-                let call = cluster.nodetool(host, &[]);
+                let call = cluster.nodetool_command(host, &[]);
                 args.extend(call.argv);
-                private = call.private;
+                private_files = call.private_files;
             }
-            (Program::Script { text, interpreter, args }, private)
+            (Program::Script { text, interpreter, args }, private_files)
         }
     }
 }

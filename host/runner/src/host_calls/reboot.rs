@@ -1,123 +1,130 @@
-//! Actions that take their node down: another boot of the node is their end, and nothing else.
+//! Waits for reboots. An action that takes its node down has ended only when the node reports a new
+//! boot id.
 use super::access::NodeAccess;
 use crate::{
-    captures::{GOES, Watch},
-    clock_wait::until,
+    action_io::capture::{ActionObserver, REBOOT_REQUESTED_STATUS},
+    clock_wait::sleep_until_ms,
 };
-use quorate_journal::AWAY;
-use quorate_ports::{ActionEnd, Boot, Exit, FaultKind, OnLost, TransportError, Work};
+use quorate_journal::REBOOTING_STATUS;
+use quorate_ports::{
+    ActionEnd, ActionRequest, BootId, Exit, OnLost, TransportError, TransportErrorKind,
+};
 use std::{collections::BTreeMap, time::Duration};
 
-/// How long a node may run on once such an action has ended, in milliseconds, where the action has
-/// no limit of its own: services may take their time to stop.
-const GOES_MS: u64 = 300_000;
+/// How long a node may stay up after its reboot action has ended, if the action has no limit of its
+/// own. Services may take their time to stop.
+const SHUTDOWN_TIMEOUT_MS: u64 = 300_000;
 
-/// The same of an action that failed: the machine may have been told all the same, as systemd says
-/// of one that it asked and whose answer came too late.
-const FAILED_GOES_MS: u64 = 45_000;
+/// The same limit after a failed action. The reboot may still happen: systemd reports a failure if
+/// the answer to its request comes too late.
+const FAILED_SHUTDOWN_TIMEOUT_MS: u64 = 45_000;
 
-/// The pause between the first two looks at the node; each further one is twice as long, until it
-/// is the longest.
-const PAUSE: Duration = Duration::from_millis(500);
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+/// The pause between the first two probes of the node. It doubles up to `MAX_PAUSE`.
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 
-/// So many looks that fail for the same reason, a minute of them, aren't a machine that starts.
-const LASTS: u32 = 12;
+/// This many probes that fail for the same reason, about a minute's worth, are more than a booting
+/// machine explains.
+const REPORT_AFTER_FAILURES: u32 = 12;
 
-/// What a shell makes of a program that SIGHUP, SIGKILL or SIGTERM ended: a machine that goes down
-/// sends these to all.
+/// The statuses that a shell reports for SIGHUP, SIGKILL and SIGTERM. A machine that shuts down
+/// sends these to all processes.
 const ENDED_BY_SIGNAL: [i32; 3] = [129, 137, 143];
 
-/// What became of a node that was to go down.
+/// The outcome of waiting for a reboot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Went {
-    /// It has started anew.
+pub(super) enum RebootOutcome {
+    /// The node has a new boot id.
     Rebooted,
-    /// Its time is over, and it can't be reached.
-    Away,
-    /// It runs on, so many milliseconds after the action's end.
-    Stays(u64),
+    /// The node is unreachable, and its time limit has passed.
+    NotBack,
+    /// The node is still up this many milliseconds after the action's end.
+    StillUp(u64),
 }
 
-/// Waits until the node has started anew since this boot, where the action is one that takes it
-/// down. None: the action's own end counts, since it is no such one or never began.
+/// Waits until the node has another boot id than `boot`. Returns `None` if the action's own end
+/// counts, because it is no reboot or never started.
 ///
-/// A node that can't be reached is waited for as long as its time lasts.
-pub(super) async fn until_rebooted(
+/// An unreachable node is awaited until its time limit passes.
+pub(super) async fn wait_for_reboot(
     access: &NodeAccess,
-    work: &Work,
-    boot: &Boot,
+    work: &ActionRequest,
+    boot: &BootId,
     end: &Result<ActionEnd, TransportError>,
-    watch: &Watch<'_>,
-) -> Option<Went> {
+    observer: &ActionObserver<'_>,
+) -> Option<RebootOutcome> {
     let fails = |code: i32| code != 0 && !ENDED_BY_SIGNAL.contains(&code);
     match end {
         _ if work.on_lost != OnLost::Expected || boot.0.is_empty() => return None,
         Err(_) => return None,
-        // It was followed until then.
-        Ok(ActionEnd::Lost(_)) if access.is_over() => return Some(Went::Away),
+        // The action was followed until the time limit.
+        Ok(ActionEnd::Lost(_)) if access.is_timed_out() => return Some(RebootOutcome::NotBack),
         Ok(ActionEnd::Exited(_) | ActionEnd::TimedOut { .. } | ActionEnd::Lost(_)) => {}
     }
-    let most = match end {
-        Ok(ActionEnd::Exited(Exit::Code(code))) if fails(*code) => FAILED_GOES_MS,
-        _ => work.timeout_ms.unwrap_or(GOES_MS),
+    let limit_ms = match end {
+        Ok(ActionEnd::Exited(Exit::Code(code))) if fails(*code) => FAILED_SHUTDOWN_TIMEOUT_MS,
+        _ => work.timeout_ms.unwrap_or(SHUTDOWN_TIMEOUT_MS),
     };
     let clock = &*access.clock;
-    let began = clock.now();
-    let mut does = match end {
-        Ok(ActionEnd::Exited(_)) => GOES,
-        _ => AWAY,
+    let started_at = clock.now();
+    let mut status = match end {
+        Ok(ActionEnd::Exited(_)) => REBOOT_REQUESTED_STATUS,
+        _ => REBOOTING_STATUS,
     };
-    let (mut pause, mut reasons) = (PAUSE, BTreeMap::new());
+    let (mut pause, mut reasons) = (FIRST_PAUSE, BTreeMap::new());
     loop {
-        watch.goes(does);
-        let over = async {
+        observer.set_reboot_status(status);
+        let timed_out = async {
             match access.state.deadline() {
-                Some(deadline) => until(clock, deadline).await,
+                Some(deadline) => sleep_until_ms(clock, deadline).await,
                 None => std::future::pending().await,
             }
         };
-        let now = tokio::select! {
+        let current_boot = tokio::select! {
             biased;
-            now = boot_now(access, &mut reasons) => now,
-            () = over => None,
+            current_boot = probe_boot_id(access, &mut reasons) => current_boot,
+            () = timed_out => None,
         };
-        let waited = clock.now().saturating_sub(began);
-        does = match now {
-            Some(now) if now != *boot => return Some(Went::Rebooted),
-            Some(_) if waited >= most || access.is_over() => return Some(Went::Stays(waited)),
-            Some(_) => GOES,
-            None if access.is_over() => return Some(Went::Away),
-            None => AWAY,
+        let waited = clock.now().saturating_sub(started_at);
+        status = match current_boot {
+            Some(current_boot) if current_boot != *boot => return Some(RebootOutcome::Rebooted),
+            Some(_) if waited >= limit_ms || access.is_timed_out() => {
+                return Some(RebootOutcome::StillUp(waited));
+            }
+            Some(_) => REBOOT_REQUESTED_STATUS,
+            None if access.is_timed_out() => return Some(RebootOutcome::NotBack),
+            None => REBOOTING_STATUS,
         };
         tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(LONGEST_PAUSE);
+        pause = (pause * 2).min(MAX_PAUSE);
     }
 }
 
-/// Which boot the node is in; none where it can't be reached or doesn't tell, for whatever
-/// reason: one that starts lets nobody in for a while. A reason that lasts is told, once, but
-/// not that nobody answers: so does a machine that is down.
-async fn boot_now(access: &NodeAccess, reasons: &mut BTreeMap<String, u32>) -> Option<Boot> {
-    let looked = match access.whereabouts.reach(access.node).await {
-        Ok(target) => match access.transport.ready(&target).await {
+/// Returns the node's boot id, or `None` if it cannot be read for any reason: a booting machine
+/// refuses logins for a while. A lasting error is reported once, unless it only says that the node
+/// is unreachable, as expected of a machine that is down.
+async fn probe_boot_id(access: &NodeAccess, reasons: &mut BTreeMap<String, u32>) -> Option<BootId> {
+    let probed = match access.whereabouts.locate(access.node).await {
+        Ok(target) => match access.transport.prepare_action(&target).await {
             Ok(ready) => Ok(ready.boot().clone()),
             Err(error) => match error.kind {
-                FaultKind::Unreachable | FaultKind::Disconnected | FaultKind::TimedOut => {
+                TransportErrorKind::Unreachable
+                | TransportErrorKind::Disconnected
+                | TransportErrorKind::TimedOut => {
                     return None;
                 }
                 _ => Err(format!("{error}; {}", error.hint)),
             },
         },
-        Err(error) => Err(error.told()),
+        Err(error) => Err(error.waiting_text()),
     };
-    let looked = looked.map_err(|why| {
+    let probed = probed.map_err(|why| {
         let why = format!("it isn't known whether it is back: {}", why.trim_end_matches("; "));
         let times = reasons.entry(why.clone()).or_default();
         *times += 1;
-        if *times == LASTS {
-            access.kept.waits(why);
+        if *times == REPORT_AFTER_FAILURES {
+            access.kept.report_stalled(why);
         }
     });
-    looked.ok().filter(|boot| !boot.0.is_empty())
+    probed.ok().filter(|boot| !boot.0.is_empty())
 }

@@ -1,13 +1,13 @@
 //! The job's limits and options as they were when a run began.
-use crate::clock_wait::until;
+use crate::clock_wait::sleep_until_ms;
 use quorate_ports::Clock;
 use quorate_schedule::Windows;
 
-/// The longest pause between two questions, in milliseconds: each may start a JVM on the node.
-const LONGEST_PAUSE_MS: u64 = 30_000;
+/// The longest pause between two queries. Each query may start a JVM on the node.
+const MAX_PAUSE_MS: u64 = 30_000;
 
 /// The part of the job's policy and arguments that a run needs.
-pub(crate) struct RunSettings {
+pub(crate) struct NodeRunConfig {
     /// Whether rounds are made: without them there is no health to wait for.
     pub(crate) observes: bool,
     /// The longest delay between an action's admission and its sending, in milliseconds: the round
@@ -23,12 +23,12 @@ pub(crate) struct RunSettings {
     pub(crate) service: Option<String>,
 }
 
-impl RunSettings {
+impl NodeRunConfig {
     /// Pauses between two questions of a wait: a tenth of what was waited, so that long waits cost
     /// the node little.
     pub(super) async fn pause(&self, clock: &dyn Clock, began: u64, limit_ms: u64) {
         let now = clock.now();
-        let pause = (now.saturating_sub(began) / 10).min(LONGEST_PAUSE_MS).max(self.round_pause_ms);
-        until(clock, (now + pause).min(began.saturating_add(limit_ms))).await;
+        let pause = (now.saturating_sub(began) / 10).min(MAX_PAUSE_MS).max(self.round_pause_ms);
+        sleep_until_ms(clock, (now + pause).min(began.saturating_add(limit_ms))).await;
     }
 }

@@ -36,17 +36,17 @@
 //!                                      '--> Ended   terminated before the node's next action
 //! ```
 //!
-//! `Intended` is on disk before an action is sent, and `Finished` before anything follows from its
-//! end. An action that the journal shows as `Open` is taken up, never sent again. `HandedOn` keeps
-//! the `Open` and `Lost` actions of a node beyond the run.
+//! `Intended` is on disk before an action is sent, and `AttachmentResult` before anything follows
+//! from its end. An action that the journal shows as `Open` is taken up, never sent again.
+//! `UnsettledActions` keeps the `Open` and `Lost` actions of a node beyond the run.
 //!
 //! # Cancellation
 //!
 //! The driver may cancel a run at any `await`. Transitions are synchronous, so none is half done.
-use super::copies::Copies;
+use super::job_copies::JobCopyCheck;
 use quorate_contract::Condition;
-use quorate_journal::{ActionClose, Answer, PastAction, PastCall};
-use quorate_ports::{ActionOutcome, Boot, CallError, Exit, KnownActions, OnLost, WorkKind};
+use quorate_journal::{ActionClose, CallAnswer, PastAction, PastCall};
+use quorate_ports::{ActionKind, ActionOutcome, BootId, CallError, Exit, KnownActions, OnLost};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The maximum number of tries of a call that may be repeated after its action was lost.
@@ -59,11 +59,11 @@ enum Contact {
     Untouched,
     /// As `Untouched`, but an earlier process journalled an action in this boot of the node and may
     /// have sent it. An unreachable node is therefore waited for.
-    Possible(Boot),
+    Possible(BootId),
     /// An action has run, or was lost. The run must go on, because Cassandra may be stopped.
     Touched {
         /// The last boot that an earlier process journalled.
-        boot_before: Option<Boot>,
+        boot_before: Option<BootId>,
     },
 }
 
@@ -107,9 +107,9 @@ impl ServicePhase {
 }
 
 /// The mutable state of a run. The lock is never held outside this file.
-pub(crate) struct RunState(Mutex<Run>);
+pub(crate) struct RunState(Mutex<RunProgress>);
 
-struct Run {
+struct RunProgress {
     contact: Contact,
     admission: Admission,
     service: ServicePhase,
@@ -119,15 +119,15 @@ struct Run {
     last_seq: u32,
     /// The number of calls that lost an action and have not run it successfully since.
     lost_calls: u32,
-    copies: Copies,
+    copies: JobCopyCheck,
 }
 
-impl Run {
+impl RunProgress {
     fn is_touched(&self) -> bool {
         matches!(self.contact, Contact::Touched { .. })
     }
 
-    fn boot_before(&self) -> Option<&Boot> {
+    fn boot_before(&self) -> Option<&BootId> {
         match &self.contact {
             Contact::Untouched => None,
             Contact::Possible(boot) => Some(boot),
@@ -142,7 +142,7 @@ pub(super) struct ActionSlot {
     pub(super) seq: u32,
     /// Nothing of the run has reached the node, so another job's fence refuses the action.
     pub(super) is_first: bool,
-    /// See [`Copies::known_actions`].
+    /// See [`JobCopyCheck::known_actions`].
     pub(super) known: Option<KnownActions>,
 }
 
@@ -151,18 +151,18 @@ impl RunState {
     /// Creates the state of a run that the job has just started, and thereby admitted.
     /// `retried_after`: see [`quorate_schedule::Job::retried_after`].
     pub(crate) fn new(suspends: u32, deadline: Option<u64>, retried_after: u32) -> Self {
-        Self(Mutex::new(Run {
+        Self(Mutex::new(RunProgress {
             contact: Contact::Untouched,
             admission: Admission::Granted { suspends },
             service: ServicePhase::Running,
             deadline,
             last_seq: 0,
             lost_calls: 0,
-            copies: Copies::new(retried_after),
+            copies: JobCopyCheck::new(retried_after),
         }))
     }
 
-    fn lock(&self) -> MutexGuard<'_, Run> {
+    fn lock(&self) -> MutexGuard<'_, RunProgress> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -172,17 +172,17 @@ impl RunState {
         let mut run = self.lock();
         // The last call, which has no answer, counts itself when it continues.
         let stays_lost = |call: &&PastCall| {
-            matches!(call.answer, Some(Answer::Act(Err(_))))
+            matches!(call.answer, Some(CallAnswer::Act(Err(_))))
                 && call.tries.iter().any(PastAction::is_lost)
         };
         run.lost_calls = calls.iter().filter(stays_lost).count() as u32;
         let tries = || calls.iter().flat_map(|call| &call.tries);
         run.last_seq = tries().map(|past| past.id.seq).max().unwrap_or(0);
-        for past in tries().filter(|past| ActionState::of(past).may_have_started()) {
+        for past in tries().filter(|past| ActionState::from_past(past).may_have_started()) {
             run.copies.reached(past.id.seq);
         }
         let boot_before = tries().map(|past| &past.boot).rfind(|boot| !boot.0.is_empty()).cloned();
-        run.contact = match tries().any(|past| ActionState::of(past).touches()) {
+        run.contact = match tries().any(|past| ActionState::from_past(past).touches()) {
             true => Contact::Touched { boot_before },
             false => boot_before.map_or(Contact::Untouched, Contact::Possible),
         };
@@ -238,8 +238,8 @@ impl RunState {
     }
 
     /// Applies the end of a call for an action, also of one that is replayed from the journal.
-    pub(crate) fn acted(&self, kind: &WorkKind, end: &Result<ActionOutcome, CallError>) {
-        let WorkKind::Nodetool(args) = kind else { return };
+    pub(crate) fn note_action(&self, kind: &ActionKind, end: &Result<ActionOutcome, CallError>) {
+        let ActionKind::Nodetool(args) = kind else { return };
         let succeeded = end.as_ref().is_ok_and(|outcome| outcome.exit == Exit::Code(0));
         let service = &mut self.lock().service;
         let is_past_stop = matches!(service, ServicePhase::PastStop { .. });
@@ -255,7 +255,7 @@ impl RunState {
     }
 
     /// Applies the end of a wait, also of one that is replayed from the journal.
-    pub(crate) fn waited(&self, condition: &Condition, succeeded: bool) {
+    pub(crate) fn note_wait(&self, condition: &Condition, succeeded: bool) {
         let is_healthy = matches!(condition, Condition::Healthy {});
         if is_healthy || matches!(condition, Condition::Stopped {}) {
             let service = &mut self.lock().service;
@@ -290,7 +290,7 @@ impl RunState {
     }
 
     /// Returns the node's last journalled boot, if the run was interrupted and has one.
-    pub(super) fn boot_before(&self) -> Option<Boot> {
+    pub(super) fn boot_before(&self) -> Option<BootId> {
         self.lock().boot_before().cloned()
     }
 
@@ -311,8 +311,8 @@ impl RunState {
 
     /// Returns `true` for an action that only puts the node back into service, or keeps clients
     /// from a restarted node that may lack data. `disablebinary --force` begins a drain instead.
-    pub(super) fn is_never_held(&self, kind: &WorkKind) -> bool {
-        let WorkKind::Nodetool(args) = kind else { return false };
+    pub(super) fn is_never_held(&self, kind: &ActionKind) -> bool {
+        let ActionKind::Nodetool(args) = kind else { return false };
         let run = self.lock();
         let command = args.first().map(String::as_str);
         let restores = matches!(command, Some("enablebinary" | "enablegossip"));
@@ -343,7 +343,7 @@ impl RunState {
         self.lock().lost_calls > 0
     }
 
-    /// See [`Copies::overrides_copy`].
+    /// See [`JobCopyCheck::overrides_copy`].
     pub(super) fn overrides_copy(&self) -> bool {
         let run = self.lock();
         run.copies.overrides_copy(run.is_touched())
@@ -353,7 +353,7 @@ impl RunState {
 /// The state of a journalled action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ActionState {
-    /// `Intended` is journalled and `Finished` is not. The action may have been sent.
+    /// `Intended` is journalled and `AttachmentResult` is not. The action may have been sent.
     Open,
     /// The action never started, and never will.
     NotStarted,
@@ -364,7 +364,7 @@ enum ActionState {
 }
 
 impl ActionState {
-    fn of(action: &PastAction) -> Self {
+    fn from_past(action: &PastAction) -> Self {
         match action.close {
             None => Self::Open,
             Some(ActionClose::NotStarted(_)) => Self::NotStarted,
@@ -372,8 +372,8 @@ impl ActionState {
             Some(
                 ActionClose::Exited(_)
                 | ActionClose::TimedOut(_)
-                | ActionClose::TookDown
-                | ActionClose::Ended,
+                | ActionClose::TookNodeDown
+                | ActionClose::Terminated,
             ) => Self::Ended,
         }
     }
@@ -410,7 +410,7 @@ pub(super) struct ActionCall<'a> {
 impl<'a> ActionCall<'a> {
     /// Begins a call, or continues one whose actions `past` an earlier process journalled.
     pub(super) fn begin(run: &'a RunState, on_lost: OnLost, mut past: Vec<PastAction>) -> Self {
-        past.retain(|action| ActionState::of(action).may_have_started());
+        past.retain(|action| ActionState::from_past(action).may_have_started());
         let is_lost = past.iter().any(PastAction::is_lost);
         if is_lost {
             run.call_lost();
@@ -425,7 +425,7 @@ impl<'a> ActionCall<'a> {
 
     /// Returns the action that must be taken up. `None`: the next try is a new action.
     pub(super) fn open_try(&self) -> Option<&PastAction> {
-        self.tries.last().filter(|action| ActionState::of(action) == ActionState::Open)
+        self.tries.last().filter(|action| ActionState::from_past(action) == ActionState::Open)
     }
 
     /// Adds a try whose `Intended` record is on disk.

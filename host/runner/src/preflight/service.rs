@@ -1,12 +1,13 @@
 //! The check of `--service` on a node: can this login stop and start Cassandra with it?
 //!
 //! The preflight, `doctor` and the wait condition `service-controllable` all run `service.sh`.
-use quorate_ports::{Answer, Query};
+use quorate_ports::{Query, QueryOutput};
 use quorate_schedule::{ServiceIssue, ServiceIssueKind};
 use std::time::Duration;
 
 /// Variables that change which program is found, or which systemd it reaches.
-pub(crate) const VARIABLES: [&str; 3] = ["PATH", "XDG_RUNTIME_DIR", "DBUS_SESSION_BUS_ADDRESS"];
+pub(crate) const SENSITIVE_VARIABLES: [&str; 3] =
+    ["PATH", "XDG_RUNTIME_DIR", "DBUS_SESSION_BUS_ADDRESS"];
 
 /// Returns the query that checks `template`, the value of `--service`. Returns `None` if the
 /// template is no command line with `{verb}`: a plugin may mean something else by that argument.
@@ -17,13 +18,13 @@ pub(crate) fn query(template: &str) -> Option<Query> {
     Some(Query {
         argv: shell.into_iter().chain(words).collect(),
         timeout: Duration::from_secs(60),
-        max_output: 1 << 20,
-        private: Vec::new(),
+        max_output_bytes: 1 << 20,
+        private_files: Vec::new(),
     })
 }
 
 /// Reads the script's findings. Lines that the node's shell prints beside them are ignored.
-pub(crate) fn issues(answer: &Answer) -> Vec<ServiceIssue> {
+pub(crate) fn parse_issues(answer: &QueryOutput) -> Vec<ServiceIssue> {
     let text = String::from_utf8_lossy(&answer.stdout);
     let printable = |text: &str| text.chars().filter(|c| !c.is_control()).take(400).collect();
     let mut issues = Vec::new();
@@ -40,12 +41,12 @@ pub(crate) fn issues(answer: &Answer) -> Vec<ServiceIssue> {
             issues.push(issue);
         }
     }
-    issues.push(unchecked(&format!("the check ended early with {}", answer.exit)));
+    issues.push(unchecked_issue(&format!("the check ended early with {}", answer.exit)));
     issues
 }
 
 /// Returns the finding for a check that gave no answer.
-pub(crate) fn unchecked(why: &str) -> ServiceIssue {
+pub(crate) fn unchecked_issue(why: &str) -> ServiceIssue {
     ServiceIssue {
         kind: ServiceIssueKind::Unchecked,
         text: format!("cannot check the service command: {why}"),

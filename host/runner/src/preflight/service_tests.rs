@@ -28,14 +28,14 @@ program=$1
 shift
 echo "$(PATH=$PATH:$QUORATE_TEST_PROC/sbin command -v "$program") $*""#;
 
-const RECORDS: &str = r#"echo "$0 $*" >>"$QUORATE_TEST_PROC/ran""#;
+const RECORDING_STUB: &str = r#"echo "$0 $*" >>"$QUORATE_TEST_PROC/ran""#;
 
-struct Machine(TempDir);
+struct FakeMachine(TempDir);
 
 /// A `--service` template, the environment, and the finding that they must give.
 type Case<'a> = (&'a str, &'a str, Option<(ServiceIssueKind, &'a str)>);
 
-impl Machine {
+impl FakeMachine {
     fn with_systemd() -> Self {
         let machine = Self::with_init_scripts();
         fs::create_dir_all(machine.0.path().join("run/systemd/system")).unwrap();
@@ -51,10 +51,10 @@ impl Machine {
             ("bin/sudo", SUDO),
             ("bin/systemctl", SYSTEMCTL),
             ("bin/pkcheck", r#"[ -n "$POLKIT" ]"#),
-            ("bin/wrapper", RECORDS),
-            ("opt/service", RECORDS),
-            ("opt/sudo", RECORDS),
-            ("sbin/service", RECORDS),
+            ("bin/wrapper", RECORDING_STUB),
+            ("opt/service", RECORDING_STUB),
+            ("opt/sudo", RECORDING_STUB),
+            ("sbin/service", RECORDING_STUB),
             ("etc/init.d/cassandra", init),
         ] {
             let path = machine.0.path().join(path);
@@ -89,7 +89,11 @@ impl Machine {
             .output()
             .unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{template}");
-        issues(&Answer { exit: Exit::Code(0), stdout: output.stdout, stderr: Vec::new() })
+        parse_issues(&QueryOutput {
+            exit: Exit::Code(0),
+            stdout: output.stdout,
+            stderr: Vec::new(),
+        })
     }
 
     fn expect(&self, cases: &[Case<'_>]) {
@@ -101,7 +105,7 @@ impl Machine {
         }
     }
 
-    fn ran(&self) -> String {
+    fn recorded_calls(&self) -> String {
         fs::read_to_string(self.0.path().join("ran")).unwrap_or_default()
     }
 }
@@ -112,7 +116,7 @@ const UNIT: &str = "systemctl {verb} cassandra";
 
 #[test]
 fn missing_program_or_unit_is_refused() {
-    let machine = Machine::with_systemd();
+    let machine = FakeMachine::with_systemd();
     machine.expect(&[
         (SERVICE, ROOT, None),
         (UNIT, ROOT, None),
@@ -125,30 +129,30 @@ fn missing_program_or_unit_is_refused() {
         ("systemctl --user {verb} cassandra", "", Some((Missing, "connect to bus"))),
         ("systemctl --user {verb} cassandra", "BUS=1", None),
     ]);
-    assert_eq!(machine.ran(), "");
+    assert_eq!(machine.recorded_calls(), "");
 }
 
 #[test]
 fn ordinary_login_needs_polkit_under_systemd() {
-    let machine = Machine::with_systemd();
+    let machine = FakeMachine::with_systemd();
     machine.expect(&[
         (SERVICE, "", Some((Denied, "only in root's"))),
         (UNIT, "POLKIT=1", None),
         (UNIT, "ACTIVE=inactive", Some((Unchecked, "not active"))),
     ]);
-    assert_eq!(machine.ran(), "", "a stopped unit must not be started");
+    assert_eq!(machine.recorded_calls(), "", "a stopped unit must not be started");
     machine.expect(&[
         (SERVICE, "SBIN=1", Some((Denied, "ops may not stop and start"))),
         (UNIT, "", Some((Denied, "ops may not stop and start"))),
         (UNIT, "UNIT_RULE=1", None),
     ]);
-    assert!(!machine.ran().contains("stop"));
+    assert!(!machine.recorded_calls().contains("stop"));
 }
 
 #[test]
 fn sudo_must_allow_both_verbs_without_password() {
     let template = "sudo -n systemctl {verb} cassandra";
-    Machine::with_systemd().expect(&[
+    FakeMachine::with_systemd().expect(&[
         (template, "ALLOWED=systemctl_*_cassandra", None),
         ("sudo service cassandra {verb}", "ALLOWED=service_*", None),
         (template, "ALLOWED=systemctl_stop_*", Some((Denied, "systemctl start cassandra"))),
@@ -161,7 +165,7 @@ fn sudo_must_allow_both_verbs_without_password() {
 
 #[test]
 fn init_script_must_exist_and_needs_root() {
-    Machine::with_init_scripts().expect(&[
+    FakeMachine::with_init_scripts().expect(&[
         (SERVICE, ROOT, None),
         (SERVICE, "SBIN=1", Some((Denied, "needs root"))),
         ("./etc/init.d/cassandra {verb}", "", Some((Denied, "needs root"))),
@@ -171,13 +175,13 @@ fn init_script_must_exist_and_needs_root() {
 
 #[test]
 fn wrappers_are_accepted_and_never_run() {
-    let machine = Machine::with_systemd();
+    let machine = FakeMachine::with_systemd();
     machine.expect(&[
         ("wrapper '$(wrapper)' {verb}", "", Some((Unchecked, "what wrapper does"))),
         ("opt/sudo wrapper {verb}", "", Some((Unchecked, "what sudo does"))),
         ("opt/service other {verb}", "", Some((Unchecked, "what service does"))),
         ("opt/service other {verb}", ROOT, None),
     ]);
-    assert_eq!(machine.ran(), "");
+    assert_eq!(machine.recorded_calls(), "");
     assert_eq!(query("web"), None);
 }

@@ -2,12 +2,12 @@
 //! time, where both are exact. The table is part of the docs; `UPDATE_EXPECTED=1` writes it anew.
 
 use crate::fake;
-use crate::fake::{Boot, Play, command, shell};
+use crate::fake::{RunnerEnv, StartupTimes, command, shell};
 use quorate_contract::Condition;
 use quorate_journal::JobView;
-use quorate_ports::{CommandHost, Outcome, Work, WorkKind};
+use quorate_ports::{ActionKind, ActionRequest, CommandHost, Outcome};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Gate, Policy, Strategy};
+use quorate_schedule::{Gate, JobEnd, Policy, Strategy};
 use std::{collections::BTreeMap, fmt::Write, path::PathBuf, sync::Arc, time::Duration};
 
 const NODES: u8 = 3;
@@ -16,7 +16,7 @@ const NODES: u8 = 3;
 const ACTION: Duration = Duration::from_secs(3);
 
 /// From the start of a node on.
-const BOOT: Boot = Boot {
+const BOOT: StartupTimes = StartupTimes {
     answers: Duration::from_secs(8),
     up: Duration::from_secs(12),
     serves: Duration::from_secs(14),
@@ -24,17 +24,17 @@ const BOOT: Boot = Boot {
 
 /// Drains, stops, starts and waits, as the bundled `restart` does.
 fn restart() -> Arc<dyn CommandHost> {
-    command(|_, effects| {
+    command(|_, calls| {
         Box::pin(async move {
             let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
             for kind in [
-                WorkKind::Nodetool(words(&["drain"])),
-                WorkKind::Shell(words(&["service", "cassandra", "stop"])),
-                WorkKind::Shell(words(&["service", "cassandra", "start"])),
+                ActionKind::Nodetool(words(&["drain"])),
+                ActionKind::Shell(words(&["service", "cassandra", "stop"])),
+                ActionKind::Shell(words(&["service", "cassandra", "start"])),
             ] {
-                effects.act(Work { kind, ..shell(&[]) }).await.unwrap();
+                calls.run_action(ActionRequest { kind, ..shell(&[]) }).await.unwrap();
             }
-            effects.wait(Condition::Healthy {}, None).await.unwrap();
+            calls.wait(Condition::Healthy {}, None).await.unwrap();
             Outcome::Done(String::new())
         })
     })
@@ -52,24 +52,24 @@ struct Cost {
     all: u64,
 }
 
-/// Each call takes so long, and tells how it was half-way.
-async fn cost(strategy: Strategy, call_ms: u64) -> Cost {
+/// Measures a restart. Each nodetool call takes `call_ms`, and reports the state at half that time.
+async fn measure_restart(strategy: Strategy, call_ms: u64) -> Cost {
     let gates = [Gate::NewProcess].into();
     let policy = Policy { gates, strategy, ..Policy::default() };
-    let change = |cluster: &mut fake::Cluster| {
+    let change = |cluster: &mut fake::FakeCluster| {
         cluster.boot = Some(BOOT);
-        cluster.takes = ACTION;
+        cluster.action_duration = ACTION;
         let half = Duration::from_millis(call_ms / 2);
-        *cluster.pace.lock().unwrap() = Some(Box::new(move |_, _| [half, half]));
+        *cluster.latency.lock().unwrap() = Some(Box::new(move |_, _| [half, half]));
     };
-    let play = Play::with(NODES, policy, restart(), change, usize::MAX);
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
+    let env = RunnerEnv::with(NODES, policy, restart(), change, usize::MAX);
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     let mut calls = BTreeMap::new();
-    for line in play.tale.beginning("query ") {
+    for line in env.trace.starting_with("query ") {
         let command = line.splitn(3, ' ').nth(2).unwrap();
         *calls.entry(command.to_owned()).or_default() += 1;
     }
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let nodes = view.job.nodes();
     let spans: Vec<(u64, u64)> = (0..u32::from(NODES))
         .map(|n| &nodes[&NodeId(n)])
@@ -86,14 +86,14 @@ async fn cost(strategy: Strategy, call_ms: u64) -> Cost {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restart_asks_for_nothing_twice() {
+async fn restart_makes_no_redundant_nodetool_calls() {
     let mut table = String::from(
         "| a call takes | `status` | `info` | `describecluster` | `netstats` | all calls | healthy to confirmed \
          | confirmed to next start | first start to last confirmation |\n\
          | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |\n",
     );
     for seconds in [1, 3, 6] {
-        let cost = cost(Strategy::Topology, seconds * 1000).await;
+        let cost = measure_restart(Strategy::Topology, seconds * 1000).await;
         let all: usize = cost.calls.values().sum();
         let of = |command: &str| cost.calls[command];
         // The round before the first start, and of each node the round that finds it healthy and
@@ -129,9 +129,11 @@ async fn a_restart_asks_for_nothing_twice() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_jobs_own_nodes_hold_asks_for_no_round() {
+async fn holds_by_own_nodes_trigger_no_round() {
     // With this strategy nothing but the guard holds the others while one runs.
-    let (quorum, topology) =
-        (cost(Strategy::Quorum, 1000).await, cost(Strategy::Topology, 1000).await);
+    let (quorum, topology) = (
+        measure_restart(Strategy::Quorum, 1000).await,
+        measure_restart(Strategy::Topology, 1000).await,
+    );
     assert_eq!(quorum.calls, topology.calls);
 }

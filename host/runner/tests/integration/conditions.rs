@@ -1,15 +1,15 @@
-//! What a run waits for beside its node's health, and what it is told of its node and its ranges.
+//! Wait conditions other than health, fresh node facts, and primary ranges.
 
-use crate::fake::{Play, command};
-use quorate_fixtures::{Cluster, created};
+use crate::fake::{RunnerEnv, command};
+use quorate_fixtures::{ClusterFixture, created_record};
 use quorate_ports::{CallError, Outcome};
-use quorate_runner::Ranges;
-use quorate_schedule::{End, Impact, Policy};
+use quorate_runner::PrimaryRanges;
+use quorate_schedule::{Impact, JobEnd, Policy};
 use serde_json::{from_value, json};
 use std::collections::BTreeSet;
 
 #[tokio::test(start_paused = true)]
-async fn a_condition_holds_or_its_wait_says_why_it_does_not() {
+async fn wait_succeeds_or_reports_failing_condition() {
     let waits = command(|input, calls| {
         Box::pin(async move {
             for (condition, fails) in [
@@ -46,27 +46,27 @@ async fn a_condition_holds_or_its_wait_says_why_it_does_not() {
             Outcome::Done(String::new())
         })
     });
-    let play = Play::new(3, Policy { impact: Impact::None, ..Policy::default() }, waits);
-    assert_eq!(play.drive().await, Ok(Some(End::Completed)));
+    let env = RunnerEnv::new(3, Policy { impact: Impact::None, ..Policy::default() }, waits);
+    assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
 }
 
 #[test]
-fn each_range_is_the_primary_one_of_exactly_one_of_its_replicas() {
-    let cluster = Cluster::new("dc1 r1 4, dc2 r1 2").vnodes(8).system_keyspaces();
+fn each_range_has_exactly_one_primary_replica() {
+    let cluster = ClusterFixture::new("dc1 r1 4, dc2 r1 2").vnodes(8).system_keyspaces();
     let topology = cluster.keyspace("both", "dc1=3 dc2=3").keyspace("one", "dc1=2").topology();
-    let hosts = created(topology.clone(), Policy::default()).hosts;
-    let ranges = Ranges::new(topology.clone().into());
+    let hosts = created_record(topology.clone(), Policy::default()).hosts;
+    let ranges = PrimaryRanges::new(topology.clone().into());
     assert_eq!(ranges.keyspaces().len(), 5);
     for keyspace in ranges.keyspaces() {
         let mut ends = BTreeSet::new();
         for node in topology.ids() {
-            for range in ranges.primary(node, &keyspace.name, &hosts).unwrap() {
+            for range in ranges.for_node(node, &keyspace.name, &hosts).unwrap() {
                 assert!(
                     range.replicas.contains(&hosts[node.index()].key.0) && ends.insert(range.end)
                 );
                 assert_eq!(range.replicas.len(), keyspace.replicas as usize);
             }
-            assert!(ranges.primary(node, "system", &hosts).is_err());
+            assert!(ranges.for_node(node, "system", &hosts).is_err());
         }
         assert_eq!(ends.len(), 48, "{}", keyspace.name);
     }

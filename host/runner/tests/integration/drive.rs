@@ -1,80 +1,81 @@
-//! The loop over made-up ports, in virtual time.
+//! The main loop over fake ports, in virtual time.
 
 use crate::fake;
-use crate::fake::{Boot, Play, command, fault, once, shell};
+use crate::fake::{RunnerEnv, StartupTimes, command, fault, run_true_once, shell};
 use quorate_contract::Condition;
-use quorate_journal::{JobView, Place};
+use quorate_journal::{ExecutionSite, JobView};
 use quorate_nodetool::{JmxPassword, JmxUser, NodetoolCall};
 use quorate_ports::{
-    ActionEnd, CallError, Exit, FaultKind, OnLost, Outcome, Program, Secret, Stream, Work, WorkKind,
+    ActionEnd, ActionKind, ActionRequest, CallError, Exit, OnLost, Outcome, OutputStream, Program,
+    Secret, TransportErrorKind,
 };
 use quorate_ring::NodeId;
-use quorate_runner::{RunnerError, Stop};
-use quorate_schedule::{End, FailureBudget, Job, Phase, Policy};
+use quorate_runner::{RunnerError, StopRequest};
+use quorate_schedule::{FailureBudget, Job, JobEnd, NodePhase, Policy};
 use std::{sync::Arc, time::Duration};
 
 #[tokio::test(start_paused = true)]
-async fn an_action_is_on_disk_before_it_reaches_the_node_and_forgotten_after_its_end_is() {
-    let play = Play::new(1, Policy::default(), once());
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
+async fn action_is_journalled_before_send_and_cleanup() {
+    let env = RunnerEnv::new(1, Policy::default(), run_true_once());
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     let order = ["\"intended\"", "act k1/10.0.0.1/main/1/1", "acted 1", "\"finished\"", "forget"];
-    let places: Vec<_> = order.iter().map(|text| play.tale.place(text)).collect();
-    assert!(places.is_sorted(), "{places:?} {:#?}", play.tale.all());
-    assert!(play.tale.place("\"started\"") < places[0]);
+    let positions: Vec<_> = order.iter().map(|text| env.trace.position(text)).collect();
+    assert!(positions.is_sorted(), "{positions:?} {:#?}", env.trace.all());
+    assert!(env.trace.position("\"started\"") < positions[0]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_records_alone_give_the_job_again() {
-    let play = Play::new(3, Policy::default(), once());
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
-    assert_eq!(view.job.end(), Some(&End::Completed));
-    assert!(view.job.nodes().values().all(|run| run.phase == Phase::Done && !run.out));
+async fn journal_alone_rebuilds_the_job() {
+    let env = RunnerEnv::new(3, Policy::default(), run_true_once());
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
+    assert_eq!(view.job.end(), Some(&JobEnd::Completed));
+    assert!(view.job.nodes().values().all(|run| run.phase == NodePhase::Done && !run.out));
     assert_eq!(view.last_exit(NodeId(2)), Some(Exit::Code(0)));
-    let acted = play.tale.beginning("act ");
+    let acted = env.trace.starting_with("act ");
     assert_eq!(acted.len(), 3, "each node once: {acted:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_journal_that_cannot_be_written_stops_everything_before_anything_happens() {
-    let play = Play::with(2, Policy::default(), once(), |_| {}, 1);
-    let error = play.drive().await.unwrap_err();
+async fn unwritable_journal_stops_job_before_any_action() {
+    let env = RunnerEnv::with(2, Policy::default(), run_true_once(), |_| {}, 1);
+    let error = env.drive().await.unwrap_err();
     assert!(matches!(error, RunnerError::Store(_)));
-    assert!(play.tale.beginning("act ").is_empty(), "{:#?}", play.tale.all());
+    assert!(env.trace.starting_with("act ").is_empty(), "{:#?}", env.trace.all());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_journal_that_fails_in_the_middle_lets_no_further_action_out() {
+async fn journal_failure_midway_sends_no_further_action() {
     // The creation, the taking up and the start are written; the intended action isn't.
-    let play = Play::with(2, Policy::default(), once(), |_| {}, 3);
-    let error = play.drive().await.unwrap_err();
+    let env = RunnerEnv::with(2, Policy::default(), run_true_once(), |_| {}, 3);
+    let error = env.drive().await.unwrap_err();
     assert!(error.to_string().contains("no space left"), "{error}");
-    assert!(play.tale.beginning("act ").is_empty(), "{:#?}", play.tale.all());
+    assert!(env.trace.starting_with("act ").is_empty(), "{:#?}", env.trace.all());
 }
 
 #[tokio::test(start_paused = true)]
-async fn output_goes_to_disk_whole_and_to_the_component_by_its_ends() {
+async fn disk_gets_all_output_component_gets_ends() {
     let seen = Arc::new(std::sync::Mutex::new(None));
     let run = {
         let seen = seen.clone();
-        command(move |_, effects| {
+        command(move |_, calls| {
             let seen = seen.clone();
             Box::pin(async move {
-                *seen.lock().unwrap() = Some(effects.act(shell(&["cat"])).await.unwrap());
+                *seen.lock().unwrap() = Some(calls.run_action(shell(&["cat"])).await.unwrap());
                 Outcome::Done(String::new())
             })
         })
     };
-    let chunk = |byte: u8| (Stream::Stdout, vec![byte; 20_000]);
-    let play = Play::with(
+    let chunk = |byte: u8| (OutputStream::Stdout, vec![byte; 20_000]);
+    let env = RunnerEnv::with(
         1,
         Policy::default(),
         run,
         |cluster| cluster.prints = (b'a'..=b'z').map(chunk).collect(),
         usize::MAX,
     );
-    play.drive().await.unwrap();
-    let files = play.outputs.disk.files.lock().unwrap();
+    env.drive().await.unwrap();
+    let files = env.outputs.disk.files.lock().unwrap();
     assert_eq!(files["10.0.0.1/Stdout"].len(), 520_000);
     assert_eq!(files["10.0.0.1/status"], b"exit status 0");
     let outcome = seen.lock().unwrap().clone().unwrap();
@@ -85,17 +86,17 @@ async fn output_goes_to_disk_whole_and_to_the_component_by_its_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wait_ends_when_the_node_is_healthy_and_not_before() {
-    let waiting = command(|_, effects| {
+async fn health_wait_ends_only_when_healthy() {
+    let waiting = command(|_, calls| {
         Box::pin(async move {
-            match effects.wait(Condition::Healthy {}, Some(600_000)).await {
+            match calls.wait(Condition::Healthy {}, Some(600_000)).await {
                 Ok(result) => Outcome::Done(format!("{}", result.waited_ms)),
                 Err(error) => Outcome::Failed { code: "wait".into(), message: error.to_string() },
             }
         })
     });
-    let play = Play::new(2, Policy::default(), waiting);
-    let cluster = play.cluster.clone();
+    let env = RunnerEnv::new(2, Policy::default(), waiting);
+    let cluster = env.cluster.clone();
     tokio::spawn(async move {
         tokio::time::sleep(Duration::from_secs(1)).await;
         cluster.down.lock().unwrap().insert(1);
@@ -103,8 +104,8 @@ async fn a_wait_ends_when_the_node_is_healthy_and_not_before() {
         cluster.down.lock().unwrap().clear();
     });
     // Node 2 is held by node 1, which is out until it is healthy.
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let span = |n: u32| {
         let run = &view.job.nodes()[&NodeId(n)];
         (run.started_at.unwrap(), run.confirmed_at.unwrap())
@@ -113,51 +114,53 @@ async fn a_wait_ends_when_the_node_is_healthy_and_not_before() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wait_has_its_own_limit() {
-    let waiting = command(|_, effects| {
+async fn health_wait_honours_its_timeout() {
+    let waiting = command(|_, calls| {
         Box::pin(async move {
-            let end = effects.wait(Condition::Healthy {}, Some(30_000)).await;
+            let end = calls.wait(Condition::Healthy {}, Some(30_000)).await;
             assert!(
                 matches!(&end, Err(CallError::NotHealthy { limit_ms: 30_000, gate, .. }) if gate == "no-answer")
             );
             Outcome::Failed { code: "wait".into(), message: "never healthy".into() }
         })
     });
-    let play = Play::new(2, Policy::default(), waiting);
-    let cluster = play.cluster.clone();
+    let env = RunnerEnv::new(2, Policy::default(), waiting);
+    let cluster = env.cluster.clone();
     tokio::spawn(async move {
         tokio::time::sleep(Duration::from_millis(500)).await;
         cluster.mute.lock().unwrap().insert(1);
     });
-    assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 1 }));
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 1 }));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_fault_on_the_way_fails_the_node_with_its_cure() {
-    let play = Play::new(2, Policy::default(), once());
-    *play.cluster.ends.lock().unwrap() = Some(Err(fault(FaultKind::Unreachable, "refused")));
-    assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 1 }));
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
+async fn transport_error_fails_node_with_hint() {
+    let env = RunnerEnv::new(2, Policy::default(), run_true_once());
+    *env.cluster.ends.lock().unwrap() =
+        Some(Err(fault(TransportErrorKind::Unreachable, "refused")));
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 1 }));
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let message = "10.0.0.1: refused (look at it)".to_owned();
     let expected = Outcome::Failed { code: "act".into(), message };
     assert_eq!(view.job.nodes()[&NodeId(0)].outcome, Some(expected));
-    assert!(play.tale.beginning("forget").is_empty());
+    assert!(env.trace.starting_with("forget").is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_action_is_told_as_lost() {
-    let play = Play::new(1, Policy::default(), once());
-    *play.cluster.ends.lock().unwrap() = Some(Ok(ActionEnd::Lost("its pid is gone".into())));
-    assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 0 }));
-    assert!(play.tale.has("its pid is gone"));
+async fn lost_action_is_reported_as_lost() {
+    let env = RunnerEnv::new(1, Policy::default(), run_true_once());
+    *env.cluster.ends.lock().unwrap() = Some(Ok(ActionEnd::Lost("its pid is gone".into())));
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    assert!(env.trace.has("its pid is gone"));
 }
 
-/// A command that takes no notice of how its actions end, the second of which may be repeated.
-fn heedless() -> Arc<dyn quorate_ports::CommandHost> {
-    command(|_, effects| {
+/// A command that ignores how its actions end. The second action may be repeated.
+fn ignores_errors() -> Arc<dyn quorate_ports::CommandHost> {
+    command(|_, calls| {
         Box::pin(async move {
-            let _ = effects.act(shell(&["one"])).await;
-            let _ = effects.act(Work { on_lost: OnLost::Again, ..shell(&["two"]) }).await;
+            let _ = calls.run_action(shell(&["one"])).await;
+            let _ =
+                calls.run_action(ActionRequest { on_lost: OnLost::Again, ..shell(&["two"]) }).await;
             Outcome::Done("both".into())
         })
     })
@@ -172,132 +175,137 @@ fn ran() -> Result<ActionEnd, quorate_ports::TransportError> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_action_stays_lost_whatever_another_call_does() {
-    let play = Play::new(1, Policy::default(), heedless());
+async fn lost_action_is_not_settled_by_another_call() {
+    let env = RunnerEnv::new(1, Policy::default(), ignores_errors());
     // The first is lost for good; the second at its first try only.
-    play.cluster.queued.lock().unwrap().extend([lost(), lost(), ran()]);
-    assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 0 }));
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
+    env.cluster.queued.lock().unwrap().extend([lost(), lost(), ran()]);
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let run = &view.job.nodes()[&NodeId(0)];
-    assert!(run.out && run.phase == Phase::Failed, "{run:?}");
+    assert!(run.out && run.phase == NodePhase::Failed, "{run:?}");
     let message = "it isn't known how one of its actions ended; the command says: both".to_owned();
     assert_eq!(run.outcome, Some(Outcome::Failed { code: "lost".into(), message }));
-    let unsettled: Vec<_> = view.lost().map(|(_, action)| action.id.seq).collect();
+    let unsettled: Vec<_> = view.lost_actions().map(|(_, action)| action.id.seq).collect();
     assert_eq!(unsettled, [1], "the second call's first try was settled by its second");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_try_that_ran_settles_the_lost_ones_of_its_call() {
-    let play = Play::new(1, Policy::default(), heedless());
-    play.cluster.queued.lock().unwrap().extend([ran(), lost(), lost(), ran()]);
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
-    assert_eq!((view.lost().count(), view.unfinished().count()), (0, 0));
-    let acted = play.cluster.acted.lock().unwrap();
-    assert!(acted.iter().all(|action| action.id.nonce == play.view.created.nonce));
+async fn successful_retry_settles_lost_tries() {
+    let env = RunnerEnv::new(1, Policy::default(), ignores_errors());
+    env.cluster.queued.lock().unwrap().extend([ran(), lost(), lost(), ran()]);
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
+    assert_eq!((view.lost_actions().count(), view.unfinished_actions().count()), (0, 0));
+    let acted = env.cluster.received_actions.lock().unwrap();
+    assert!(acted.iter().all(|action| action.id.nonce == env.view.definition.nonce));
     // What is asked for again is the same; another call's isn't.
     assert!(acted[1].digest == acted[3].digest && acted[0].digest != acted[1].digest);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_status_that_cannot_be_written_here_holds_the_node_until_it_can() {
-    let play = Play::new(1, Policy::default(), once());
-    play.outputs.faults.unwritable_statuses.store(3, std::sync::atomic::Ordering::Relaxed);
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    assert_eq!(play.outputs.disk.files.lock().unwrap()["10.0.0.1/status"], b"exit status 0");
-    let told = play.tale.holding("\"connection\"");
-    assert!(told.len() == 2 && told[0].contains("can't be written here"), "{told:?}");
+async fn unwritable_status_holds_node_until_written() {
+    let env = RunnerEnv::new(1, Policy::default(), run_true_once());
+    env.outputs.faults.unwritable_statuses.store(3, std::sync::atomic::Ordering::Relaxed);
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    assert_eq!(env.outputs.disk.files.lock().unwrap()["10.0.0.1/status"], b"exit status 0");
+    let messages = env.trace.containing("\"connection\"");
+    assert!(messages.len() == 2 && messages[0].contains("can't be written here"), "{messages:?}");
     // Its files on the node are needed until then.
-    assert!(play.tale.place("the status is written") < play.tale.place("forget"));
+    assert!(env.trace.position("the status is written") < env.trace.position("forget"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn output_is_on_disk_before_the_end_of_its_action_is() {
-    let prints = |cluster: &mut fake::Cluster| {
-        cluster.prints = vec![(Stream::Stdout, b"hello\n".to_vec())];
+async fn output_is_stored_before_action_end() {
+    let prints = |cluster: &mut fake::FakeCluster| {
+        cluster.prints = vec![(OutputStream::Stdout, b"hello\n".to_vec())];
     };
-    let play = Play::with(1, Policy::default(), once(), prints, usize::MAX);
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    assert!(play.tale.place("output 10.0.0.1") < play.tale.place("\"finished\""));
+    let env = RunnerEnv::with(1, Policy::default(), run_true_once(), prints, usize::MAX);
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    assert!(env.trace.position("output 10.0.0.1") < env.trace.position("\"finished\""));
 }
 
 #[tokio::test(start_paused = true)]
-async fn most_observers_must_answer_before_a_node_starts() {
-    let play = Play::new(4, Policy::default(), once());
-    play.cluster.mute.lock().unwrap().extend([2, 3, 4]);
+async fn start_needs_a_majority_of_observers() {
+    let env = RunnerEnv::new(4, Policy::default(), run_true_once());
+    env.cluster.mute.lock().unwrap().extend([2, 3, 4]);
     let back = async {
         tokio::time::sleep(Duration::from_secs(120)).await;
-        assert!(play.tale.beginning("act ").is_empty());
-        play.cluster.mute.lock().unwrap().clear();
+        assert!(env.trace.starting_with("act ").is_empty());
+        env.cluster.mute.lock().unwrap().clear();
     };
-    let (end, ()) = tokio::join!(play.drive(), back);
-    assert_eq!(end.unwrap(), Some(End::Completed));
+    let (end, ()) = tokio::join!(env.drive(), back);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_time_limit_of_a_node_bounds_its_actions_and_ends_its_run() {
+async fn node_timeout_ends_action_and_run() {
     let policy = Policy {
         timeout_ms: Some(20_000),
         max_failures: FailureBudget::Percent(100),
         ..Policy::default()
     };
-    let run = command(|input, effects| {
+    let run = command(|input, calls| {
         Box::pin(async move {
             assert_eq!(input.context.timeout_ms, Some(20_000));
-            effects.act(shell(&["sleep", "forever"])).await.unwrap();
+            calls.run_action(shell(&["sleep", "forever"])).await.unwrap();
             unreachable!("the run is dropped when the node's time is over")
         })
     });
-    let slow = |cluster: &mut fake::Cluster| cluster.takes = Duration::from_secs(86_400);
-    let play = Play::with(1, policy, run, slow, usize::MAX);
-    assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 0 }));
-    assert!(play.tale.beginning("acted").is_empty());
+    let slow =
+        |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(86_400);
+    let env = RunnerEnv::with(1, policy, run, slow, usize::MAX);
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    assert!(env.trace.starting_with("acted").is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_person_can_stop_the_starting_or_leave_at_once() {
-    for (stop, end) in [(Stop::Starting, Some(End::Stopped { left: 2 })), (Stop::Now, None)] {
-        let slow = |cluster: &mut fake::Cluster| cluster.takes = Duration::from_secs(60);
-        let play = Play::with(3, Policy::default(), once(), slow, usize::MAX);
-        let sender = play.stop.clone();
+async fn operator_can_stop_starts_or_detach() {
+    for (stop, end) in [
+        (StopRequest::StopStarting, Some(JobEnd::Stopped { left: 2 })),
+        (StopRequest::Detach, None),
+    ] {
+        let slow =
+            |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(60);
+        let env = RunnerEnv::with(3, Policy::default(), run_true_once(), slow, usize::MAX);
+        let sender = env.stop.clone();
         tokio::spawn(async move {
             tokio::time::sleep(Duration::from_secs(10)).await;
             sender.send_replace(stop);
         });
-        assert_eq!(play.drive().await.unwrap(), end);
-        let acted = play.tale.beginning("acted").len();
-        assert_eq!(acted, usize::from(stop == Stop::Starting), "{stop:?}");
+        assert_eq!(env.drive().await.unwrap(), end);
+        let acted = env.trace.starting_with("acted").len();
+        assert_eq!(acted, usize::from(stop == StopRequest::StopStarting), "{stop:?}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_may_be_secret_reaches_the_node_and_no_record() {
-    let command = command(|_, effects| {
+async fn secrets_reach_node_but_not_journal() {
+    let command = command(|_, calls| {
         Box::pin(async move {
-            let drain = WorkKind::Nodetool(vec!["drain".into()]);
+            let drain = ActionKind::Nodetool(vec!["drain".into()]);
             let own = vec![("A".to_owned(), "mine".to_owned())];
-            let work = Work { kind: drain, env: own, ..shell(&[]) };
-            match effects.act(work).await {
+            let work = ActionRequest { kind: drain, env: own, ..shell(&[]) };
+            match calls.run_action(work).await {
                 Ok(outcome) => Outcome::Done(outcome.exit.to_string()),
                 Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
             }
         })
     });
     let digests = async |password: &str, token: &str| {
-        let mut play = Play::new(1, Policy::default(), command.clone());
+        let mut env = RunnerEnv::new(1, Policy::default(), command.clone());
         let password = JmxPassword::Given(Secret::new(password));
         let user = Some(JmxUser { name: "ops".into(), password });
-        play.calls(NodetoolCall { user, ..NodetoolCall::default() });
+        env.set_nodetool(NodetoolCall { user, ..NodetoolCall::default() });
         let variables = [("A", "the node's"), ("TOKEN", token)];
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        play.deps.variables.insert(NodeId(0), variables.to_vec());
-        assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-        let records = play.tale.beginning("record ");
+        env.deps.variables.insert(NodeId(0), variables.to_vec());
+        assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+        let records = env.trace.starting_with("record ");
         assert!(!records.concat().contains("s3cret"), "{records:#?}");
         let intended: Vec<_> =
             records.iter().filter(|line| line.contains("\"intended\"")).collect();
         assert!(intended[0].contains("\"nodetool drain\""), "{intended:?}");
-        let acted = play.cluster.acted.lock().unwrap().clone();
+        let acted = env.cluster.received_actions.lock().unwrap().clone();
         let action = &acted[0];
         // The command's own value wins: the last of a name does.
         let values = |name: &str| {
@@ -308,8 +316,8 @@ async fn what_may_be_secret_reaches_the_node_and_no_record() {
             (values("A"), values("TOKEN")),
             (vec!["the node's".into(), "mine".into()], vec![token.into()])
         );
-        assert!(action.private[0].bytes.expose().ends_with(b"\n"));
-        assert!(!format!("{:?}", action.private).contains("s3cret"));
+        assert!(action.private_files[0].bytes.expose().ends_with(b"\n"));
+        assert!(!format!("{:?}", action.private_files).contains("s3cret"));
         intended[0].split("\"digest\":").nth(1).unwrap().to_owned()
     };
     // A password could be guessed from a digest that it is part of.
@@ -317,27 +325,29 @@ async fn what_may_be_secret_reaches_the_node_and_no_record() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_runs_here_is_told_of_its_node_and_runs_no_nodetool_there() {
-    let command = command(|_, effects| {
+async fn local_action_gets_node_variables_and_local_nodetool() {
+    let command = command(|_, calls| {
         Box::pin(async move {
-            let drain = WorkKind::Nodetool(vec!["drain".into()]);
-            let drained = effects.act(Work { kind: drain, ..shell(&[]) }).await.is_ok();
+            let drain = ActionKind::Nodetool(vec!["drain".into()]);
+            let drained =
+                calls.run_action(ActionRequest { kind: drain, ..shell(&[]) }).await.is_ok();
             let own = vec![("NODE_DC".to_owned(), "mine".to_owned())];
-            let work = Work { env: own, ..shell(&["ssh", "ann@{}", "id"]) };
-            match effects.act(work).await {
+            let work = ActionRequest { env: own, ..shell(&["ssh", "ann@{}", "id"]) };
+            match calls.run_action(work).await {
                 Ok(_) => Outcome::Done(format!("drained: {drained}")),
                 Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
             }
         })
     });
     for nodetool in [false, true] {
-        let mut play = Play::new(2, Policy::default(), command.clone());
-        play.view.created.place = Place::Here { directory: "/".into(), nodetool };
-        play.calls(NodetoolCall { from_here: nodetool, ..NodetoolCall::default() });
+        let mut env = RunnerEnv::new(2, Policy::default(), command.clone());
+        env.view.definition.execution_site =
+            ExecutionSite::Local { directory: "/".into(), nodetool };
+        env.set_nodetool(NodetoolCall { runs_locally: nodetool, ..NodetoolCall::default() });
         let variables = [("NODE_RACK".to_owned(), "somebody's".to_owned())];
-        play.deps.variables.insert(NodeId(0), variables.to_vec());
-        assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-        let acted = play.cluster.acted.lock().unwrap().clone();
+        env.deps.variables.insert(NodeId(0), variables.to_vec());
+        assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+        let acted = env.cluster.received_actions.lock().unwrap().clone();
         if nodetool {
             // It is run, on this machine, against the node.
             let argv = ["nodetool", "-h", "10.0.0.1", "drain"].map(String::from).to_vec();
@@ -366,32 +376,32 @@ async fn what_runs_here_is_told_of_its_node_and_runs_no_nodetool_there() {
 /// As `scrub --mode delete` does: the node lacks data from its start until its repair has ended.
 #[tokio::test(start_paused = true)]
 async fn restarted_node_shuts_clients_out_beside_a_dead_neighbour() {
-    let scrub = command(|_, effects| {
+    let scrub = command(|_, calls| {
         Box::pin(async move {
-            effects.act(shell(&["stop"])).await.unwrap();
-            effects.wait(Condition::Stopped {}, None).await.unwrap();
-            effects.act(shell(&["start"])).await.unwrap();
-            effects.wait(Condition::Healthy {}, None).await.unwrap();
+            calls.run_action(shell(&["stop"])).await.unwrap();
+            calls.wait(Condition::Stopped {}, None).await.unwrap();
+            calls.run_action(shell(&["start"])).await.unwrap();
+            calls.wait(Condition::Healthy {}, None).await.unwrap();
             for word in ["disablebinary", "repair"] {
-                let kind = WorkKind::Nodetool(vec![word.into()]);
-                effects.act(Work { kind, ..shell(&[]) }).await.unwrap();
+                let kind = ActionKind::Nodetool(vec![word.into()]);
+                calls.run_action(ActionRequest { kind, ..shell(&[]) }).await.unwrap();
             }
             Outcome::Done(String::new())
         })
     });
     let second = Duration::from_secs(1);
-    let boot = Some(Boot { answers: second, serves: second, up: second });
-    let mut play = Play::with(5, Policy::default(), scrub, |it| it.boot = boot, usize::MAX);
-    play.takes(Job::new(fake::topology(5), &[NodeId(0)].into(), Policy::default()).unwrap());
+    let boot = Some(StartupTimes { answers: second, serves: second, up: second });
+    let mut env = RunnerEnv::with(5, Policy::default(), scrub, |it| it.boot = boot, usize::MAX);
+    env.set_job(Job::new(fake::topology(5), &[NodeId(0)].into(), Policy::default()).unwrap());
     let meanwhile = async {
-        while play.tale.beginning("act ").is_empty() {
+        while env.trace.starting_with("act ").is_empty() {
             tokio::time::sleep(second / 10).await;
         }
-        play.cluster.down.lock().unwrap().insert(2);
+        env.cluster.down.lock().unwrap().insert(2);
         tokio::time::sleep(120 * second).await;
-        let last = play.tale.beginning("act ").pop().unwrap();
+        let last = env.trace.starting_with("act ").pop().unwrap();
         assert!(last.contains("disablebinary"), "only the repair is held: {last}");
-        play.cluster.down.lock().unwrap().clear();
+        env.cluster.down.lock().unwrap().clear();
     };
-    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
 }

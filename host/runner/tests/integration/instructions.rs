@@ -1,13 +1,13 @@
-//! What people ask of a running job, as far as it reaches nodes.
+//! Operators' instructions to a running job, and their effect on nodes.
 
 use crate::fake;
-use crate::fake::{Play, Tale, command, once, shell};
-use quorate_journal::{History, JobView, Record, Stamped};
+use crate::fake::{RunnerEnv, Trace, command, run_true_once, shell};
+use quorate_journal::{JobView, JournalEntry, Record, RunHistory};
 use quorate_ports::{ActionEnd, Outcome};
 use quorate_ring::NodeId;
-use quorate_runner::{Retry, Stop, TakeUp};
+use quorate_runner::{RecoveryPlan, RetryOptions, StopRequest};
 use quorate_schedule::{
-    End, FailureBudget, Impact, Instruction, Phase, Policy, Setting, Strategy, Transition,
+    FailureBudget, Impact, Instruction, JobEnd, JobSetting, NodePhase, Policy, Strategy, Transition,
 };
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -16,102 +16,104 @@ use std::{
 use tokio::time::sleep;
 
 /// One node whose action takes a day.
-fn slow(policy: Policy) -> Play {
-    let slow = |cluster: &mut fake::Cluster| cluster.takes = Duration::from_secs(86_400);
-    Play::with(3, policy, once(), slow, usize::MAX)
+fn slow_job(policy: Policy) -> RunnerEnv {
+    let slow =
+        |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(86_400);
+    RunnerEnv::with(3, policy, run_true_once(), slow, usize::MAX)
 }
 
-/// Waits until the tale has a line with this text.
-async fn told(tale: &Arc<Tale>, text: &str) {
-    while !tale.has(text) {
+/// Waits until the trace has a line with this text.
+async fn wait_for_trace(trace: &Arc<Trace>, text: &str) {
+    while !trace.has(text) {
         sleep(Duration::from_millis(100)).await;
     }
 }
 
-fn after(play: &Play) -> JobView {
-    JobView::fold(&*play.store.records.lock().unwrap()).unwrap()
+fn folded_view(env: &RunnerEnv) -> JobView {
+    JobView::fold(&*env.store.records.lock().unwrap()).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_runs_on_a_node_is_ended_there_before_the_job_says_so() {
-    let play = slow(Policy::default());
-    let asks = async {
-        told(&play.tale, "\"intended\"").await;
+async fn kill_terminates_action_before_reporting_it() {
+    let env = slow_job(Policy::default());
+    let instructing = async {
+        wait_for_trace(&env.trace, "\"intended\"").await;
         sleep(Duration::from_secs(5)).await;
-        play.people.ask(Instruction::Cancel { kill: true });
+        env.operator.instruct(Instruction::Cancel { kill: true });
     };
-    let (end, ()) = tokio::join!(play.drive(), asks);
-    assert_eq!(end.unwrap(), Some(End::Failed { failed: 1, left: 2 }));
-    assert!(play.tale.place("end ") < play.tale.place("\"killed\""));
-    assert!(play.tale.place("\"finished\":{\"action\"") < play.tale.place("\"killed\""));
-    let view = after(&play);
-    assert!(view.lost_nodes().is_empty() && view.unfinished().next().is_none());
-    let failed = view.job.nodes().values().find(|run| run.phase == Phase::Failed).unwrap();
+    let (end, ()) = tokio::join!(env.drive(), instructing);
+    assert_eq!(end.unwrap(), Some(JobEnd::Failed { failed: 1, left: 2 }));
+    assert!(env.trace.position("end ") < env.trace.position("\"killed\""));
+    assert!(env.trace.position("\"finished\":{\"action\"") < env.trace.position("\"killed\""));
+    let view = folded_view(&env);
+    assert!(view.lost_nodes().is_empty() && view.unfinished_actions().next().is_none());
+    let failed = view.job.nodes().values().find(|run| run.phase == NodePhase::Failed).unwrap();
     let Some(Outcome::Failed { message, .. }) = &failed.outcome else { panic!("{failed:?}") };
     assert!(message.ends_with("Cassandra runs there"), "{message}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_takes_up_a_job_that_was_to_be_killed_ends_what_runs_and_repeats_nothing() {
-    let play = slow(Policy::default());
-    let stop = play.stop.clone();
-    let leaves = async {
-        told(&play.tale, "\"intended\"").await;
-        stop.send_replace(Stop::Now);
+async fn recovery_of_killed_job_terminates_without_replay() {
+    let env = slow_job(Policy::default());
+    let stop = env.stop.clone();
+    let detaching = async {
+        wait_for_trace(&env.trace, "\"intended\"").await;
+        stop.send_replace(StopRequest::Detach);
     };
-    let (end, ()) = tokio::join!(play.drive(), leaves);
+    let (end, ()) = tokio::join!(env.drive(), detaching);
     assert_eq!(end.unwrap(), None);
-    let records = play.store.records.lock().unwrap().clone();
-    let mut next = slow(Policy::default());
-    next.goes_on(records, Retry::default());
+    let records = env.store.records.lock().unwrap().clone();
+    let mut next = slow_job(Policy::default());
+    next.recover_from(records, RetryOptions::default());
     let by = || "anna@bastion".to_owned();
-    let what = Instruction::Cancel { kill: true };
-    let instructed = quorate_schedule::Instructed { id: 1, at: 0, by: by(), what };
-    next.view.job.instructed_meanwhile(instructed, next.deps.clock.now());
-    assert_eq!(next.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 2 }));
-    assert_eq!(next.tale.beginning("end ").len(), 1);
-    assert!(!next.tale.has("\"intended\""));
+    let instruction = Instruction::Cancel { kill: true };
+    let instructed = quorate_schedule::IssuedInstruction { id: 1, at: 0, by: by(), instruction };
+    next.view.job.apply_offline_instruction(instructed, next.deps.clock.now());
+    assert_eq!(next.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 2 }));
+    assert_eq!(next.trace.starting_with("end ").len(), 1);
+    assert!(!next.trace.has("\"intended\""));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_whose_machine_is_gone_for_good_is_given_up_and_runs_again_later() {
-    let run = command(|input, effects| {
+async fn skipped_unreachable_node_can_be_retried() {
+    let run = command(|input, calls| {
         Box::pin(async move {
             if input.context.attempt == 1 && input.node.key.ends_with(".1") {
-                effects.act(shell(&["true"])).await.unwrap();
+                calls.run_action(shell(&["true"])).await.unwrap();
             }
             Outcome::Done(String::new())
         })
     });
-    let slow = |cluster: &mut fake::Cluster| cluster.takes = Duration::from_secs(86_400);
-    let play = Play::with(3, Policy::default(), run, slow, usize::MAX);
-    let asks = async {
-        told(&play.tale, "\"intended\"").await;
-        let node = after(&play).unfinished().next().unwrap().0;
+    let slow =
+        |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(86_400);
+    let env = RunnerEnv::with(3, Policy::default(), run, slow, usize::MAX);
+    let instructing = async {
+        wait_for_trace(&env.trace, "\"intended\"").await;
+        let node = folded_view(&env).unfinished_actions().next().unwrap().0;
         // What is left would be held by that node alone, and the job over.
-        play.people.ask(Instruction::Pause);
-        play.people.ask(Instruction::Skip(node));
-        told(&play.tale, "\"skip\"").await;
-        play.people.ask(Instruction::Retry(node));
-        play.people.ask(Instruction::Resume);
+        env.operator.instruct(Instruction::Pause);
+        env.operator.instruct(Instruction::Skip(node));
+        wait_for_trace(&env.trace, "\"skip\"").await;
+        env.operator.instruct(Instruction::Retry(node));
+        env.operator.instruct(Instruction::Resume);
         node
     };
-    let (end, node) = tokio::join!(play.drive(), asks);
-    assert_eq!(end.unwrap(), Some(End::Completed));
-    assert_eq!(after(&play).job.nodes()[&node].attempt, 2);
-    assert_eq!(play.tale.beginning("end ").len(), 1);
+    let (end, node) = tokio::join!(env.drive(), instructing);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
+    assert_eq!(folded_view(&env).job.nodes()[&node].attempt, 2);
+    assert_eq!(env.trace.starting_with("end ").len(), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_was_lost_runs_again_after_its_old_program_was_ended() {
+async fn retry_of_lost_node_terminates_old_action() {
     let policy =
         Policy { impact: Impact::None, max_failures: FailureBudget::Nodes(1), ..Policy::default() };
-    let run = command(|input, effects| {
+    let run = command(|input, calls| {
         Box::pin(async move {
-            match effects.act(shell(&["true"])).await {
-                // The others give a person the time to ask.
+            match calls.run_action(shell(&["true"])).await {
+                // The other nodes wait, so that the operator has time to instruct the job.
                 Ok(_) if input.context.attempt == 1 => {
-                    effects.sleep(60_000).await;
+                    calls.sleep(60_000).await;
                     Outcome::Done(String::new())
                 }
                 Ok(_) => Outcome::Done(String::new()),
@@ -119,90 +121,90 @@ async fn a_node_that_was_lost_runs_again_after_its_old_program_was_ended() {
             }
         })
     });
-    let play = Play::with(2, policy, run, |_| {}, usize::MAX);
-    play.cluster.queued.lock().unwrap().push_back(Ok(ActionEnd::Lost("no status".into())));
-    let asks = async {
-        told(&play.tale, "\"ended\"").await;
-        let node = *after(&play).lost_nodes().first().unwrap();
-        play.people.ask(Instruction::Retry(node));
+    let env = RunnerEnv::with(2, policy, run, |_| {}, usize::MAX);
+    env.cluster.queued.lock().unwrap().push_back(Ok(ActionEnd::Lost("no status".into())));
+    let instructing = async {
+        wait_for_trace(&env.trace, "\"ended\"").await;
+        let node = *folded_view(&env).lost_nodes().first().unwrap();
+        env.operator.instruct(Instruction::Retry(node));
     };
-    let (end, ()) = tokio::join!(play.drive(), asks);
-    assert_eq!(end.unwrap(), Some(End::Completed));
-    assert_eq!(play.tale.beginning("end ").len(), 1);
-    assert!(after(&play).unsettled.is_empty());
+    let (end, ()) = tokio::join!(env.drive(), instructing);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
+    assert_eq!(env.trace.starting_with("end ").len(), 1);
+    assert!(folded_view(&env).unsettled.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_signal_is_written_down_as_what_it_asks_for_and_once() {
-    let play = Play::new(3, Policy::default(), once());
-    let asks = async {
-        told(&play.tale, "\"intended\"").await;
-        play.stop.send_replace(Stop::Starting);
+async fn signal_is_journalled_once_as_stop_instruction() {
+    let env = RunnerEnv::new(3, Policy::default(), run_true_once());
+    let instructing = async {
+        wait_for_trace(&env.trace, "\"intended\"").await;
+        env.stop.send_replace(StopRequest::StopStarting);
         sleep(Duration::from_millis(10)).await;
-        play.stop.send_replace(Stop::Starting);
+        env.stop.send_replace(StopRequest::StopStarting);
     };
-    let (end, ()) = tokio::join!(play.drive(), asks);
-    assert_eq!(end.unwrap(), Some(End::Stopped { left: 2 }));
-    let records = play.store.records.lock().unwrap();
+    let (end, ()) = tokio::join!(env.drive(), instructing);
+    assert_eq!(end.unwrap(), Some(JobEnd::Stopped { left: 2 }));
+    let records = env.store.records.lock().unwrap();
     let by: Vec<_> = records
         .iter()
         .filter_map(|record| match &record.record {
-            Record::Step(Transition::Instructed { instructed, .. }) => Some(&*instructed.by),
+            Record::Step(Transition::Instructed { issued, .. }) => Some(&*issued.by),
             _ => None,
         })
         .collect();
     assert_eq!(by, ["ben@laptop"]);
 }
 
-/// A process that leaves its node in the middle of an action that takes a day, and what it wrote.
-async fn left(policy: Policy) -> Vec<Stamped> {
-    let play = slow(policy);
-    let stop = play.stop.clone();
-    let leaves = async {
-        told(&play.tale, "\"intended\"").await;
+/// Returns the journal of a process that detached in the middle of an action that takes a day.
+async fn detached_journal(policy: Policy) -> Vec<JournalEntry> {
+    let env = slow_job(policy);
+    let stop = env.stop.clone();
+    let detaching = async {
+        wait_for_trace(&env.trace, "\"intended\"").await;
         sleep(Duration::from_secs(1)).await;
-        stop.send_replace(Stop::Now);
+        stop.send_replace(StopRequest::Detach);
     };
-    let (end, ()) = tokio::join!(play.drive(), leaves);
+    let (end, ()) = tokio::join!(env.drive(), detaching);
     assert_eq!(end.unwrap(), None);
-    play.store.records.lock().unwrap().clone()
+    env.store.records.lock().unwrap().clone()
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_ended_right_after_a_take_over_is_what_the_process_before_began() {
-    let records = left(Policy::default()).await;
-    let mut next = slow(Policy::default());
-    next.goes_on(records, Retry::default());
-    // The repeated run doesn't come to its action: the disk is full here.
+async fn kill_after_takeover_terminates_inherited_action() {
+    let records = detached_journal(Policy::default()).await;
+    let mut next = slow_job(Policy::default());
+    next.recover_from(records, RetryOptions::default());
+    // The replay does not reach its action, because the local disk is full.
     next.outputs.faults.failing_opens.store(u32::MAX, Ordering::Relaxed);
-    let asks = async {
+    let instructing = async {
         sleep(Duration::from_secs(5)).await;
-        next.people.ask(Instruction::Cancel { kill: true });
+        next.operator.instruct(Instruction::Cancel { kill: true });
     };
-    let (end, ()) = tokio::join!(next.drive(), asks);
-    assert_eq!(end.unwrap(), Some(End::Failed { failed: 1, left: 2 }));
-    assert!(!next.tale.has("taken up"));
-    assert_eq!(next.tale.beginning("end ").len(), 1);
+    let (end, ()) = tokio::join!(next.drive(), instructing);
+    assert_eq!(end.unwrap(), Some(JobEnd::Failed { failed: 1, left: 2 }));
+    assert!(!next.trace.has("taken up"));
+    assert_eq!(next.trace.starting_with("end ").len(), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_was_given_up_keeps_no_later_process_from_going_on() {
-    let records = left(Policy::default()).await;
-    let mut next = slow(Policy::default());
-    next.goes_on(records, Retry::default());
-    let node = next.view.unfinished().next().unwrap().0;
-    next.people.ask(Instruction::Skip(node));
+async fn given_up_node_does_not_block_recovery() {
+    let records = detached_journal(Policy::default()).await;
+    let mut next = slow_job(Policy::default());
+    next.recover_from(records, RetryOptions::default());
+    let node = next.view.unfinished_actions().next().unwrap().0;
+    next.operator.instruct(Instruction::Skip(node));
     next.cluster.down.lock().unwrap().insert(node.0 as u8 + 1);
-    assert_eq!(next.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 2 }));
+    assert_eq!(next.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 2 }));
     let records = next.store.records.lock().unwrap().clone();
     let view = JobView::fold(&records).unwrap();
     assert!(view.lost_nodes().is_empty());
-    let take_up = TakeUp::of(&view, &records, Retry::default()).unwrap();
-    assert_eq!(take_up, TakeUp::default());
+    let recovery = RecoveryPlan::from_journal(&view, &records, RetryOptions::default()).unwrap();
+    assert_eq!(recovery, RecoveryPlan::default());
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_attempt_that_is_out_of_time_does_not_end_the_next_one() {
+async fn late_end_does_not_end_next_attempt() {
     let policy = Policy {
         timeout_ms: Some(30_000),
         max_failures: FailureBudget::Nodes(9),
@@ -211,37 +213,37 @@ async fn an_attempt_that_is_out_of_time_does_not_end_the_next_one() {
         max_concurrency: Some(1),
         ..Policy::default()
     };
-    let run = command(|input, effects| {
+    let run = command(|input, calls| {
         Box::pin(async move {
             if input.context.attempt == 1 && input.node.key.ends_with(".1") {
-                // Its word comes late.
-                return match effects.act(shell(&["true"])).await {
+                // The action's end arrives late.
+                return match calls.run_action(shell(&["true"])).await {
                     Ok(_) => Outcome::Done("the first".into()),
                     Err(_) => Outcome::Done("late".into()),
                 };
             }
-            effects.sleep(15_000).await;
+            calls.sleep(15_000).await;
             Outcome::Done("the second".into())
         })
     });
-    let slow = |cluster: &mut fake::Cluster| cluster.takes = Duration::from_secs(35);
-    let play = Play::with(3, policy, run, slow, usize::MAX);
-    let asks = async {
-        told(&play.tale, "\"timed-out\"").await;
-        // The loop waits for the journal, and hears of both at once: first of the person.
-        *play.store.faults.busy.lock().unwrap() = Some("max-concurrency");
-        play.people.ask(Instruction::Set(Setting::MaxConcurrency(9)));
+    let slow = |cluster: &mut fake::FakeCluster| cluster.action_duration = Duration::from_secs(35);
+    let env = RunnerEnv::with(3, policy, run, slow, usize::MAX);
+    let instructing = async {
+        wait_for_trace(&env.trace, "\"timed-out\"").await;
+        // The loop waits for the journal, then gets both messages at once, the operator's first.
+        *env.store.faults.busy.lock().unwrap() = Some("max-concurrency");
+        env.operator.instruct(Instruction::Set(JobSetting::MaxConcurrency(9)));
         sleep(Duration::from_secs(1)).await;
-        play.people.ask(Instruction::Retry(NodeId(0)));
-        told(&play.tale, "acted 1").await;
+        env.operator.instruct(Instruction::Retry(NodeId(0)));
+        wait_for_trace(&env.trace, "acted 1").await;
         sleep(Duration::from_secs(1)).await;
-        *play.store.faults.busy.lock().unwrap() = None;
+        *env.store.faults.busy.lock().unwrap() = None;
     };
-    let (end, ()) = tokio::join!(play.drive(), asks);
-    assert_eq!(end.unwrap(), Some(End::Completed));
-    let view = after(&play);
+    let (end, ()) = tokio::join!(env.drive(), instructing);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
+    let view = folded_view(&env);
     let run = &view.job.nodes()[&NodeId(0)];
     assert_eq!((run.attempt, &run.outcome), (2, &Some(Outcome::Done("the second".into()))));
-    let records = play.store.records.lock().unwrap();
-    History::of(&records, &[NodeId(0)].into()).unwrap();
+    let records = env.store.records.lock().unwrap();
+    RunHistory::from_journal(&records, &[NodeId(0)].into()).unwrap();
 }

@@ -1,16 +1,17 @@
-//! The lease beside the loop: who has none starts nothing, who loses it ends what runs, and nobody
-//! waits for it who gets it.
+//! The lease task: a job without the lease starts nothing, a job that loses it finishes what runs,
+//! and a free lease causes no delay.
 
 use crate::fake;
-use crate::fake::{Play, fault, once};
+use crate::fake::{RunnerEnv, fault, run_true_once};
 use quorate_journal::{JobView, Record};
 use quorate_ports::{
-    BoxFuture, FaultKind, Fence, Holder, HostCalls, JobId, Lease, LeaseAnswer, Leases, NodeHost,
-    Nonce, Outcome, RunInput, RunningAction, SharedPlace, Tenant, TransportError, Victim,
+    BoxFuture, Fence, HostCalls, JobId, Lease, LeaseHolder, LeaseIdentity, LeaseResponse, Leases,
+    NodeHost, Nonce, Outcome, PreemptedHolder, RunInput, RunningAction, SharedDir, TransportError,
+    TransportErrorKind,
 };
 use quorate_ring::NodeId;
-use quorate_runner::Leased;
-use quorate_schedule::{End, Phase, Policy, Reason, StopCause, Transition};
+use quorate_runner::LeaseConfig;
+use quorate_schedule::{HoldReason, JobEnd, NodePhase, Policy, StopCause, Transition};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex},
@@ -18,26 +19,26 @@ use std::{
 };
 use tokio::time::{sleep, timeout};
 
-/// What nodes say, by their number, to who asks for the lease.
-type Says = Box<dyn Fn(u8) -> Result<LeaseAnswer, TransportError> + Send + Sync>;
+/// Each node's answer to a lease request, by the node's number.
+type LeaseAnswerFn = Box<dyn Fn(u8) -> Result<LeaseResponse, TransportError> + Send + Sync>;
 
-struct Nodes {
-    tale: Arc<fake::Tale>,
-    says: Mutex<Says>,
+struct FakeLeases {
+    trace: Arc<fake::Trace>,
+    answer: Mutex<LeaseAnswerFn>,
     /// The actions that run on nodes, by their keys.
     runs: Mutex<BTreeMap<String, Result<Vec<RunningAction>, TransportError>>>,
 }
 
-impl Leases for Nodes {
-    fn hold<'a>(
+impl Leases for FakeLeases {
+    fn acquire<'a>(
         &'a self,
         node: &'a NodeHost,
         _: &'a Lease,
-    ) -> BoxFuture<'a, Result<LeaseAnswer, TransportError>> {
+    ) -> BoxFuture<'a, Result<LeaseResponse, TransportError>> {
         Box::pin(async move {
             sleep(Duration::from_millis(50)).await;
             let n = node.key.0.rsplit('.').next().unwrap().parse().unwrap();
-            (self.says.lock().unwrap())(n)
+            (self.answer.lock().unwrap())(n)
         })
     }
 
@@ -47,7 +48,7 @@ impl Leases for Nodes {
         _: &'a Lease,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         Box::pin(async move {
-            self.tale.tell(format!("released {}", node.key));
+            self.trace.push(format!("released {}", node.key));
             Ok(())
         })
     }
@@ -55,39 +56,39 @@ impl Leases for Nodes {
     fn holders<'a>(
         &'a self,
         _: &'a NodeHost,
-        _: &'a SharedPlace,
-    ) -> BoxFuture<'a, Result<Vec<Tenant>, TransportError>> {
+        _: &'a SharedDir,
+    ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>> {
         panic!("a job that runs asks for the lease itself")
     }
 
-    fn running<'a>(
+    fn running_actions<'a>(
         &'a self,
         node: &'a NodeHost,
-        _: &'a SharedPlace,
+        _: &'a SharedDir,
         _: &'a str,
         _: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
         Box::pin(async move {
             sleep(Duration::from_millis(20)).await;
-            self.tale.tell(format!("checked {}", node.key));
+            self.trace.push(format!("checked {}", node.key));
             self.runs.lock().unwrap().get(&node.key.0).cloned().unwrap_or(Ok(Vec::new()))
         })
     }
 
-    fn leave<'a>(
+    fn remove_fence<'a>(
         &'a self,
         node: &'a NodeHost,
         fence: &'a Fence,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         Box::pin(async move {
-            self.tale.tell(format!("left {} {}", node.key, fence.node));
+            self.trace.push(format!("left {} {}", node.key, fence.node));
             Ok(())
         })
     }
 }
 
-fn anna() -> Holder {
-    Holder {
+fn anna() -> LeaseHolder {
+    LeaseHolder {
         job: JobId("x7".into()),
         owner: "anna".into(),
         host: "bastion2".into(),
@@ -96,249 +97,261 @@ fn anna() -> Holder {
     }
 }
 
-fn mine(_: u8) -> Result<LeaseAnswer, TransportError> {
-    Ok(LeaseAnswer::Mine(600_000))
+fn mine(_: u8) -> Result<LeaseResponse, TransportError> {
+    Ok(LeaseResponse::Granted(600_000))
 }
 
 /// A job of nodes of which every pair shares a range.
-fn leased(nodes: u8, says: Says) -> (Play, Arc<Nodes>) {
-    leased_with(nodes, Policy::default(), says)
+fn leased_job(nodes: u8, answer: LeaseAnswerFn) -> (RunnerEnv, Arc<FakeLeases>) {
+    leased_job_with(nodes, Policy::default(), answer)
 }
 
-fn leased_with(nodes: u8, policy: Policy, says: Says) -> (Play, Arc<Nodes>) {
-    let mut play = Play::new(nodes, policy, once());
-    let (says, runs) = (Mutex::new(says), Mutex::default());
-    let leases = Arc::new(Nodes { tale: play.tale.clone(), says, runs });
-    let place = SharedPlace { cluster: "c".into(), dir: None };
-    let tenant = Tenant { holder: anna(), nonce: Nonce(7), run: 0, robbed: None };
-    play.deps.leased = Some(Leased {
+fn leased_job_with(
+    nodes: u8,
+    policy: Policy,
+    answer: LeaseAnswerFn,
+) -> (RunnerEnv, Arc<FakeLeases>) {
+    let mut env = RunnerEnv::new(nodes, policy, run_true_once());
+    let (answer, runs) = (Mutex::new(answer), Mutex::default());
+    let leases = Arc::new(FakeLeases { trace: env.trace.clone(), answer, runs });
+    let shared_dir = SharedDir { cluster: "c".into(), dir: None };
+    let identity = LeaseIdentity { holder: anna(), nonce: Nonce(7), run: 0, preempted: None };
+    env.deps.lease_config = Some(LeaseConfig {
         leases: leases.clone(),
-        lease: Lease { place, tenant, victims: Vec::new(), turn: 0 },
+        lease: Lease { shared_dir, identity, preempted: Vec::new(), release_count: 0 },
         accepts_missing: false,
     });
-    (play, leases)
+    (env, leases)
 }
 
-fn view(play: &Play) -> JobView {
-    JobView::fold(play.store.records.lock().unwrap().iter()).unwrap()
+fn view(env: &RunnerEnv) -> JobView {
+    JobView::fold(env.store.records.lock().unwrap().iter()).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_gets_the_lease_does_not_wait_for_it() {
-    let (with, _) = leased(3, Box::new(mine));
-    let without = Play::new(3, Policy::default(), once());
+async fn free_lease_adds_no_delay() {
+    let (with, _) = leased_job(3, Box::new(mine));
+    let without = RunnerEnv::new(3, Policy::default(), run_true_once());
     let mut ends = Vec::new();
-    for play in [&with, &without] {
-        assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-        let job = view(play).job;
+    for env in [&with, &without] {
+        assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+        let job = view(env).job;
         let of = |n: u32| job.nodes()[&NodeId(n)].clone();
         let begun = of(0).started_at.unwrap();
         ends.push((begun, of(2).confirmed_at.unwrap() - begun));
     }
     assert_eq!(ends[0].1, ends[1].1);
     for n in 1..=3 {
-        assert!(with.tale.has(&format!("released 10.0.0.{n}")), "{:#?}", with.tale.all());
-        assert!(with.tale.has(&format!("left 10.0.0.{n} 00000000-")), "{:#?}", with.tale.all());
+        assert!(with.trace.has(&format!("released 10.0.0.{n}")), "{:#?}", with.trace.all());
+        assert!(with.trace.has(&format!("left 10.0.0.{n} 00000000-")), "{:#?}", with.trace.all());
     }
-    let acted = with.cluster.acted.lock().unwrap();
-    assert!(acted.iter().all(|action| action.fence.as_ref().unwrap().first));
-    assert!(without.cluster.acted.lock().unwrap().iter().all(|action| action.fence.is_none()));
+    let acted = with.cluster.received_actions.lock().unwrap();
+    assert!(acted.iter().all(|action| action.fence.as_ref().unwrap().is_first_action));
+    assert!(
+        without
+            .cluster
+            .received_actions
+            .lock()
+            .unwrap()
+            .iter()
+            .all(|action| action.fence.is_none())
+    );
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stolen_lease_ends_the_starts_and_what_runs_is_confirmed() {
-    let (play, leases) = leased(3, Box::new(mine));
+async fn stolen_lease_stops_starts_and_confirms_running_node() {
+    let (env, leases) = leased_job(3, Box::new(mine));
     let theft = async {
-        while play.tale.beginning("act ").is_empty() {
+        while env.trace.starting_with("act ").is_empty() {
             sleep(Duration::from_millis(100)).await;
         }
-        *leases.says.lock().unwrap() = Box::new(|_| Ok(LeaseAnswer::Stolen(anna())));
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Stolen(anna())));
     };
-    let (end, ()) = tokio::join!(play.drive(), theft);
-    assert_eq!(end.unwrap(), Some(End::Stopped { left: 2 }));
-    assert_eq!(play.tale.beginning("act ").len(), 1);
-    let job = view(&play).job;
+    let (end, ()) = tokio::join!(env.drive(), theft);
+    assert_eq!(end.unwrap(), Some(JobEnd::Stopped { left: 2 }));
+    assert_eq!(env.trace.starting_with("act ").len(), 1);
+    let job = view(&env).job;
     let first = &job.nodes()[&NodeId(0)];
-    assert!(first.phase == Phase::Done && !first.out, "{first:?}");
+    assert!(first.phase == NodePhase::Done && !first.out, "{first:?}");
     let cause = job.stopping().unwrap();
-    assert_eq!(*cause, StopCause::Stolen(anna()));
+    assert_eq!(*cause, StopCause::LeaseStolen(anna()));
     assert_eq!(cause.to_string(), "no lease: stolen by anna@bastion2 for job x7");
 }
 
 #[tokio::test(start_paused = true)]
-async fn while_another_job_has_the_lease_nothing_starts_and_nobody_is_asked() {
-    let (play, leases) = leased(3, Box::new(|_| Ok(LeaseAnswer::Held(anna()))));
+async fn foreign_lease_blocks_starts_and_rounds() {
+    let (env, leases) = leased_job(3, Box::new(|_| Ok(LeaseResponse::Held(anna()))));
     let waiting = async {
         sleep(Duration::from_secs(600)).await;
-        assert!(play.tale.beginning("act ").is_empty());
-        let asked = play.tale.beginning("query ").len();
+        assert!(env.trace.starting_with("act ").is_empty());
+        let asked = env.trace.starting_with("query ").len();
         assert!(asked < 30, "{asked} calls of nodetool in ten minutes");
-        let held = view(&play).job.nodes()[&NodeId(0)].held.clone().unwrap();
-        let text = held.text(view(&play).job.topology());
+        let held = view(&env).job.nodes()[&NodeId(0)].held.clone().unwrap();
+        let text = held.text(view(&env).job.topology());
         assert_eq!(text, "no lease: job x7 (restart) of anna@bastion2 has it");
-        *leases.says.lock().unwrap() = Box::new(mine);
+        *leases.answer.lock().unwrap() = Box::new(mine);
     };
-    let (end, ()) = tokio::join!(play.drive(), waiting);
-    assert_eq!(end.unwrap(), Some(End::Completed));
+    let (end, ()) = tokio::join!(env.drive(), waiting);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_node_that_does_not_answer_costs_nothing_and_two_hold_the_job() {
-    let silent = |from: u8| -> Says {
+async fn lease_tolerates_one_silent_node_not_two() {
+    let silent = |from: u8| -> LeaseAnswerFn {
         Box::new(move |n| match n >= from {
-            true => Err(fault(FaultKind::Unreachable, "no route to host")),
+            true => Err(fault(TransportErrorKind::Unreachable, "no route to host")),
             false => mine(n),
         })
     };
-    let (play, _) = leased(5, silent(5));
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    let (mut play, leases) = leased(5, silent(4));
+    let (env, _) = leased_job(5, silent(5));
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    let (mut env, leases) = leased_job(5, silent(4));
     let waiting = async {
         sleep(Duration::from_secs(600)).await;
-        assert!(play.tale.beginning("act ").is_empty());
-        let held = view(&play).job.nodes()[&NodeId(0)].held.clone().unwrap();
-        let text = held.text(view(&play).job.topology());
+        assert!(env.trace.starting_with("act ").is_empty());
+        let held = view(&env).job.nodes()[&NodeId(0)].held.clone().unwrap();
+        let text = held.text(view(&env).job.topology());
         for part in ["3 of the 5 nodes", "4 have to", "no route to host", "--accept-missing-leases"]
         {
             assert!(text.contains(part), "{text}");
         }
-        *leases.says.lock().unwrap() = silent(5);
+        *leases.answer.lock().unwrap() = silent(5);
     };
-    let (end, ()) = tokio::join!(play.drive(), waiting);
-    assert_eq!(end.unwrap(), Some(End::Completed));
-    (play, _) = leased(5, silent(4));
-    play.deps.leased.as_mut().unwrap().accepts_missing = true;
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
+    let (end, ()) = tokio::join!(env.drive(), waiting);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
+    (env, _) = leased_job(5, silent(4));
+    env.deps.lease_config.as_mut().unwrap().accepts_missing = true;
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lease_that_nobody_confirms_lapses_before_another_may_have_it() {
-    let (play, leases) = leased(12, Box::new(mine));
+async fn unconfirmed_lease_lapses_before_others_can_take_it() {
+    let (env, leases) = leased_job(12, Box::new(mine));
     let cut_off = async {
-        while play.tale.beginning("act ").is_empty() {
+        while env.trace.starting_with("act ").is_empty() {
             sleep(Duration::from_millis(100)).await;
         }
         // From now on no node tells whether another job has it.
-        let gone = |_| Err(fault(FaultKind::Unreachable, "no route to host"));
-        *leases.says.lock().unwrap() = Box::new(gone);
+        let gone = |_| Err(fault(TransportErrorKind::Unreachable, "no route to host"));
+        *leases.answer.lock().unwrap() = Box::new(gone);
         // As long as the last answers are new, others start.
         sleep(Duration::from_secs(60)).await;
-        let begun = play.tale.beginning("act ").len();
+        let begun = env.trace.starting_with("act ").len();
         sleep(Duration::from_secs(1200)).await;
-        assert!(begun < 12 && play.tale.beginning("act ").len() == begun, "{begun}");
-        *leases.says.lock().unwrap() = Box::new(mine);
+        assert!(begun < 12 && env.trace.starting_with("act ").len() == begun, "{begun}");
+        *leases.answer.lock().unwrap() = Box::new(mine);
     };
-    let (end, ()) = tokio::join!(play.drive(), cut_off);
-    assert_eq!(end.unwrap(), Some(End::Completed));
+    let (end, ()) = tokio::join!(env.drive(), cut_off);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_took_the_lease_from_another_gives_it_time_to_notice() {
-    let (mut play, _) = leased(3, Box::new(mine));
-    let victims = |is_gone| vec![Victim { nonce: Nonce(8), run: 0, is_gone }];
-    play.deps.leased.as_mut().unwrap().lease.victims = victims(false);
-    let began = |play: &Play| view(play).job.nodes()[&NodeId(0)].started_at.unwrap();
-    let first = play.deps.clock.now();
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    assert!(began(&play) - first >= 30_000);
-    let (mut play, _) = leased(3, Box::new(mine));
-    play.deps.leased.as_mut().unwrap().lease.victims = victims(true);
-    let first = play.deps.clock.now();
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    assert!(began(&play) - first < 5_000);
+async fn preemptor_gives_previous_holder_time_to_notice() {
+    let (mut env, _) = leased_job(3, Box::new(mine));
+    let victims = |is_gone| vec![PreemptedHolder { nonce: Nonce(8), run: 0, is_gone }];
+    env.deps.lease_config.as_mut().unwrap().lease.preempted = victims(false);
+    let began = |env: &RunnerEnv| view(env).job.nodes()[&NodeId(0)].started_at.unwrap();
+    let first = env.deps.clock.now();
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    assert!(began(&env) - first >= 30_000);
+    let (mut env, _) = leased_job(3, Box::new(mine));
+    env.deps.lease_config.as_mut().unwrap().lease.preempted = victims(true);
+    let first = env.deps.clock.now();
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    assert!(began(&env) - first < 5_000);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_where_another_job_is_at_work_waits_and_runs_later() {
-    let (play, _) = leased(3, Box::new(mine));
+async fn fenced_node_waits_and_runs_later() {
+    let (env, _) = leased_job(3, Box::new(mine));
     let by = "job x7 (restart) of anna@bastion2 is at work there";
-    let refused = || Err(fault(FaultKind::Fenced, by));
-    *play.cluster.queued.lock().unwrap() = [refused(), refused()].into();
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
+    let refused = || Err(fault(TransportErrorKind::Fenced, by));
+    *env.cluster.queued.lock().unwrap() = [refused(), refused()].into();
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     // Two that were refused, and one on each node.
-    assert_eq!(play.tale.beginning("act ").len(), 5);
-    let records = play.store.records.lock().unwrap();
+    assert_eq!(env.trace.starting_with("act ").len(), 5);
+    let records = env.store.records.lock().unwrap();
     let held = records.iter().filter_map(|stamped| match &stamped.record {
-        Record::Step(Transition::Held { reason: Reason::Fenced { by, until }, .. }) => {
+        Record::Step(Transition::Held { reason: HoldReason::Fenced { by, until }, .. }) => {
             Some((by.clone(), until - stamped.at))
         }
         _ => None,
     });
     assert_eq!(held.collect::<Vec<_>>(), [(by.to_owned(), 60_000), (by.to_owned(), 60_000)]);
     drop(records);
-    let job = view(&play).job;
-    assert!(job.nodes().values().all(|run| run.phase == Phase::Done && !run.out), "{job:?}");
+    let job = view(&env).job;
+    assert!(job.nodes().values().all(|run| run.phase == NodePhase::Done && !run.out), "{job:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_in_the_middle_of_its_command_goes_on_once_a_stolen_lease_is_free() {
-    let twice = |_: RunInput, effects: Arc<dyn HostCalls>| -> BoxFuture<'static, Outcome> {
+async fn running_node_continues_once_stolen_lease_is_free() {
+    let twice = |_: RunInput, calls: Arc<dyn HostCalls>| -> BoxFuture<'static, Outcome> {
         Box::pin(async move {
             for word in ["one", "two"] {
-                effects.act(fake::shell(&[word])).await.unwrap();
+                calls.run_action(fake::shell(&[word])).await.unwrap();
             }
             Outcome::Done(String::new())
         })
     };
-    let (mut play, leases) = leased(2, Box::new(mine));
-    play.deps.command = fake::command(twice);
+    let (mut env, leases) = leased_job(2, Box::new(mine));
+    env.deps.command = fake::command(twice);
     let theft = async {
-        while play.tale.beginning("act ").is_empty() {
+        while env.trace.starting_with("act ").is_empty() {
             sleep(Duration::from_millis(10)).await;
         }
-        *leases.says.lock().unwrap() = Box::new(|_| Ok(LeaseAnswer::Stolen(anna())));
-        // What allowed the node's start is old by the time that the machine wakes.
-        play.clock.sleep(Duration::from_secs(3600));
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Stolen(anna())));
+        // The start's admission is stale when the machine resumes.
+        env.clock.suspend(Duration::from_secs(3600));
         sleep(Duration::from_secs(30)).await;
-        *leases.says.lock().unwrap() = Box::new(|_| Ok(LeaseAnswer::Held(anna())));
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Held(anna())));
         sleep(Duration::from_secs(600)).await;
-        assert_eq!(play.tale.beginning("act ").len(), 1);
-        *leases.says.lock().unwrap() = Box::new(mine);
+        assert_eq!(env.trace.starting_with("act ").len(), 1);
+        *leases.answer.lock().unwrap() = Box::new(mine);
     };
     let a_day = Duration::from_secs(86_400);
-    let (end, ()) = tokio::join!(timeout(a_day, play.drive()), theft);
-    assert_eq!(end.unwrap().unwrap(), Some(End::Stopped { left: 1 }));
-    assert_eq!(play.tale.beginning("act ").len(), 2);
+    let (end, ()) = tokio::join!(timeout(a_day, env.drive()), theft);
+    assert_eq!(end.unwrap().unwrap(), Some(JobEnd::Stopped { left: 1 }));
+    assert_eq!(env.trace.starting_with("act ").len(), 2);
 }
 
 /// Has an action of the job with this nonce run on 10.0.0.3.
-fn occupy(leases: &Nodes, nonce: u64) {
-    let tenant = Tenant { holder: anna(), nonce: Nonce(nonce), run: 0, robbed: None };
-    let action = RunningAction { tenant, pid: 4711 };
+fn occupy(leases: &FakeLeases, nonce: u64) {
+    let identity = LeaseIdentity { holder: anna(), nonce: Nonce(nonce), run: 0, preempted: None };
+    let action = RunningAction { identity, pid: 4711 };
     leases.runs.lock().unwrap().insert("10.0.0.3".into(), Ok(vec![action]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn action_of_another_job_holds_starts_until_it_ends() {
-    let (play, leases) = leased(3, Box::new(mine));
+    let (env, leases) = leased_job(3, Box::new(mine));
     occupy(&leases, 8);
     let meanwhile = async {
         sleep(Duration::from_secs(900)).await;
         assert!(
-            play.tale.has("job x7 (restart) of anna@bastion2 still runs an action on 10.0.0.3")
+            env.trace.has("job x7 (restart) of anna@bastion2 still runs an action on 10.0.0.3")
         );
         // Silence does not show that it has ended.
-        let silent = Err(fault(FaultKind::Unreachable, "no route to host"));
+        let silent = Err(fault(TransportErrorKind::Unreachable, "no route to host"));
         leases.runs.lock().unwrap().insert("10.0.0.3".into(), silent);
         sleep(Duration::from_secs(60)).await;
-        assert!(play.tale.beginning("act ").is_empty());
+        assert!(env.trace.starting_with("act ").is_empty());
         leases.runs.lock().unwrap().clear();
         sleep(Duration::from_secs(6)).await;
-        assert_eq!(play.tale.beginning("act ").len(), 1);
+        assert_eq!(env.trace.starting_with("act ").len(), 1);
     };
-    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
-    assert_eq!(play.tale.beginning("checked 10.0.0.1").len(), 1);
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+    assert_eq!(env.trace.starting_with("checked 10.0.0.1").len(), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn own_fence_and_silent_node_hold_no_start() {
-    let (play, leases) = leased(3, Box::new(mine));
+    let (env, leases) = leased_job(3, Box::new(mine));
     occupy(&leases, 7);
-    let silent = Err(fault(FaultKind::Unreachable, "no route to host"));
+    let silent = Err(fault(TransportErrorKind::Unreachable, "no route to host"));
     leases.runs.lock().unwrap().insert("10.0.0.2".into(), silent);
-    assert_eq!(play.drive().await, Ok(Some(End::Completed)));
-    assert!(play.tale.has("cannot check 1 node for actions of other jobs"));
-    assert_eq!(play.tale.beginning("checked ").len(), 3);
+    assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
+    assert!(env.trace.has("cannot check 1 node for actions of other jobs"));
+    assert_eq!(env.trace.starting_with("checked ").len(), 3);
 }
 
 /// The clock shows 00:16:40 at first. The first window is long enough for one node.
@@ -347,27 +360,27 @@ async fn job_holds_no_lease_while_its_window_is_closed() {
     let mut policy = Policy { node_done_pause_ms: 60_000, ..Policy::default() };
     policy.windows.between =
         ["00:00-00:17 UTC", "00:30-01:00 UTC"].map(|w| w.parse().unwrap()).into();
-    let (play, leases) = leased_with(3, policy, Box::new(mine));
-    let acted = || play.tale.beginning("act ").len();
+    let (env, leases) = leased_job_with(3, policy, Box::new(mine));
+    let acted = || env.trace.starting_with("act ").len();
     let meanwhile = async {
         sleep(Duration::from_secs(30)).await;
-        assert_eq!((acted(), play.tale.beginning("released ").len()), (1, 3));
-        let tale = play.tale.clone();
-        *leases.says.lock().unwrap() = Box::new(move |n| {
-            tale.tell("asked while idle".into());
+        assert_eq!((acted(), env.trace.starting_with("released ").len()), (1, 3));
+        let trace = env.trace.clone();
+        *leases.answer.lock().unwrap() = Box::new(move |n| {
+            trace.push("asked while idle".into());
             mine(n)
         });
         sleep(Duration::from_secs(760)).await;
-        assert!(!play.tale.has("asked while idle"));
+        assert!(!env.trace.has("asked while idle"));
         // Another job has the lease when the window opens, and leaves an action behind.
-        *leases.says.lock().unwrap() = Box::new(|_| Ok(LeaseAnswer::Held(anna())));
+        *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Held(anna())));
         sleep(Duration::from_secs(300)).await;
-        assert!(play.tale.has("no-lease"), "{:#?}", play.tale.all());
+        assert!(env.trace.has("no-lease"), "{:#?}", env.trace.all());
         occupy(&leases, 8);
-        *leases.says.lock().unwrap() = Box::new(mine);
+        *leases.answer.lock().unwrap() = Box::new(mine);
         sleep(Duration::from_secs(60)).await;
         assert_eq!(acted(), 1);
         leases.runs.lock().unwrap().clear();
     };
-    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
 }

@@ -1,11 +1,11 @@
-//! Who is told of a job without watching it, in virtual time.
-use crate::fake::{Append, MemoryStore, SleepyClock, StoreFaults};
-use quorate_fixtures::{Cluster, created};
-use quorate_journal::{Asked, JobView, Notify, Record, Stamped};
-use quorate_ports::{BoxFuture, JobId, Message, Receiver, StoreError};
+//! The delivery of notices by the notifier, in virtual time.
+use crate::fake::{Append, FakeClock, MemoryStore, StoreFaults};
+use quorate_fixtures::{ClusterFixture, created_record};
+use quorate_journal::{JobView, JournalEntry, NotifySettings, Record, StoredSpec};
+use quorate_ports::{BoxFuture, JobId, NoticeMessage, NoticeReceiver, StoreError};
 use quorate_ring::NodeId;
-use quorate_runner::{Heard, Teller, Untold};
-use quorate_schedule::{End, Outcome, Policy, Transition};
+use quorate_runner::{Notifier, NotifierEvent, Undelivered};
+use quorate_schedule::{JobEnd, Outcome, Policy, Transition};
 use quorate_spec::{Spec, Targets};
 use std::{
     sync::{Arc, Mutex},
@@ -16,7 +16,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-const BEGAN: u64 = 1_000_000;
+const START_MS: u64 = 1_000_000;
 
 /// The error with which every append fails, if there is one.
 #[derive(Default)]
@@ -29,39 +29,39 @@ impl StoreFaults for AppendError {
 }
 
 /// A journal that may be taken by another process, or break.
-type Journal = MemoryStore<AppendError>;
+type FakeStore = MemoryStore<AppendError>;
 
-/// Somebody who fails so often, and then has what is told, each with its time.
-struct Friend {
+/// A receiver that logs each attempt with its time, and fails a given number of times.
+struct FakeReceiver {
     failures: Mutex<u32>,
     hangs: bool,
     began: Instant,
-    has: Mutex<Vec<(u64, String, String)>>,
+    received: Mutex<Vec<(u64, String, String)>>,
 }
 
-impl Friend {
+impl FakeReceiver {
     fn new(failures: u32) -> Arc<Self> {
         let (failures, began) = (Mutex::new(failures), Instant::now());
-        Arc::new(Self { failures, hangs: false, began, has: Mutex::default() })
+        Arc::new(Self { failures, hangs: false, began, received: Mutex::default() })
     }
 
     fn hangs() -> Arc<Self> {
         let (failures, began) = (Mutex::new(0), Instant::now());
-        Arc::new(Self { failures, hangs: true, began, has: Mutex::default() })
+        Arc::new(Self { failures, hangs: true, began, received: Mutex::default() })
     }
 
-    /// The seconds at which it was told.
+    /// Returns the time of each attempt, in seconds.
     fn seconds(&self) -> Vec<u64> {
-        self.has.lock().unwrap().iter().map(|(at, ..)| *at).collect()
+        self.received.lock().unwrap().iter().map(|(at, ..)| *at).collect()
     }
 }
 
-impl Receiver for Friend {
+impl NoticeReceiver for FakeReceiver {
     fn name(&self) -> &str {
         "a friend"
     }
 
-    fn tell<'a>(&'a self, message: &'a Message) -> BoxFuture<'a, Result<(), String>> {
+    fn deliver<'a>(&'a self, message: &'a NoticeMessage) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             if self.hangs {
                 std::future::pending::<()>().await;
@@ -70,9 +70,13 @@ impl Receiver for Friend {
                 let found = message.variables.iter().find(|(known, _)| known == name);
                 found.unwrap().1.clone()
             };
-            let told = (value("QUORATE_NOTICE"), value("QUORATE_EVENT"));
-            assert!(message.json.contains(&format!("\"notice\":\"{}\"", told.0)));
-            self.has.lock().unwrap().push((self.began.elapsed().as_secs(), told.0, told.1));
+            let delivery = (value("QUORATE_NOTICE"), value("QUORATE_EVENT"));
+            assert!(message.json.contains(&format!("\"notice\":\"{}\"", delivery.0)));
+            self.received.lock().unwrap().push((
+                self.began.elapsed().as_secs(),
+                delivery.0,
+                delivery.1,
+            ));
             let mut failures = self.failures.lock().unwrap();
             match *failures {
                 0 => Ok(()),
@@ -85,176 +89,184 @@ impl Receiver for Friend {
     }
 }
 
-fn step(at: u64, step: Transition) -> Stamped {
-    Stamped { at: BEGAN + at, record: Record::Step(step) }
+fn step(at: u64, step: Transition) -> JournalEntry {
+    JournalEntry { at: START_MS + at, record: Record::Step(step) }
 }
 
 /// The records of a job that fails on its first node, then ends.
-fn fails_and_ends(receivers: usize) -> Vec<Stamped> {
-    let topology = Cluster::new("dc1 r1 2").keyspace("shop", "dc1=1").topology();
-    let mut created = created(topology, Policy::default());
+fn fails_and_ends(receivers: usize) -> Vec<JournalEntry> {
+    let topology = ClusterFixture::new("dc1 r1 2").keyspace("shop", "dc1=1").topology();
+    let mut created = created_record(topology, Policy::default());
     let mut spec = Spec::new("run", Targets::default());
-    spec.notify = Notify { commands: vec!["x".into(); receivers], ..Notify::default() };
-    created.spec = Some(Asked::Known(Box::new(spec)));
+    spec.notify =
+        NotifySettings { commands: vec!["x".into(); receivers], ..NotifySettings::default() };
+    created.spec = Some(StoredSpec::Known(Box::new(spec)));
     let node = NodeId(0);
     let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
     vec![
-        Stamped { at: BEGAN, record: Record::Created(Box::new(created)) },
-        step(0, Transition::TakenUp { stop_after: None, same_run: false }),
+        JournalEntry { at: START_MS, record: Record::Created(Box::new(created)) },
+        step(0, Transition::RunnerStarted { stop_after: None, same_run: false }),
         step(0, Transition::Started { node, attempt: 1, generation: None }),
         step(0, Transition::Ended { node, outcome }),
-        step(0, Transition::Finished { end: End::Failed { failed: 1, left: 1 } }),
+        step(0, Transition::Finished { end: JobEnd::Failed { failed: 1, left: 1 } }),
     ]
 }
 
-struct Play {
-    journal: Arc<Journal>,
-    heard: Option<mpsc::UnboundedSender<Heard>>,
-    enough: Option<oneshot::Sender<()>>,
-    task: tokio::task::JoinHandle<Vec<Untold>>,
+struct NotifierEnv {
+    journal: Arc<FakeStore>,
+    events: Option<mpsc::UnboundedSender<NotifierEvent>>,
+    cancel: Option<oneshot::Sender<()>>,
+    task: tokio::task::JoinHandle<Vec<Undelivered>>,
 }
 
-/// A teller of a job with these records, by these friends.
-fn tells(records: &[Stamped], friends: &[&Arc<Friend>]) -> Play {
-    let journal = Arc::new(Journal::default());
-    let receivers = friends.iter().map(|friend| (*friend).clone() as Arc<dyn Receiver>).collect();
+/// Starts a notifier for a job with these records and receivers.
+fn start_notifier(records: &[JournalEntry], friends: &[&Arc<FakeReceiver>]) -> NotifierEnv {
+    let journal = Arc::new(FakeStore::default());
+    let receivers =
+        friends.iter().map(|receiver| (*receiver).clone() as Arc<dyn NoticeReceiver>).collect();
     let view = JobView::fold(records).unwrap();
-    let clock = Arc::new(SleepyClock::starting_at(BEGAN));
-    let teller = Teller::new(view, journal.clone(), clock, receivers, |_| {});
+    let clock = Arc::new(FakeClock::starting_at(START_MS));
+    let notifier = Notifier::new(view, journal.clone(), clock, receivers, |_| {});
     let ((heard, hears), (enough, has_enough)) = (mpsc::unbounded_channel(), oneshot::channel());
-    let task = tokio::spawn(teller.run(hears, has_enough));
-    Play { journal, heard: Some(heard), enough: Some(enough), task }
+    let task = tokio::spawn(notifier.run(hears, has_enough));
+    NotifierEnv { journal, events: Some(heard), cancel: Some(enough), task }
 }
 
-impl Play {
-    fn hear(&self, record: &Stamped) {
-        self.heard.as_ref().unwrap().send(Heard::Record(record.clone())).unwrap();
+impl NotifierEnv {
+    fn send_record(&self, record: &JournalEntry) {
+        self.events.as_ref().unwrap().send(NotifierEvent::Record(record.clone())).unwrap();
     }
 
-    /// The job is over; what nobody has after so many seconds.
-    async fn end(mut self, patience: u64) -> Vec<Untold> {
-        self.heard.take();
+    /// Ends the job, and returns what is undelivered after this many seconds.
+    async fn finish(mut self, timeout_s: u64) -> Vec<Undelivered> {
+        self.events.take();
         tokio::select! {
-            untold = &mut self.task => return untold.unwrap(),
-            () = sleep(Duration::from_secs(patience)) => {}
+            undelivered = &mut self.task => return undelivered.unwrap(),
+            () = sleep(Duration::from_secs(timeout_s)) => {}
         }
-        self.enough.take();
+        self.cancel.take();
         self.task.await.unwrap()
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failure_is_told_while_the_job_runs_and_its_end_at_once() {
-    let (records, friend) = (fails_and_ends(1), Friend::new(0));
-    let play = tells(&records[..2], &[&friend]);
-    records[2..4].iter().for_each(|record| play.hear(record));
+async fn failure_is_notified_early_and_end_at_once() {
+    let (records, receiver) = (fails_and_ends(1), FakeReceiver::new(0));
+    let env = start_notifier(&records[..2], &[&receiver]);
+    records[2..4].iter().for_each(|record| env.send_record(record));
     sleep(Duration::from_secs(30)).await;
-    assert_eq!(friend.seconds(), [10]);
-    play.hear(&records[4]);
-    assert_eq!(play.end(30).await, []);
-    let events: Vec<_> = friend.has.lock().unwrap().iter().map(|told| told.2.clone()).collect();
-    assert_eq!((friend.seconds(), events), (vec![10, 30], vec!["failed".into(), "ended".into()]));
+    assert_eq!(receiver.seconds(), [10]);
+    env.send_record(&records[4]);
+    assert_eq!(env.finish(30).await, []);
+    let events: Vec<_> =
+        receiver.received.lock().unwrap().iter().map(|delivery| delivery.2.clone()).collect();
+    assert_eq!((receiver.seconds(), events), (vec![10, 30], vec!["failed".into(), "ended".into()]));
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_out_is_told_again_after_growing_pauses_and_delays_nobody() {
-    let (records, well, out, hangs) =
-        (fails_and_ends(3), Friend::new(0), Friend::new(4), Friend::hangs());
-    let play = tells(&records, &[&well, &out, &hangs]);
-    let journal = play.journal.clone();
-    let untold = play.end(200).await;
-    assert_eq!((well.seconds(), out.seconds()), (vec![0], vec![0, 5, 15, 35, 75]));
-    let ids: Vec<_> = out.has.lock().unwrap().iter().map(|told| told.1.clone()).collect();
+async fn failing_receiver_backs_off_without_delaying_others() {
+    let (records, healthy, failing, hangs) =
+        (fails_and_ends(3), FakeReceiver::new(0), FakeReceiver::new(4), FakeReceiver::hangs());
+    let env = start_notifier(&records, &[&healthy, &failing, &hangs]);
+    let journal = env.journal.clone();
+    let undelivered = env.finish(200).await;
+    assert_eq!((healthy.seconds(), failing.seconds()), (vec![0], vec![0, 5, 15, 35, 75]));
+    let ids: Vec<_> =
+        failing.received.lock().unwrap().iter().map(|delivery| delivery.1.clone()).collect();
     assert!(ids.iter().all(|id| *id == ids[0]), "{ids:?}");
-    let hung = Untold { receiver: "a friend".into(), notices: 1, why: String::new() };
-    assert_eq!(untold, [hung]);
+    let hung = Undelivered { receiver: "a friend".into(), notices: 1, last_error: String::new() };
+    assert_eq!(undelivered, [hung]);
     let records = journal.records.lock().unwrap();
     let warnings = records.iter().filter(|r| matches!(r.record, Record::Warning { .. }));
     assert_eq!(warnings.count(), 1, "the first failure says it all");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_process_that_comes_after_tells_what_is_missing_and_nothing_else() {
-    let (mut records, well, out) = (fails_and_ends(2), Friend::new(0), Friend::new(9));
-    let first = tells(&records, &[&well, &out]);
+async fn next_process_delivers_only_missing_notices() {
+    let (mut records, healthy, failing) =
+        (fails_and_ends(2), FakeReceiver::new(0), FakeReceiver::new(9));
+    let first = start_notifier(&records, &[&healthy, &failing]);
     let journal = first.journal.clone();
-    assert_eq!(first.end(1).await.len(), 1);
+    assert_eq!(first.finish(1).await.len(), 1);
     records.extend(journal.records.lock().unwrap().iter().cloned());
-    let better = Friend::new(0);
-    assert_eq!(tells(&records, &[&well, &better]).end(1).await, []);
-    assert_eq!((well.seconds().len(), better.seconds().len()), (1, 1));
-    let id = |friend: &Friend| friend.has.lock().unwrap()[0].1.clone();
-    assert_eq!(id(&out), id(&better), "it is the same notice");
+    let better = FakeReceiver::new(0);
+    assert_eq!(start_notifier(&records, &[&healthy, &better]).finish(1).await, []);
+    assert_eq!((healthy.seconds().len(), better.seconds().len()), (1, 1));
+    let id = |receiver: &FakeReceiver| receiver.received.lock().unwrap()[0].1.clone();
+    assert_eq!(id(&failing), id(&better), "it is the same notice");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broken_journal_is_told_and_another_process_tells_its_own() {
-    let (records, friend) = (fails_and_ends(1), Friend::new(0));
-    let play = tells(&records[..3], &[&friend]);
+async fn broken_journal_notifies_but_deposed_process_does_not() {
+    let (records, receiver) = (fails_and_ends(1), FakeReceiver::new(0));
+    let env = start_notifier(&records[..3], &[&receiver]);
     let broken = StoreError::Storage { path: "state.db".into(), message: "malformed".into() };
-    *play.journal.faults.0.lock().unwrap() = Some(broken.clone());
-    play.heard.as_ref().unwrap().send(Heard::Broken(broken.to_string())).unwrap();
-    assert_eq!(play.end(1).await, []);
-    assert_eq!(friend.has.lock().unwrap()[0].2, "ended");
+    *env.journal.faults.0.lock().unwrap() = Some(broken.clone());
+    env.events.as_ref().unwrap().send(NotifierEvent::JournalFailed(broken.to_string())).unwrap();
+    assert_eq!(env.finish(1).await, []);
+    assert_eq!(receiver.received.lock().unwrap()[0].2, "ended");
 
-    let friend = Friend::new(0);
-    let play = tells(&records, &[&friend]);
-    *play.journal.faults.0.lock().unwrap() = Some(StoreError::Deposed(JobId("a".into())));
-    play.end(1).await;
-    assert_eq!(friend.seconds(), [0; 0]);
+    let receiver = FakeReceiver::new(0);
+    let env = start_notifier(&records, &[&receiver]);
+    *env.journal.faults.0.lock().unwrap() = Some(StoreError::OwnershipLost(JobId("a".into())));
+    env.finish(1).await;
+    assert_eq!(receiver.seconds(), [0; 0]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_was_out_and_is_well_again_hears_of_the_end_before_the_process_is_gone() {
-    let (records, out) = (fails_and_ends(1), Friend::new(99));
-    let play = tells(&records[..4], &[&out]);
+async fn job_end_cuts_short_a_receivers_backoff() {
+    let (records, failing) = (fails_and_ends(1), FakeReceiver::new(99));
+    let env = start_notifier(&records[..4], &[&failing]);
     sleep(Duration::from_secs(400)).await;
     // The next try would come at 625 s.
-    assert_eq!(out.seconds(), [10, 15, 25, 45, 85, 165, 325]);
-    *out.failures.lock().unwrap() = 0;
-    play.hear(&records[4]);
-    assert_eq!(play.end(1).await, [], "it waited out its pause");
-    assert_eq!(out.seconds()[7..], [400, 400]);
+    assert_eq!(failing.seconds(), [10, 15, 25, 45, 85, 165, 325]);
+    *failing.failures.lock().unwrap() = 0;
+    env.send_record(&records[4]);
+    assert_eq!(env.finish(1).await, [], "it waited out its pause");
+    assert_eq!(failing.seconds()[7..], [400, 400]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_disk_here_is_told_and_mutes_nobody() {
-    let (records, friend) = (fails_and_ends(1), Friend::new(0));
-    let play = tells(&records[..2], &[&friend]);
+async fn full_disk_is_reported_and_mutes_no_notice() {
+    let (records, receiver) = (fails_and_ends(1), FakeReceiver::new(0));
+    let env = start_notifier(&records[..2], &[&receiver]);
     let full = StoreError::Unavailable { path: "state.db".into(), message: "disk full".into() };
-    *play.journal.faults.0.lock().unwrap() = Some(full.clone());
-    let waits = |why| play.heard.as_ref().unwrap().send(Heard::JournalWaits(why)).unwrap();
-    // One that passes soon isn't worth a word.
+    *env.journal.faults.0.lock().unwrap() = Some(full.clone());
+    let waits =
+        |why| env.events.as_ref().unwrap().send(NotifierEvent::JournalStalled(why)).unwrap();
+    // A short stall needs no notice.
     waits(Some(full.to_string()));
     sleep(Duration::from_secs(5)).await;
     waits(None);
     sleep(Duration::from_secs(5)).await;
-    records[2..4].iter().for_each(|record| play.hear(record));
+    records[2..4].iter().for_each(|record| env.send_record(record));
     waits(Some(full.to_string()));
     sleep(Duration::from_secs(500)).await;
-    assert_eq!(friend.seconds(), [0; 0], "whoever comes after would tell it anew");
+    assert_eq!(receiver.seconds(), [0; 0], "whoever comes after would tell it anew");
     sleep(Duration::from_secs(110)).await;
-    let told = |n: usize| friend.has.lock().unwrap()[n].clone();
+    let delivery = |n: usize| receiver.received.lock().unwrap()[n].clone();
     assert_eq!(
-        (friend.seconds(), told(0).2, told(1).2),
+        (receiver.seconds(), delivery(0).2, delivery(1).2),
         (vec![610; 2], "failed".into(), "held".into())
     );
-    // What was told is written down once that can be done.
-    *play.journal.faults.0.lock().unwrap() = None;
+    // The deliveries are journalled once that is possible.
+    *env.journal.faults.0.lock().unwrap() = None;
     sleep(Duration::from_secs(2)).await;
-    let journal = play.journal.clone();
-    let made = |record: &Stamped| matches!(record.record, Record::Notice(_) | Record::Told { .. });
+    let journal = env.journal.clone();
+    let made = |record: &JournalEntry| {
+        matches!(record.record, Record::Notice(_) | Record::Delivered { .. })
+    };
     assert_eq!(journal.records.lock().unwrap().iter().filter(|record| made(record)).count(), 4);
-    assert_eq!(play.end(1).await, []);
+    assert_eq!(env.finish(1).await, []);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_job_that_is_left_while_the_disk_is_full_is_told_at_once() {
-    let (records, friend) = (fails_and_ends(1), Friend::new(0));
-    let play = tells(&records[..3], &[&friend]);
+async fn detach_on_full_disk_is_notified_at_once() {
+    let (records, receiver) = (fails_and_ends(1), FakeReceiver::new(0));
+    let env = start_notifier(&records[..3], &[&receiver]);
     let full = StoreError::Unavailable { path: "state.db".into(), message: "disk full".into() };
-    *play.journal.faults.0.lock().unwrap() = Some(full.clone());
-    play.heard.as_ref().unwrap().send(Heard::Broken(full.to_string())).unwrap();
-    assert_eq!(play.end(1).await, []);
-    assert_eq!(friend.has.lock().unwrap()[0].2, "ended");
+    *env.journal.faults.0.lock().unwrap() = Some(full.clone());
+    env.events.as_ref().unwrap().send(NotifierEvent::JournalFailed(full.to_string())).unwrap();
+    assert_eq!(env.finish(1).await, []);
+    assert_eq!(receiver.received.lock().unwrap()[0].2, "ended");
 }

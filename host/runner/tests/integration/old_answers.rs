@@ -1,12 +1,12 @@
-//! Old answers that round new: a machine that slept, a network that stalled. In each a bystander
-//! dies meanwhile, and nothing starts beside it. And limits of time, which go on while a machine
-//! sleeps.
+//! Stale answers that look fresh, after a suspension of this machine or a stall of the network. In
+//! each test a bystander dies meanwhile, and no other node may start. Also tests that time limits
+//! keep running during a suspension.
 
 use crate::fake;
-use crate::fake::{Play, command, once};
+use crate::fake::{RunnerEnv, command, run_true_once};
 use quorate_contract::Condition;
 use quorate_ports::{ActionEnd, BoxFuture, CallError, CommandHost, HostCalls, Outcome, RunInput};
-use quorate_schedule::{End, Policy};
+use quorate_schedule::{JobEnd, Policy};
 use std::{
     sync::{
         Arc,
@@ -24,24 +24,24 @@ fn seconds(seconds: u64) -> Duration {
 }
 
 /// The nodes on which an action ran, in order. The bystander may be one: it is out already.
-fn others(play: &Play) -> Vec<String> {
+fn actions_on_others(env: &RunnerEnv) -> Vec<String> {
     let bystander = format!("/10.0.0.{BYSTANDER}/");
-    let lines = play.tale.beginning("act ").into_iter();
+    let lines = env.trace.starting_with("act ").into_iter();
     lines.filter(|line| !line.contains(&bystander)).collect()
 }
 
-/// Runs a job of ten nodes of which every pair shares a range. What is asked at first is answered
-/// from what was true then, after `delay` of how many views were asked for before it. A second
-/// after the beginning the bystander dies, `dies` happens, and new answers come at once. Nobody
-/// else may start before it is back.
-async fn nothing_starts_beside_the_dead(
+/// Runs a job on ten nodes, of which every pair shares a range. The first queries are answered from
+/// the state at that time, after a `delay` that depends on how many views were requested before.
+/// After one second the bystander dies, `dies` is called, and new answers come at once. No other
+/// node may start before the bystander is back.
+async fn assert_no_start_on_stale_answers(
     delay: impl Fn(usize) -> Duration + Send + Sync + 'static,
-    dies: impl FnOnce(&Play) + Send,
+    dies: impl FnOnce(&RunnerEnv) + Send,
 ) {
-    let play = Play::new(NODES, Policy::default(), once());
+    let env = RunnerEnv::new(NODES, Policy::default(), run_true_once());
     let (asked, late) = (AtomicUsize::new(0), Arc::new(AtomicBool::new(true)));
     let stalls = late.clone();
-    *play.cluster.pace.lock().unwrap() = Some(Box::new(move |_, command| {
+    *env.cluster.latency.lock().unwrap() = Some(Box::new(move |_, command| {
         let held_up = stalls.load(Ordering::Relaxed);
         let views = match command {
             "status" => asked.fetch_add(1, Ordering::Relaxed),
@@ -52,114 +52,114 @@ async fn nothing_starts_beside_the_dead(
     }));
     let dying = async {
         sleep(seconds(1)).await;
-        assert_eq!(others(&play).len(), 0, "too early for this test");
+        assert_eq!(actions_on_others(&env).len(), 0, "too early for this test");
         late.store(false, Ordering::Relaxed);
-        play.cluster.down.lock().unwrap().insert(BYSTANDER);
-        dies(&play);
+        env.cluster.down.lock().unwrap().insert(BYSTANDER);
+        dies(&env);
         sleep(seconds(180)).await;
-        let started = others(&play);
+        let started = actions_on_others(&env);
         assert!(started.is_empty(), "a second one went: {started:#?}");
-        play.cluster.down.lock().unwrap().clear();
+        env.cluster.down.lock().unwrap().clear();
     };
-    let (end, ()) = tokio::join!(play.drive(), dying);
-    assert_eq!(end.unwrap(), Some(End::Completed));
-    assert_eq!(others(&play).len(), usize::from(NODES) - 1);
+    let (end, ()) = tokio::join!(env.drive(), dying);
+    assert_eq!(end.unwrap(), Some(JobEnd::Completed));
+    assert_eq!(actions_on_others(&env).len(), usize::from(NODES) - 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lid_that_was_closed_makes_no_old_answer_new() {
+async fn suspension_does_not_refresh_stale_answers() {
     // All are on their way when the machine falls asleep, and there when it wakes.
-    nothing_starts_beside_the_dead(
+    assert_no_start_on_stale_answers(
         |_| Duration::from_millis(1_500),
-        |play| {
-            play.clock.sleep(seconds(8 * 3600));
+        |env| {
+            env.clock.suspend(seconds(8 * 3600));
         },
     )
     .await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_network_that_stalls_makes_no_old_answer_new() {
-    nothing_starts_beside_the_dead(|_| seconds(40), |_| {}).await;
+async fn network_stall_does_not_refresh_stale_answers() {
+    assert_no_start_on_stale_answers(|_| seconds(40), |_| {}).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_last_of_most_views_makes_those_before_it_no_newer() {
+async fn late_majority_does_not_refresh_earlier_views() {
     // Four of nine at once, the fifth after 55 s, the others later than that.
     let delay = |asked: usize| match asked {
         0..4 => Duration::from_millis(100),
         4 => seconds(55),
         _ => seconds(59),
     };
-    nothing_starts_beside_the_dead(delay, |_| {}).await;
+    assert_no_start_on_stale_answers(delay, |_| {}).await;
 }
 
-/// Plays a job whose machine sleeps for two hours, ten seconds after it began: how it ended, and
+/// Runs a job whose machine is suspended for two hours after ten seconds. Returns the job's end and
 /// the time awake.
-async fn asleep(play: &Play) -> (Option<End>, Duration) {
+async fn drive_with_suspension(env: &RunnerEnv) -> (Option<JobEnd>, Duration) {
     let began = Instant::now();
-    let lid = async {
+    let suspension = async {
         sleep(seconds(10)).await;
-        play.clock.sleep(seconds(2 * 3600));
+        env.clock.suspend(seconds(2 * 3600));
     };
-    let (end, ()) = tokio::join!(play.drive(), lid);
+    let (end, ()) = tokio::join!(env.drive(), suspension);
     (end.unwrap(), began.elapsed())
 }
 
-fn of_a_run(run: Arc<dyn CommandHost>, policy: Policy, takes: Duration) -> Play {
-    let slow = move |cluster: &mut fake::Cluster| cluster.takes = takes;
-    Play::with(2, policy, run, slow, usize::MAX)
+fn slow_job(run: Arc<dyn CommandHost>, policy: Policy, takes: Duration) -> RunnerEnv {
+    let slow = move |cluster: &mut fake::FakeCluster| cluster.action_duration = takes;
+    RunnerEnv::with(2, policy, run, slow, usize::MAX)
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_nodes_time_goes_on_while_the_machine_sleeps() {
+async fn node_timeout_runs_during_suspension() {
     let policy = Policy { timeout_ms: Some(3_600_000), ..Policy::default() };
-    let play = of_a_run(once(), policy, seconds(86_400));
-    let (end, awake) = asleep(&play).await;
-    assert_eq!(end, Some(End::Failed { failed: 1, left: 1 }));
+    let env = slow_job(run_true_once(), policy, seconds(86_400));
+    let (end, awake) = drive_with_suspension(&env).await;
+    assert_eq!(end, Some(JobEnd::Failed { failed: 1, left: 1 }));
     assert!(awake < seconds(60), "{awake:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_end_of_an_action_is_heard_after_the_machine_woke() {
+async fn action_end_is_received_after_suspension() {
     let policy = Policy { timeout_ms: Some(3_600_000), ..Policy::default() };
     // It ended while the machine slept; the word of it comes a moment later.
-    let play = of_a_run(once(), policy, seconds(20));
-    *play.cluster.ends.lock().unwrap() = Some(Ok(ActionEnd::TimedOut { limit_ms: 3_600_000 }));
-    let (end, _) = asleep(&play).await;
-    assert_eq!(end, Some(End::Failed { failed: 1, left: 1 }));
-    assert!(play.tale.has("timed-out"));
-    assert!(!play.tale.has("no word came of its end"));
+    let env = slow_job(run_true_once(), policy, seconds(20));
+    *env.cluster.ends.lock().unwrap() = Some(Ok(ActionEnd::TimedOut { limit_ms: 3_600_000 }));
+    let (end, _) = drive_with_suspension(&env).await;
+    assert_eq!(end, Some(JobEnd::Failed { failed: 1, left: 1 }));
+    assert!(env.trace.has("timed-out"));
+    assert!(!env.trace.has("no word came of its end"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_waits_limit_and_a_sleep_go_on_while_the_machine_sleeps() {
-    let run = |_: RunInput, effects: Arc<dyn HostCalls>| -> BoxFuture<'static, Outcome> {
+async fn wait_timeout_and_sleep_run_during_suspension() {
+    let run = |_: RunInput, calls: Arc<dyn HostCalls>| -> BoxFuture<'static, Outcome> {
         Box::pin(async move {
-            effects.sleep(3_600_000).await;
-            let end = effects.wait(Condition::Healthy {}, Some(60_000)).await;
+            calls.sleep(3_600_000).await;
+            let end = calls.wait(Condition::Healthy {}, Some(60_000)).await;
             assert!(matches!(end, Err(CallError::NotHealthy { limit_ms: 60_000, .. })), "{end:?}");
             Outcome::Failed { code: "wait".into(), message: "never healthy".into() }
         })
     };
-    let play = of_a_run(command(run), Policy::default(), Duration::ZERO);
+    let env = slow_job(command(run), Policy::default(), Duration::ZERO);
     let muted = async {
         sleep(seconds(5)).await;
-        play.cluster.mute.lock().unwrap().insert(1);
+        env.cluster.mute.lock().unwrap().insert(1);
         // In the midst of the wait it sleeps again.
         sleep(seconds(20)).await;
-        play.clock.sleep(seconds(3600));
+        env.clock.suspend(seconds(3600));
     };
-    let ((end, awake), ()) = tokio::join!(asleep(&play), muted);
-    assert_eq!(end, Some(End::Failed { failed: 1, left: 1 }));
+    let ((end, awake), ()) = tokio::join!(drive_with_suspension(&env), muted);
+    assert_eq!(end, Some(JobEnd::Failed { failed: 1, left: 1 }));
     assert!(awake < seconds(45), "{awake:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_pause_goes_on_while_the_machine_sleeps() {
+async fn node_pause_runs_during_suspension() {
     let policy = Policy { node_done_pause_ms: 3_600_000, ..Policy::default() };
-    let play = of_a_run(once(), policy, Duration::from_millis(100));
-    let (end, awake) = asleep(&play).await;
-    assert_eq!(end, Some(End::Completed));
+    let env = slow_job(run_true_once(), policy, Duration::from_millis(100));
+    let (end, awake) = drive_with_suspension(&env).await;
+    assert_eq!(end, Some(JobEnd::Completed));
     assert!(awake < seconds(60), "{awake:?}");
 }

@@ -1,58 +1,58 @@
-//! Windows go by the wall clock, which shows 00:16:40 UTC when a play begins.
+//! Windows follow the wall clock, which shows 00:16:40 UTC when a test starts.
 
-use crate::fake::{Play, once};
-use quorate_schedule::{End, Impact, Policy};
+use crate::fake::{RunnerEnv, run_true_once};
+use quorate_schedule::{Impact, JobEnd, Policy};
 use std::{sync::atomic::Ordering, time::Duration};
 use tokio::time::sleep;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-fn play(window: &str, impact: Impact) -> Play {
+fn job_with_window(window: &str, impact: Impact) -> RunnerEnv {
     let mut policy = Policy { impact, ..Policy::default() };
     policy.windows.between.push(window.parse().unwrap());
-    Play::new(3, policy, once())
+    RunnerEnv::new(3, policy, run_true_once())
 }
 
-fn acted(play: &Play) -> usize {
-    play.tale.beginning("act ").len()
+fn action_count(env: &RunnerEnv) -> usize {
+    env.trace.starting_with("act ").len()
 }
 
-fn set_ahead(play: &Play, by: Duration) {
-    play.clock.ahead.store(by.as_millis() as u64, Ordering::Relaxed);
+fn set_ahead(env: &RunnerEnv, by: Duration) {
+    env.clock.wall_offset_ms.store(by.as_millis() as u64, Ordering::Relaxed);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_window_that_was_slept_through_is_missed_and_a_clock_that_is_set_is_noticed() {
-    let play = play("02:00-03:00 UTC", Impact::Down);
+async fn window_follows_suspension_and_clock_changes() {
+    let env = job_with_window("02:00-03:00 UTC", Impact::Down);
     let meanwhile = async {
         sleep(MINUTE).await;
-        play.clock.sleep(180 * MINUTE);
+        env.clock.suspend(180 * MINUTE);
         sleep(MINUTE).await;
-        assert_eq!(acted(&play), 0);
-        set_ahead(&play, 23 * 60 * MINUTE);
+        assert_eq!(action_count(&env), 0);
+        set_ahead(&env, 23 * 60 * MINUTE);
         sleep(MINUTE).await;
-        assert_eq!(acted(&play), 3);
+        assert_eq!(action_count(&env), 3);
     };
-    assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_start_whose_window_closes_before_anything_is_sent_is_put_back() {
+async fn start_is_requeued_if_window_closes_before_send() {
     for impact in [Impact::None, Impact::Down] {
         for record in ["\"started\"", "\"intended\""] {
-            let play = play("00:00-01:00 UTC", impact);
-            *play.store.faults.busy.lock().unwrap() = Some(record);
+            let env = job_with_window("00:00-01:00 UTC", impact);
+            *env.store.faults.busy.lock().unwrap() = Some(record);
             let meanwhile = async {
                 sleep(Duration::from_secs(2)).await;
-                set_ahead(&play, 60 * MINUTE);
-                *play.store.faults.busy.lock().unwrap() = None;
+                set_ahead(&env, 60 * MINUTE);
+                *env.store.faults.busy.lock().unwrap() = None;
                 sleep(MINUTE).await;
-                assert_eq!(acted(&play), 0, "{impact:?}, {record}");
-                set_ahead(&play, Duration::ZERO);
+                assert_eq!(action_count(&env), 0, "{impact:?}, {record}");
+                set_ahead(&env, Duration::ZERO);
             };
-            assert_eq!(tokio::join!(play.drive(), meanwhile).0, Ok(Some(End::Completed)));
-            assert!(play.tale.place(record) < play.tale.place("\"put-back\""));
-            assert_eq!(acted(&play), 3);
+            assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+            assert!(env.trace.position(record) < env.trace.position("\"put-back\""));
+            assert_eq!(action_count(&env), 3);
         }
     }
 }

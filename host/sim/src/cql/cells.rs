@@ -1,14 +1,15 @@
-//! What stands in the tables. Each function gives one cell, by its row's key and its column's name.
+//! Contents of the simulated tables. Each function returns one cell for a row key and a column
+//! name.
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::PORT;
-use super::fault::CqlFault;
-use super::value::{Value, one};
-use crate::chores::STREAM_ID;
-use crate::cluster::Cluster;
-use crate::random::Random;
-use crate::spec::Replication;
+use super::fault::CqlPortFault;
+use super::value::{CellValue, scalar};
+use crate::background_work::STREAM_ID;
+use crate::cluster::ClusterState;
+use crate::random::SeededRng;
+use crate::spec::SimReplication;
 use crate::world::World;
 
 /// The rows of `system_views.settings`.
@@ -22,76 +23,80 @@ pub(super) const SETTINGS: [&str; 7] = [
     "storage_port",
 ];
 
-/// One node's look at the cluster.
-pub(super) struct Look<'a> {
+/// The cluster state against which one node answers a query.
+pub(super) struct QueryContext<'a> {
     pub(super) world: &'a World,
-    pub(super) cluster: &'a Cluster,
+    pub(super) cluster: &'a ClusterState,
     /// The node that is asked.
     pub(super) node: usize,
     pub(super) now: Duration,
-    pub(super) fault: Option<CqlFault>,
+    pub(super) fault: Option<CqlPortFault>,
 }
 
 /// The facts of a node, under all the names that the tables have for a fact.
-pub(super) fn member(look: &Look<'_>, node: usize, column: &str) -> Value {
-    let (member, state) = (&look.world.members[node], look.cluster.node(node));
+pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
+    let (member, state) = (&context.world.members[node], context.cluster.node(node));
     match column {
-        "key" => one("local"),
-        "bootstrapped" => one("COMPLETED"),
-        "cluster_name" => one(look.world.spec.cluster_name.as_str()),
-        "partitioner" => one("org.apache.cassandra.dht.Murmur3Partitioner"),
-        "data_center" | "dc" => one(member.dc.as_str()),
-        "rack" => one(member.rack.as_str()),
-        "gossip_generation" => one(state.generation),
-        "host_id" => one(look.cluster.host_id(node)),
-        "release_version" => one(look.world.version_of(node)),
-        "schema_version" | "schema" => one(look.world.schema_version(node, state.other_schema)),
+        "key" => scalar("local"),
+        "bootstrapped" => scalar("COMPLETED"),
+        "cluster_name" => scalar(context.world.spec.cluster_name.as_str()),
+        "partitioner" => scalar("org.apache.cassandra.dht.Murmur3Partitioner"),
+        "data_center" | "dc" => scalar(member.dc.as_str()),
+        "rack" => scalar(member.rack.as_str()),
+        "gossip_generation" => scalar(state.generation),
+        "host_id" => scalar(context.cluster.host_id(node)),
+        "release_version" => scalar(context.world.version_of(node)),
+        "schema_version" | "schema" => {
+            scalar(context.world.schema_version(node, state.schema_disagrees))
+        }
         "tokens" => tokens(member.tokens.iter().copied()),
-        "native_port" | "native_transport_port" | "rpc_port" => one(PORT),
-        "port" | "broadcast_port" | "listen_port" | "peer_port" | "storage_port" => one(7000),
-        _ if column == "peer" || column.ends_with("address") => one(member.address),
-        _ => Value::Null,
+        "native_port" | "native_transport_port" | "rpc_port" => scalar(PORT),
+        "port" | "broadcast_port" | "listen_port" | "peer_port" | "storage_port" => scalar(7000),
+        _ if column == "peer" || column.ends_with("address") => scalar(member.address),
+        _ => CellValue::Null,
     }
 }
 
-pub(super) fn peer(look: &Look<'_>, row: usize, column: &str) -> Value {
-    let ghost = row.checked_sub(look.world.members.len());
+pub(super) fn peer(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let ghost = row.checked_sub(context.world.members.len());
     match (ghost, column) {
-        (None, "tokens") if look.fault == Some(CqlFault::WrongTokens(row)) => other_tokens(look),
-        (None, _) => member(look, row, column),
-        (Some(0), "peer") => one("192.0.2.1"),
-        (Some(0), _) if column != "peer_port" => Value::Null,
-        (Some(_), "peer" | "native_address" | "rpc_address") => one("192.0.2.2"),
-        (Some(_), "host_id") => one("deaddead-dead-4ead-8ead-deaddeaddead"),
-        (Some(_), "tokens") => other_tokens(look),
-        (Some(_), _) => member(look, look.node, column),
+        (None, "tokens") if context.fault == Some(CqlPortFault::WrongTokens(row)) => {
+            other_tokens(context)
+        }
+        (None, _) => member(context, row, column),
+        (Some(0), "peer") => scalar("192.0.2.1"),
+        (Some(0), _) if column != "peer_port" => CellValue::Null,
+        (Some(_), "peer" | "native_address" | "rpc_address") => scalar("192.0.2.2"),
+        (Some(_), "host_id") => scalar("deaddead-dead-4ead-8ead-deaddeaddead"),
+        (Some(_), "tokens") => other_tokens(context),
+        (Some(_), _) => member(context, context.node, column),
     }
 }
 
 /// A set of texts is sorted as texts are.
-fn tokens(numbers: impl Iterator<Item = i64>) -> Value {
+fn tokens(numbers: impl Iterator<Item = i64>) -> CellValue {
     let mut texts: Vec<String> = numbers.map(|token| token.to_string()).collect();
     texts.sort_unstable();
-    Value::Many(texts)
+    CellValue::Many(texts)
 }
 
-fn other_tokens(look: &Look<'_>) -> Value {
-    let mut random = Random::new(!look.world.spec.seed);
-    tokens((0..look.world.spec.vnodes).map(|_| random.next().cast_signed()))
+fn other_tokens(context: &QueryContext<'_>) -> CellValue {
+    let mut random = SeededRng::new(!context.world.spec.seed);
+    tokens((0..context.world.spec.vnodes).map(|_| random.next().cast_signed()))
 }
 
-pub(super) fn keyspace(look: &Look<'_>, row: usize, column: &str) -> Value {
-    let keyspace = &look.world.spec.keyspaces[row];
+pub(super) fn keyspace(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let keyspace = &context.world.spec.keyspaces[row];
     match column {
-        "keyspace_name" => one(keyspace.name.as_str()),
-        "durable_writes" => one(true),
+        "keyspace_name" => scalar(keyspace.name.as_str()),
+        "durable_writes" => scalar(true),
         _ => replication(&keyspace.replication),
     }
 }
 
 /// One table for each keyspace, with the `gc_grace_seconds` that real nodes have by default.
-pub(super) fn table(look: &Look<'_>, row: usize, column: &str) -> Value {
-    let keyspace = look.world.spec.keyspaces[row].name.as_str();
+pub(super) fn table(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let keyspace = context.world.spec.keyspaces[row].name.as_str();
     let (name, gc_grace_seconds) = match keyspace {
         "system" => ("local", 0),
         "system_schema" => ("tables", 604_800),
@@ -101,81 +106,96 @@ pub(super) fn table(look: &Look<'_>, row: usize, column: &str) -> Value {
         _ => ("items", 864_000),
     };
     match column {
-        "keyspace_name" => one(keyspace),
-        "table_name" => one(name),
-        _ => one(gc_grace_seconds),
+        "keyspace_name" => scalar(keyspace),
+        "table_name" => scalar(name),
+        _ => scalar(gc_grace_seconds),
     }
 }
 
-fn replication(replication: &Replication) -> Value {
+fn replication(replication: &SimReplication) -> CellValue {
     let (class, factors) = match replication {
-        Replication::NetworkTopology(per_dc) => ("NetworkTopologyStrategy", per_dc.clone()),
-        Replication::Simple(rf) => ("SimpleStrategy", vec![("replication_factor".to_owned(), *rf)]),
-        Replication::Local => ("LocalStrategy", Vec::new()),
+        SimReplication::NetworkTopology(per_dc) => ("NetworkTopologyStrategy", per_dc.clone()),
+        SimReplication::Simple(rf) => {
+            ("SimpleStrategy", vec![("replication_factor".to_owned(), *rf)])
+        }
+        SimReplication::Local => ("LocalStrategy", Vec::new()),
     };
     let mut map: BTreeMap<String, String> =
         factors.into_iter().map(|(key, rf)| (key, rf.to_string())).collect();
     map.insert("class".to_owned(), format!("org.apache.cassandra.locator.{class}"));
-    Value::Many(map.into_iter().flat_map(|(key, value)| [key, value]).collect())
+    CellValue::Many(map.into_iter().flat_map(|(key, value)| [key, value]).collect())
 }
 
-pub(super) fn pool(look: &Look<'_>, row: usize, column: &str) -> Value {
+pub(super) fn pool(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
     match column {
-        "name" => one(&look.cluster.pools(look.node)[row]),
-        "active_tasks" => {
-            one(look.cluster.node(look.node).active_tasks(&look.cluster.pools(look.node)[row]))
-        }
-        "active_tasks_limit" => one(1),
-        "completed_tasks" => one(54),
-        _ => one(0),
+        "name" => scalar(&context.cluster.pools(context.node)[row]),
+        "active_tasks" => scalar(
+            context
+                .cluster
+                .node(context.node)
+                .active_tasks(&context.cluster.pools(context.node)[row]),
+        ),
+        "active_tasks_limit" => scalar(1),
+        "completed_tasks" => scalar(54),
+        _ => scalar(0),
     }
 }
 
-pub(super) fn setting(look: &Look<'_>, row: usize, column: &str) -> Value {
+pub(super) fn setting(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
     match SETTINGS[row] {
-        name if column == "name" => one(name),
-        "endpoint_snitch" => one("GossipingPropertyFileSnitch"),
-        "hinted_handoff_enabled" => one(true),
-        "num_tokens" => one(look.world.spec.vnodes),
-        name => member(look, look.node, name),
+        name if column == "name" => scalar(name),
+        "endpoint_snitch" => scalar("GossipingPropertyFileSnitch"),
+        "hinted_handoff_enabled" => scalar(true),
+        "num_tokens" => scalar(context.world.spec.vnodes),
+        name => member(context, context.node, name),
     }
 }
 
-pub(super) fn gossip(look: &Look<'_>, node: usize, column: &str) -> Value {
-    let state = look.cluster.node(node);
+pub(super) fn gossip(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
+    let state = context.cluster.node(node);
     let shut_down = state.announced && !state.seen_up;
     match column {
-        "generation" => one(state.heart.generation),
+        "generation" => scalar(state.heartbeat.generation),
         // Real peers give the highest heartbeat to a node that has announced its shutdown.
-        "heartbeat" if shut_down => one(i32::MAX),
-        "heartbeat" => one(state.heart.beats(look.now)),
-        "load" => one(format!("{}.0", look.world.members[node].load_bytes)),
-        "rpc_ready" => one(look.cluster.sees_up(look.node, node) && state.serves_clients()),
-        "status" | "status_with_port" if shut_down => one("shutdown,true"),
-        "status" | "status_with_port" => {
-            one(format!("NORMAL,{}", look.world.members[node].tokens[0]))
+        "heartbeat" if shut_down => scalar(i32::MAX),
+        "heartbeat" => scalar(state.heartbeat.beats(context.now)),
+        "load" => scalar(format!("{}.0", context.world.members[node].load_bytes)),
+        "rpc_ready" => {
+            scalar(context.cluster.sees_up(context.node, node) && state.serves_clients())
         }
-        _ => member(look, node, column),
+        "status" | "status_with_port" if shut_down => scalar("shutdown,true"),
+        "status" | "status_with_port" => {
+            scalar(format!("NORMAL,{}", context.world.members[node].tokens[0]))
+        }
+        _ => member(context, node, column),
     }
 }
 
-pub(super) fn hints(look: &Look<'_>, target: usize, column: &str) -> Value {
+pub(super) fn hints(context: &QueryContext<'_>, target: usize, column: &str) -> CellValue {
     match column {
-        "files" => one(look.cluster.node(look.node).chores.hints[&target]),
-        "status" => one(if look.cluster.sees_up(look.node, target) { "UP" } else { "DOWN" }),
-        _ => member(look, target, column),
+        "files" => scalar(context.cluster.node(context.node).background.hints[&target]),
+        "status" => {
+            scalar(if context.cluster.sees_up(context.node, target) { "UP" } else { "DOWN" })
+        }
+        _ => member(context, target, column),
     }
 }
 
 /// A stream comes from the next node of the spec.
-pub(super) fn stream(look: &Look<'_>, node: usize, column: &str) -> Value {
-    let peer = look.world.members[(node + 1) % look.world.members.len()].address;
+pub(super) fn stream(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
+    let peer = context.world.members[(node + 1) % context.world.members.len()].address;
     match column {
-        "id" => one(STREAM_ID),
-        "follower" => one(false),
-        "operation" => look.cluster.node(node).chores.streaming.as_deref().map_or(Value::Null, one),
-        "peers" => Value::Many(vec![format!("/{peer}:7000")]),
-        "status" => one("start"),
-        _ => Value::Null,
+        "id" => scalar(STREAM_ID),
+        "follower" => scalar(false),
+        "operation" => context
+            .cluster
+            .node(node)
+            .background
+            .streaming
+            .as_deref()
+            .map_or(CellValue::Null, scalar),
+        "peers" => CellValue::Many(vec![format!("/{peer}:7000")]),
+        "status" => scalar("start"),
+        _ => CellValue::Null,
     }
 }

@@ -1,4 +1,5 @@
-//! The bytes of one connection: requests in, answers and events out, each at its time.
+//! The I/O loop of one connection: reads requests, and writes responses and events when they are
+//! due.
 use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
@@ -9,32 +10,32 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::event::CqlEvent;
-use super::fault::CqlFault;
-use super::frame::Request;
-use super::ports::Line;
-use super::session::Session;
+use super::fault::CqlPortFault;
+use super::frame::RequestFrame;
+use super::ports::ConnectionChannels;
+use super::session::ServerSession;
 
 /// How long the end of a stream may take to be sent.
-const FAREWELL: Duration = Duration::from_millis(100);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A connection that a node has accepted.
-pub(crate) struct Connection {
-    pub(super) session: Session,
-    pub(super) line: Line,
+pub(crate) struct ServerConnection {
+    pub(super) session: ServerSession,
+    pub(super) channels: ConnectionChannels,
     pub(super) tls: Option<TlsAcceptor>,
 }
 
-impl Connection {
+impl ServerConnection {
     /// Serves the client until the client leaves or the node closes the connection.
     pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(self, mut stream: S) {
-        let Self { session, line: Line { events, closed, .. }, tls } = self;
+        let Self { session, channels: ConnectionChannels { events, closed, .. }, tls } = self;
         let served = async {
             match tls {
                 Some(tls) => {
                     let encrypted = tls.accept(&mut stream).await?;
-                    talk(encrypted, session, events).await
+                    exchange_frames(encrypted, session, events).await
                 }
-                None => talk(&mut stream, session, events).await,
+                None => exchange_frames(&mut stream, session, events).await,
             }
         };
         tokio::select! {
@@ -43,24 +44,24 @@ impl Connection {
             _ = served => {}
         }
         // The client may be gone already.
-        let _ = timeout(FAREWELL, stream.shutdown()).await;
+        let _ = timeout(SHUTDOWN_TIMEOUT, stream.shutdown()).await;
     }
 }
 
-async fn talk<S: AsyncRead + AsyncWrite + Unpin>(
+async fn exchange_frames<S: AsyncRead + AsyncWrite + Unpin>(
     mut stream: S,
-    mut session: Session,
+    mut session: ServerSession,
     mut events: UnboundedReceiver<CqlEvent>,
 ) -> io::Result<()> {
     let mut received: Vec<u8> = Vec::with_capacity(4096);
     // Requests wait here in the order in which their answers are due.
-    let mut waiting: VecDeque<(Instant, Request)> = VecDeque::new();
+    let mut waiting: VecDeque<(Instant, RequestFrame)> = VecDeque::new();
     loop {
         let next = waiting.front().map(|(due, _)| *due);
         let out = tokio::select! {
             biased;
             Some(event) = events.recv() => Some(session.event(&event)),
-            () = reached(next) => {
+            () = wait_until_due(next) => {
                 waiting.pop_front().and_then(|(_, request)| session.answer(&request))
             }
             count = stream.read_buf(&mut received) => {
@@ -70,13 +71,13 @@ async fn talk<S: AsyncRead + AsyncWrite + Unpin>(
                 None
             }
         };
-        while let Some(request) = Request::take(&mut received)? {
+        while let Some(request) = RequestFrame::take(&mut received)? {
             let due = match session.fault() {
-                Some(CqlFault::Slow(delay)) => Instant::now() + delay,
+                Some(CqlPortFault::Slow(delay)) => Instant::now() + delay,
                 _ => Instant::now(),
             };
-            let place = waiting.partition_point(|(other, _)| *other <= due);
-            waiting.insert(place, (due, request));
+            let index = waiting.partition_point(|(other, _)| *other <= due);
+            waiting.insert(index, (due, request));
         }
         if let Some(frame) = out {
             stream.write_all(&frame).await?;
@@ -86,7 +87,7 @@ async fn talk<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// A time in the past costs no tick of the timer.
-async fn reached(due: Option<Instant>) {
+async fn wait_until_due(due: Option<Instant>) {
     match due {
         Some(due) if due <= Instant::now() => {}
         Some(due) => sleep_until(due).await,

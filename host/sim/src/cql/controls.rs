@@ -1,6 +1,6 @@
-//! What a test can do to the CQL ports, and ask about the ports.
+//! Test controls and counters of the CQL ports.
 use super::event::CqlEvent;
-use super::fault::CqlFault;
+use super::fault::CqlPortFault;
 use crate::sim::Sim;
 
 impl Sim {
@@ -13,11 +13,11 @@ impl Sim {
 
     /// Has a node's SSH server prohibit new tunnels, or allow tunnels again.
     pub fn refuse_tunnels(&self, node: usize, refuse: bool) {
-        self.world.with_desk(node, |desk| desk.refuses_tunnels = refuse);
+        self.world.with_access(node, |desk| desk.refuses_tunnels = refuse);
     }
 
-    /// Breaks or mends a node's CQL port.
-    pub fn cql_fault(&self, node: usize, fault: Option<CqlFault>) {
+    /// Sets or clears a fault of a node's CQL port.
+    pub fn cql_fault(&self, node: usize, fault: Option<CqlPortFault>) {
         self.world.with_ports(|ports| ports.faults[node] = fault);
     }
 
@@ -28,10 +28,11 @@ impl Sim {
 
     /// Stops a node's heartbeat in every `system_views.gossip_info`, or lets the heartbeat go on.
     pub fn freeze_heartbeat(&self, node: usize, frozen: bool) {
-        self.world.with(|cluster, now| cluster.node_mut(node).heart.freeze(now, frozen));
+        self.world
+            .with_cluster(|cluster, now| cluster.node_mut(node).heartbeat.freeze(now, frozen));
     }
 
-    /// Closes a node's CQL connections and tells their number. The node accepts new connections.
+    /// Closes a node's CQL connections and returns their number. The node accepts new connections.
     pub fn drop_cql_connections(&self, node: usize) -> usize {
         self.world.with_ports(|ports| ports.close(|other| other == node))
     }

@@ -1,9 +1,9 @@
-//! What a node pushes to its subscribers.
+//! Events that a node pushes to its subscribers.
 use std::net::Ipv4Addr;
 
 use super::PORT;
-use super::wire::Writer;
-use crate::members::Member;
+use super::wire::BodyWriter;
+use crate::members::SimMember;
 
 const STATUS: &str = "STATUS_CHANGE";
 const TOPOLOGY: &str = "TOPOLOGY_CHANGE";
@@ -34,17 +34,17 @@ impl CqlEvent {
         }
     }
 
-    pub(super) fn body(&self, members: &[Member]) -> Vec<u8> {
-        let mut out = Writer::default();
+    pub(super) fn body(&self, members: &[SimMember]) -> Vec<u8> {
+        let mut out = BodyWriter::default();
         out.string(self.topic());
         let (change, address) = match self {
             Self::Up(node) => ("UP", members[*node].address),
             Self::Down(node) => ("DOWN", members[*node].address),
             Self::NewNode(address) => ("NEW_NODE", *address),
             Self::KeyspaceChanged(name) => {
-                return out.string("UPDATED").string("KEYSPACE").string(name).done();
+                return out.string("UPDATED").string("KEYSPACE").string(name).finish();
             }
         };
-        out.string(change).raw(&[4]).raw(&address.octets()).int(i32::from(PORT)).done()
+        out.string(change).raw(&[4]).raw(&address.octets()).int(i32::from(PORT)).finish()
     }
 }

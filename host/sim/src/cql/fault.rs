@@ -1,9 +1,9 @@
 //! The ways in which a CQL port can be broken.
 use std::time::Duration;
 
-/// What is wrong with a node's CQL port. A fault hits open connections too, and outlives restarts.
+/// A fault of a node's CQL port. It also affects open connections, and survives restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CqlFault {
+pub enum CqlPortFault {
     /// Every answer comes this long after its request. Events are not delayed.
     Slow(Duration),
     /// The node accepts connections, forgets every request and sends no event.

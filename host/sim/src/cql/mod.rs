@@ -3,12 +3,12 @@
 mod cells;
 mod connection;
 mod controls;
+mod error_response;
 mod event;
 mod fault;
 mod frame;
 mod ports;
 mod query;
-mod refusal;
 mod select;
 mod server;
 mod session;
@@ -18,9 +18,9 @@ mod value;
 mod wire;
 
 pub use event::CqlEvent;
-pub use fault::CqlFault;
-pub(crate) use ports::Ports;
-pub(crate) use server::Server;
+pub use fault::CqlPortFault;
+pub(crate) use ports::CqlPorts;
+pub(crate) use server::CqlServer;
 
 /// The port that the nodes name as their own, and that a tunnel must ask for.
 pub(crate) const PORT: u16 = 9042;

@@ -4,19 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::event::CqlEvent;
-use super::fault::CqlFault;
-use crate::cluster::{Cluster, Entry, Phase};
-use crate::happening::Happening;
+use super::fault::CqlPortFault;
+use crate::cluster::{ClusterState, HistoryEntry, ProcessPhase};
+use crate::event::SimEvent;
 
-/// What the task of a connection hears from the ports.
-pub(super) struct Line {
+/// The channels on which a connection's task receives events and the close signal.
+pub(super) struct ConnectionChannels {
     pub(super) id: u64,
     pub(super) events: mpsc::UnboundedReceiver<CqlEvent>,
     pub(super) closed: oneshot::Receiver<()>,
 }
 
 /// An open connection. Dropping this value closes the connection.
-struct Open {
+struct OpenConnection {
     node: usize,
     /// Whether the server closes the connection when it closes its port. From 4.0 on that holds
     /// only after `STARTUP`; until then the connection lasts as long as the process.
@@ -24,22 +24,22 @@ struct Open {
     /// How many `OPTIONS` the connection has sent.
     pings: usize,
     topics: BTreeSet<String>,
-    /// Which nodes were up in the node's view at the last look; empty without a subscription.
+    /// The nodes that were up in the node's view at the last update; empty without a subscription.
     up: Vec<bool>,
     events: mpsc::UnboundedSender<CqlEvent>,
     _closes: oneshot::Sender<()>,
 }
 
-impl Open {
-    fn push(&self, event: CqlEvent, fault: Option<CqlFault>) {
-        let silent = matches!(fault, Some(CqlFault::Mute | CqlFault::NoEvents));
+impl OpenConnection {
+    fn push(&self, event: CqlEvent, fault: Option<CqlPortFault>) {
+        let silent = matches!(fault, Some(CqlPortFault::Mute | CqlPortFault::NoEvents));
         if !silent && self.topics.contains(event.topic()) {
             // The client may just have left.
             let _ = self.events.send(event);
         }
     }
 
-    fn sees(&mut self, node: usize, up: bool, fault: Option<CqlFault>) {
+    fn update_peer(&mut self, node: usize, up: bool, fault: Option<CqlPortFault>) {
         if node != self.node && std::mem::replace(&mut self.up[node], up) != up {
             self.push(if up { CqlEvent::Up(node) } else { CqlEvent::Down(node) }, fault);
         }
@@ -47,16 +47,16 @@ impl Open {
 }
 
 /// The ports of all nodes.
-pub(crate) struct Ports {
+pub(crate) struct CqlPorts {
     nodes: usize,
-    open: BTreeMap<u64, Open>,
+    open: BTreeMap<u64, OpenConnection>,
     last_id: u64,
     changed: watch::Sender<()>,
-    pub(super) faults: Vec<Option<CqlFault>>,
+    pub(super) faults: Vec<Option<CqlPortFault>>,
     pub(super) logins: usize,
 }
 
-impl Ports {
+impl CqlPorts {
     pub(crate) fn new(nodes: usize) -> Self {
         let (changed, _) = watch::channel(());
         Self {
@@ -74,21 +74,23 @@ impl Ports {
         self.changed.subscribe()
     }
 
-    /// Closes the connections of nodes that don't serve, and tells subscribers the `news`.
-    pub(crate) fn follow(&mut self, cluster: &Cluster, news: &[Entry]) {
+    /// Closes the connections of nodes that don't serve, and notifies subscribers of `events`.
+    pub(crate) fn apply_events(&mut self, cluster: &ClusterState, events: &[HistoryEntry]) {
         self.close_where(|open| {
             let node = cluster.node(open.node);
-            if open.is_tracked { !node.serves_clients() } else { node.phase == Phase::Down }
+            if open.is_tracked { !node.serves_clients() } else { node.phase == ProcessPhase::Down }
         });
-        for &(_, node, what) in news {
+        for &(_, node, event) in events {
             for open in self.open.values_mut().filter(|open| !open.topics.is_empty()) {
                 let (observer, fault) = (open.node, self.faults[open.node]);
-                match what {
-                    Happening::SeenDown => open.sees(node, false, fault),
-                    Happening::SeenUp => open.sees(node, cluster.has_met(observer, node), fault),
-                    Happening::ViewComplete if node == observer => {
+                match event {
+                    SimEvent::SeenDown => open.update_peer(node, false, fault),
+                    SimEvent::SeenUp => {
+                        open.update_peer(node, cluster.knows_node(observer, node), fault)
+                    }
+                    SimEvent::ViewComplete if node == observer => {
                         for seen in cluster.view(observer) {
-                            open.sees(seen.node, seen.up, fault);
+                            open.update_peer(seen.node, seen.up, fault);
                         }
                     }
                     _ => {}
@@ -97,12 +99,12 @@ impl Ports {
         }
     }
 
-    /// Closes the connections of the chosen nodes, and tells how many connections there were.
+    /// Closes the connections of the chosen nodes and returns their number.
     pub(crate) fn close(&mut self, chosen: impl Fn(usize) -> bool) -> usize {
         self.close_where(|open| chosen(open.node))
     }
 
-    fn close_where(&mut self, chosen: impl Fn(&Open) -> bool) -> usize {
+    fn close_where(&mut self, chosen: impl Fn(&OpenConnection) -> bool) -> usize {
         let before = self.open.len();
         self.open.retain(|_, open| !chosen(open));
         let closed = before - self.open.len();
@@ -112,10 +114,10 @@ impl Ports {
         closed
     }
 
-    pub(super) fn connect(&mut self, node: usize, is_tracked: bool) -> Line {
+    pub(super) fn connect(&mut self, node: usize, is_tracked: bool) -> ConnectionChannels {
         let (sender, events) = mpsc::unbounded_channel();
         let (closes, closed) = oneshot::channel();
-        let open = Open {
+        let open = OpenConnection {
             node,
             is_tracked,
             pings: 0,
@@ -127,7 +129,7 @@ impl Ports {
         self.last_id += 1;
         self.open.insert(self.last_id, open);
         self.changed.send_replace(());
-        Line { id: self.last_id, events, closed }
+        ConnectionChannels { id: self.last_id, events, closed }
     }
 
     /// Notes that the client has sent `STARTUP`.
@@ -142,7 +144,7 @@ impl Ports {
         self.changed.send_replace(());
     }
 
-    pub(super) fn register(&mut self, id: u64, topics: &[&str], cluster: &Cluster) {
+    pub(super) fn register(&mut self, id: u64, topics: &[&str], cluster: &ClusterState) {
         let Some(open) = self.open.get_mut(&id) else { return };
         let observer = open.node;
         if open.topics.is_empty() {
@@ -160,7 +162,7 @@ impl Ports {
     }
 
     pub(super) fn max_pings(&self, node: usize) -> usize {
-        self.of(node).map(|open| open.pings).max().unwrap_or(0)
+        self.connections_to(node).map(|open| open.pings).max().unwrap_or(0)
     }
 
     pub(super) fn count_login(&mut self) {
@@ -169,20 +171,20 @@ impl Ports {
     }
 
     pub(super) fn push(&self, observer: usize, event: &CqlEvent) {
-        for open in self.of(observer) {
+        for open in self.connections_to(observer) {
             open.push(event.clone(), self.faults[observer]);
         }
     }
 
     pub(super) fn connections(&self, node: usize) -> usize {
-        self.of(node).count()
+        self.connections_to(node).count()
     }
 
     pub(super) fn subscriptions(&self, node: usize) -> usize {
-        self.of(node).filter(|open| !open.topics.is_empty()).count()
+        self.connections_to(node).filter(|open| !open.topics.is_empty()).count()
     }
 
-    fn of(&self, node: usize) -> impl Iterator<Item = &Open> {
+    fn connections_to(&self, node: usize) -> impl Iterator<Item = &OpenConnection> {
         self.open.values().filter(move |open| open.node == node)
     }
 }

@@ -1,10 +1,10 @@
 //! A `QUERY` and its page of rows.
-use super::cells::Look;
-use super::refusal::Refusal;
-use super::select::Select;
-use super::tables::{Column, Table};
-use super::value::one;
-use super::wire::{Reader, Writer};
+use super::cells::QueryContext;
+use super::error_response::ErrorResponse;
+use super::select::SelectStatement;
+use super::tables::{Column, SystemTable};
+use super::value::scalar;
+use super::wire::{BodyReader, BodyWriter};
 
 // The flags of a query.
 const VALUES: u8 = 0x01;
@@ -18,7 +18,7 @@ const ONE_TABLE: i32 = 0x01;
 const MORE_PAGES: i32 = 0x02;
 const NO_METADATA: i32 = 0x04;
 
-pub(super) struct Query<'a> {
+pub(super) struct QueryRequest<'a> {
     statement: &'a str,
     metadata: bool,
     page_size: usize,
@@ -26,9 +26,9 @@ pub(super) struct Query<'a> {
     first: usize,
 }
 
-impl<'a> Query<'a> {
+impl<'a> QueryRequest<'a> {
     /// `None` where the body is malformed or has bound values.
-    pub(super) fn read(mut body: Reader<'a>) -> Option<Self> {
+    pub(super) fn read(mut body: BodyReader<'a>) -> Option<Self> {
         let statement = std::str::from_utf8(body.bytes()?).ok()?;
         let _consistency = body.short()?;
         let flags = body.byte()?;
@@ -38,16 +38,16 @@ impl<'a> Query<'a> {
         }
         let asked = if has(PAGE_SIZE) { body.int()? } else { 0 };
         let page_size = if asked > 0 { asked as usize } else { usize::MAX };
-        let first = if has(PAGING_STATE) { Reader(body.bytes()?).size()? } else { 0 };
+        let first = if has(PAGING_STATE) { BodyReader(body.bytes()?).size()? } else { 0 };
         Some(Self { statement, metadata: !has(SKIP_METADATA), page_size, first })
     }
 
     /// The body of the result.
-    pub(super) fn run(&self, look: &Look<'_>) -> Result<Vec<u8>, Refusal> {
-        let select = Select::parse(self.statement).ok_or_else(|| {
-            Refusal::Syntax(format!("the simulation can't read {:?}", self.statement))
+    pub(super) fn run(&self, context: &QueryContext<'_>) -> Result<Vec<u8>, ErrorResponse> {
+        let select = SelectStatement::parse(self.statement).ok_or_else(|| {
+            ErrorResponse::Syntax(format!("the simulation can't read {:?}", self.statement))
         })?;
-        let table = Table::find(look, &select.keyspace, &select.table)?;
+        let table = SystemTable::find(context, &select.keyspace, &select.table)?;
         let columns: Vec<Column> = match &select.columns {
             Some(names) => {
                 names.iter().map(|name| table.column(name)).collect::<Result<Vec<_>, _>>()?
@@ -58,26 +58,31 @@ impl<'a> Query<'a> {
         rows.retain(|row| *row >= self.first);
         if let Some((name, text)) = &select.condition {
             let (name, _) = table.column(name)?;
-            rows.retain(|row| (table.cell)(look, *row, name) == one(text));
+            rows.retain(|row| (table.cell)(context, *row, name) == scalar(text));
         }
         let mut out = self.head(&select, &columns, rows.get(self.page_size).copied());
         rows.truncate(self.page_size);
         out.size(rows.len());
         for row in rows {
             for &(name, kind) in &columns {
-                kind.write(&(table.cell)(look, row, name), &mut out);
+                kind.write(&(table.cell)(context, row, name), &mut out);
             }
         }
-        Ok(out.done())
+        Ok(out.finish())
     }
 
-    fn head(&self, select: &Select, columns: &[Column], next: Option<usize>) -> Writer {
+    fn head(
+        &self,
+        select: &SelectStatement,
+        columns: &[Column],
+        next: Option<usize>,
+    ) -> BodyWriter {
         let described = if self.metadata { ONE_TABLE } else { NO_METADATA };
         let more = if next.is_some() { MORE_PAGES } else { 0 };
-        let mut out = Writer::default();
+        let mut out = BodyWriter::default();
         out.int(ROWS).int(described | more).size(columns.len());
         if let Some(next) = next {
-            out.bytes(&Writer::default().size(next).done());
+            out.bytes(&BodyWriter::default().size(next).finish());
         }
         if self.metadata {
             out.string(&select.keyspace).string(&select.table);

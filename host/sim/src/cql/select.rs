@@ -1,7 +1,7 @@
 //! The one statement that the nodes know: `SELECT a, b|* FROM ks.table [WHERE column = 'text']`.
 
 /// A statement, taken apart.
-pub(super) struct Select {
+pub(super) struct SelectStatement {
     /// `None` stands for `*`.
     pub(super) columns: Option<Vec<String>>,
     pub(super) keyspace: String,
@@ -10,7 +10,7 @@ pub(super) struct Select {
     pub(super) condition: Option<(String, String)>,
 }
 
-impl Select {
+impl SelectStatement {
     pub(super) fn parse(statement: &str) -> Option<Self> {
         let statement = statement.trim().trim_end_matches(';').trim_end();
         let (words, text) = match statement.split_once('\'') {

@@ -1,25 +1,25 @@
-//! Where connections to the CQL ports begin: in a tunnel, or on a listener.
+//! Accepts connections to the CQL ports, from a tunnel or a listener.
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-use super::connection::Connection;
-use super::session::Session;
+use super::connection::ServerConnection;
+use super::session::ServerSession;
 use super::tls;
 use crate::SimError;
-use crate::spec::Version;
+use crate::spec::SimRelease;
 use crate::world::World;
 
 /// The CQL server of all nodes.
 #[derive(Clone)]
-pub(crate) struct Server {
+pub(crate) struct CqlServer {
     world: Arc<World>,
     tls: Option<TlsAcceptor>,
 }
 
-impl Server {
+impl CqlServer {
     pub(crate) fn new(world: Arc<World>) -> Result<Self, SimError> {
         let wanted = world.spec.cql.as_ref().and_then(|cql| cql.tls.as_ref());
         let tls = wanted
@@ -30,16 +30,17 @@ impl Server {
     }
 
     /// A new connection; `None` where the node's port is closed.
-    pub(crate) fn connect(&self, node: usize) -> Option<Connection> {
+    pub(crate) fn connect(&self, node: usize) -> Option<ServerConnection> {
         let world = &self.world;
-        let is_tracked = world.version_of(node) == Version::V3_11_17;
-        // The cluster stays locked, so that the node can't die between the look and the entry.
-        let line = world.with(|cluster, _| {
+        let is_tracked = world.version_of(node) == SimRelease::V3_11_17;
+        // The cluster stays locked, so that the node can't die between the check and the
+        // registration.
+        let channels = world.with_cluster(|cluster, _| {
             let serves = world.spec.cql.is_some() && cluster.node(node).serves_clients();
             serves.then(|| world.with_ports(|ports| ports.connect(node, is_tracked)))
         })?;
-        let session = Session::new(Arc::clone(world), node, line.id);
-        Some(Connection { session, line, tls: self.tls.clone() })
+        let session = ServerSession::new(Arc::clone(world), node, channels.id);
+        Some(ServerConnection { session, channels, tls: self.tls.clone() })
     }
 
     /// Accepts a node's direct connections until the task is ended.

@@ -1,14 +1,14 @@
-//! The messages of one connection: the handshake, the login, and what a client may ask then.
+//! Protocol state of one connection: handshake, login and requests.
 use std::sync::Arc;
 
-use super::cells::Look;
+use super::cells::QueryContext;
+use super::error_response::ErrorResponse;
 use super::event::{CqlEvent, TOPICS};
-use super::fault::CqlFault;
-use super::frame::{Request, VERSION, response};
-use super::query::Query;
-use super::refusal::Refusal;
-use super::wire::{Reader, Writer};
-use crate::spec::Version;
+use super::fault::CqlPortFault;
+use super::frame::{RequestFrame, VERSION, response};
+use super::query::QueryRequest;
+use super::wire::{BodyReader, BodyWriter};
+use crate::spec::SimRelease;
 use crate::world::World;
 
 const ERROR: u8 = 0x00;
@@ -25,30 +25,30 @@ const AUTH_RESPONSE: u8 = 0x0f;
 const AUTH_SUCCESS: u8 = 0x10;
 
 /// An opcode with its body, or an error.
-type Answer = Result<(u8, Vec<u8>), Refusal>;
+type ResponseResult = Result<(u8, Vec<u8>), ErrorResponse>;
 
 #[derive(Clone, Copy)]
-enum Stage {
+enum HandshakeState {
     New,
     LoggingIn,
     Ready,
 }
 
-/// What a node remembers of a connection. The ports count the connection until this is dropped.
-pub(super) struct Session {
+/// The server's state of one connection. The ports count the connection until this is dropped.
+pub(super) struct ServerSession {
     world: Arc<World>,
     node: usize,
     id: u64,
-    stage: Stage,
+    stage: HandshakeState,
     lz4: bool,
 }
 
-impl Session {
+impl ServerSession {
     pub(super) fn new(world: Arc<World>, node: usize, id: u64) -> Self {
-        Self { world, node, id, stage: Stage::New, lz4: false }
+        Self { world, node, id, stage: HandshakeState::New, lz4: false }
     }
 
-    pub(super) fn fault(&self) -> Option<CqlFault> {
+    pub(super) fn fault(&self) -> Option<CqlPortFault> {
         self.world.with_ports(|ports| ports.faults[self.node])
     }
 
@@ -57,119 +57,126 @@ impl Session {
     }
 
     /// The frame that answers a request; `None` from a mute node.
-    pub(super) fn answer(&mut self, request: &Request) -> Option<Vec<u8>> {
+    pub(super) fn answer(&mut self, request: &RequestFrame) -> Option<Vec<u8>> {
         let answer = match self.fault() {
-            Some(CqlFault::Mute) => return None,
-            Some(CqlFault::OnlyV5) => Err(wrong_version(request.version, "5/v5, 6/v6-beta")),
+            Some(CqlPortFault::Mute) => return None,
+            Some(CqlPortFault::OnlyV5) => Err(wrong_version(request.version, "5/v5, 6/v6-beta")),
             _ if request.version != VERSION => Err(wrong_version(request.version, "4/v4")),
-            _ => self.carry_out(request),
+            _ => self.dispatch(request),
         };
         let (opcode, body) = answer.unwrap_or_else(|refusal| (ERROR, refusal.body()));
         Some(response(request.stream, opcode, body, self.lz4))
     }
 
-    fn carry_out(&mut self, request: &Request) -> Answer {
-        let plain = request.plain(self.lz4).ok_or_else(Refusal::malformed)?;
-        let body = Reader(&plain);
+    fn dispatch(&mut self, request: &RequestFrame) -> ResponseResult {
+        let plain = request.decompressed_body(self.lz4).ok_or_else(ErrorResponse::malformed)?;
+        let body = BodyReader(&plain);
         if request.opcode == OPTIONS {
             self.world.with_ports(|ports| ports.count_ping(self.id));
         }
         match (request.opcode, self.stage) {
-            (OPTIONS, Stage::LoggingIn) => Err(Refusal::Protocol(
+            (OPTIONS, HandshakeState::LoggingIn) => Err(ErrorResponse::Protocol(
                 "Unexpected message OPTIONS, expecting SASL_RESPONSE".to_owned(),
             )),
             (OPTIONS, _) => Ok((SUPPORTED, supported(self.world.version_of(self.node)))),
-            (STARTUP, Stage::New) => self.startup(body),
-            (AUTH_RESPONSE, Stage::LoggingIn) => self.log_in(body),
-            (REGISTER, Stage::Ready) => self.register(body),
-            (QUERY, Stage::Ready) => self.query(body),
-            (opcode, _) => Err(Refusal::Protocol(format!("Unexpected message {opcode:#04x}"))),
+            (STARTUP, HandshakeState::New) => self.startup(body),
+            (AUTH_RESPONSE, HandshakeState::LoggingIn) => self.log_in(body),
+            (REGISTER, HandshakeState::Ready) => self.register(body),
+            (QUERY, HandshakeState::Ready) => self.query(body),
+            (opcode, _) => {
+                Err(ErrorResponse::Protocol(format!("Unexpected message {opcode:#04x}")))
+            }
         }
     }
 
-    fn startup(&mut self, mut body: Reader<'_>) -> Answer {
+    fn startup(&mut self, mut body: BodyReader<'_>) -> ResponseResult {
         self.world.with_ports(|ports| ports.track(self.id));
-        let options = body.pairs().ok_or_else(Refusal::malformed)?;
+        let options = body.pairs().ok_or_else(ErrorResponse::malformed)?;
         if !options.iter().any(|option| option.0 == "CQL_VERSION") {
             let message = "Missing value CQL_VERSION in STARTUP message";
-            return Err(Refusal::Protocol(message.to_owned()));
+            return Err(ErrorResponse::Protocol(message.to_owned()));
         }
         if let Some((_, name)) = options.iter().find(|option| option.0 == "COMPRESSION") {
             if !name.eq_ignore_ascii_case("lz4") {
-                return Err(Refusal::Protocol(format!("Unknown compression algorithm: {name}")));
+                return Err(ErrorResponse::Protocol(format!(
+                    "Unknown compression algorithm: {name}"
+                )));
             }
             self.lz4 = true;
         }
         if self.world.spec.cql_login().is_none() {
-            self.stage = Stage::Ready;
+            self.stage = HandshakeState::Ready;
             return Ok((READY, Vec::new()));
         }
-        self.stage = Stage::LoggingIn;
+        self.stage = HandshakeState::LoggingIn;
         let class = "org.apache.cassandra.auth.PasswordAuthenticator";
-        Ok((AUTHENTICATE, Writer::default().string(class).done()))
+        Ok((AUTHENTICATE, BodyWriter::default().string(class).finish()))
     }
 
-    fn log_in(&mut self, mut body: Reader<'_>) -> Answer {
+    fn log_in(&mut self, mut body: BodyReader<'_>) -> ResponseResult {
         self.world.with_ports(|ports| ports.count_login());
-        let token = String::from_utf8_lossy(body.bytes().ok_or_else(Refusal::malformed)?);
+        let token = String::from_utf8_lossy(body.bytes().ok_or_else(ErrorResponse::malformed)?);
         let parts: Vec<&str> = token.split('\0').collect();
         let &[_, user, password] = parts.as_slice() else {
-            return Err(Refusal::Credentials("Authentication ID must not be null".to_owned()));
+            return Err(ErrorResponse::Credentials(
+                "Authentication ID must not be null".to_owned(),
+            ));
         };
         if self.world.spec.cql_login() != Some((user, password)) {
             let message = format!("Provided username {user} and/or password are incorrect");
-            return Err(Refusal::Credentials(message));
+            return Err(ErrorResponse::Credentials(message));
         }
-        self.stage = Stage::Ready;
-        Ok((AUTH_SUCCESS, Writer::default().null().done()))
+        self.stage = HandshakeState::Ready;
+        Ok((AUTH_SUCCESS, BodyWriter::default().null().finish()))
     }
 
-    fn register(&self, mut body: Reader<'_>) -> Answer {
-        let topics = body.strings().ok_or_else(Refusal::malformed)?;
+    fn register(&self, mut body: BodyReader<'_>) -> ResponseResult {
+        let topics = body.strings().ok_or_else(ErrorResponse::malformed)?;
         if let Some(topic) = topics.iter().copied().find(|topic| !TOPICS.contains(topic)) {
-            return Err(Refusal::Protocol(format!("Invalid value '{topic}' for Type")));
+            return Err(ErrorResponse::Protocol(format!("Invalid value '{topic}' for Type")));
         }
-        self.world.with(|cluster, _| {
+        self.world.with_cluster(|cluster, _| {
             self.world.with_ports(|ports| ports.register(self.id, &topics, cluster));
         });
         Ok((READY, Vec::new()))
     }
 
-    fn query(&self, body: Reader<'_>) -> Answer {
-        let query = Query::read(body).ok_or_else(Refusal::malformed)?;
+    fn query(&self, body: BodyReader<'_>) -> ResponseResult {
+        let query = QueryRequest::read(body).ok_or_else(ErrorResponse::malformed)?;
         let (world, node, fault) = (&*self.world, self.node, self.fault());
-        let rows =
-            world.with(|cluster, now| query.run(&Look { world, cluster, node, now, fault }))?;
+        let rows = world.with_cluster(|cluster, now| {
+            query.run(&QueryContext { world, cluster, node, now, fault })
+        })?;
         Ok((RESULT, rows))
     }
 }
 
-impl Drop for Session {
+impl Drop for ServerSession {
     fn drop(&mut self) {
         self.world.with_ports(|ports| ports.disconnect(self.id));
     }
 }
 
-fn wrong_version(asked: u8, known: &str) -> Refusal {
-    Refusal::Protocol(format!(
+fn wrong_version(asked: u8, known: &str) -> ErrorResponse {
+    ErrorResponse::Protocol(format!(
         "Invalid or unsupported protocol version ({asked}); supported versions are ({known})"
     ))
 }
 
 /// The offer is that of a real node, although the simulation speaks only version 4 and lz4.
-fn supported(version: Version) -> Vec<u8> {
+fn supported(version: SimRelease) -> Vec<u8> {
     let protocols: &[&str] = match version {
-        Version::V3_11_17 => &["3/v3", "4/v4", "5/v5-beta"],
+        SimRelease::V3_11_17 => &["3/v3", "4/v4", "5/v5-beta"],
         _ => &["3/v3", "4/v4", "5/v5", "6/v6-beta"],
     };
     let language = match version {
-        Version::V3_11_17 => "3.4.4",
-        Version::V4_0_17 => "3.4.5",
-        Version::V4_1_9 => "3.4.6",
-        Version::V5_0_4 => "3.4.7",
+        SimRelease::V3_11_17 => "3.4.4",
+        SimRelease::V4_0_17 => "3.4.5",
+        SimRelease::V4_1_9 => "3.4.6",
+        SimRelease::V5_0_4 => "3.4.7",
     };
-    let mut out = Writer::default();
+    let mut out = BodyWriter::default();
     out.short(3).string("PROTOCOL_VERSIONS").strings(protocols);
     out.string("COMPRESSION").strings(&["snappy", "lz4"]);
-    out.string("CQL_VERSION").strings(&[language]).done()
+    out.string("CQL_VERSION").strings(&[language]).finish()
 }

@@ -1,15 +1,15 @@
-//! Which tables a release has, with the columns that matter, named and typed as on real nodes.
-use super::cells::{self, Look};
-use super::fault::CqlFault;
-use super::refusal::Refusal;
-use super::value::Kind::{Bigint, Boolean, Inet, Int, List, Map, Set, Text, Timeuuid, Uuid};
-use super::value::{Kind, Value};
-use crate::spec::Version;
+//! The system tables of each release, with the relevant columns, named and typed as on real nodes.
+use super::cells::{self, QueryContext};
+use super::error_response::ErrorResponse;
+use super::fault::CqlPortFault;
+use super::value::CqlType::{Bigint, Boolean, Inet, Int, List, Map, Set, Text, Timeuuid, Uuid};
+use super::value::{CellValue, CqlType};
+use crate::spec::SimRelease;
 
-pub(super) type Column = (&'static str, Kind);
+pub(super) type Column = (&'static str, CqlType);
 
 /// Makes the cell of a row and a column, so that a query pays only for the cells of its page.
-pub(super) type Cell = fn(&Look<'_>, usize, &str) -> Value;
+pub(super) type CellFn = fn(&QueryContext<'_>, usize, &str) -> CellValue;
 
 /// The last three columns have come with 4.0.
 const LOCAL: &[Column] = &[
@@ -112,82 +112,96 @@ const STREAMING: &[Column] = &[
 ];
 
 /// A table as one node has it now.
-pub(super) struct Table {
+pub(super) struct SystemTable {
     pub(super) columns: &'static [Column],
     /// The keys by which `cell` knows the rows, ascending.
     pub(super) rows: Vec<usize>,
-    pub(super) cell: Cell,
+    pub(super) cell: CellFn,
 }
 
-impl Table {
-    fn new(columns: &'static [Column], rows: impl IntoIterator<Item = usize>, cell: Cell) -> Self {
+impl SystemTable {
+    fn new(
+        columns: &'static [Column],
+        rows: impl IntoIterator<Item = usize>,
+        cell: CellFn,
+    ) -> Self {
         Self { columns, rows: rows.into_iter().collect(), cell }
     }
 
-    pub(super) fn find(look: &Look<'_>, keyspace: &str, name: &str) -> Result<Self, Refusal> {
-        let spec = &look.world.spec;
-        let four = look.world.version_of(look.node) >= Version::V4_0_17;
+    pub(super) fn find(
+        context: &QueryContext<'_>,
+        keyspace: &str,
+        name: &str,
+    ) -> Result<Self, ErrorResponse> {
+        let spec = &context.world.spec;
+        let four = context.world.version_of(context.node) >= SimRelease::V4_0_17;
         let found = match (keyspace, name) {
             ("system", "local") => {
                 let columns = if four { LOCAL } else { &LOCAL[..LOCAL.len() - 3] };
-                Some(Self::new(columns, [look.node], cells::member))
+                Some(Self::new(columns, [context.node], cells::member))
             }
-            ("system", "peers") => Some(Self::new(PEERS, peers(look), cells::peer)),
-            ("system", "peers_v2") if four => Some(Self::new(PEERS_V2, peers(look), cells::peer)),
+            ("system", "peers") => Some(Self::new(PEERS, peers(context), cells::peer)),
+            ("system", "peers_v2") if four => {
+                Some(Self::new(PEERS_V2, peers(context), cells::peer))
+            }
             ("system_schema", "keyspaces") => {
                 Some(Self::new(KEYSPACES, 0..spec.keyspaces.len(), cells::keyspace))
             }
             ("system_schema", "tables") => {
                 Some(Self::new(TABLES, 0..spec.keyspaces.len(), cells::table))
             }
-            ("system_views", _) if four => Self::view(look, name),
+            ("system_views", _) if four => Self::view(context, name),
             _ if spec.keyspaces.iter().any(|known| known.name == keyspace) => None,
-            _ => return Err(Refusal::Invalid(format!("keyspace {keyspace} does not exist"))),
+            _ => return Err(ErrorResponse::Invalid(format!("keyspace {keyspace} does not exist"))),
         };
         let table =
-            found.ok_or_else(|| Refusal::Invalid(format!("table {name} does not exist")))?;
+            found.ok_or_else(|| ErrorResponse::Invalid(format!("table {name} does not exist")))?;
         if keyspace == "system_views" && spec.cql.as_ref().is_some_and(|cql| cql.views_forbidden) {
             let user = spec.cql_login().map_or("anonymous", |(user, _)| user);
-            return Err(Refusal::Unauthorized(format!(
+            return Err(ErrorResponse::Unauthorized(format!(
                 "User {user} has no SELECT permission on <table {keyspace}.{name}> or any of its parents"
             )));
         }
         Ok(table)
     }
 
-    fn view(look: &Look<'_>, name: &str) -> Option<Self> {
-        let chores = &look.cluster.node(look.node).chores;
+    fn view(context: &QueryContext<'_>, name: &str) -> Option<Self> {
+        let chores = &context.cluster.node(context.node).background;
         Some(match name {
             "thread_pools" => {
-                Self::new(THREAD_POOLS, 0..look.cluster.pools(look.node).len(), cells::pool)
+                Self::new(THREAD_POOLS, 0..context.cluster.pools(context.node).len(), cells::pool)
             }
             "settings" => Self::new(SETTINGS, 0..cells::SETTINGS.len(), cells::setting),
-            _ if look.world.version_of(look.node) < Version::V4_1_9 => return None,
-            "gossip_info" => Self::new(GOSSIP_INFO, known(look), cells::gossip),
+            _ if context.world.version_of(context.node) < SimRelease::V4_1_9 => return None,
+            "gossip_info" => Self::new(GOSSIP_INFO, known_nodes(context), cells::gossip),
             "pending_hints" => Self::new(PENDING_HINTS, chores.hints.keys().copied(), cells::hints),
-            "streaming" => {
-                Self::new(STREAMING, chores.streaming.is_some().then_some(look.node), cells::stream)
-            }
+            "streaming" => Self::new(
+                STREAMING,
+                chores.streaming.is_some().then_some(context.node),
+                cells::stream,
+            ),
             _ => return None,
         })
     }
 
-    pub(super) fn column(&self, name: &str) -> Result<Column, Refusal> {
+    pub(super) fn column(&self, name: &str) -> Result<Column, ErrorResponse> {
         let found = self.columns.iter().find(|column| column.0 == name).copied();
-        found.ok_or_else(|| Refusal::Invalid(format!("Undefined column name {name}")))
+        found.ok_or_else(|| ErrorResponse::Invalid(format!("Undefined column name {name}")))
     }
 }
 
-fn known(look: &Look<'_>) -> Vec<usize> {
-    look.cluster.view(look.node).iter().map(|seen| seen.node).collect()
+fn known_nodes(context: &QueryContext<'_>) -> Vec<usize> {
+    context.cluster.view(context.node).iter().map(|seen| seen.node).collect()
 }
 
 /// Ghosts have the keys after the last node's.
-fn peers(look: &Look<'_>) -> Vec<usize> {
-    let mut rows = known(look);
-    rows.retain(|node| *node != look.node && look.fault != Some(CqlFault::LacksPeer(*node)));
-    if look.fault == Some(CqlFault::Ghost) {
-        let nodes = look.world.members.len();
+fn peers(context: &QueryContext<'_>) -> Vec<usize> {
+    let mut rows = known_nodes(context);
+    rows.retain(|node| {
+        *node != context.node && context.fault != Some(CqlPortFault::LacksPeer(*node))
+    });
+    if context.fault == Some(CqlPortFault::Ghost) {
+        let nodes = context.world.members.len();
         rows.extend([nodes, nodes + 1]);
     }
     rows

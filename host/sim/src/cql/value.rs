@@ -1,11 +1,11 @@
 //! The types of columns, and how their values are written.
 use std::net::Ipv4Addr;
 
-use super::wire::Writer;
+use super::wire::BodyWriter;
 
 /// The type of a column, with its id in the protocol. Collections hold text.
 #[derive(Clone, Copy)]
-pub(super) enum Kind {
+pub(super) enum CqlType {
     Bigint = 0x02,
     Boolean = 0x04,
     Int = 0x09,
@@ -20,18 +20,18 @@ pub(super) enum Kind {
 
 /// A cell as text. The column's type decides the bytes.
 #[derive(PartialEq, Eq)]
-pub(super) enum Value {
+pub(super) enum CellValue {
     Null,
     One(String),
     /// In a map, keys and values take turns.
     Many(Vec<String>),
 }
 
-pub(super) fn one(value: impl ToString) -> Value {
-    Value::One(value.to_string())
+pub(super) fn scalar(value: impl ToString) -> CellValue {
+    CellValue::One(value.to_string())
 }
 
-impl Kind {
+impl CqlType {
     /// The number of texts in one element of a collection.
     const fn width(self) -> usize {
         match self {
@@ -41,24 +41,24 @@ impl Kind {
         }
     }
 
-    pub(super) fn describe(self, out: &mut Writer) {
+    pub(super) fn describe(self, out: &mut BodyWriter) {
         out.short(self as u16);
         for _ in 0..self.width() {
             out.short(Self::Text as u16);
         }
     }
 
-    pub(super) fn write(self, value: &Value, out: &mut Writer) {
+    pub(super) fn write(self, value: &CellValue, out: &mut BodyWriter) {
         match value {
-            Value::Null => out.null(),
-            Value::One(text) => out.bytes(&self.bytes(text).expect("a cell fits its column")),
-            Value::Many(texts) => {
-                let mut elements = Writer::default();
+            CellValue::Null => out.null(),
+            CellValue::One(text) => out.bytes(&self.bytes(text).expect("a cell fits its column")),
+            CellValue::Many(texts) => {
+                let mut elements = BodyWriter::default();
                 elements.size(texts.len() / self.width());
                 for text in texts {
                     elements.bytes(text.as_bytes());
                 }
-                out.bytes(&elements.done())
+                out.bytes(&elements.finish())
             }
         };
     }

@@ -1,9 +1,9 @@
 //! The notations of the protocol: `[int]`, `[short]`, `[string]`, `[bytes]`.
 
 /// The unread rest of a body. Every method gives `None` where the body is malformed.
-pub(super) struct Reader<'a>(pub(super) &'a [u8]);
+pub(super) struct BodyReader<'a>(pub(super) &'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> BodyReader<'a> {
     fn take(&mut self, count: usize) -> Option<&'a [u8]> {
         let (taken, rest) = self.0.split_at_checked(count)?;
         self.0 = rest;
@@ -50,9 +50,9 @@ impl<'a> Reader<'a> {
 
 /// A body that grows.
 #[derive(Default)]
-pub(super) struct Writer(pub(super) Vec<u8>);
+pub(super) struct BodyWriter(pub(super) Vec<u8>);
 
-impl Writer {
+impl BodyWriter {
     pub(super) fn raw(&mut self, bytes: &[u8]) -> &mut Self {
         self.0.extend_from_slice(bytes);
         self
@@ -90,7 +90,7 @@ impl Writer {
         self
     }
 
-    pub(super) fn done(&mut self) -> Vec<u8> {
+    pub(super) fn finish(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.0)
     }
 }

@@ -5,27 +5,27 @@ use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
-use super::{Disk, Table};
-use crate::members::Member;
-use crate::random::Random;
-use crate::spec::{SimSpec, Version};
+use super::{DiskTable, NodeDisk};
+use crate::members::SimMember;
+use crate::random::SeededRng;
+use crate::spec::{SimRelease, SimSpec};
 
-impl Disk {
+impl NodeDisk {
     /// The password of the key store in every node's `cassandra.yaml`.
-    pub const PASSWORD: &'static str = "key-store-7c1e9b";
+    pub const KEYSTORE_PASSWORD: &'static str = "key-store-7c1e9b";
 
     /// Installs a node. Every table gets one SSTable of one row in each data directory.
     pub(crate) fn install(
         home: PathBuf,
         spec: &SimSpec,
-        members: &[Member],
+        members: &[SimMember],
         node: usize,
     ) -> io::Result<Self> {
         let (version, member) = (spec.version_of(node), &members[node]);
         for folder in ["conf", "lib", "logs", "data/commitlog", "data/hints", "data/saved_caches"] {
             fs::create_dir_all(home.join(folder))?;
         }
-        let jvm = if version < Version::V4_0_17 { "jvm.options" } else { "jvm-server.options" };
+        let jvm = if version < SimRelease::V4_0_17 { "jvm.options" } else { "jvm-server.options" };
         let place = format!("dc={}\nrack={}\n", member.dc, member.rack);
         for (name, text) in [
             ("cassandra.yaml", yaml(&home, spec, &members[0], member).as_str()),
@@ -51,8 +51,8 @@ impl Disk {
     }
 }
 
-fn tables(spec: &SimSpec) -> Vec<Table> {
-    let mut random = Random::new(spec.seed);
+fn tables(spec: &SimSpec) -> Vec<DiskTable> {
+    let mut random = SeededRng::new(spec.seed);
     let mut tables = Vec::new();
     for keyspace in &spec.keyspaces {
         let names: &[&str] = match keyspace.name.as_str() {
@@ -66,19 +66,20 @@ fn tables(spec: &SimSpec) -> Vec<Table> {
         for name in names {
             let id = random.uuid(1).replace('-', "");
             let folder = Path::new(&keyspace.name).join(format!("{name}-{id}"));
-            tables.push(Table { keyspace: keyspace.name.clone(), name, folder });
+            tables.push(DiskTable { keyspace: keyspace.name.clone(), name, folder });
         }
     }
     tables
 }
 
-fn yaml(home: &Path, spec: &SimSpec, seed: &Member, member: &Member) -> String {
+fn yaml(home: &Path, spec: &SimSpec, seed: &SimMember, member: &SimMember) -> String {
     let home = home.display();
     let mut data = format!("    - {home}/data/data");
     for number in 2..=spec.data_directories {
         let _ = write!(data, "\n    - {home}/disk{number}/data");
     }
-    let (cluster, tokens, password) = (&spec.cluster_name, spec.vnodes, Disk::PASSWORD);
+    let (cluster, tokens, password) =
+        (&spec.cluster_name, spec.vnodes, NodeDisk::KEYSTORE_PASSWORD);
     let (seed, address) = (seed.address, member.address);
     format!(
         r#"# Cassandra storage config YAML

@@ -12,22 +12,22 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::spec::Version;
-use settings::Settings;
+use crate::spec::SimRelease;
+use settings::YamlSettings;
 
 /// The files of one node's Cassandra. The name of `lib/apache-cassandra-VERSION.jar` tells the
 /// installed release, and an empty jar is a broken one.
 #[derive(Debug)]
-pub struct Disk {
+pub struct NodeDisk {
     home: PathBuf,
-    pub(crate) tables: Vec<Table>,
-    process: Mutex<Process>,
+    pub(crate) tables: Vec<DiskTable>,
+    process: Mutex<ProcessState>,
 }
 
-/// What the newest process has read.
+/// The settings and files that the latest process has loaded.
 #[derive(Debug, Default)]
-struct Process {
-    settings: Settings,
+struct ProcessState {
+    settings: YamlSettings,
     /// The format of the SSTables that the process writes.
     format: &'static str,
     /// The `Data.db` files that the process has opened.
@@ -35,21 +35,21 @@ struct Process {
 }
 
 #[derive(Debug)]
-pub(crate) struct Table {
+pub(crate) struct DiskTable {
     pub(crate) keyspace: String,
     pub(crate) name: &'static str,
     /// `KEYSPACE/NAME-ID`, below every data directory.
     folder: PathBuf,
 }
 
-/// What a launch has found.
-pub(crate) struct Opened {
-    pub(crate) version: Version,
+/// The result of a successful launch.
+pub(crate) struct LaunchResult {
+    pub(crate) version: SimRelease,
     /// Whether `system.local` was there, which holds the host id.
-    pub(crate) knows_itself: bool,
+    pub(crate) has_host_id: bool,
 }
 
-impl Disk {
+impl NodeDisk {
     /// `CASSANDRA_HOME` of the node's logins.
     #[must_use]
     pub fn home(&self) -> &Path {
@@ -94,12 +94,12 @@ impl Disk {
         ]
     }
 
-    fn process(&self) -> MutexGuard<'_, Process> {
+    fn process(&self) -> MutexGuard<'_, ProcessState> {
         self.process.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reads what a starting Cassandra reads. With `None` the process dies, and its log says why.
-    pub(crate) fn launch(&self) -> Option<Opened> {
+    pub(crate) fn launch(&self) -> Option<LaunchResult> {
         let opened = self.open();
         let (level, text) = match &opened {
             Ok(opened) => ("INFO ", format!("Cassandra version: {}", opened.version)),
@@ -117,9 +117,9 @@ impl Disk {
         opened.ok()
     }
 
-    fn open(&self) -> io::Result<Opened> {
-        let version = self.installed()?;
-        let settings = Settings::read(&fs::read_to_string(self.yaml())?, version)?;
+    fn open(&self) -> io::Result<LaunchResult> {
+        let version = self.installed_version()?;
+        let settings = YamlSettings::read(&fs::read_to_string(self.yaml())?, version)?;
         let sstables = self.open_sstables(&settings.data_directories(&self.home), version)?;
         let format = settings.format(version);
         // 5.0 in the mode CASSANDRA_4 writes `nb`, and so reads no `oa`.
@@ -127,16 +127,16 @@ impl Disk {
             let what = format!("Detected unreadable sstables {}", data.display());
             return Err(io::Error::other(what));
         }
-        *self.process() = Process { format, settings, sstables };
-        let knows_itself = !self.rows("system", "local").is_empty();
+        *self.process() = ProcessState { format, settings, sstables };
+        let has_host_id = !self.rows("system", "local").is_empty();
         // Every start flushes this table, so a new release leaves files in its own format at once.
         if let Some(local) = self.table("system", "local") {
             self.flush(local, 0, "")?;
         }
-        Ok(Opened { version, knows_itself })
+        Ok(LaunchResult { version, has_host_id })
     }
 
-    fn installed(&self) -> io::Result<Version> {
+    fn installed_version(&self) -> io::Result<SimRelease> {
         let version = match entries(&self.home.join("lib")).as_slice() {
             [jar] if fs::metadata(jar)?.len() > 0 => name_of(jar)
                 .strip_prefix("apache-cassandra-")
@@ -146,12 +146,12 @@ impl Disk {
         version.ok_or_else(|| io::Error::other("java.lang.NoClassDefFoundError"))
     }
 
-    pub(crate) fn table(&self, keyspace: &str, name: &str) -> Option<&Table> {
+    pub(crate) fn table(&self, keyspace: &str, name: &str) -> Option<&DiskTable> {
         self.tables.iter().find(|table| table.keyspace == keyspace && table.name == name)
     }
 
     /// The table's folder in each data directory.
-    fn folders(&self, table: &Table) -> Vec<PathBuf> {
+    fn folders(&self, table: &DiskTable) -> Vec<PathBuf> {
         self.data_directories().iter().map(|data| data.join(&table.folder)).collect()
     }
 }
@@ -182,9 +182,10 @@ mod tests {
     #[test]
     fn mode_cassandra_4_refuses_newer_sstables() {
         let home = tempfile::tempdir().unwrap();
-        let local = Table { keyspace: "system".into(), name: "local", folder: "system/l".into() };
+        let local =
+            DiskTable { keyspace: "system".into(), name: "local", folder: "system/l".into() };
         let disk =
-            Disk { home: home.path().into(), tables: vec![local], process: Mutex::default() };
+            NodeDisk { home: home.path().into(), tables: vec![local], process: Mutex::default() };
         for folder in ["conf", "lib"] {
             fs::create_dir(disk.home.join(folder)).unwrap();
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::spec::Version;
+use crate::spec::SimRelease;
 
 /// The keys of every release. A real node knows hundreds more.
 const KEYS: [&str; 16] = [
@@ -28,11 +28,11 @@ const KEYS: [&str; 16] = [
 
 /// Each key with its value, or with the items of its list.
 #[derive(Debug, Default)]
-pub(super) struct Settings(BTreeMap<String, Vec<String>>);
+pub(super) struct YamlSettings(BTreeMap<String, Vec<String>>);
 
-impl Settings {
+impl YamlSettings {
     /// Refuses a key that the release doesn't know, in Cassandra's words.
-    pub(super) fn read(text: &str, version: Version) -> io::Result<Self> {
+    pub(super) fn read(text: &str, version: SimRelease) -> io::Result<Self> {
         let mut found: Vec<(String, Vec<String>)> = Vec::new();
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             let line = line.split(" #").next().unwrap_or_default().trim_end();
@@ -41,7 +41,7 @@ impl Settings {
                 values.extend(scalar(item));
             } else if !line.is_empty() && !line.starts_with(' ') {
                 let (key, value) = line.split_once(':').ok_or(io::Error::other("Invalid yaml"))?;
-                if !knows(version, key) {
+                if !is_known_key(version, key) {
                     return Err(io::Error::other(format!(
                         "Invalid yaml. Please remove properties [{key}] from your cassandra.yaml"
                     )));
@@ -69,10 +69,10 @@ impl Settings {
     }
 
     /// The format of the SSTables that the release writes with these settings.
-    pub(super) fn format(&self, version: Version) -> &'static str {
+    pub(super) fn format(&self, version: SimRelease) -> &'static str {
         match (version, self.values("storage_compatibility_mode")) {
-            (Version::V3_11_17, _) => "me",
-            (Version::V5_0_4, [mode]) if mode != "CASSANDRA_4" => "oa",
+            (SimRelease::V3_11_17, _) => "me",
+            (SimRelease::V5_0_4, [mode]) if mode != "CASSANDRA_4" => "oa",
             _ => "nb",
         }
     }
@@ -82,11 +82,11 @@ fn scalar(text: &str) -> Option<String> {
     Some(text.trim().trim_matches(['"', '\'']).to_owned()).filter(|value| !value.is_empty())
 }
 
-fn knows(version: Version, key: &str) -> bool {
+fn is_known_key(version: SimRelease, key: &str) -> bool {
     match key {
-        "rpc_port" | "start_rpc" => version < Version::V4_0_17,
-        "compaction_throughput" | "read_request_timeout" => version >= Version::V4_1_9,
-        "storage_compatibility_mode" => version >= Version::V5_0_4,
+        "rpc_port" | "start_rpc" => version < SimRelease::V4_0_17,
+        "compaction_throughput" | "read_request_timeout" => version >= SimRelease::V4_1_9,
+        "storage_compatibility_mode" => version >= SimRelease::V5_0_4,
         _ => KEYS.contains(&key),
     }
 }

@@ -5,9 +5,9 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use super::sstables::components;
-use super::{Disk, Table, entries, name_of};
+use super::{DiskTable, NodeDisk, entries, name_of};
 
-impl Disk {
+impl NodeDisk {
     /// The tags of all snapshots.
     #[must_use]
     pub fn snapshots(&self) -> BTreeSet<String> {
@@ -29,12 +29,12 @@ impl Disk {
         }
     }
 
-    pub(crate) fn tags(&self, table: &Table) -> BTreeSet<String> {
+    pub(crate) fn tags(&self, table: &DiskTable) -> BTreeSet<String> {
         self.snapshot_folders(table).iter().map(|folder| name_of(folder).to_owned()).collect()
     }
 
     /// Even an empty table gets a manifest, in one of the data directories.
-    pub(crate) fn snapshot(&self, table: &Table, tag: &str) -> io::Result<()> {
+    pub(crate) fn snapshot(&self, table: &DiskTable, tag: &str) -> io::Result<()> {
         let sstables = self.sstables(&table.keyspace, table.name);
         for file in sstables.iter().flat_map(|data| components(data)) {
             let folder = file.with_file_name("snapshots").join(tag);
@@ -45,7 +45,7 @@ impl Disk {
         fs::create_dir_all(&folder)?;
         let names: Vec<_> = sstables.iter().map(|data| name_of(data)).collect();
         fs::write(folder.join("manifest.json"), format!("{{\"files\":{names:?}}}\n"))?;
-        let Table { keyspace, name, .. } = table;
+        let DiskTable { keyspace, name, .. } = table;
         if !keyspace.starts_with("system") {
             let schema =
                 format!("CREATE TABLE IF NOT EXISTS {keyspace}.{name} (id text PRIMARY KEY);\n");
@@ -55,13 +55,13 @@ impl Disk {
     }
 
     /// An empty tag stands for all snapshots, as in Cassandra's `Directories.clearSnapshot`.
-    pub(crate) fn clear_snapshot(&self, table: &Table, tag: &str) -> io::Result<()> {
+    pub(crate) fn clear_snapshot(&self, table: &DiskTable, tag: &str) -> io::Result<()> {
         let mut folders = self.snapshot_folders(table);
         folders.retain(|folder| tag.is_empty() || name_of(folder) == tag);
         folders.iter().try_for_each(fs::remove_dir_all)
     }
 
-    fn snapshot_folders(&self, table: &Table) -> Vec<PathBuf> {
+    fn snapshot_folders(&self, table: &DiskTable) -> Vec<PathBuf> {
         self.folders(table).iter().flat_map(|folder| entries(&folder.join("snapshots"))).collect()
     }
 }

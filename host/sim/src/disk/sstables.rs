@@ -3,17 +3,18 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::{Disk, Table, entries, name_of};
-use crate::spec::Version;
+use super::{DiskTable, NodeDisk, entries, name_of};
+use crate::spec::SimRelease;
 
 const DATA: &str = "Data.db";
 const COMPONENTS: [&str; 4] = [DATA, "Index.db", "Statistics.db", "TOC.txt"];
 
-impl Disk {
+impl NodeDisk {
     /// The `Data.db` files of a table that the process has opened and that still exist.
     #[must_use]
     pub fn sstables(&self, keyspace: &str, table: &str) -> Vec<PathBuf> {
-        let mut found = self.table(keyspace, table).map_or(Vec::new(), |table| self.lying(table));
+        let mut found =
+            self.table(keyspace, table).map_or(Vec::new(), |table| self.data_files_on_disk(table));
         found.retain(|data| self.process().sstables.contains(data));
         found
     }
@@ -32,12 +33,12 @@ impl Disk {
     pub(super) fn open_sstables(
         &self,
         directories: &[PathBuf],
-        version: Version,
+        version: SimRelease,
     ) -> io::Result<BTreeSet<PathBuf>> {
         let newest = match version {
-            Version::V3_11_17 => "me",
-            Version::V4_0_17 | Version::V4_1_9 => "nb",
-            Version::V5_0_4 => "oa",
+            SimRelease::V3_11_17 => "me",
+            SimRelease::V4_0_17 | SimRelease::V4_1_9 => "nb",
+            SimRelease::V5_0_4 => "oa",
         };
         let mut found = BTreeSet::new();
         for table in &self.tables {
@@ -56,7 +57,7 @@ impl Disk {
     }
 
     /// Writes a new SSTable into the data directory with this index.
-    pub(super) fn flush(&self, table: &Table, directory: usize, rows: &str) -> io::Result<()> {
+    pub(super) fn flush(&self, table: &DiskTable, directory: usize, rows: &str) -> io::Result<()> {
         let format = self.process().format;
         let data = self.folders(table)[directory].join(self.next_name(table, format));
         for file in components(&data) {
@@ -67,7 +68,7 @@ impl Disk {
     }
 
     /// Writes a table's SSTables anew: all, or those of an older format.
-    pub(crate) fn rewrite(&self, table: &Table, all: bool) -> io::Result<()> {
+    pub(crate) fn rewrite(&self, table: &DiskTable, all: bool) -> io::Result<()> {
         let format = self.process().format;
         for old in self.sstables(&table.keyspace, table.name) {
             if all || format_of(&old) != format {
@@ -78,7 +79,7 @@ impl Disk {
     }
 
     /// Moves the SSTables of a folder into the table. Unreadable formats are ignored silently.
-    pub(crate) fn import(&self, table: &Table, folder: &Path) -> io::Result<()> {
+    pub(crate) fn import(&self, table: &DiskTable, folder: &Path) -> io::Result<()> {
         for data in data_files(folder).into_iter().filter(|data| self.can_read(data)) {
             let name = self.next_name(table, format_of(&data));
             self.adopt(&data, self.folders(table)[0].join(name))?;
@@ -87,10 +88,12 @@ impl Disk {
     }
 
     /// Opens the SSTables that somebody has put into the table's folders.
-    pub(crate) fn refresh(&self, table: &Table) -> io::Result<()> {
+    pub(crate) fn refresh(&self, table: &DiskTable) -> io::Result<()> {
         let open = self.sstables(&table.keyspace, table.name);
-        for data in
-            self.lying(table).iter().filter(|data| !open.contains(data) && self.can_read(data))
+        for data in self
+            .data_files_on_disk(table)
+            .iter()
+            .filter(|data| !open.contains(data) && self.can_read(data))
         {
             self.adopt(data, data.with_file_name(self.next_name(table, format_of(data))))?;
         }
@@ -112,13 +115,13 @@ impl Disk {
         Ok(())
     }
 
-    fn lying(&self, table: &Table) -> Vec<PathBuf> {
+    fn data_files_on_disk(&self, table: &DiskTable) -> Vec<PathBuf> {
         self.folders(table).iter().flat_map(|folder| data_files(folder)).collect()
     }
 
     /// A process never uses a generation twice, not even that of a file that is gone.
-    fn next_name(&self, table: &Table, format: &str) -> String {
-        let mut used = self.lying(table);
+    fn next_name(&self, table: &DiskTable, format: &str) -> String {
+        let mut used = self.data_files_on_disk(table);
         let own = |data: &&PathBuf| data.parent().is_some_and(|at| at.ends_with(&table.folder));
         used.extend(self.process().sstables.iter().filter(own).cloned());
         let generation = |data: &PathBuf| name_of(data).split('-').nth(1)?.parse::<u64>().ok();

@@ -2,11 +2,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::{Call, MEANINGLESS};
-use crate::cluster::Phase;
-use crate::spec::Version;
+use super::{CallContext, MEANINGLESS};
+use crate::cluster::ProcessPhase;
+use crate::spec::SimRelease;
 
-impl Call<'_> {
+impl CallContext<'_> {
     pub(super) fn describecluster(&self) -> String {
         let world = self.world;
         let view = self.cluster.view(self.node);
@@ -20,9 +20,9 @@ impl Call<'_> {
         let mut unreachable = Vec::new();
         for seen in &view {
             let address = self.address(seen.node);
-            if seen.node == self.node || (seen.up && self.cluster.answers(seen.node)) {
+            if seen.node == self.node || (seen.up && self.cluster.is_live(seen.node)) {
                 let version =
-                    world.schema_version(seen.node, self.cluster.node(seen.node).other_schema);
+                    world.schema_version(seen.node, self.cluster.node(seen.node).schema_disagrees);
                 versions.entry(version).or_default().push(address);
             } else {
                 unreachable.push(address);
@@ -34,7 +34,7 @@ impl Call<'_> {
         for (version, addresses) in groups {
             let _ = writeln!(out, "\t\t{version}: [{}]\n", addresses.join(", "));
         }
-        if self.version() < Version::V4_0_17 {
+        if self.version() < SimRelease::V4_0_17 {
             return out;
         }
         let live = view.iter().filter(|seen| seen.up).count();
@@ -44,7 +44,7 @@ impl Call<'_> {
             view.len() - live
         );
         let meaningless = self.keyspace.is_none() && self.ownership() == Err(MEANINGLESS);
-        if meaningless && self.version() != Version::V5_0_4 {
+        if meaningless && self.version() != SimRelease::V5_0_4 {
             let _ = writeln!(out, "Error: {MEANINGLESS}");
         }
         let mut dcs: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
@@ -57,7 +57,7 @@ impl Call<'_> {
         for (dc, (nodes, down)) in dcs {
             let _ = writeln!(out, "\t{dc} #Nodes: {nodes} #Down: {down}");
         }
-        let mut releases: BTreeMap<Version, Vec<String>> = BTreeMap::new();
+        let mut releases: BTreeMap<SimRelease, Vec<String>> = BTreeMap::new();
         for seen in &view {
             let address = format!("{}:7000", world.members[seen.node].address);
             releases.entry(world.version_of(seen.node)).or_default().push(address);
@@ -71,7 +71,7 @@ impl Call<'_> {
             let _ =
                 writeln!(out, "\t{} -> Replication class: {}", keyspace.name, keyspace.replication);
         }
-        if meaningless && self.version() == Version::V5_0_4 {
+        if meaningless && self.version() == SimRelease::V5_0_4 {
             let _ = writeln!(out, "\nNote: {MEANINGLESS}");
         }
         out
@@ -93,12 +93,12 @@ impl Call<'_> {
             let heartbeat = state.uptime_s(self.now) + 60;
             let _ = writeln!(out, "/{}", self.address(seen.node));
             let _ = writeln!(out, "  generation:{}\n  heartbeat:{heartbeat}", state.generation);
-            let old = self.version() < Version::V4_0_17;
+            let old = self.version() < SimRelease::V4_0_17;
             if old {
                 let _ = writeln!(out, "  STATUS:22:{status}");
             }
             let _ = writeln!(out, "  LOAD:{}:{}.0", heartbeat - 10, member.load_bytes);
-            let schema = world.schema_version(seen.node, state.other_schema);
+            let schema = world.schema_version(seen.node, state.schema_disagrees);
             let _ = writeln!(out, "  SCHEMA:17:{schema}");
             let _ = writeln!(out, "  DC:13:{}\n  RACK:15:{}", member.dc, member.rack);
             let release = world.version_of(seen.node);
@@ -131,7 +131,7 @@ impl Call<'_> {
     /// `tablestats`: every keyspace with one table.
     pub(super) fn tablestats(&self) -> String {
         let keyspaces = &self.world.spec.keyspaces;
-        let colon = if self.version() < Version::V5_0_4 { " :" } else { ":" };
+        let colon = if self.version() < SimRelease::V5_0_4 { " :" } else { ":" };
         let mut out = format!("Total number of tables: {}\n----------------\n", keyspaces.len());
         for keyspace in keyspaces {
             let _ = writeln!(
@@ -149,7 +149,7 @@ impl Call<'_> {
             let address = self.address(seen.node);
             // The suspicion grows while nothing is heard; a node is taken as down at 8.
             let phi = match self.cluster.node(seen.node).phase {
-                Phase::Up => "0.35302921",
+                ProcessPhase::Up => "0.35302921",
                 _ if seen.up => "4.70912838",
                 _ => "21.88372043",
             };

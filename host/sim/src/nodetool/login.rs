@@ -1,17 +1,17 @@
-//! What nodetool does with a user and a password, and what JMX says to them (Java's own
-//! authenticator, which reads `jmxremote.password`).
-use super::Arguments;
-use crate::reply::Reply;
+//! Simulates nodetool's login options and JMX's response to them (Java's own authenticator, which
+//! reads `jmxremote.password`).
+use super::NodetoolArgs;
+use crate::reply::ToolReply;
 
 /// The password that a call has. As with the real one a file counts for its user only, and its
 /// words end at white space.
-pub(super) fn password(arguments: &Arguments<'_>) -> Result<Option<String>, Reply> {
+pub(super) fn password(arguments: &NodetoolArgs<'_>) -> Result<Option<String>, ToolReply> {
     let (Some(user), Some(path)) = (arguments.user, arguments.password_file) else {
         return Ok(arguments.password.map(str::to_owned));
     };
     let text = std::fs::read_to_string(path).map_err(|_| {
         let error = format!("{path} (No such file or directory)");
-        Reply::of(
+        ToolReply::new(
             2,
             "",
             format!("error: {error}\n-- StackTrace --\njava.io.FileNotFoundException: {error}\n\n"),
@@ -26,18 +26,18 @@ pub(super) fn password(arguments: &Arguments<'_>) -> Result<Option<String>, Repl
 
 /// Whether JMX lets the caller in.
 pub(super) fn check(
-    wanted: Option<&(String, String)>,
+    required: Option<&(String, String)>,
     host: &str,
     user: Option<&str>,
     password: Option<&str>,
-) -> Result<(), Reply> {
-    let Some((name, secret)) = wanted else { return Ok(()) };
+) -> Result<(), ToolReply> {
+    let Some((name, secret)) = required else { return Ok(()) };
     let why = match user {
         None => "Credentials required",
         Some(user) if user == name && password == Some(secret) => return Ok(()),
         Some(_) => "Invalid username or password",
     };
-    Err(Reply::of(
+    Err(ToolReply::new(
         1,
         "",
         format!(

@@ -1,11 +1,11 @@
 //! The simulated nodetool: the same words, columns, exit statuses and errors as the real one of the
 //! spec's version (held against outputs of real nodes by the tests of this crate).
-mod chores_view;
+mod background_view;
 mod cluster_view;
 mod fault;
 mod login;
+mod node_view;
 mod options;
-mod own_state;
 mod repair;
 mod ring_view;
 #[cfg(test)]
@@ -15,18 +15,18 @@ mod storage;
 
 use std::time::Duration;
 
-use crate::cluster::{Cluster, Phase};
-use crate::members::Member;
+use crate::cluster::{ClusterState, ProcessPhase};
+use crate::members::SimMember;
 use crate::placement::fraction;
-use crate::reply::Reply;
-use crate::spec::Version;
+use crate::reply::ToolReply;
+use crate::spec::SimRelease;
 use crate::world::World;
 pub use fault::NodetoolFault;
 pub(crate) use storage::scrub;
 
 impl NodetoolFault {
     /// Whether a call with these arguments meets it.
-    fn hits(&self, argv: &[String]) -> bool {
+    fn applies_to(&self, argv: &[String]) -> bool {
         match self {
             Self::Refuses { command, .. } => is_call_of(argv, command),
             _ => true,
@@ -38,9 +38,9 @@ const MEANINGLESS: &str = "Non-system keyspaces don't have the same replication 
 const MEANINGLESS_LOCAL: &str = "Ownership values for keyspaces with LocalStrategy are meaningless";
 
 /// One call that has got through to a node.
-struct Call<'a> {
+struct CallContext<'a> {
     world: &'a World,
-    cluster: &'a Cluster,
+    cluster: &'a ClusterState,
     /// Whose nodetool it is.
     node: usize,
     now: Duration,
@@ -49,13 +49,13 @@ struct Call<'a> {
     keyspace: Option<&'a str>,
 }
 
-impl Call<'_> {
+impl CallContext<'_> {
     /// The release of the node that is asked.
-    fn version(&self) -> Version {
+    fn version(&self) -> SimRelease {
         self.world.version_of(self.node)
     }
 
-    fn member(&self) -> &Member {
+    fn member(&self) -> &SimMember {
         &self.world.members[self.node]
     }
 
@@ -69,7 +69,7 @@ impl Call<'_> {
     /// meaning.
     fn ownership(&self) -> Result<Vec<f64>, &'static str> {
         let world = self.world;
-        let keyspaces = || world.spec.keyspaces.iter().zip(&world.held);
+        let keyspaces = || world.spec.keyspaces.iter().zip(&world.keyspace_ranges);
         let (keyspace, ranges) = match self.keyspace {
             Some(name) => keyspaces().find(|(keyspace, _)| keyspace.name == name),
             None => {
@@ -84,7 +84,7 @@ impl Call<'_> {
             }
         }
         .ok_or(MEANINGLESS)?;
-        if keyspace.replication == crate::spec::Replication::Local {
+        if keyspace.replication == crate::spec::SimReplication::Local {
             return Err(MEANINGLESS_LOCAL);
         }
         let mut owned = vec![0.0; world.members.len()];
@@ -98,14 +98,14 @@ impl Call<'_> {
 
     /// The nodes' rows in an order that means nothing, as with real nodes, but is always the same.
     fn shuffled<T>(&self, mut rows: Vec<T>) -> Vec<T> {
-        crate::random::Random::new(self.world.spec.seed).shuffle(&mut rows);
+        crate::random::SeededRng::new(self.world.spec.seed).shuffle(&mut rows);
         rows
     }
 }
 
 /// The arguments of a call, taken apart.
 #[derive(Default)]
-struct Arguments<'a> {
+struct NodetoolArgs<'a> {
     host: Option<&'a str>,
     user: Option<&'a str>,
     password: Option<&'a str>,
@@ -115,8 +115,8 @@ struct Arguments<'a> {
     words: Vec<&'a str>,
 }
 
-fn arguments(argv: &[String]) -> Arguments<'_> {
-    let mut parsed = Arguments::default();
+fn arguments(argv: &[String]) -> NodetoolArgs<'_> {
+    let mut parsed = NodetoolArgs::default();
     let mut rest = argv.iter().map(String::as_str);
     while let Some(word) = rest.next() {
         match word {
@@ -182,36 +182,36 @@ const COMMANDS: [&str; 36] = [
 
 /// Runs `nodetool ARGV` on `node`. Takes as long as the command takes there; forever where that is
 /// the fault.
-pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> Reply {
-    let fault = world.with_desk(node, |desk| {
-        desk.called_nodetool(argv);
+pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {
+    let fault = world.with_access(node, |desk| {
+        desk.record_nodetool_call(argv);
         desk.fault.clone()
     });
-    if let Some(fault) = fault.filter(|fault| fault.hits(argv)) {
-        return broken(fault).await;
+    if let Some(fault) = fault.filter(|fault| fault.applies_to(argv)) {
+        return fault_reply(fault).await;
     }
     if !world.spec.timings.nodetool.is_zero() {
         tokio::time::sleep(world.spec.timings.nodetool).await;
     }
     let parsed = arguments(argv);
     let Some((command, rest)) = parsed.words.split_first() else {
-        return Reply::out(usage());
+        return ToolReply::out(usage());
     };
     if *command != "repair" {
-        world.holds.pass(command).await;
+        world.holds.wait_if_held(command).await;
     }
     if *command == "help" {
-        return Reply::out(usage());
+        return ToolReply::out(usage());
     }
     let version = world.version_of(node);
-    let too_new = (*command == "listpendinghints" && version < Version::V4_1_9)
-        || (*command == "import" && version < Version::V4_0_17);
+    let too_new = (*command == "listpendinghints" && version < SimRelease::V4_1_9)
+        || (*command == "import" && version < SimRelease::V4_0_17);
     if too_new || !COMMANDS.contains(command) {
         return unexpected(&parsed.words);
     }
     // It has come with 5.0.
     let forced = rest.iter().any(|word| matches!(*word, "-f" | "--force"));
-    if *command == "disablebinary" && forced && version < Version::V5_0_4 {
+    if *command == "disablebinary" && forced && version < SimRelease::V5_0_4 {
         return unexpected(rest);
     }
     let password = match login::password(&parsed) {
@@ -231,12 +231,12 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> Reply {
     if *command == "drain" {
         return drain(world, node).await;
     }
-    world.with(|cluster, now| {
-        if let Some(reply) = change(cluster, node, command, rest) {
+    world.with_cluster(|cluster, now| {
+        if let Some(reply) = apply_change(cluster, node, command, rest) {
             return reply;
         }
         let keyspace = rest.first().copied();
-        let call = Call {
+        let call = CallContext {
             world,
             cluster,
             node,
@@ -245,49 +245,53 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> Reply {
             tokens: parsed.tokens,
             keyspace,
         };
-        call.show(command)
+        call.render(command)
     })
 }
 
-impl Call<'_> {
-    fn show(&self, command: &str) -> Reply {
+impl CallContext<'_> {
+    fn render(&self, command: &str) -> ToolReply {
         match command {
             "status" => self.status(),
             "ring" => self.ring(),
-            "describecluster" => Reply::out(self.describecluster()),
+            "describecluster" => ToolReply::out(self.describecluster()),
             "describering" => self.describering(),
-            "gossipinfo" => Reply::out(self.gossipinfo()),
-            "failuredetector" => Reply::out(self.failuredetector()),
-            "info" => Reply::out(self.info()),
-            "tpstats" => Reply::out(self.tpstats()),
-            "listpendinghints" => Reply::out(self.listpendinghints()),
-            "netstats" => Reply::out(self.netstats()),
-            "compactionstats" => Reply::out(self.compactionstats()),
-            "statusbinary" => Reply::out(running(self.cluster.node(self.node).serves_clients())),
-            "statusgossip" => Reply::out(running(self.cluster.node(self.node).phase == Phase::Up)),
-            "statusbackup" => Reply::out(running(false)),
-            "statushandoff" => Reply::out("Hinted handoff is running\n"),
-            "getseeds" => Reply::out("Seed node list does not contain any remote node IPs\n"),
+            "gossipinfo" => ToolReply::out(self.gossipinfo()),
+            "failuredetector" => ToolReply::out(self.failuredetector()),
+            "info" => ToolReply::out(self.info()),
+            "tpstats" => ToolReply::out(self.tpstats()),
+            "listpendinghints" => ToolReply::out(self.listpendinghints()),
+            "netstats" => ToolReply::out(self.netstats()),
+            "compactionstats" => ToolReply::out(self.compactionstats()),
+            "statusbinary" => {
+                ToolReply::out(running(self.cluster.node(self.node).serves_clients()))
+            }
+            "statusgossip" => {
+                ToolReply::out(running(self.cluster.node(self.node).phase == ProcessPhase::Up))
+            }
+            "statusbackup" => ToolReply::out(running(false)),
+            "statushandoff" => ToolReply::out("Hinted handoff is running\n"),
+            "getseeds" => ToolReply::out("Seed node list does not contain any remote node IPs\n"),
             "getcompactionthroughput" => {
                 let mb = self.cluster.node(self.node).compaction_throughput;
-                Reply::out(format!("Current compaction throughput: {mb} MB/s\n"))
+                ToolReply::out(format!("Current compaction throughput: {mb} MB/s\n"))
             }
-            "listsnapshots" => Reply::out("Snapshot Details: \nThere are no snapshots\n"),
-            "tablestats" => Reply::out(self.tablestats()),
-            "version" => Reply::out(format!("ReleaseVersion: {}\n", self.version())),
+            "listsnapshots" => ToolReply::out("Snapshot Details: \nThere are no snapshots\n"),
+            "tablestats" => ToolReply::out(self.tablestats()),
+            "version" => ToolReply::out(format!("ReleaseVersion: {}\n", self.version())),
             // Without an installation there are no files to work on.
-            _ => Reply::out(""),
+            _ => ToolReply::out(""),
         }
     }
 }
 
-fn unexpected(words: &[&str]) -> Reply {
-    bad_use(&format!("Found unexpected parameters: [{}]", words.join(", ")))
+fn unexpected(words: &[&str]) -> ToolReply {
+    usage_error(&format!("Found unexpected parameters: [{}]", words.join(", ")))
 }
 
-fn bad_use(why: &str) -> Reply {
+fn usage_error(why: &str) -> ToolReply {
     let text = format!("nodetool: {why}\nSee 'nodetool help' or 'nodetool help <command>'.\n");
-    Reply::of(1, text, "")
+    ToolReply::new(1, text, "")
 }
 
 fn running(yes: bool) -> &'static str {
@@ -302,28 +306,33 @@ fn usage() -> String {
 }
 
 /// Commands that change something at once; `None` for those that only show.
-fn change(cluster: &mut Cluster, node: usize, command: &str, rest: &[&str]) -> Option<Reply> {
+fn apply_change(
+    cluster: &mut ClusterState,
+    node: usize,
+    command: &str,
+    rest: &[&str],
+) -> Option<ToolReply> {
     let state = cluster.node_mut(node);
     match command {
         "disablebinary" => state.binary_disabled = true,
         "enablebinary" => match state.phase {
-            Phase::Draining => return Some(not_started("the node is draining")),
-            Phase::Drained => return Some(not_started("the node was drained")),
+            ProcessPhase::Draining => return Some(not_started("the node is draining")),
+            ProcessPhase::Drained => return Some(not_started("the node was drained")),
             _ => (state.native_off, state.binary_disabled) = (false, false),
         },
         "setcompactionthroughput" => match rest.first().and_then(|value| value.parse().ok()) {
             Some(value) => state.compaction_throughput = value,
             None => {
-                return Some(bad_use("Required parameters are missing: compaction_throughput"));
+                return Some(usage_error("Required parameters are missing: compaction_throughput"));
             }
         },
         _ => return None,
     }
-    Some(Reply::out(""))
+    Some(ToolReply::out(""))
 }
 
-fn not_started(why: &str) -> Reply {
-    Reply::of(
+fn not_started(why: &str) -> ToolReply {
+    ToolReply::new(
         2,
         "",
         format!(
@@ -336,13 +345,13 @@ fn not_started(why: &str) -> Reply {
 fn connect(
     world: &World,
     node: usize,
-    arguments: &Arguments<'_>,
+    arguments: &NodetoolArgs<'_>,
     password: Option<&str>,
-) -> Result<(), Reply> {
+) -> Result<(), ToolReply> {
     let own = world.members[node].address.to_string();
     let host = arguments.host.unwrap_or(&own);
     let refused = || {
-        Reply::of(
+        ToolReply::new(
             1,
             "",
             format!(
@@ -353,58 +362,58 @@ fn connect(
     if ![own.as_str(), "localhost", "127.0.0.1"].contains(&host) {
         return Err(refused());
     }
-    world.with(|cluster, now| {
+    world.with_cluster(|cluster, now| {
         let state = cluster.node(node);
         if !state.management_port_open(now) {
             return Err(refused());
         }
         login::check(world.spec.jmx_login.as_ref(), host, arguments.user, password)?;
-        if state.phase == Phase::Starting {
+        if state.phase == ProcessPhase::Starting {
             let text = "Exception in thread \"main\" java.lang.IllegalArgumentException: Server is not initialized yet, cannot run nodetool.\n\tat org.apache.cassandra.tools.NodeTool.err(NodeTool.java:319)\n\tat org.apache.cassandra.tools.NodeTool.execute(NodeTool.java:282)\n\tat org.apache.cassandra.tools.NodeTool.main(NodeTool.java:85)\n";
-            return Err(Reply::of(1, "", text));
+            return Err(ToolReply::new(1, "", text));
         }
         Ok(())
     })
 }
 
 /// The order is the node's own: it goes on when the caller is gone.
-async fn drain(world: &World, node: usize) -> Reply {
-    if !world.with(|cluster, now| cluster.drain(now, node)) {
+async fn drain(world: &World, node: usize) -> ToolReply {
+    if !world.with_cluster(|cluster, now| cluster.drain(now, node)) {
         return lost_connection();
     }
-    match world.phase_after(node, Phase::Draining).await {
-        Phase::Drained => Reply::out(""),
+    match world.phase_after(node, ProcessPhase::Draining).await {
+        ProcessPhase::Drained => ToolReply::out(""),
         _ => lost_connection(),
     }
 }
 
-fn lost_connection() -> Reply {
-    Reply::of(
+fn lost_connection() -> ToolReply {
+    ToolReply::new(
         2,
         "",
         "error: Connection reset\n-- StackTrace --\njava.net.SocketException: Connection reset\n\tat java.base/java.lang.Thread.run(Thread.java:840)\n\n",
     )
 }
 
-async fn broken(fault: NodetoolFault) -> Reply {
+async fn fault_reply(fault: NodetoolFault) -> ToolReply {
     match fault {
         NodetoolFault::Fails { code, stderr } | NodetoolFault::Refuses { code, stderr, .. } => {
-            Reply::of(code, "", stderr)
+            ToolReply::new(code, "", stderr)
         }
         NodetoolFault::Garbage => {
             let mut out = b"#\xff\xfe\x00 ~~~ UN or DN, who knows\n\tTokenRange(start_token:, end_token:???\n".to_vec();
             out.extend((0..=255).rev());
-            Reply { code: 0, out, err: Vec::new() }
+            ToolReply { code: 0, out, err: Vec::new() }
         }
-        NodetoolFault::Silent => Reply::out(""),
+        NodetoolFault::Silent => ToolReply::out(""),
         NodetoolFault::Hangs => std::future::pending().await,
         // The program is gone before anybody can call it; this answers one that was just being
         // called.
-        NodetoolFault::MissingFromPath => Reply::of(127, "", "sh: nodetool: not found\n"),
+        NodetoolFault::MissingFromPath => ToolReply::new(127, "", "sh: nodetool: not found\n"),
         NodetoolFault::Huge { bytes } => {
             let line =
                 b"UN  127.0.0.1  104.19 KiB  16  ?  00000000-0000-4000-8000-000000000000  rack1\n";
-            Reply {
+            ToolReply {
                 code: 0,
                 out: line.iter().copied().cycle().take(bytes).collect(),
                 err: Vec::new(),

@@ -1,16 +1,16 @@
 //! The options of one nodetool command.
 use super::unexpected;
-use crate::reply::Reply;
+use crate::reply::ToolReply;
 
-pub(super) struct Options<'a> {
+pub(super) struct CommandOptions<'a> {
     given: Vec<(&'static str, &'a str)>,
     /// The words that are no options.
     pub(super) words: Vec<&'a str>,
 }
 
-impl<'a> Options<'a> {
+impl<'a> CommandOptions<'a> {
     /// Each of `known` has an option's names, such as `-t|--tag=`; the `=` asks for a value.
-    pub(super) fn read(rest: &[&'a str], known: &[&'static str]) -> Result<Self, Reply> {
+    pub(super) fn read(rest: &[&'a str], known: &[&'static str]) -> Result<Self, ToolReply> {
         let mut options = Self { given: Vec::new(), words: Vec::new() };
         let mut rest = rest.iter().copied();
         while let Some(word) = rest.next() {

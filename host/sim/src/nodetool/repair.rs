@@ -1,11 +1,11 @@
 //! `nodetool repair`. The repair is the server's own: it goes on when the caller is gone.
 use std::collections::BTreeSet;
 
-use super::options::Options;
-use super::{bad_use, storage};
-use crate::repairs::{Repair, holds};
-use crate::reply::Reply;
-use crate::spec::Version;
+use super::options::CommandOptions;
+use super::{storage, usage_error};
+use crate::repairs::{RepairRecord, contains};
+use crate::reply::ToolReply;
+use crate::spec::SimRelease;
 use crate::world::World;
 
 const OPTIONS: [&str; 8] = [
@@ -21,32 +21,32 @@ const OPTIONS: [&str; 8] = [
 
 const TIME: &str = "[2026-01-02 03:04:05,678]";
 
-pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Reply, Reply> {
-    let mut repair = asked(world, node, &Options::read(rest, &OPTIONS)?)?;
+pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<ToolReply, ToolReply> {
+    let mut repair = requested_repair(world, node, &CommandOptions::read(rest, &OPTIONS)?)?;
     let (keyspace, replicas) = (repair.keyspace.clone(), repair.replicas.clone());
     if replicas.len() < 2 {
-        return Ok(Reply::out(format!(
+        return Ok(ToolReply::out(format!(
             "{TIME} Replication factor is 1. No repair is needed for keyspace '{keyspace}'\n"
         )));
     }
     let processes = || {
-        world.with(|cluster, _| {
+        world.with_cluster(|cluster, _| {
             let process =
-                |node: &usize| cluster.answers(*node).then(|| cluster.node(*node).generation);
+                |node: &usize| cluster.is_live(*node).then(|| cluster.node(*node).generation);
             replicas.iter().map(process).collect::<Option<Vec<_>>>()
         })
     };
     let before = processes().ok_or_else(|| failed("Endpoint not alive"))?;
-    let number = world.with(|cluster, now| {
-        repair.began = now;
+    let number = world.with_cluster(|cluster, now| {
+        repair.started = now;
         cluster.repairs.push(repair);
         cluster.repairs.len()
     });
-    world.holds.pass("repair").await;
-    world.holds.pass(&format!("repair on {node}")).await;
+    world.holds.wait_if_held("repair").await;
+    world.holds.wait_if_held(&format!("repair on {node}")).await;
     tokio::time::sleep(world.spec.timings.repair).await;
     let succeeded = processes() == Some(before);
-    world.with(|cluster, now| {
+    world.with_cluster(|cluster, now| {
         let repair = &mut cluster.repairs[number - 1];
         (repair.ended, repair.succeeded) = (Some(now), succeeded);
     });
@@ -54,21 +54,25 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Rep
     if !succeeded {
         return Err(failed("Endpoint died"));
     }
-    Ok(Reply::out(format!(
+    Ok(ToolReply::out(format!(
         "{TIME} Starting repair command #{number}, repairing keyspace {keyspace}\n\
          {TIME} Repair completed successfully\n\
          {TIME} Repair command #{number} finished in 0 seconds\n"
     )))
 }
 
-fn failed(why: &str) -> Reply {
-    Reply::thrown(&format!("Repair job has failed with the error message: {why}"))
+fn failed(why: &str) -> ToolReply {
+    ToolReply::exception(&format!("Repair job has failed with the error message: {why}"))
 }
 
 /// The repair that the options ask for, with the replicas that the oracle gives its ranges.
-fn asked(world: &World, node: usize, options: &Options<'_>) -> Result<Repair, Reply> {
+fn requested_repair(
+    world: &World,
+    node: usize,
+    options: &CommandOptions<'_>,
+) -> Result<RepairRecord, ToolReply> {
     let keyspace = options.words.first().copied().unwrap_or_default();
-    let unknown = || bad_use(&format!("Keyspace [{keyspace}] does not exist."));
+    let unknown = || usage_error(&format!("Keyspace [{keyspace}] does not exist."));
     let all = world.ranges(keyspace).ok_or_else(unknown)?;
     if let Some(disk) = world.disks.get(node) {
         storage::tables(disk, &options.words)?;
@@ -77,36 +81,38 @@ fn asked(world: &World, node: usize, options: &Options<'_>) -> Result<Repair, Re
     if options.has("-pr") {
         if options.has("-dc") {
             let why = "Primary range repair should be performed on all nodes in the cluster.";
-            return Err(Reply::thrown(why));
+            return Err(ToolReply::exception(why));
         }
         own.retain(|range| range.replicas[0] == node);
     }
     let ranges = match ["-st", "-et"].map(|name| options.value(name)) {
         [None, None] => own.iter().map(|range| (range.start, range.end)).collect(),
         [start, end] => {
-            let asked = subranges(start.unwrap_or_default(), end.unwrap_or_default())
-                .ok_or_else(|| bad_use("Start and end tokens must be different."))?;
-            if !asked.iter().all(|it| own.iter().any(|range| holds((range.start, range.end), *it)))
+            let requested = subranges(start.unwrap_or_default(), end.unwrap_or_default())
+                .ok_or_else(|| usage_error("Start and end tokens must be different."))?;
+            if !requested
+                .iter()
+                .all(|it| own.iter().any(|range| contains((range.start, range.end), *it)))
             {
                 return Err(failed("Requested range is not fully contained in a local range"));
             }
-            own.retain(|range| asked.iter().any(|it| holds((range.start, range.end), *it)));
-            asked
+            own.retain(|range| requested.iter().any(|it| contains((range.start, range.end), *it)));
+            requested
         }
     };
     let marks_repaired = match world.version_of(node) {
-        Version::V3_11_17 => !options.has("-st") && !options.has("-dc"),
-        Version::V4_0_17 | Version::V4_1_9 | Version::V5_0_4 => !options.has("-full"),
+        SimRelease::V3_11_17 => !options.has("-st") && !options.has("-dc"),
+        SimRelease::V4_0_17 | SimRelease::V4_1_9 | SimRelease::V5_0_4 => !options.has("-full"),
     };
     let replicas: BTreeSet<_> = own.iter().flat_map(|range| range.replicas.clone()).collect();
     let keyspace = keyspace.to_owned();
-    Ok(Repair {
+    Ok(RepairRecord {
         coordinator: node,
         keyspace,
         ranges,
         replicas,
         marks_repaired,
-        ..Repair::default()
+        ..RepairRecord::default()
     })
 }
 

@@ -4,13 +4,13 @@ use std::fmt::Write as _;
 
 use quorate_oracle::HeldRange;
 
-use super::Call;
+use super::CallContext;
 use crate::placement::ring;
-use crate::reply::Reply;
-use crate::spec::{Replication, Version};
+use crate::reply::ToolReply;
+use crate::spec::{SimRelease, SimReplication};
 
-impl Call<'_> {
-    pub(super) fn ring(&self) -> Reply {
+impl CallContext<'_> {
+    pub(super) fn ring(&self) -> ToolReply {
         if let Some(refusal) = self.unknown_keyspace() {
             return refusal;
         }
@@ -64,31 +64,31 @@ impl Call<'_> {
             out.push_str("  Warning: \"nodetool ring\" is used to output all the tokens of a node.\n  To view status related info of a node use \"nodetool status\" instead.\n\n");
         }
         let _ = write!(out, "\n  {note}");
-        Reply::out(out)
+        ToolReply::out(out)
     }
 
-    pub(super) fn describering(&self) -> Reply {
+    pub(super) fn describering(&self) -> ToolReply {
         let world = self.world;
         let Some(name) = self.keyspace else {
-            return Reply::of(
+            return ToolReply::new(
                 1,
                 "nodetool: Required parameters are missing: keyspace\nSee 'nodetool help' or 'nodetool help <command>'.\n",
                 "",
             );
         };
-        let schema = world.schema_version(self.node, self.cluster.node(self.node).other_schema);
+        let schema = world.schema_version(self.node, self.cluster.node(self.node).schema_disagrees);
         let mut out = format!("Schema Version:{schema}\nTokenRange: \n");
         let Some((keyspace, ranges)) = world
             .spec
             .keyspaces
             .iter()
-            .zip(&world.held)
+            .zip(&world.keyspace_ranges)
             .find(|(keyspace, _)| keyspace.name == name)
         else {
-            return Reply::of(2, out, no_such_keyspace(name, self.version()));
+            return ToolReply::new(2, out, no_such_keyspace(name, self.version()));
         };
         let local;
-        let ranges = if keyspace.replication == Replication::Local {
+        let ranges = if keyspace.replication == SimReplication::Local {
             local = self.own_ranges();
             &local
         } else {
@@ -97,7 +97,7 @@ impl Call<'_> {
         for range in self.shuffled(ranges.iter().collect()) {
             self.describe_range(&mut out, range);
         }
-        Reply::out(out)
+        ToolReply::out(out)
     }
 
     /// With `LocalStrategy` a node shows every range as its own.
@@ -142,12 +142,12 @@ impl Call<'_> {
     }
 }
 
-fn no_such_keyspace(name: &str, version: Version) -> String {
+fn no_such_keyspace(name: &str, version: SimRelease) -> String {
     let (outer, inner) = match version {
-        Version::V3_11_17 => (1940, 1920),
-        Version::V4_0_17 => (2272, 2248),
-        Version::V4_1_9 => (2430, 2406),
-        Version::V5_0_4 => (2578, 2554),
+        SimRelease::V3_11_17 => (1940, 1920),
+        SimRelease::V4_0_17 => (2272, 2248),
+        SimRelease::V4_1_9 => (2430, 2406),
+        SimRelease::V5_0_4 => (2578, 2554),
     };
     format!(
         "error: No such keyspace: {name}\n-- StackTrace --\njava.io.IOException: No such keyspace: {name}\n\tat org.apache.cassandra.service.StorageService.describeRingJMX(StorageService.java:{outer})\n\tat org.apache.cassandra.service.StorageService.describeRingJMX(StorageService.java:{inner})\n\tat java.base/java.lang.Thread.run(Thread.java:840)\n\n"

@@ -1,28 +1,28 @@
-//! Holds every command against what real nodes printed: a world is built with the addresses, ids,
-//! tokens and loads of a sample, and then must print the same bytes, apart from the order of rows
-//! and from numbers that only time decides.
+//! Compares every command with the output of real nodes. A world is built with the addresses, ids,
+//! tokens and loads of a sample. It must print the same bytes, apart from row order and numbers
+//! that depend on time.
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::run;
-use crate::cluster::Cluster;
-use crate::judge::Judge;
-use crate::machine::Reboots;
-use crate::members::Member;
+use crate::cluster::ClusterState;
+use crate::judge::QuorumJudge;
+use crate::machine::RebootControl;
+use crate::members::SimMember;
 use crate::placement::place;
-use crate::reply::Reply;
-use crate::spec::{FreshView, KeyspaceSpec, Replication, SimSpec, Timings, Version};
+use crate::reply::ToolReply;
+use crate::spec::{FreshView, KeyspaceSpec, SimRelease, SimReplication, SimSpec, Timings};
 use crate::world::World;
 
 struct Sample {
     folder: PathBuf,
-    version: Version,
+    version: SimRelease,
     world: World,
 }
 
 impl Sample {
-    fn load(version: Version, state: &str) -> Self {
+    fn load(version: SimRelease, state: &str) -> Self {
         let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
             .join("../../tests/cassandra/samples")
             .join(version.to_string())
@@ -52,13 +52,13 @@ impl Sample {
         text.replace(&schema, &self.world.schema_version(0, false))
     }
 
-    async fn printed(&self, command: &str) -> Reply {
+    async fn printed(&self, command: &str) -> ToolReply {
         let argv: Vec<String> = command.split(' ').map(str::to_owned).collect();
         run(&self.world, 0, &argv).await
     }
 
     /// The command prints the file's lines, in any order, with the same exit status.
-    async fn same_lines(&self, command: &str, file: &str) {
+    async fn assert_same_lines(&self, command: &str, file: &str) {
         let reply = self.printed(command).await;
         let (printed, expected) = (text(&reply), self.expected(&format!("{file}.txt")));
         assert_eq!(sorted(&printed), sorted(&expected), "{} {command}", self.version);
@@ -67,7 +67,7 @@ impl Sample {
     }
 
     /// The same, where numbers may differ.
-    async fn same_shape(&self, command: &str, file: &str) {
+    async fn assert_same_shape(&self, command: &str, file: &str) {
         let printed = text(&self.printed(command).await);
         assert_eq!(
             without_numbers(&printed),
@@ -78,23 +78,23 @@ impl Sample {
     }
 }
 
-fn world(spec: SimSpec, members: Vec<Member>) -> World {
-    let members: Arc<[Member]> = members.into();
+fn world(spec: SimSpec, members: Vec<SimMember>) -> World {
+    let members: Arc<[SimMember]> = members.into();
     let held: Vec<_> =
         spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
-    let judge = Judge::new(&members, &spec.keyspaces, &held);
-    let cluster = Cluster::new(
+    let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
+    let cluster = ClusterState::new(
         Arc::clone(&members),
         Timings::fast(),
         FreshView::Absent,
         1_795_308_475,
         judge,
     );
-    let (reboots, _) = Reboots::new(members.len());
+    let (reboots, _) = RebootControl::new(members.len());
     World::new(spec, PathBuf::new(), members, held, cluster, reboots)
 }
 
-fn text(reply: &Reply) -> String {
+fn text(reply: &ToolReply) -> String {
     String::from_utf8(reply.out.clone()).unwrap()
 }
 
@@ -132,7 +132,7 @@ fn lists_in_order(text: &str) -> String {
     text.lines().map(line).collect()
 }
 
-fn members(status: &str, ring: &str, gossip: &str) -> Vec<Member> {
+fn members(status: &str, ring: &str, gossip: &str) -> Vec<SimMember> {
     let mut dc = "";
     let mut members = Vec::new();
     for line in status.lines() {
@@ -151,7 +151,7 @@ fn members(status: &str, ring: &str, gossip: &str) -> Vec<Member> {
             let shown: f64 = load.parse().unwrap();
             let bytes = (shown * 1024.0).round() as u64;
             assert!(gossip.contains(address));
-            members.push(Member {
+            members.push(SimMember {
                 address: address.parse().unwrap(),
                 dc: dc.to_owned(),
                 rack: rack.to_owned(),
@@ -178,9 +178,9 @@ fn keyspaces(describecluster: &str) -> Vec<KeyspaceSpec> {
                 .map(|(key, value)| (key.to_owned(), value.parse().unwrap()))
                 .collect();
             let replication = match class {
-                "NetworkTopologyStrategy" => Replication::NetworkTopology(options),
-                "SimpleStrategy" => Replication::Simple(options[0].1),
-                _ => Replication::Local,
+                "NetworkTopologyStrategy" => SimReplication::NetworkTopology(options),
+                "SimpleStrategy" => SimReplication::Simple(options[0].1),
+                _ => SimReplication::Local,
             };
             KeyspaceSpec::new(name, replication)
         })
@@ -188,51 +188,51 @@ fn keyspaces(describecluster: &str) -> Vec<KeyspaceSpec> {
 }
 
 /// Samples of the commands that matter most.
-const ALL: [(Version, &str); 5] = [
-    (Version::V5_0_4, "normal"),
-    (Version::V5_0_4, "2dc"),
-    (Version::V4_1_9, "normal"),
-    (Version::V4_0_17, "normal"),
-    (Version::V4_0_17, "2dc"),
+const ALL: [(SimRelease, &str); 5] = [
+    (SimRelease::V5_0_4, "normal"),
+    (SimRelease::V5_0_4, "2dc"),
+    (SimRelease::V4_1_9, "normal"),
+    (SimRelease::V4_0_17, "normal"),
+    (SimRelease::V4_0_17, "2dc"),
 ];
 
 /// Samples of every command.
-const WHOLE: [(Version, &str); 3] = [ALL[0], ALL[1], ALL[2]];
+const WHOLE: [(SimRelease, &str); 3] = [ALL[0], ALL[1], ALL[2]];
 
 #[tokio::test]
-async fn status_prints_the_bytes_of_real_nodes() {
+async fn status_matches_samples() {
     for (version, state) in ALL {
         let sample = Sample::load(version, state);
-        sample.same_lines("status", "status").await;
-        sample.same_lines("status app_rf3", "status_ks").await;
-        if version != Version::V4_0_17 {
-            sample.same_lines("status app_rf1", "status_ks_rf1").await;
+        sample.assert_same_lines("status", "status").await;
+        sample.assert_same_lines("status app_rf3", "status_ks").await;
+        if version != SimRelease::V4_0_17 {
+            sample.assert_same_lines("status app_rf1", "status_ks_rf1").await;
         }
         // Between the two 4.1.9 files the loads have changed.
-        if version == Version::V5_0_4 {
-            sample.same_lines("-h 127.0.0.1 -p 7199 -pp status", "status_port").await;
+        if version == SimRelease::V5_0_4 {
+            sample.assert_same_lines("-h 127.0.0.1 -p 7199 -pp status", "status_port").await;
         }
     }
 }
 
 #[tokio::test]
-async fn replicas_lie_where_real_nodes_have_them() {
+async fn describering_matches_samples() {
     for (version, state) in ALL {
         let sample = Sample::load(version, state);
         for keyspace in ["app_rf3", "app_rf1", "system_auth", "system_traces"] {
             sample
-                .same_lines(
+                .assert_same_lines(
                     &format!("describering {keyspace}"),
                     &format!("describering_{keyspace}"),
                 )
                 .await;
         }
-        sample.same_lines("-pp describering app_rf3", "describering_port").await;
+        sample.assert_same_lines("-pp describering app_rf3", "describering_port").await;
     }
 }
 
 #[tokio::test]
-async fn the_ring_is_printed_as_by_real_nodes() {
+async fn ring_matches_samples() {
     for (version, state) in ALL {
         let sample = Sample::load(version, state);
         assert_eq!(
@@ -249,7 +249,7 @@ async fn the_ring_is_printed_as_by_real_nodes() {
 }
 
 #[tokio::test]
-async fn the_cluster_is_described_as_by_real_nodes() {
+async fn describecluster_matches_samples() {
     for (version, state) in ALL {
         let sample = Sample::load(version, state);
         assert_eq!(
@@ -261,32 +261,32 @@ async fn the_cluster_is_described_as_by_real_nodes() {
 }
 
 #[tokio::test]
-async fn a_node_describes_itself_as_real_ones_do() {
+async fn info_and_netstats_match_samples() {
     for (version, state) in ALL {
         let sample = Sample::load(version, state);
-        sample.same_shape("info", "info").await;
-        sample.same_shape("info -T", "info_T").await;
-        sample.same_shape("netstats", "netstats").await;
-        if version != Version::V4_0_17 {
-            sample.same_shape("getcompactionthroughput", "getcompactionthroughput").await;
+        sample.assert_same_shape("info", "info").await;
+        sample.assert_same_shape("info -T", "info_T").await;
+        sample.assert_same_shape("netstats", "netstats").await;
+        if version != SimRelease::V4_0_17 {
+            sample.assert_same_shape("getcompactionthroughput", "getcompactionthroughput").await;
         }
     }
 }
 
 #[tokio::test]
-async fn short_answers_are_those_of_real_nodes() {
+async fn one_line_commands_match_samples() {
     for (version, state) in WHOLE {
         let sample = Sample::load(version, state);
         for command in
             ["statusbinary", "statusgossip", "statusbackup", "statushandoff", "version", "getseeds"]
         {
-            sample.same_lines(command, command).await;
+            sample.assert_same_lines(command, command).await;
         }
     }
 }
 
 #[tokio::test]
-async fn mistakes_are_told_as_by_real_nodes() {
+async fn errors_match_samples() {
     for (version, state) in WHOLE {
         let sample = Sample::load(version, state);
         let reply = sample.printed("nosuchcommand").await;
@@ -308,10 +308,10 @@ async fn mistakes_are_told_as_by_real_nodes() {
 }
 
 #[tokio::test]
-async fn gossip_has_the_keys_and_values_of_real_nodes() {
+async fn gossipinfo_matches_samples() {
     // What real nodes print of a peer that runs since the last restart of the cluster, numbers
     // apart.
-    let sample = Sample::load(Version::V5_0_4, "normal");
+    let sample = Sample::load(SimRelease::V5_0_4, "normal");
     let peer = |text: &str| -> Vec<String> {
         text.lines()
             .skip_while(|line| *line != "/127.0.0.2")
@@ -326,16 +326,16 @@ async fn gossip_has_the_keys_and_values_of_real_nodes() {
 }
 
 #[tokio::test]
-async fn a_dead_node_shows_as_with_real_nodes() {
-    let sample = Sample::load(Version::V5_0_4, "dn");
-    sample.world.with(|cluster, now| {
+async fn down_node_matches_samples() {
+    let sample = Sample::load(SimRelease::V5_0_4, "dn");
+    sample.world.with_cluster(|cluster, now| {
         cluster.kill(now, 2);
         cluster.advance(now + Duration::from_secs(60));
     });
-    sample.same_lines("status", "status").await;
-    sample.same_lines("status app_rf3", "status_ks").await;
-    sample.same_lines("describering app_rf3", "describering_app_rf3").await;
-    sample.same_lines("ring", "ring").await;
+    sample.assert_same_lines("status", "status").await;
+    sample.assert_same_lines("status app_rf3", "status_ks").await;
+    sample.assert_same_lines("describering app_rf3", "describering_app_rf3").await;
+    sample.assert_same_lines("ring", "ring").await;
     assert_eq!(
         text(&sample.printed("describecluster").await),
         sample.expected("describecluster.txt")
@@ -344,9 +344,9 @@ async fn a_dead_node_shows_as_with_real_nodes() {
 
 #[tokio::test]
 async fn a_killed_node_is_unreachable_before_gossip_knows() {
-    let sample = Sample::load(Version::V5_0_4, "normal");
-    sample.world.with(|cluster, now| cluster.kill(now, 2));
-    sample.same_lines("status", "status").await;
+    let sample = Sample::load(SimRelease::V5_0_4, "normal");
+    sample.world.with_cluster(|cluster, now| cluster.kill(now, 2));
+    sample.assert_same_lines("status", "status").await;
     assert!(
         text(&sample.printed("describecluster").await).contains("\t\tUNREACHABLE: [127.0.0.3]\n")
     );
@@ -354,7 +354,7 @@ async fn a_killed_node_is_unreachable_before_gossip_knows() {
 
 #[tokio::test]
 async fn one_token_per_node_has_its_own_columns() {
-    let mut sample = Sample::load(Version::V5_0_4, "normal");
+    let mut sample = Sample::load(SimRelease::V5_0_4, "normal");
     sample.world.spec.vnodes = 1;
     let printed = text(&sample.printed("status").await);
     let header = "--  Address    Load        Owns  Host ID                               Token                 Rack ";
@@ -363,21 +363,21 @@ async fn one_token_per_node_has_its_own_columns() {
 }
 
 #[tokio::test]
-async fn a_single_replication_of_user_keyspaces_gives_effective_ownership() {
-    let mut sample = Sample::load(Version::V5_0_4, "normal");
+async fn uniform_replication_shows_effective_ownership() {
+    let mut sample = Sample::load(SimRelease::V5_0_4, "normal");
     sample
         .world
         .spec
         .keyspaces
         .retain(|keyspace| keyspace.is_system() || keyspace.name == "app_rf3");
-    sample.world.held = sample
+    sample.world.keyspace_ranges = sample
         .world
         .spec
         .keyspaces
         .iter()
         .map(|keyspace| place(&sample.world.members, &keyspace.replication))
         .collect();
-    sample.same_lines("status", "status_ks").await;
+    sample.assert_same_lines("status", "status_ks").await;
     assert!(!text(&sample.printed("describecluster").await).contains("Note"));
 }
 
@@ -385,8 +385,8 @@ async fn a_single_replication_of_user_keyspaces_gives_effective_ownership() {
 /// such rings: the lines are those of the program of 4.1.9 and 5.0.4 (`Ring.execute`,
 /// `Ring.printDc`).
 #[tokio::test]
-async fn a_ring_of_single_tokens_has_no_warning_and_a_single_one_is_not_repeated() {
-    let node = |last: u8, dc: &str, token: i64| Member {
+async fn single_token_ring_matches_cassandra_source() {
+    let node = |last: u8, dc: &str, token: i64| SimMember {
         address: [127, 0, 0, last].into(),
         dc: dc.to_owned(),
         rack: "rack1".to_owned(),

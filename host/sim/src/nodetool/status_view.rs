@@ -2,20 +2,20 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::Call;
-use crate::cluster::Seen;
-use crate::reply::Reply;
+use super::CallContext;
+use crate::cluster::PeerView;
+use crate::reply::ToolReply;
 
-impl Call<'_> {
+impl CallContext<'_> {
     /// What `status` and `ring` say of a keyspace that isn't there.
-    pub(super) fn unknown_keyspace(&self) -> Option<Reply> {
+    pub(super) fn unknown_keyspace(&self) -> Option<ToolReply> {
         let name = self.keyspace?;
         let known = self.world.spec.keyspaces.iter().any(|keyspace| keyspace.name == name);
         let text = format!("\nError: The keyspace {name}, does not exist\n");
-        (!known).then(|| Reply::of(1, text, ""))
+        (!known).then(|| ToolReply::new(1, text, ""))
     }
 
-    pub(super) fn status(&self) -> Reply {
+    pub(super) fn status(&self) -> ToolReply {
         if let Some(refusal) = self.unknown_keyspace() {
             return refusal;
         }
@@ -58,10 +58,10 @@ impl Call<'_> {
             out.push('\n');
         }
         out.push_str(&note);
-        Reply::out(out)
+        ToolReply::out(out)
     }
 
-    fn status_row(&self, seen: Seen, owned: Option<&[f64]>, single: bool) -> Vec<String> {
+    fn status_row(&self, seen: PeerView, owned: Option<&[f64]>, single: bool) -> Vec<String> {
         let member = &self.world.members[seen.node];
         let lie = self.cluster.node(self.node).misreported.get(&seen.node).copied();
         let state = if lie.unwrap_or(seen.up) { "UN" } else { "DN" }.to_owned();

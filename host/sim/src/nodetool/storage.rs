@@ -2,19 +2,24 @@
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use super::chores_view::table;
-use super::options::Options;
-use super::{bad_use, unexpected};
-use crate::disk::{Disk, Table};
-use crate::reply::Reply;
-use crate::spec::Version;
+use super::background_view::table;
+use super::options::CommandOptions;
+use super::{unexpected, usage_error};
+use crate::disk::{DiskTable, NodeDisk};
+use crate::reply::ToolReply;
+use crate::spec::SimRelease;
 
 const JOBS: &str = "-j|--jobs=";
 
-type Printed = Result<String, Reply>;
+type CommandOutput = Result<String, ToolReply>;
 
 /// Runs the command; `None` where the command is about something else.
-pub(super) fn run(disk: &Disk, version: Version, command: &str, rest: &[&str]) -> Option<Reply> {
+pub(super) fn run(
+    disk: &NodeDisk,
+    version: SimRelease,
+    command: &str,
+    rest: &[&str],
+) -> Option<ToolReply> {
     let printed = match command {
         "snapshot" => snapshot(disk, version, rest),
         "clearsnapshot" => clear_snapshot(disk, version, rest),
@@ -34,16 +39,16 @@ pub(super) fn run(disk: &Disk, version: Version, command: &str, rest: &[&str]) -
         }
         _ => return None,
     };
-    Some(printed.map_or_else(|failed| failed, Reply::out))
+    Some(printed.map_or_else(|failed| failed, ToolReply::out))
 }
 
 fn each_table(
-    disk: &Disk,
+    disk: &NodeDisk,
     rest: &[&str],
     known: &[&'static str],
-    act: impl Fn(&Table, &Options<'_>) -> std::io::Result<()>,
-) -> Printed {
-    let options = Options::read(rest, known)?;
+    act: impl Fn(&DiskTable, &CommandOptions<'_>) -> std::io::Result<()>,
+) -> CommandOutput {
+    let options = CommandOptions::read(rest, known)?;
     for table in tables(disk, &options.words)? {
         act(table, &options)?;
     }
@@ -51,21 +56,27 @@ fn each_table(
 }
 
 /// The tables that `[KEYSPACE [TABLE…]]` names.
-pub(super) fn tables<'a>(disk: &'a Disk, words: &[&str]) -> Result<Vec<&'a Table>, Reply> {
-    let [keyspace, names @ ..] = words else { return of_keyspaces(disk, &[]) };
-    let all = of_keyspaces(disk, &[keyspace])?;
+pub(super) fn tables<'a>(
+    disk: &'a NodeDisk,
+    words: &[&str],
+) -> Result<Vec<&'a DiskTable>, ToolReply> {
+    let [keyspace, names @ ..] = words else { return keyspace_tables(disk, &[]) };
+    let all = keyspace_tables(disk, &[keyspace])?;
     let named = names.iter().map(|name| {
-        let unknown = || bad_use(&format!("Unknown keyspace/cf pair ({keyspace}.{name})"));
+        let unknown = || usage_error(&format!("Unknown keyspace/cf pair ({keyspace}.{name})"));
         disk.table(keyspace, name).ok_or_else(unknown)
     });
     if names.is_empty() { Ok(all) } else { named.collect() }
 }
 
 /// The tables that `[KEYSPACE…]` names.
-fn of_keyspaces<'a>(disk: &'a Disk, names: &[&str]) -> Result<Vec<&'a Table>, Reply> {
+fn keyspace_tables<'a>(
+    disk: &'a NodeDisk,
+    names: &[&str],
+) -> Result<Vec<&'a DiskTable>, ToolReply> {
     let tables = || disk.tables.iter();
     if let Some(name) = names.iter().find(|name| tables().all(|table| table.keyspace != **name)) {
-        return Err(bad_use(&format!("Keyspace [{name}] does not exist.")));
+        return Err(usage_error(&format!("Keyspace [{name}] does not exist.")));
     }
     Ok(tables()
         .filter(|table| names.is_empty() || names.contains(&table.keyspace.as_str()))
@@ -76,12 +87,12 @@ fn now_ms() -> String {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().to_string()
 }
 
-fn snapshot(disk: &Disk, version: Version, rest: &[&str]) -> Printed {
+fn snapshot(disk: &NodeDisk, version: SimRelease, rest: &[&str]) -> CommandOutput {
     let mut known = vec!["-t|--tag=", "-cf|--table=", "-kt|--kt-list=", "-sf|--skip-flush"];
-    known.extend((version >= Version::V4_1_9).then_some("--ttl="));
-    let options = Options::read(rest, &known)?;
+    known.extend((version >= SimRelease::V4_1_9).then_some("--ttl="));
+    let options = CommandOptions::read(rest, &known)?;
     let chosen = match (options.value("-kt"), options.value("-cf"), options.words.as_slice()) {
-        (None, None, keyspaces) => of_keyspaces(disk, keyspaces)?,
+        (None, None, keyspaces) => keyspace_tables(disk, keyspaces)?,
         (None, Some(table), [keyspace]) => tables(disk, &[keyspace, table])?,
         (Some(list), None, []) => {
             let named = list.split(',').map(|pair| tables(disk, &Vec::from_iter(pair.split('.'))));
@@ -91,28 +102,28 @@ fn snapshot(disk: &Disk, version: Version, rest: &[&str]) -> Printed {
     };
     let tag = options.value("-t").map_or_else(now_ms, str::to_owned);
     if chosen.iter().any(|table| disk.tags(table).contains(&tag)) {
-        return Err(Reply::thrown(&format!("Snapshot {tag} already exists.")));
+        return Err(ToolReply::exception(&format!("Snapshot {tag} already exists.")));
     }
     chosen.iter().try_for_each(|table| disk.snapshot(table, &tag))?;
     Ok(format!("Snapshot directory: {tag}\n"))
 }
 
 /// Before 4.0 (CASSANDRA-13391) a missing or empty name clears every snapshot.
-fn clear_snapshot(disk: &Disk, version: Version, rest: &[&str]) -> Printed {
-    let careful = version >= Version::V4_0_17;
-    let options = Options::read(rest, if careful { &["-t=", "--all"] } else { &["-t="] })?;
+fn clear_snapshot(disk: &NodeDisk, version: SimRelease, rest: &[&str]) -> CommandOutput {
+    let careful = version >= SimRelease::V4_0_17;
+    let options = CommandOptions::read(rest, if careful { &["-t=", "--all"] } else { &["-t="] })?;
     let tag = options.value("-t").unwrap_or_default();
     if careful && tag.is_empty() != options.has("--all") {
-        return Err(bad_use("Specify snapshot name or --all"));
+        return Err(usage_error("Specify snapshot name or --all"));
     }
-    for table in of_keyspaces(disk, &options.words)? {
+    for table in keyspace_tables(disk, &options.words)? {
         disk.clear_snapshot(table, tag)?;
     }
     let whose = if options.words.is_empty() { "all keyspaces" } else { &options.words.join(", ") };
     Ok(format!("Requested clearing snapshot(s) for [{whose}] with snapshot name [{tag}]\n"))
 }
 
-fn list_snapshots(disk: &Disk, version: Version) -> String {
+fn list_snapshots(disk: &NodeDisk, version: SimRelease) -> String {
     let header = [
         "Snapshot name",
         "Keyspace name",
@@ -140,23 +151,25 @@ fn list_snapshots(disk: &Disk, version: Version) -> String {
     if rows.len() == 1 {
         return "Snapshot Details: \nThere are no snapshots\n".to_owned();
     }
-    if version < Version::V4_1_9 {
+    if version < SimRelease::V4_1_9 {
         rows.iter_mut().for_each(|row| row[5..].fill(String::new()));
     }
     format!("Snapshot Details: \n{}\nTotal TrueDiskSpaceUsed: 0 bytes\n\n", table(&rows))
 }
 
-fn import(disk: &Disk, version: Version, rest: &[&str]) -> Printed {
-    let options = Options::read(rest, &["-t|--no-tokens", "-e|--extended-verify"])?;
+fn import(disk: &NodeDisk, version: SimRelease, rest: &[&str]) -> CommandOutput {
+    let options = CommandOptions::read(rest, &["-t|--no-tokens", "-e|--extended-verify"])?;
     let [keyspace, table, _, ..] = options.words[..] else {
-        return Err(bad_use("import requires keyspace, table name and directories"));
+        return Err(usage_error("import requires keyspace, table name and directories"));
     };
     for folder in &options.words[2..] {
         if !Path::new(folder).is_dir() {
-            return Err(Reply::thrown(&format!("Directory {folder} does not exist")));
+            return Err(ToolReply::exception(&format!("Directory {folder} does not exist")));
         }
         // 5.0.4 passes over a folder with another name in silence.
-        if version < Version::V5_0_4 || Path::new(folder).ends_with(format!("{keyspace}/{table}")) {
+        if version < SimRelease::V5_0_4
+            || Path::new(folder).ends_with(format!("{keyspace}/{table}"))
+        {
             disk.import(tables(disk, &[keyspace, table])?[0], Path::new(folder))?;
         }
     }
@@ -164,7 +177,7 @@ fn import(disk: &Disk, version: Version, rest: &[&str]) -> Printed {
 }
 
 /// `nodetool scrub` and `sstablescrub` both take a snapshot first.
-pub(crate) fn scrub(disk: &Disk, rest: &[&str]) -> Printed {
+pub(crate) fn scrub(disk: &NodeDisk, rest: &[&str]) -> CommandOutput {
     let tag = format!("pre-scrub-{}", now_ms());
     each_table(disk, rest, &[JOBS, "-s|--skip-corrupted", "-n|--no-validate"], |table, _| {
         disk.snapshot(table, &tag)?;

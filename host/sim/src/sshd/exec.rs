@@ -13,34 +13,34 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-use super::Door;
-use super::opened::Opened;
+use super::SshdShared;
+use super::channel::PendingChannel;
 use crate::{processes, scripts};
 
 /// How much of a client's input may lie here unread by the program. The SSH library opens a
 /// channel's window again as soon as data has arrived, so this is what bounds it: beyond, the whole
 /// connection waits (where sshd would let only the one channel wait).
-const UNREAD_INPUT: usize = 64 << 20;
+const MAX_UNREAD_INPUT_BYTES: usize = 64 << 20;
 
 /// After the program's end its last output is sent before its exit status, unless a process in the
 /// background still holds it open then.
-const LAST_OUTPUT: Duration = Duration::from_millis(50);
+const LAST_OUTPUT_GRACE: Duration = Duration::from_millis(50);
 
 const OUTPUT_CHUNK: usize = 32 * 1024;
 
 /// Starts `sh -c COMMAND` (or a shell that reads its commands from the client) as the node's user
 /// would see it, in a process group of its own.
 pub(super) fn spawn(
-    door: &Arc<Door>,
+    shared: &Arc<SshdShared>,
     node: usize,
     command: Option<&[u8]>,
     environment: &[(String, String)],
 ) -> std::io::Result<Child> {
-    let closed = door.closed.read().unwrap_or_else(PoisonError::into_inner);
+    let closed = shared.closed.read().unwrap_or_else(PoisonError::into_inner);
     if *closed {
         return Err(std::io::Error::other("the simulation has ended"));
     }
-    let (root, user) = (&door.world.root, &door.world.spec.ssh_user);
+    let (root, user) = (&shared.world.root, &shared.world.spec.ssh_user);
     let home = scripts::home(root, node);
     let mut path = scripts::bin(root, node).into_os_string();
     path.push(":/usr/local/bin:/usr/bin:/bin");
@@ -51,7 +51,7 @@ pub(super) fn spawn(
     shell
         .env_clear()
         .envs(environment.iter().map(|(name, value)| (name, value)))
-        .envs(door.world.disks.get(node).into_iter().flat_map(|disk| disk.environment()))
+        .envs(shared.world.disks.get(node).into_iter().flat_map(|disk| disk.environment()))
         .env("PATH", path)
         .env("HOME", &home)
         .env("USER", user)
@@ -70,11 +70,11 @@ pub(super) fn spawn(
 }
 
 /// Serves the channel until the program and its output have ended, or the client has gone.
-pub(super) async fn serve(mut child: Child, opened: Opened, session: Handle) {
-    let Opened { channel, slot: _slot, .. } = opened;
+pub(super) async fn serve(mut child: Child, opened: PendingChannel, session: Handle) {
+    let PendingChannel { channel, slot: _slot, .. } = opened;
     let group = child.id();
     let (reader, writer) = channel.split();
-    let gone = input(reader, child.stdin.take(), group);
+    let gone = forward_input(reader, child.stdin.take(), group);
     let work = async {
         let out = copy(child.stdout.take(), writer.make_writer());
         let err = copy(child.stderr.take(), writer.make_writer_ext(Some(1)));
@@ -88,9 +88,9 @@ pub(super) async fn serve(mut child: Child, opened: Opened, session: Handle) {
             status = child.wait() => status,
         };
         if !ended {
-            ended = tokio::time::timeout(LAST_OUTPUT, &mut outputs).await.is_ok();
+            ended = tokio::time::timeout(LAST_OUTPUT_GRACE, &mut outputs).await.is_ok();
         }
-        tell_exit(&writer, &session, status).await;
+        send_exit(&writer, &session, status).await;
         if !ended {
             outputs.await;
         }
@@ -113,7 +113,7 @@ pub(super) async fn serve(mut child: Child, opened: Opened, session: Handle) {
     }
 }
 
-async fn tell_exit(
+async fn send_exit(
     writer: &ChannelWriteHalf<Msg>,
     session: &Handle,
     status: std::io::Result<ExitStatus>,
@@ -142,8 +142,8 @@ async fn tell_exit(
 
 /// Hands the client's input and signals to the program; ends when the client has closed the channel
 /// or is gone.
-async fn input(mut reader: ChannelReadHalf, stdin: Option<ChildStdin>, group: Option<u32>) {
-    let unread = Arc::new(Semaphore::new(UNREAD_INPUT));
+async fn forward_input(mut reader: ChannelReadHalf, stdin: Option<ChildStdin>, group: Option<u32>) {
+    let unread = Arc::new(Semaphore::new(MAX_UNREAD_INPUT_BYTES));
     let (sender, receiver) = mpsc::unbounded_channel();
     let mut sender = Some(sender);
     let requests = async {

@@ -1,7 +1,7 @@
-//! An SSH server per node, on the node's own address: what a client sees of sshd, and the ways in
-//! which it can fail.
+//! One SSH server for each node, on the node's own address. It behaves like sshd and can fail on
+//! demand.
+mod channel;
 mod exec;
-mod opened;
 mod session;
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -15,35 +15,35 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::SimError;
-use crate::cql::Server;
+use crate::cql::CqlServer;
 use crate::world::World;
 use session::SessionHandler;
 
 /// Bytes on their way between a socket and its session.
-const PIPE: usize = 256 * 1024;
+const PIPE_BYTES: usize = 256 * 1024;
 
 /// How long a connection outlives its session, for the last bytes to be read.
-const FAREWELL: Duration = Duration::from_secs(1);
+const LINGER: Duration = Duration::from_secs(1);
 
 /// Shared by all nodes of a simulation.
-pub(crate) struct Door {
+pub(crate) struct SshdShared {
     pub(crate) world: Arc<World>,
     pub(crate) client_key: PublicKey,
     pub(crate) port: u16,
-    pub(crate) cql: Server,
+    pub(crate) cql: CqlServer,
     /// Set once the simulation ends: nothing may be spawned then.
     pub(crate) closed: RwLock<bool>,
 }
 
 /// The SSH server of one node.
 pub(crate) struct Sshd {
-    door: Arc<Door>,
+    shared: Arc<SshdShared>,
     node: usize,
     address: Ipv4Addr,
-    state: Mutex<State>,
+    state: Mutex<SshdState>,
 }
 
-struct State {
+struct SshdState {
     config: Arc<Config>,
     host_key: PrivateKey,
     listener: Option<JoinHandle<()>>,
@@ -67,14 +67,15 @@ fn config(host_key: &PrivateKey, with_password: bool) -> Arc<Config> {
 
 impl Sshd {
     pub(crate) fn new(
-        door: Arc<Door>,
+        shared: Arc<SshdShared>,
         node: usize,
         address: Ipv4Addr,
         host_key: PrivateKey,
     ) -> Arc<Self> {
-        let config = config(&host_key, door.world.spec.ssh_password.is_some());
-        let state = Mutex::new(State { config, host_key, listener: None, connections: Vec::new() });
-        Arc::new(Self { door, node, address, state })
+        let config = config(&host_key, shared.world.spec.ssh_password.is_some());
+        let state =
+            Mutex::new(SshdState { config, host_key, listener: None, connections: Vec::new() });
+        Arc::new(Self { shared, node, address, state })
     }
 
     /// Where it listens, and did before it was taken down.
@@ -82,7 +83,7 @@ impl Sshd {
         self.address
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, SshdState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -92,7 +93,7 @@ impl Sshd {
 
     /// Shows another key to connections from now on.
     pub(crate) fn change_host_key(&self, host_key: PrivateKey) {
-        let config = config(&host_key, self.door.world.spec.ssh_password.is_some());
+        let config = config(&host_key, self.shared.world.spec.ssh_password.is_some());
         let mut state = self.state();
         state.config = config;
         state.host_key = host_key;
@@ -118,7 +119,7 @@ impl Sshd {
         if self.state().listener.is_some() {
             return Ok(false);
         }
-        let address = SocketAddr::from((self.address, self.door.port));
+        let address = SocketAddr::from((self.address, self.shared.port));
         let listener =
             TcpListener::bind(address).await.map_err(SimError::io("can't listen again"))?;
         self.listen(listener);
@@ -140,7 +141,7 @@ impl Sshd {
     }
 
     /// Ends everything without waiting.
-    pub(crate) fn abandon(&self) {
+    pub(crate) fn abort(&self) {
         if let Some(task) = self.state().listener.take() {
             task.abort();
         }
@@ -160,7 +161,7 @@ impl Sshd {
     fn serve(&self, stream: TcpStream) {
         let mut state = self.state();
         let config = Arc::clone(&state.config);
-        let handler = SessionHandler::new(Arc::clone(&self.door), self.node);
+        let handler = SessionHandler::new(Arc::clone(&self.shared), self.node);
         state.connections.retain(|connection| !connection.is_finished());
         state.connections.push(tokio::spawn(connection(stream, config, handler)).abort_handle());
     }
@@ -170,7 +171,7 @@ impl Sshd {
 async fn connection(mut stream: TcpStream, config: Arc<Config>, handler: SessionHandler) {
     // Only a matter of speed.
     let _ = stream.set_nodelay(true);
-    let (mut near, far) = tokio::io::duplex(PIPE);
+    let (mut near, far) = tokio::io::duplex(PIPE_BYTES);
     let session = tokio::spawn(async move {
         // How a client's session ends is the client's affair.
         if let Ok(session) = russh::server::run_stream(config, far, handler).await {
@@ -179,7 +180,7 @@ async fn connection(mut stream: TcpStream, config: Arc<Config>, handler: Session
     });
     let over = async {
         let _ = session.await;
-        tokio::time::sleep(FAREWELL).await;
+        tokio::time::sleep(LINGER).await;
     };
     tokio::select! {
         _ = tokio::io::copy_bidirectional(&mut stream, &mut near) => {}

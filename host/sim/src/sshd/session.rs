@@ -9,25 +9,25 @@ use russh::server::{
 };
 use russh::{Channel, ChannelId, ChannelOpenFailure};
 
-use super::opened::{Opened, Slot};
-use super::{Door, exec};
+use super::channel::{PendingChannel, SessionSlot};
+use super::{SshdShared, exec};
 use crate::cql::PORT;
 
 pub(super) struct SessionHandler {
-    door: Arc<Door>,
+    shared: Arc<SshdShared>,
     node: usize,
-    open: Arc<AtomicUsize>,
-    opened: HashMap<ChannelId, Opened>,
+    session_count: Arc<AtomicUsize>,
+    pending_channels: HashMap<ChannelId, PendingChannel>,
 }
 
 impl SessionHandler {
-    pub(super) fn new(door: Arc<Door>, node: usize) -> Self {
-        Self { door, node, open: Arc::default(), opened: HashMap::new() }
+    pub(super) fn new(shared: Arc<SshdShared>, node: usize) -> Self {
+        Self { shared, node, session_count: Arc::default(), pending_channels: HashMap::new() }
     }
 
-    fn knows(&self, user: &str, key: &PublicKey) -> Auth {
-        if user == self.door.world.spec.ssh_user
-            && key.key_data() == self.door.client_key.key_data()
+    fn check_key(&self, user: &str, key: &PublicKey) -> Auth {
+        if user == self.shared.world.spec.ssh_user
+            && key.key_data() == self.shared.client_key.key_data()
         {
             Auth::Accept
         } else {
@@ -41,15 +41,15 @@ impl SessionHandler {
         command: Option<&[u8]>,
         session: &mut Session,
     ) -> Result<(), russh::Error> {
-        let Some(opened) = self.opened.remove(&id) else {
+        let Some(opened) = self.pending_channels.remove(&id) else {
             return session.channel_failure(id);
         };
         let shown = command.map_or_else(
             || "(shell)".to_owned(),
             |command| String::from_utf8_lossy(command).into_owned(),
         );
-        self.door.world.with_desk(self.node, |desk| desk.ran(shown));
-        match exec::spawn(&self.door, self.node, command, &opened.environment) {
+        self.shared.world.with_access(self.node, |desk| desk.record_command(shown));
+        match exec::spawn(&self.shared, self.node, command, &opened.environment) {
             Ok(child) => {
                 session.channel_success(id)?;
                 tokio::spawn(exec::serve(child, opened, session.handle()));
@@ -68,7 +68,7 @@ impl Handler for SessionHandler {
         user: &str,
         offer: PublicKeyOffer<'_>,
     ) -> Result<Auth, Self::Error> {
-        Ok(self.knows(user, offer.public_key))
+        Ok(self.check_key(user, offer.public_key))
     }
 
     async fn auth_publickey(
@@ -76,11 +76,11 @@ impl Handler for SessionHandler {
         user: &str,
         key: VerifiedPublicKey<'_>,
     ) -> Result<Auth, Self::Error> {
-        Ok(self.knows(user, key.public_key))
+        Ok(self.check_key(user, key.public_key))
     }
 
     async fn auth_password(&mut self, user: &str, password: &str) -> Result<Auth, Self::Error> {
-        let spec = &self.door.world.spec;
+        let spec = &self.shared.world.spec;
         let right = user == spec.ssh_user && spec.ssh_password.as_deref() == Some(password);
         Ok(if right { Auth::Accept } else { Auth::reject() })
     }
@@ -91,13 +91,15 @@ impl Handler for SessionHandler {
         reply: ChannelOpenHandle,
         _session: &mut Session,
     ) -> Result<(), Self::Error> {
-        let slot = Slot(Arc::clone(&self.open));
-        if self.open.fetch_add(1, Ordering::Relaxed) >= self.door.world.spec.max_sessions {
+        let slot = SessionSlot(Arc::clone(&self.session_count));
+        if self.session_count.fetch_add(1, Ordering::Relaxed) >= self.shared.world.spec.max_sessions
+        {
             // What sshd answers beyond MaxSessions.
             reply.reject(ChannelOpenFailure::ConnectFailed).await;
             return Ok(());
         }
-        self.opened.insert(channel.id(), Opened { channel, environment: Vec::new(), slot });
+        self.pending_channels
+            .insert(channel.id(), PendingChannel { channel, environment: Vec::new(), slot });
         reply.accept().await;
         Ok(())
     }
@@ -112,13 +114,13 @@ impl Handler for SessionHandler {
         reply: ChannelOpenHandle,
         _session: &mut Session,
     ) -> Result<(), Self::Error> {
-        if self.door.world.with_desk(self.node, |desk| desk.refuses_tunnels) {
+        if self.shared.world.with_access(self.node, |desk| desk.refuses_tunnels) {
             reply.reject(ChannelOpenFailure::AdministrativelyProhibited).await;
             return Ok(());
         }
-        let own = self.door.world.members[self.node].address.to_string();
+        let own = self.shared.world.members[self.node].address.to_string();
         let is_cql = host == own && port == u32::from(PORT);
-        let connection = if is_cql { self.door.cql.connect(self.node) } else { None };
+        let connection = if is_cql { self.shared.cql.connect(self.node) } else { None };
         match connection {
             // As with sshd, a tunnel doesn't count towards MaxSessions.
             Some(connection) => {
@@ -135,7 +137,7 @@ impl Handler for SessionHandler {
         channel: ChannelId,
         _session: &mut Session,
     ) -> Result<(), Self::Error> {
-        self.opened.remove(&channel);
+        self.pending_channels.remove(&channel);
         Ok(())
     }
 
@@ -148,7 +150,7 @@ impl Handler for SessionHandler {
     ) -> Result<(), Self::Error> {
         // The usual AcceptEnv.
         let accepted = name == "LANG" || name.starts_with("LC_");
-        match self.opened.get_mut(&channel) {
+        match self.pending_channels.get_mut(&channel) {
             Some(opened) if accepted => {
                 opened.environment.push((name.to_owned(), value.to_owned()));
                 session.channel_success(channel)

@@ -1,20 +1,22 @@
-//! What becomes of nodes over time, driven over SSH as the product does it.
+//! Tests of node lifecycles, driven over SSH as the product does.
 
 use std::time::Duration;
 
 use crate::ssh::{LIMIT, connect, fast, run};
-use quorate_sim::Happening::{
-    DrainStarted, Drained, Killed, MachineDown, SeenDown, SeenUp, Serving, StartFailed,
-    StartStarted, StopStarted, Stopped, Up, ViewComplete,
+use quorate_sim::SimEvent::{
+    DrainStarted, Drained, Killed, Launched, MachineDown, SeenDown, SeenUp, Serving, StartFailed,
+    StopStarted, Stopped, Up, ViewComplete,
 };
-use quorate_sim::{Data, Happening, NodetoolFault, Phase, Reboot, Sim, SimSpec, Timings};
+use quorate_sim::{
+    DataMount, NodetoolFault, ProcessPhase, RebootBehavior, Sim, SimEvent, SimSpec, Timings,
+};
 
-async fn three() -> Sim {
+async fn three_nodes() -> Sim {
     Sim::start(fast(SimSpec::uniform(1, 3, 1))).await.unwrap()
 }
 
 /// Steps that take so long that only the test moves on.
-fn standing_still() -> Timings {
+fn frozen_timings() -> Timings {
     let long = Duration::from_secs(3600);
     Timings {
         drain: long,
@@ -30,12 +32,12 @@ fn standing_still() -> Timings {
     }
 }
 
-fn happenings(sim: &Sim, node: usize) -> Vec<Happening> {
+fn events_of(sim: &Sim, node: usize) -> Vec<SimEvent> {
     sim.history().into_iter().filter(|(_, of, _)| *of == node).map(|(_, _, what)| what).collect()
 }
 
 /// The two letters that `observer` shows of `node`.
-async fn shown(sim: &Sim, observer: usize, node: usize) -> Option<String> {
+async fn status_letters(sim: &Sim, observer: usize, node: usize) -> Option<String> {
     let address = sim.nodes()[node].address.to_string();
     let status = run(sim, observer, "nodetool status").await.text();
     let line = status.lines().find(|line| line.split_whitespace().nth(1) == Some(&address))?;
@@ -48,23 +50,21 @@ fn field(info: &str, name: &str) -> u64 {
 }
 
 #[tokio::test]
-async fn a_restart_through_the_service_passes_every_step() {
-    let sim = three().await;
+async fn service_restart_passes_every_step() {
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let before = node.run("nodetool info").await.text();
     let restart = node.run("nodetool drain && sudo service cassandra stop && service cassandra status; sudo -u cassandra service cassandra start").await;
     assert_eq!((restart.code, restart.text().as_str()), (Some(0), " * Cassandra is not running\n"));
-    sim.wait_until(LIMIT, |sim| {
-        sim.serves_clients(0) && happenings(sim, 0).contains(&ViewComplete)
-    })
-    .await
-    .unwrap();
-    let mut passed = happenings(&sim, 0);
+    sim.wait_until(LIMIT, |sim| sim.serves_clients(0) && events_of(sim, 0).contains(&ViewComplete))
+        .await
+        .unwrap();
+    let mut passed = events_of(&sim, 0);
     // How long the shell takes decides when the peers notice.
     passed.retain(|what| !matches!(what, SeenDown | ViewComplete));
     assert_eq!(
         passed,
-        [DrainStarted, Drained, StopStarted, Stopped, StartStarted, Up, SeenUp, Serving]
+        [DrainStarted, Drained, StopStarted, Stopped, Launched, Up, SeenUp, Serving]
     );
     let after = node.run("nodetool info").await.text();
     assert!(field(&after, "Generation No") > field(&before, "Generation No"));
@@ -76,11 +76,11 @@ async fn a_restart_through_the_service_passes_every_step() {
 
 #[tokio::test]
 async fn systemctl_restarts_too_and_waits_for_the_stop() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 1).await.unwrap();
     assert_eq!(node.run("systemctl is-active cassandra.service").await.text(), "active\n");
     assert_eq!(node.run("systemctl stop cassandra").await.code, Some(0));
-    assert_eq!(sim.phase(1), Phase::Down);
+    assert_eq!(sim.phase(1), ProcessPhase::Down);
     let inactive = node.run("systemctl is-active cassandra").await;
     assert_eq!((inactive.code, inactive.text().as_str()), (Some(3), "inactive\n"));
     assert_eq!(node.run("systemctl restart cassandra").await.code, Some(0));
@@ -91,8 +91,8 @@ async fn systemctl_restarts_too_and_waits_for_the_stop() {
 }
 
 #[tokio::test]
-async fn each_phase_answers_nodetool_in_its_own_way() {
-    let sim = Sim::start(SimSpec { timings: standing_still(), ..SimSpec::uniform(1, 3, 1) })
+async fn nodetool_answer_depends_on_phase() {
+    let sim = Sim::start(SimSpec { timings: frozen_timings(), ..SimSpec::uniform(1, 3, 1) })
         .await
         .unwrap();
     let node = connect(&sim, 0).await.unwrap();
@@ -107,7 +107,7 @@ async fn each_phase_answers_nodetool_in_its_own_way() {
         (Some(1), refused.clone(), "")
     );
     sim.start_node(0);
-    assert_eq!(sim.phase(0), Phase::Starting);
+    assert_eq!(sim.phase(0), ProcessPhase::Starting);
     assert_eq!(node.run("nodetool info").await.error_text(), refused, "the port isn't open yet");
     // Let it be in the middle of its start: its port opens after a quarter of it.
     sim.slow_start(1, Some(Duration::from_secs(2)));
@@ -122,14 +122,14 @@ async fn each_phase_answers_nodetool_in_its_own_way() {
     };
     assert_eq!(early.code, Some(1), "{}", early.text());
     assert!(early.error_text().contains("Server is not initialized yet, cannot run nodetool."));
-    sim.wait_until(LIMIT, |sim| sim.phase(1) == Phase::Up).await.unwrap();
+    sim.wait_until(LIMIT, |sim| sim.phase(1) == ProcessPhase::Up).await.unwrap();
     assert_eq!(
         other.run("nodetool statusbinary").await.text(),
         "not running\n",
         "up, but not serving yet"
     );
     let _draining = other.start("nodetool drain").await;
-    sim.wait_until(LIMIT, |sim| sim.phase(1) == Phase::Draining).await.unwrap();
+    sim.wait_until(LIMIT, |sim| sim.phase(1) == ProcessPhase::Draining).await.unwrap();
     assert_eq!(other.run("nodetool netstats").await.text().lines().next(), Some("Mode: DRAINING"));
     assert_eq!(other.run("nodetool statusgossip").await.text(), "not running\n");
     sim.stop().await.unwrap();
@@ -140,21 +140,25 @@ async fn peers_keep_showing_a_killed_node_as_up() {
     let timings = Timings { gossip_down: Duration::from_secs(3600), ..Timings::fast() };
     let sim = Sim::start(SimSpec { timings, ..SimSpec::uniform(1, 3, 1) }).await.unwrap();
     sim.kill(0);
-    assert_eq!(shown(&sim, 1, 0).await.as_deref(), Some("UN"));
+    assert_eq!(status_letters(&sim, 1, 0).await.as_deref(), Some("UN"));
     assert!(!sim.is_live(0));
     sim.stop_node(2);
-    sim.wait_until(LIMIT, |sim| happenings(sim, 2).contains(&SeenDown)).await.unwrap();
-    assert_eq!(shown(&sim, 1, 2).await.as_deref(), Some("DN"), "an announced stop is seen at once");
-    assert_eq!(happenings(&sim, 0), [Killed]);
+    sim.wait_until(LIMIT, |sim| events_of(sim, 2).contains(&SeenDown)).await.unwrap();
+    assert_eq!(
+        status_letters(&sim, 1, 2).await.as_deref(),
+        Some("DN"),
+        "an announced stop is seen at once"
+    );
+    assert_eq!(events_of(&sim, 0), [Killed]);
     sim.stop().await.unwrap();
 }
 
 #[tokio::test]
-async fn the_lag_ends() {
-    let sim = three().await;
+async fn peers_notice_kill_after_gossip_delay() {
+    let sim = three_nodes().await;
     sim.kill(0);
-    sim.wait_until(LIMIT, |sim| sim.shows(1, 0) == Some(false)).await.unwrap();
-    assert_eq!(shown(&sim, 1, 0).await.as_deref(), Some("DN"));
+    sim.wait_until(LIMIT, |sim| sim.observed_up(1, 0) == Some(false)).await.unwrap();
+    assert_eq!(status_letters(&sim, 1, 0).await.as_deref(), Some("DN"));
     let history = sim.history();
     assert_eq!(history[1].0 - history[0].0, Timings::fast().gossip_down);
     sim.stop().await.unwrap();
@@ -174,12 +178,12 @@ async fn a_fresh_node_shows_only_its_own_data_center() {
 }
 
 #[tokio::test]
-async fn a_node_that_never_comes_back_stays_down_until_it_is_mended() {
-    let sim = three().await;
+async fn failing_node_stays_down_until_fixed() {
+    let sim = three_nodes().await;
     sim.never_comes_back(0, true);
     assert_eq!(run(&sim, 0, "service cassandra restart").await.code, Some(0));
-    sim.wait_until(LIMIT, |sim| happenings(sim, 0).contains(&StartFailed)).await.unwrap();
-    assert_eq!(sim.phase(0), Phase::Down);
+    sim.wait_until(LIMIT, |sim| events_of(sim, 0).contains(&StartFailed)).await.unwrap();
+    assert_eq!(sim.phase(0), ProcessPhase::Down);
     sim.never_comes_back(0, false);
     run(&sim, 0, "service cassandra start").await;
     sim.wait_until(LIMIT, |sim| sim.serves_clients(0)).await.unwrap();
@@ -187,7 +191,7 @@ async fn a_node_that_never_comes_back_stays_down_until_it_is_mended() {
 }
 
 #[tokio::test]
-async fn the_judge_sees_what_two_racks_at_once_do() {
+async fn judge_detects_two_racks_out() {
     let sim = Sim::start(fast(SimSpec::uniform(2, 3, 2))).await.unwrap();
     for node in [0, 1, 6] {
         run(&sim, node, "service cassandra stop").await;
@@ -210,7 +214,7 @@ async fn the_judge_sees_what_two_racks_at_once_do() {
 
 #[tokio::test]
 async fn nodetool_breaks_on_demand() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     sim.break_nodetool(
         0,
@@ -238,7 +242,7 @@ async fn nodetool_breaks_on_demand() {
 
 #[tokio::test]
 async fn settings_and_faults_show_in_the_outputs() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     assert_eq!(
         node.run("nodetool setcompactionthroughput 16 && nodetool getcompactionthroughput")
@@ -272,7 +276,7 @@ async fn settings_and_faults_show_in_the_outputs() {
 
 #[tokio::test]
 async fn arguments_and_odd_words_reach_nodetool_unchanged() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let ran = node
         .run(
@@ -292,20 +296,20 @@ async fn arguments_and_odd_words_reach_nodetool_unchanged() {
 }
 
 #[tokio::test]
-async fn a_drain_goes_on_when_its_caller_is_gone() {
+async fn drain_continues_after_disconnect() {
     let timings = Timings { drain: Duration::from_millis(300), ..Timings::fast() };
     let sim = Sim::start(SimSpec { timings, ..SimSpec::uniform(1, 3, 1) }).await.unwrap();
     let node = connect(&sim, 0).await.unwrap();
     let _channel = node.start("nodetool drain").await;
-    sim.wait_until(LIMIT, |sim| sim.phase(0) == Phase::Draining).await.unwrap();
+    sim.wait_until(LIMIT, |sim| sim.phase(0) == ProcessPhase::Draining).await.unwrap();
     sim.drop_connections(0);
-    sim.wait_until(LIMIT, |sim| sim.phase(0) == Phase::Drained).await.unwrap();
+    sim.wait_until(LIMIT, |sim| sim.phase(0) == ProcessPhase::Drained).await.unwrap();
     sim.stop().await.unwrap();
 }
 
 #[tokio::test]
-async fn subscribers_hear_what_the_history_has() {
-    let sim = three().await;
+async fn subscribers_receive_the_history() {
+    let sim = three_nodes().await;
     let mut events = sim.subscribe();
     sim.kill(1);
     sim.start_node(1);
@@ -330,7 +334,7 @@ async fn a_hundred_nodes_answer() {
 }
 
 #[tokio::test]
-async fn more_nodes_than_one_block_of_addresses_has_are_reached_too() {
+async fn cluster_can_span_address_blocks() {
     let sim = Sim::start(fast(SimSpec { vnodes: 1, ..SimSpec::uniform(1, 3, 90) })).await.unwrap();
     let (first, last) = (sim.nodes()[0].address.octets(), sim.nodes()[269].address.octets());
     assert_eq!(last[2], first[2] + 1);
@@ -339,8 +343,8 @@ async fn more_nodes_than_one_block_of_addresses_has_are_reached_too() {
 }
 
 #[tokio::test]
-async fn a_disabled_transport_is_enabled_by_a_new_process_but_not_on_a_drained_node() {
-    let sim = three().await;
+async fn drained_node_needs_restart_to_enable_transport() {
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let refused =
         node.run("nodetool disablebinary && nodetool drain && nodetool enablebinary").await;
@@ -351,9 +355,9 @@ async fn a_disabled_transport_is_enabled_by_a_new_process_but_not_on_a_drained_n
 }
 
 #[tokio::test]
-async fn only_5_0_closes_connections_by_force_and_a_refused_command_spares_the_others() {
+async fn force_needs_5_0_and_refusal_is_per_command() {
     let mut spec = fast(SimSpec::uniform(1, 2, 1));
-    spec.other_versions = vec![(1, quorate_sim::Version::V4_1_9)];
+    spec.other_versions = vec![(1, quorate_sim::SimRelease::V4_1_9)];
     let sim = Sim::start(spec).await.unwrap();
     let older = connect(&sim, 1).await.unwrap();
     let unknown = older.run("nodetool disablebinary --force").await;
@@ -367,16 +371,19 @@ async fn only_5_0_closes_connections_by_force_and_a_refused_command_spares_the_o
 }
 
 #[tokio::test]
-async fn a_reboot_takes_everything_on_its_node_down_and_gives_it_another_boot() {
-    let sim = three().await;
+async fn reboot_kills_processes_and_changes_boot_id() {
+    let sim = three_nodes().await;
     let look = "cat $QUORATE_TEST_PROC/sys/kernel/random/boot_id $QUORATE_TEST_PROC/mounts; nodetool info | head -1; ls";
     let before = run(&sim, 1, look).await.text();
     assert!(before.contains("/dev/vdb1 /var/lib/cassandra"), "{before}");
-    let data = Data::After(Duration::from_millis(300));
-    sim.reboots(1, Reboot { keeps_home: false, data, ..Reboot::default() });
+    let data = DataMount::After(Duration::from_millis(300));
+    sim.set_reboot_behavior(
+        1,
+        RebootBehavior { keeps_home: false, data, ..RebootBehavior::default() },
+    );
     let asks = "touch kept; (setsid sleep 600 &) >/dev/null 2>&1; sudo systemctl reboot; echo told";
     assert_eq!(run(&sim, 1, asks).await.text(), "told\n");
-    sim.wait_until(LIMIT, |sim| happenings(sim, 1).contains(&MachineDown)).await.unwrap();
+    sim.wait_until(LIMIT, |sim| events_of(sim, 1).contains(&MachineDown)).await.unwrap();
     assert!(connect(&sim, 1).await.is_err());
     assert_eq!(sim.processes(), [0; 0]);
     sim.wait_until(LIMIT, |sim| sim.serves_clients(1)).await.unwrap();
@@ -387,6 +394,6 @@ async fn a_reboot_takes_everything_on_its_node_down_and_gives_it_another_boot() 
     assert_ne!(line(&before, "ID"), line(&after, "ID"), "it started before its data was there");
     assert!(!after.contains("kept"), "{after}");
     // The others go on.
-    assert_eq!(happenings(&sim, 0), []);
+    assert_eq!(events_of(&sim, 0), []);
     sim.stop().await.unwrap();
 }

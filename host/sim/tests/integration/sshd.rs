@@ -8,7 +8,7 @@ use crate::ssh::{LIMIT, collect, connect, fast, first_output, run};
 use quorate_sim::{NodetoolFault, Sim, SimError, SimSpec};
 use russh::Sig;
 
-async fn three() -> Sim {
+async fn three_nodes() -> Sim {
     Sim::start(fast(SimSpec::uniform(1, 3, 1))).await.unwrap()
 }
 
@@ -31,8 +31,8 @@ fn runs(pid: &str) -> bool {
 const TOOLS: &str = "for tool in nodetool service systemctl sudo; do command -v $tool; done";
 
 #[tokio::test]
-async fn commands_run_in_a_real_shell_in_the_nodes_home() {
-    let sim = three().await;
+async fn commands_run_in_shell_in_node_home() {
+    let sim = three_nodes().await;
     let node = connect(&sim, 1).await.unwrap();
     let ran = node
         .run("echo one two | tr a-z A-Z; pwd; echo $HOME; echo $USER; echo complaint >&2; exit 7")
@@ -48,8 +48,8 @@ async fn commands_run_in_a_real_shell_in_the_nodes_home() {
 }
 
 #[tokio::test]
-async fn a_program_that_a_signal_ended_is_told_as_such() {
-    let sim = three().await;
+async fn reports_exit_by_signal() {
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let ran = node.run("kill -TERM $$").await;
     assert_eq!((ran.code, ran.signal), (None, Some("TERM".to_owned())));
@@ -62,7 +62,7 @@ async fn a_program_that_a_signal_ended_is_told_as_such() {
 
 #[tokio::test]
 async fn input_reaches_the_program_and_its_end_closes_it() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let input: Vec<u8> = (0..5_000_000_u32).map(|number| (number % 251) as u8).collect();
     let channel = node.start("cat").await;
@@ -87,8 +87,8 @@ async fn input_reaches_the_program_and_its_end_closes_it() {
 }
 
 #[tokio::test]
-async fn a_program_waits_while_nobody_takes_its_output() {
-    let sim = three().await;
+async fn unread_output_blocks_the_program() {
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     // The client's window is 2 MiB; nothing of it is given back before the channel is read.
     let counted = sim.home(0).join("written");
@@ -110,7 +110,7 @@ async fn a_program_waits_while_nobody_takes_its_output() {
 
 #[tokio::test]
 async fn many_sessions_share_a_connection_up_to_the_limit() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let mut open = Vec::new();
     for number in 0..10 {
@@ -127,8 +127,8 @@ async fn many_sessions_share_a_connection_up_to_the_limit() {
 }
 
 #[tokio::test]
-async fn a_cut_connection_ends_the_program_but_not_what_left_its_session() {
-    let sim = three().await;
+async fn disconnect_kills_program_but_not_detached_child() {
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     let detached = sim.home(0).join("detached");
     let script = "setsid sh -c 'touch detached; exec sleep 1000' </dev/null >/dev/null 2>&1 & \
@@ -147,8 +147,8 @@ async fn a_cut_connection_ends_the_program_but_not_what_left_its_session() {
 }
 
 #[tokio::test]
-async fn the_end_of_the_simulation_leaves_no_process_and_no_file() {
-    let sim = three().await;
+async fn stop_leaves_no_process_or_file() {
+    let sim = three_nodes().await;
     let root = sim.ssh_config().parent().unwrap().to_owned();
     let node = connect(&sim, 0).await.unwrap();
     let mut channel = node.start("for i in 1 2 3; do setsid sleep 1000 & done; (trap '' HUP TERM; while :; do sleep 0.01; done) & echo ready; wait").await;
@@ -165,8 +165,8 @@ async fn the_end_of_the_simulation_leaves_no_process_and_no_file() {
 }
 
 #[tokio::test]
-async fn dropping_it_cleans_up_as_well() {
-    let sim = three().await;
+async fn drop_cleans_up() {
+    let sim = three_nodes().await;
     let root = sim.ssh_config().parent().unwrap().to_owned();
     let node = connect(&sim, 2).await.unwrap();
     let mut channel = node.start("setsid sleep 1000 & echo ready; wait").await;
@@ -180,7 +180,7 @@ async fn dropping_it_cleans_up_as_well() {
 
 #[tokio::test]
 async fn an_ssh_server_can_go_away_and_come_back() {
-    let sim = three().await;
+    let sim = three_nodes().await;
     let node = connect(&sim, 0).await.unwrap();
     sim.sshd_down(0).await;
     assert!(connect(&sim, 0).await.is_err());
@@ -198,8 +198,8 @@ async fn an_ssh_server_can_go_away_and_come_back() {
 }
 
 #[tokio::test]
-async fn a_changed_host_key_is_refused_until_it_is_trusted() {
-    let sim = three().await;
+async fn changed_host_key_is_refused_until_trusted() {
+    let sim = three_nodes().await;
     sim.change_host_key(0).unwrap();
     assert!(connect(&sim, 0).await.is_err());
     sim.trust_all().unwrap();
@@ -234,7 +234,7 @@ async fn openssh_logs_in_with_the_ssh_config_alone() {
     if std::process::Command::new("ssh").arg("-V").output().is_err() {
         return;
     }
-    let sim = three().await;
+    let sim = three_nodes().await;
     let ssh = tokio::process::Command::new("ssh")
         .arg("-F")
         .arg(sim.ssh_config())
@@ -255,7 +255,7 @@ async fn openssh_logs_in_with_the_ssh_config_alone() {
 
 #[tokio::test]
 async fn simulations_don_t_share_addresses() {
-    let (one, two) = (three().await, three().await);
+    let (one, two) = (three_nodes().await, three_nodes().await);
     assert_ne!(one.seed(), two.seed());
     assert_eq!(one.nodes()[0].host_id, two.nodes()[0].host_id, "only the addresses differ");
     one.stop().await.unwrap();
@@ -264,7 +264,7 @@ async fn simulations_don_t_share_addresses() {
 }
 
 #[tokio::test]
-async fn a_spec_that_makes_no_sense_is_refused() {
+async fn rejects_invalid_spec() {
     let empty = SimSpec::uniform(1, 3, 0);
     assert!(matches!(Sim::start(empty).await, Err(SimError::Spec(_))));
     let mut twice = SimSpec::uniform(2, 3, 1);

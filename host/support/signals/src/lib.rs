@@ -1,23 +1,22 @@
-//! What this process was started to ignore.
+//! Keeps child processes from inheriting the signals that this process was started to ignore.
 //!
-//! A signal that is ignored stays ignored in every program that is started: a shell without job
-//! control starts what it puts into the background with SIGINT and SIGQUIT ignored, `nohup` with
-//! SIGHUP. A program deep below would then outlive what should end it, and no shell can undo that.
-//! A signal that is *caught* has its default disposition again in every program that is started. So
-//! whoever starts programs catches what was ignored, and does nothing then: for this process
-//! nothing changes.
+//! An ignored signal stays ignored in every child. A shell without job control starts background
+//! jobs with SIGINT and SIGQUIT ignored, and `nohup` ignores SIGHUP. A descendant would then
+//! survive a signal that should end it, and no shell can undo that.
+//!
+//! A *caught* signal has its default disposition again in every child. So this crate catches the
+//! ignored signals with a handler that does nothing. For this process nothing changes.
 use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use std::sync::{Arc, Once, OnceLock, atomic::AtomicBool};
 
-/// Those that end a program, those that our scripts for nodes send each other, and SIGCHLD, without
-/// which no end is told. SIGPIPE isn't among them: the standard library sees to it. Those of job
-/// control aren't: who catches them stops differently.
-const RESTORED: [i32; 7] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD];
+/// Signals that end a program, those that our scripts on nodes send each other, and SIGCHLD,
+/// without which no exit is reported. The standard library handles SIGPIPE. Job control signals are
+/// left out, because catching them changes how a process stops.
+const RESTORED_SIGNALS: [i32; 7] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD];
 
-/// Whether this process was started to ignore a signal. Where the system doesn't tell (no `/proc`),
-/// it wasn't.
+/// Whether this process was started with `signal` ignored. Returns `false` if there is no `/proc`.
 ///
-/// The answer is that of the first call of anything here, which must come before a signal is
+/// The mask is read at the first call into this crate, which must happen before any signal is
 /// caught.
 pub fn was_ignored(signal: i32) -> bool {
     static IGNORED: OnceLock<u64> = OnceLock::new();
@@ -29,14 +28,14 @@ pub fn was_ignored(signal: i32) -> bool {
     ignored & 1 << (signal - 1) != 0
 }
 
-/// Programs that are started from now on have the default dispositions, whatever this process was
-/// started to ignore. It goes on ignoring that itself. Later calls change nothing.
-pub fn default_for_children() {
+/// Gives children started from now on the default dispositions. This process keeps ignoring the
+/// same signals. Later calls do nothing.
+pub fn restore_defaults_for_children() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        for signal in RESTORED.into_iter().filter(|signal| was_ignored(*signal)) {
-            // Nobody looks at the flag. Where a handler can't be installed, children ignore what
-            // this process does.
+        for signal in RESTORED_SIGNALS.into_iter().filter(|signal| was_ignored(*signal)) {
+            // The flag is never read. If a handler cannot be installed, children ignore the signal
+            // too.
             let _ = signal_hook::flag::register(signal, Arc::new(AtomicBool::new(false)));
         }
     });

@@ -1,4 +1,4 @@
-//! What programs inherit from a process that was started to ignore signals.
+//! Signal dispositions that children inherit from a process started with ignored signals.
 #![allow(clippy::unwrap_used)]
 use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 /// Set where this test is its own child, which was started to ignore signals.
 const INNER: &str = "QUORATE_SIGNALS_INNER";
 
-/// The signals that a program which is started here ignores: one bit each.
+/// Returns the mask of signals that a child of this process ignores.
 fn ignored_by_a_child() -> u64 {
     let output = Command::new("grep").args(["SigIgn", "/proc/self/status"]).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
@@ -18,11 +18,11 @@ fn mask(signals: &[i32]) -> u64 {
 }
 
 #[test]
-fn programs_have_the_default_dispositions_whatever_is_ignored_here() {
+fn children_get_default_signal_dispositions() {
     if std::env::var_os(INNER).is_some() {
         return inner();
     }
-    // Dispositions are a process's: the test needs one of its own.
+    // Dispositions are per process, so the test needs its own.
     let own = std::env::current_exe().unwrap();
     let script = "trap '' HUP INT QUIT TERM USR1 USR2 CHLD; exec \"$0\" --nocapture";
     let output = Command::new("sh").args(["-c", script]).arg(own).env(INNER, "").output().unwrap();
@@ -33,10 +33,10 @@ fn programs_have_the_default_dispositions_whatever_is_ignored_here() {
 fn inner() {
     let ending = mask(&[SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2]);
     assert_eq!(ignored_by_a_child() & ending, ending, "they are ignored before");
-    quorate_signals::default_for_children();
+    quorate_signals::restore_defaults_for_children();
     let restored = mask(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD]);
     assert_eq!(ignored_by_a_child() & restored, 0);
-    // This process itself goes on.
+    // This process still ignores them.
     let own = std::process::id().to_string();
     let script = "for signal in HUP INT QUIT TERM USR1 USR2; do kill -s $signal \"$0\"; done";
     assert!(Command::new("sh").args(["-c", script, &own]).status().unwrap().success());

@@ -1,5 +1,4 @@
-//! What connections with TLS trust: the certificate authorities of this machine, since companies
-//! have authorities of their own.
+//! TLS settings that trust this machine's certificate authorities, since companies have their own.
 use rustls::{
     crypto::{CryptoProvider, ring},
     pki_types::CertificateDer,
@@ -7,25 +6,25 @@ use rustls::{
 use std::sync::Arc;
 use ureq::tls::{Certificate, RootCerts, TlsConfig, TlsProvider};
 
-/// For an agent of `ureq`.
+/// Returns the TLS configuration for a `ureq` agent.
 ///
 /// # Errors
-/// This machine trusts nobody.
-pub fn of_this_machine() -> Result<TlsConfig, String> {
-    let trusted = authorities()?;
+/// This machine trusts no certificate authority.
+pub fn system_tls_config() -> Result<TlsConfig, String> {
+    let trusted = system_authorities()?;
     let trusted = trusted.iter().map(|known| Certificate::from_der(known).to_owned());
     Ok(TlsConfig::builder()
         .provider(TlsProvider::Rustls)
-        .unversioned_rustls_crypto_provider(Arc::new(ciphers()))
+        .unversioned_rustls_crypto_provider(Arc::new(crypto_provider()))
         .root_certs(RootCerts::Specific(Arc::new(trusted.collect())))
         .build())
 }
 
-/// The certificates of the authorities.
+/// Returns the certificates of this machine's authorities.
 ///
 /// # Errors
-/// This machine trusts nobody.
-pub fn authorities() -> Result<Vec<CertificateDer<'static>>, String> {
+/// This machine trusts no certificate authority.
+pub fn system_authorities() -> Result<Vec<CertificateDer<'static>>, String> {
     let trusted = rustls_native_certs::load_native_certs().certs;
     if trusted.is_empty() {
         return Err("this machine trusts no certificate authority (/etc/ssl/certs)".into());
@@ -33,8 +32,8 @@ pub fn authorities() -> Result<Vec<CertificateDer<'static>>, String> {
     Ok(trusted)
 }
 
-/// Those of ring, which connections over SSH use as well.
+/// Returns the crypto provider of `ring`, which the SSH client uses as well.
 #[expect(deprecated, reason = "nothing sent needs to be secret once there are quantum computers")]
-pub fn ciphers() -> CryptoProvider {
+pub fn crypto_provider() -> CryptoProvider {
     ring::default_provider()
 }

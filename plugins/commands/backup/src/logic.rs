@@ -1,4 +1,4 @@
-//! What each stage of `backup` does on a node.
+//! Runs the stages of `backup` on one node.
 use crate::stages::{label, upload_command};
 use quorate_lifecycle::{DirectorySettings, Paths, Release, check_tag};
 use quorate_node_data::{BackupManifest, FileList, Origin, Transfer, answer, place, step};
@@ -24,7 +24,7 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files>(
     }
     let settings = Paths::find(node, args)?.directory_settings(node)?;
     let settings = settings.with_working_directory(node)?;
-    let backup = Backup { node, tag, directories: settings.sstables()? };
+    let backup = NodeBackup { node, tag, directories: settings.sstables()? };
     match stage {
         "snapshot" => backup.snapshot(&Transfer::read(args)?, &settings),
         "upload" => backup.upload_and_clear(upload_command(args)?),
@@ -34,13 +34,13 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files>(
     }
 }
 
-struct Backup<'a, H> {
+struct NodeBackup<'a, H> {
     node: &'a Node<H>,
     tag: String,
     directories: Vec<String>,
 }
 
-impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script> NodeBackup<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         step(self.node, include_str!("backup.sh"), name, &self.directories).env("TAG", &self.tag)
     }
@@ -49,7 +49,11 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
         answer(self.node.nodetool(["clearsnapshot", "-t", &self.tag])).map(drop)
     }
 
-    fn snapshot(&self, what: &Transfer, settings: &DirectorySettings) -> Result<Outcome, Failure> {
+    fn snapshot(
+        &self,
+        transfer: &Transfer,
+        settings: &DirectorySettings,
+    ) -> Result<Outcome, Failure> {
         let advice = "back it up later with --host, or leave it out with --ignore-down-nodes";
         let mut manifest =
             BackupManifest::new(&self.tag, Origin::ask_or_advise(self.node, advice)?);
@@ -58,7 +62,7 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
         }
         self.step("claim_tag").stdin(manifest.to_json()?).check()?;
         // The job goes on without a node that fails here, so no later stage would clear it.
-        self.take_snapshot(what).inspect_err(|_| {
+        self.take_snapshot(transfer).inspect_err(|_| {
             if let Err(failure) = self.clear() {
                 self.node.warn(&format!("the snapshot {} may remain: {failure}", self.tag));
             }
@@ -66,18 +70,18 @@ impl<H: Host + Nodetool + Replicas + Script> Backup<'_, H> {
         Ok(Outcome::done(format!("took the snapshot {}", self.tag)))
     }
 
-    fn take_snapshot(&self, what: &Transfer) -> Result<(), Failure> {
+    fn take_snapshot(&self, transfer: &Transfer) -> Result<(), Failure> {
         // An earlier attempt may have left a part of the snapshot.
         self.clear_snapshot()?;
         let mut words = vec!["snapshot".into(), "-t".into(), self.tag.clone()];
-        match what.tables.is_empty() {
-            true => words.extend_from_slice(&what.keyspaces),
-            false => words.extend(["-kt".into(), what.tables.join(",")]),
+        match transfer.tables.is_empty() {
+            true => words.extend_from_slice(&transfer.keyspaces),
+            false => words.extend(["-kt".into(), transfer.tables.join(",")]),
         }
         self.node.progress("taking the snapshot");
         self.node.nodetool(words).check()?;
         // A keyspace may have no table, so only named tables must be in the snapshot.
-        let wanted = what.tables.join(" ").replace('.', "/");
+        let wanted = transfer.tables.join(" ").replace('.', "/");
         self.step("note_snapshot").env("WANTED", wanted).check().map(drop)
     }
 

@@ -6,9 +6,9 @@ use quorate_sdk::{
     PlanDocument, Stage, argument,
 };
 
-const LABEL: &str = "backup";
+const DEFAULT_LABEL: &str = "backup";
 
-/// What `backup` says of itself.
+/// Returns the manifest of `backup`.
 pub fn manifest() -> Manifest {
     let own = vec![
         argument(
@@ -22,7 +22,7 @@ pub fn manifest() -> Manifest {
             ..argument("tool", Text, "Let this tool do the backup on each node: medusa")
         },
         Argument {
-            default: Some(LABEL.into()),
+            default: Some(DEFAULT_LABEL.into()),
             ..argument("label", Text, "The backup's tag is this word, a dash and the job's id")
         },
     ];
@@ -40,7 +40,7 @@ pub fn manifest() -> Manifest {
 }
 
 pub(crate) fn label(args: &Args) -> Result<&str, Failure> {
-    Ok(args.text("label")?.unwrap_or(LABEL))
+    Ok(args.text("label")?.unwrap_or(DEFAULT_LABEL))
 }
 
 pub(crate) fn upload_command(args: &Args) -> Result<&str, Failure> {
@@ -48,10 +48,11 @@ pub(crate) fn upload_command(args: &Args) -> Result<&str, Failure> {
     command.ok_or_else(|| Failure::usage("backup needs --upload COMMAND or --tool medusa"))
 }
 
-/// The stages `snapshot` and `upload`, or `medusa` alone. A node that fails holds no other back.
+/// Plans the stages `snapshot` and `upload`, or `medusa` alone. A failed node does not hold back
+/// the others.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     check_tag(label(&args)?)?;

@@ -17,7 +17,7 @@ fn stage(machine: &Machine, name: &str) -> Result<Outcome, Failure> {
 }
 
 #[test]
-fn the_manifest_comes_last_and_names_every_file() {
+fn manifest_is_uploaded_last_and_lists_every_file() {
     let machine = Machine::default();
     machine.sh("mkdir -p d1/shop/carts-01/snapshots/other; : >outage");
     stage(&machine, "snapshot").unwrap();
@@ -36,7 +36,7 @@ fn the_manifest_comes_last_and_names_every_file() {
 }
 
 #[test]
-fn the_snapshot_of_somebody_else_is_not_cleared() {
+fn foreign_snapshot_is_not_cleared() {
     let machine = Machine::default();
     machine.sh("cd d2/shop/carts-01; mkdir -p snapshots/backup-job; : >snapshots/backup-job/a");
     for _attempt in 0..2 {
@@ -46,7 +46,7 @@ fn the_snapshot_of_somebody_else_is_not_cleared() {
 }
 
 #[test]
-fn what_could_not_be_restored_is_not_uploaded() {
+fn unrestorable_snapshot_is_not_uploaded() {
     for (before, between, why) in [
         (":", "rm -r d2/shop/carts-01/snapshots", "cleared or changed"),
         ("echo x >d2/shop/carts-01/nb-1-big-Data.db", ":", "twice"),
@@ -70,7 +70,7 @@ fn medusa_takes_its_own_snapshot() {
 }
 
 #[test]
-fn uploads_are_bounded_and_senseless_arguments_refused() {
+fn plan_limits_uploads_and_rejects_bad_arguments() {
     let planned = |given| {
         plan(&PlanContext {
             arguments: serde_json::from_value(given).unwrap(),
@@ -91,7 +91,7 @@ fn uploads_are_bounded_and_senseless_arguments_refused() {
 }
 
 #[test]
-fn an_upload_fails_with_any_part_of_its_pipeline() {
+fn upload_fails_if_any_pipeline_part_fails() {
     let machine = Machine::default();
     stage(&machine, "snapshot").unwrap();
     let end = run(&machine.node("upload"), &args([("upload", json!("false | cat"))]));

@@ -1,10 +1,10 @@
-//! What a request makes of a node's files, worked out before anything is written.
+//! Computes the new contents of a node's files from a request, before anything is written.
 use crate::{
-    change::WAS_ABSENT,
+    change::ABSENT_SUFFIX,
     jvm_faults,
     jvm_files::JvmFiles,
     keys, owner,
-    request::{Request, Sent},
+    request::{ConfigureRequest, FileUpload},
 };
 use quorate_confedit::{Refusal, Yaml, jvm};
 use quorate_lifecycle::{Paths, Release};
@@ -12,28 +12,28 @@ use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script, WriteOptions};
 
 pub(crate) const MAX_TEXT_BYTES: u64 = 1 << 20;
 
-/// One file as it is and as it shall be.
-pub(crate) struct Draft {
+/// The current and the intended state of one file.
+pub(crate) struct FileDraft {
     /// With links followed.
     pub(crate) path: String,
     pub(crate) old: Option<FileFacts>,
-    /// What changes, for people and without secrets; empty where the file is as asked.
+    /// The changes, described for the operator and without secrets; empty if the file needs none.
     pub(crate) differences: Vec<String>,
     /// `UID:GID` to give the file to after writing it.
     pub(crate) owner: Option<String>,
-    content: Content,
+    content: DraftContent,
 }
 
-enum Content {
+enum DraftContent {
     Text(Vec<u8>),
     Upload { sha256: String, mode: Option<String>, render: bool },
 }
 
-impl Draft {
-    /// A draft of each file that the request concerns. Each of them can be written.
-    pub(crate) fn all<H: Host + Files + Script>(
+impl FileDraft {
+    /// Returns a draft of each file that the request concerns, and checks that each can be written.
+    pub(crate) fn for_request<H: Host + Files + Script>(
         node: &Node<H>,
-        request: &Request,
+        request: &ConfigureRequest,
         paths: &Paths,
         warnings: &mut Vec<String>,
     ) -> Result<Vec<Self>, Failure> {
@@ -47,7 +47,7 @@ impl Draft {
             if let Ok(release) = Release::of(node.facts()) {
                 warnings.extend(keys::check(&paths.yaml, (&old, &new), &release, request)?);
             }
-            drafts.push(Self::edited(host, facts, new.text().into(), differences)?);
+            drafts.push(Self::from_edit(host, facts, new.text().into(), differences)?);
         }
         if request.edits_jvm() {
             let old = JvmFiles::read(node, paths)?;
@@ -61,15 +61,15 @@ impl Draft {
             let concerned = new.all().filter(|file| {
                 !file.differences.is_empty()
                     || request.jvm_set.iter().any(|option| jvm::has(&file.text, option))
-                    || request.files.iter().all(|sent| sent.path(paths) != file.facts.path)
+                    || request.files.iter().all(|upload| upload.path(paths) != file.facts.path)
             });
             for file in concerned {
                 let (facts, differences) = (file.facts.clone(), file.differences.clone());
-                drafts.push(Self::edited(host, facts, file.bytes(), differences)?);
+                drafts.push(Self::from_edit(host, facts, file.bytes(), differences)?);
             }
         }
-        for sent in &request.files {
-            let draft = Self::sent(node, sent, request.render, paths, warnings)?;
+        for upload in &request.files {
+            let draft = Self::from_upload(node, upload, request.render, paths, warnings)?;
             if drafts.iter().any(|other| other.path == draft.path) {
                 return Err(Failure::usage(format!("two arguments concern {}", draft.path)));
             }
@@ -83,17 +83,17 @@ impl Draft {
     }
 
     pub(crate) fn is_upload(&self) -> bool {
-        matches!(self.content, Content::Upload { .. })
+        matches!(self.content, DraftContent::Upload { .. })
     }
 
     /// Writes the file, and keeps the old one beside it under the job's name.
     pub(crate) fn write<H: Host + Files>(&self, node: &Node<H>) -> Result<FileFacts, Failure> {
-        let backup = self.old.as_ref().map(|_| self.backup(node));
+        let backup = self.old.as_ref().map(|_| self.backup_path(node));
         self.send(node.host(), WriteOptions { backup, ..WriteOptions::default() })
     }
 
     /// The backup's path; no attempt overwrites that of another.
-    pub(crate) fn backup<H: Host>(&self, node: &Node<H>) -> String {
+    pub(crate) fn backup_path<H: Host>(&self, node: &Node<H>) -> String {
         let (path, job) = (&self.path, &node.context().job);
         match node.context().attempt {
             1 => format!("{path}.quorate-{job}"),
@@ -108,21 +108,21 @@ impl Draft {
     fn send(&self, host: &impl Files, mut options: WriteOptions) -> Result<FileFacts, Failure> {
         options.replaces = self.old.as_ref().and_then(|old| old.sha256.clone());
         Ok(match &self.content {
-            Content::Text(bytes) => host.write_atomic(&self.path, bytes, &options)?,
-            Content::Upload { sha256, mode, render } => {
+            DraftContent::Text(bytes) => host.write_atomic(&self.path, bytes, &options)?,
+            DraftContent::Upload { sha256, mode, render } => {
                 (options.mode, options.render) = (mode.clone(), *render);
                 host.put(sha256, &self.path, &options)?
             }
         })
     }
 
-    fn edited(
+    fn from_edit(
         host: &impl Files,
         old: FileFacts,
         bytes: Vec<u8>,
         differences: Vec<String>,
     ) -> Result<Self, Failure> {
-        let (path, content) = (old.path.clone(), Content::Text(bytes));
+        let (path, content) = (old.path.clone(), DraftContent::Text(bytes));
         let draft = Self { path, old: Some(old), differences, owner: None, content };
         if draft.differs() {
             draft.dry_run(host)?;
@@ -130,15 +130,16 @@ impl Draft {
         Ok(draft)
     }
 
-    fn sent<H: Host + Files + Script>(
+    fn from_upload<H: Host + Files + Script>(
         node: &Node<H>,
-        sent: &Sent,
+        upload: &FileUpload,
         render: bool,
         paths: &Paths,
         warnings: &mut Vec<String>,
     ) -> Result<Self, Failure> {
-        let (host, path, mode) = (node.host(), sent.path(paths), &sent.mode);
-        let content = Content::Upload { sha256: sent.sha256.clone(), mode: mode.clone(), render };
+        let (host, path, mode) = (node.host(), upload.path(paths), &upload.mode);
+        let content =
+            DraftContent::Upload { sha256: upload.sha256.clone(), mode: mode.clone(), render };
         let old = host.stat(&path)?;
         let draft = Self { old, path, differences: Vec::new(), owner: None, content };
         let new = draft.dry_run(host)?;
@@ -153,8 +154,8 @@ impl Draft {
         };
         // An earlier attempt may have created the file, and ended before it set the owner.
         let is_new =
-            draft.old.is_none() || host.stat(&format!("{}{WAS_ABSENT}", new.path))?.is_some();
-        let ownership = owner::choose(node, (sent, is_new), &new, paths, warnings)?;
+            draft.old.is_none() || host.stat(&format!("{}{ABSENT_SUFFIX}", new.path))?.is_some();
+        let ownership = owner::choose(node, (upload, is_new), &new, paths, warnings)?;
         let ownership = ownership.filter(|it| it.old.as_ref() != Some(&it.new));
         differences.extend(ownership.as_ref().map(|it| match &it.old {
             Some(old) => format!("owner {old} -> {}", it.new),

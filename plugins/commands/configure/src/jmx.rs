@@ -2,7 +2,7 @@
 use quorate_lifecycle::Line;
 use quorate_sdk::Failure;
 
-/// The first line that reads values with units.
+/// The first release line that accepts values with units.
 pub(crate) const UNITS_SINCE: Line = Line(4, 1);
 
 /// Each key, the unit that its value must have, and nodetool's words before the number.
@@ -18,17 +18,17 @@ const SETTERS: [(&str, &str, &str); 9] = [
     ("stream_throughput_outbound_megabits_per_sec", "", "setstreamthroughput"),
 ];
 
-/// One call of nodetool.
-pub(crate) struct Setter {
+/// The nodetool call that changes one setting.
+pub(crate) struct JmxSetter {
     pub(crate) key: &'static str,
     pub(crate) has_unit: bool,
-    pub(crate) words: Vec<String>,
+    pub(crate) args: Vec<String>,
 }
 
-impl Setter {
+impl JmxSetter {
     /// Strict, because no restart shows whether Cassandra can read the value in its file.
     pub(crate) fn new(key: &str, value: &str) -> Result<Self, Failure> {
-        let Some((key, unit, words)) = SETTERS.into_iter().find(|row| row.0 == key) else {
+        let Some((key, unit, args)) = SETTERS.into_iter().find(|row| row.0 == key) else {
             let known = SETTERS.map(|row| row.0).join(", ");
             return Err(Failure::usage(format!("--apply jmx can't set {key}, only {known}")));
         };
@@ -37,7 +37,7 @@ impl Setter {
         let number = value.strip_suffix(unit).filter(is_decimal).ok_or_else(|| {
             Failure::usage(format!("--apply jmx takes {key} as a whole number, like 64{unit}"))
         })?;
-        let words = words.split(' ').chain([number]).map(Into::into).collect();
-        Ok(Self { key, has_unit: !unit.is_empty(), words })
+        let args = args.split(' ').chain([number]).map(Into::into).collect();
+        Ok(Self { key, has_unit: !unit.is_empty(), args })
     }
 }

@@ -1,7 +1,7 @@
 //! Combinations of JVM options with which the JVM or the stock cassandra-env.sh refuses to start.
 use crate::{
-    jvm_files::{ENV, JvmFiles, TextFile},
-    request::{Request, SKIP_JVM_CHECK},
+    jvm_files::{ENV_SCRIPT, JvmFiles, TextFile},
+    request::{ConfigureRequest, SKIP_JVM_CHECK},
 };
 use quorate_confedit::jvm;
 use quorate_lifecycle::Paths;
@@ -31,7 +31,7 @@ const COLLECTORS: [&str; 6] = [
 const HEAP: [&str; 3] = ["-Xms", "-Xmx", "-Xmn"];
 
 #[derive(PartialEq)]
-struct Fault {
+struct JvmFault {
     text: String,
     /// `false` if the node may start all the same.
     is_certain: bool,
@@ -49,9 +49,9 @@ pub(crate) fn check(
     host: &impl Files,
     (old, new): (&JvmFiles, &JvmFiles),
     paths: &Paths,
-    request: &Request,
+    request: &ConfigureRequest,
 ) -> Result<Vec<String>, Failure> {
-    let env = Env::read(host, paths)?;
+    let env = EnvScript::read(host, paths)?;
     let mut warnings = Vec::new();
     for file in new.all() {
         let lines = jvm::near_misses(&file.text).into_iter();
@@ -69,8 +69,8 @@ pub(crate) fn check(
     }
     match refusal.filter(|_| fails_always && !request.skip_jvm_check) {
         Some(text) => {
-            let cure = "start a new job with the corrected options, or with";
-            let why = format!("the node wouldn't start: {text} ({cure} --{SKIP_JVM_CHECK})");
+            let hint = "start a new job with the corrected options, or with";
+            let why = format!("the node wouldn't start: {text} ({hint} --{SKIP_JVM_CHECK})");
             Err(Failure::new("refused", why))
         }
         None => Ok(warnings),
@@ -89,24 +89,24 @@ fn by_java(files: &JvmFiles) -> Vec<(&str, Vec<&str>)> {
 }
 
 /// The lines of the node's cassandra-env.sh that aren't comments.
-struct Env(Vec<String>);
+struct EnvScript(Vec<String>);
 
-impl Env {
+impl EnvScript {
     fn read(host: &impl Files, paths: &Paths) -> Result<Self, Failure> {
-        let path = format!("{}/{ENV}", paths.conf_dir);
+        let path = format!("{}/{ENV_SCRIPT}", paths.conf_dir);
         let file = host.stat(&path)?.map(|_| TextFile::read(host, &path)).transpose()?;
         let lines = file.iter().flat_map(|file| file.text.lines()).map(str::trim);
         Ok(Self(lines.filter(|line| !line.starts_with('#')).map(Into::into).collect()))
     }
 
     /// Whether one of the script's conditions tests both variables, as the stock script's do.
-    fn tests(&self, one: &str, other: &str) -> bool {
+    fn tests_both(&self, one: &str, other: &str) -> bool {
         self.0.iter().any(|line| line.contains(one) && line.contains(other))
     }
 
     /// Whether the operator has added such an option to the script. The stock script sets sizes
     /// only from variables, and only if the files don't.
-    fn adds(&self, start: &str) -> bool {
+    fn adds_option(&self, start: &str) -> bool {
         let mut assignments = self.0.iter().filter(|line| line.contains("_OPTS="));
         assignments.any(|line| {
             let is_stock = |rest: &str| {
@@ -117,19 +117,23 @@ impl Env {
     }
 }
 
-fn faults(options: &[&str], env: &Env) -> Vec<Fault> {
+fn faults(options: &[&str], env: &EnvScript) -> Vec<JvmFault> {
     let mut faults = Vec::new();
-    let mut add = |text: String, is_certain| faults.push(Fault { text, is_certain });
+    let mut add = |text: String, is_certain| faults.push(JvmFault { text, is_certain });
     for (at, option) in options.iter().enumerate() {
         let name = option.split('=').next().unwrap_or_default();
         if jvm::has_wrong_case(option) {
             add(format!("the JVM doesn't know {name}: write -X, -XX: or -D"), true);
         }
-        if HEAP.iter().any(|it| option.strip_prefix(it).is_some_and(|it| bytes(it).is_none())) {
+        if HEAP.iter().any(|it| option.strip_prefix(it).is_some_and(|it| parse_size(it).is_none()))
+        {
             add(format!("{name} has no size such as 8G or 512M"), true);
         }
         if let Some(unlock) = known_unlock(option).filter(|it| !options[..at].contains(it)) {
-            add(format!("{name} needs {unlock} before it; add --jvm={unlock}"), !env.adds(unlock));
+            add(
+                format!("{name} needs {unlock} before it; add --jvm={unlock}"),
+                !env.adds_option(unlock),
+            );
         }
     }
     let is_on = |switch: &&str| {
@@ -137,24 +141,24 @@ fn faults(options: &[&str], env: &Env) -> Vec<Fault> {
     };
     if let [one, other, ..] = Vec::from_iter(COLLECTORS.into_iter().filter(is_on))[..] {
         let text = format!("{one} and {other} choose two garbage collectors; --unset one");
-        add(text, !env.adds("-XX:-Use"));
+        add(text, !env.adds_option("-XX:-Use"));
     }
     let [min, max, young] = HEAP.map(|it| options.iter().rev().find_map(|o| o.strip_prefix(it)));
-    let is_stock = !HEAP.iter().any(|start| env.adds(start));
+    let is_stock = !HEAP.iter().any(|start| env.adds_option(start));
     if min.is_some() != max.is_some() {
         let text = "cassandra-env.sh needs -Xms and -Xmx together; set or unset both";
-        add(text.into(), is_stock && env.tests("$DEFINED_XMX", "$DEFINED_XMS"));
+        add(text.into(), is_stock && env.tests_both("$DEFINED_XMX", "$DEFINED_XMS"));
     }
     if young.is_some() && max.is_none() {
         let text = "cassandra-env.sh needs -Xms and -Xmx beside -Xmn";
-        add(text.into(), is_stock && env.tests("$DEFINED_XMN", "$DEFINED_XMX"));
+        add(text.into(), is_stock && env.tests_both("$DEFINED_XMN", "$DEFINED_XMX"));
     }
-    if young.is_some() && options.contains(&G1) && env.tests("$DEFINED_XMN", "$USING_G1") {
+    if young.is_some() && options.contains(&G1) && env.tests_both("$DEFINED_XMN", "$USING_G1") {
         // Older scripts only warn.
         add("cassandra-env.sh may refuse -Xmn with G1".into(), false);
     }
     if let Some((min, max)) = min.zip(max)
-        && bytes(min).zip(bytes(max)).is_some_and(|(min, max)| min > max)
+        && parse_size(min).zip(parse_size(max)).is_some_and(|(min, max)| min > max)
     {
         add(format!("-Xms{min} is larger than -Xmx{max}; set both"), is_stock);
     }
@@ -162,7 +166,7 @@ fn faults(options: &[&str], env: &Env) -> Vec<Fault> {
 }
 
 /// Parses a size as the JVM does: `8G`, `512m`, `1073741824`.
-fn bytes(size: &str) -> Option<u64> {
+fn parse_size(size: &str) -> Option<u64> {
     let size = size.to_ascii_lowercase();
     let unit = ['k', 'm', 'g', 't'].into_iter().zip(1..).find(|(unit, _)| size.ends_with(*unit));
     let (number, power) = unit.map_or((&*size, 0), |(_, power)| (&size[..size.len() - 1], power));

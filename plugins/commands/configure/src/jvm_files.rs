@@ -6,17 +6,17 @@
 use crate::{
     drafts::{MAX_TEXT_BYTES, refused},
     jvm_faults,
-    request::Request,
+    request::ConfigureRequest,
     script,
 };
 use quorate_confedit::jvm;
 use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script};
 
-const MAIN: &str = "jvm-server.options";
+const MAIN_FILE: &str = "jvm-server.options";
 /// The only file of a release before 4.0.
-const OLD_MAIN: &str = "jvm.options";
-pub(crate) const ENV: &str = "cassandra-env.sh";
+const OLD_MAIN_FILE: &str = "jvm.options";
+pub(crate) const ENV_SCRIPT: &str = "cassandra-env.sh";
 
 /// A text file of which the shell or Java reads bytes, so that any encoding is allowed.
 #[derive(Clone)]
@@ -78,7 +78,7 @@ pub(crate) struct JvmFiles {
 
 /// Whether a file of this name takes part in building the JVM's options.
 pub(crate) fn is_jvm_file(name: &str) -> bool {
-    [ENV, OLD_MAIN].contains(&name)
+    [ENV_SCRIPT, OLD_MAIN_FILE].contains(&name)
         || (name.starts_with("jvm") && name.ends_with("-server.options"))
 }
 
@@ -91,7 +91,7 @@ impl JvmFiles {
         let name = main_name(node, paths)?;
         let main = TextFile::read(node.host(), &path(name))?;
         let mut by_java: Vec<TextFile> = Vec::new();
-        if name == MAIN {
+        if name == MAIN_FILE {
             let listed = script::run(node, "listing the JVM's files", ["list", &paths.conf_dir])?;
             for name in listed.split(' ').skip(1) {
                 let file = TextFile::read(node.host(), &path(name))?;
@@ -113,7 +113,7 @@ impl JvmFiles {
     }
 
     /// Applies `--jvm` and `--unset`. Returns warnings.
-    pub(crate) fn edit(&mut self, request: &Request) -> Result<Vec<String>, Failure> {
+    pub(crate) fn edit(&mut self, request: &ConfigureRequest) -> Result<Vec<String>, Failure> {
         let mut warnings = Vec::new();
         for option in &request.jvm_unset {
             warnings.extend(self.differs_in_case(option));
@@ -193,9 +193,9 @@ fn main_name<H: Host + Files>(node: &Node<H>, paths: &Paths) -> Result<&'static 
     match Release::of(node.facts()) {
         Ok(release) => Ok(release.jvm_options_file()),
         // A node that is down may have no known release.
-        Err(unknown) => match (exists(MAIN)?, exists(OLD_MAIN)?) {
-            (Some(_), None) => Ok(MAIN),
-            (None, Some(_)) => Ok(OLD_MAIN),
+        Err(unknown) => match (exists(MAIN_FILE)?, exists(OLD_MAIN_FILE)?) {
+            (Some(_), None) => Ok(MAIN_FILE),
+            (None, Some(_)) => Ok(OLD_MAIN_FILE),
             (Some(_), Some(_)) | (None, None) => Err(unknown),
         },
     }

@@ -1,7 +1,7 @@
 //! Edits of cassandra.yaml, and the check of its keys against the node's release.
 use crate::{
-    request::{ALLOW_UNKNOWN, Request},
-    settings::{ONE_WAY, holds_secret},
+    request::{ALLOW_UNKNOWN, ConfigureRequest},
+    settings::{IRREVERSIBLE_KEYS, holds_secret},
 };
 use quorate_confedit::{Refusal, Yaml};
 use quorate_lifecycle::{
@@ -11,7 +11,7 @@ use quorate_lifecycle::{
 use quorate_sdk::Failure;
 
 /// Applies `--set` and `--unset`. Returns the changes, without secrets.
-pub(crate) fn edit(yaml: &mut Yaml, request: &Request) -> Result<Vec<String>, Refusal> {
+pub(crate) fn edit(yaml: &mut Yaml, request: &ConfigureRequest) -> Result<Vec<String>, Refusal> {
     let mut differences = Vec::new();
     let is_set = |name: &str| request.keys.iter().any(|(key, new)| key == name && new.is_some());
     for (key, value) in &request.keys {
@@ -42,7 +42,7 @@ pub(crate) fn check(
     path: &str,
     (old, new): (&Yaml, &Yaml),
     release: &Release,
-    request: &Request,
+    request: &ConfigureRequest,
 ) -> Result<Vec<String>, Failure> {
     let line = release.line();
     let is_unknown = |key: &str| {
@@ -54,7 +54,7 @@ pub(crate) fn check(
         let doubt = format!("{key} is no known setting of {line}: the node may not start{advice}");
         if let Some(at) = old.line(key) {
             warnings.push(format!("{path}: line {at}: {doubt}"));
-        } else if ONE_WAY.contains(&key) {
+        } else if IRREVERSIBLE_KEYS.contains(&key) {
             let why =
                 format!("{release} doesn't start with {key}, and that key is never rolled back");
             return Err(Failure::new("refused", why));
@@ -65,8 +65,8 @@ pub(crate) fn check(
         }
     }
     if !refusals.is_empty() {
-        let cure = format!("start a new job with the corrected setting, or with --{ALLOW_UNKNOWN}");
-        let why = format!("{} ({cure})", refusals.join("; "));
+        let hint = format!("start a new job with the corrected setting, or with --{ALLOW_UNKNOWN}");
+        let why = format!("{} ({hint})", refusals.join("; "));
         return Err(Failure::new("refused", why));
     }
     for (key, _) in request.keys.iter().filter(|(_, value)| value.is_none()) {

@@ -1,5 +1,5 @@
-//! The command `configure`: rolls a change of configuration, and takes it back on a node that
-//! doesn't come up with it.
+//! The command `configure`: rolls out a configuration change, and rolls it back on a node that
+//! doesn't start with it.
 
 mod change;
 mod drafts;

@@ -1,5 +1,5 @@
-//! The owner and group of a sent file.
-use crate::{request::Sent, script};
+//! Chooses and sets the owner and group of an uploaded file.
+use crate::{request::FileUpload, script};
 use quorate_lifecycle::Paths;
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script};
 
@@ -17,15 +17,15 @@ pub(crate) struct Ownership {
 /// file keeps its owner, or belongs to the login.
 pub(crate) fn choose<H: Host + Files + Script>(
     node: &Node<H>,
-    (sent, is_new): (&Sent, bool),
+    (upload, is_new): (&FileUpload, bool),
     file: &FileFacts,
     paths: &Paths,
     warnings: &mut Vec<String>,
 ) -> Result<Option<Ownership>, Failure> {
-    let (user, group) = match &sent.owner {
-        Some(user) => (user.clone(), sent.group.clone().unwrap_or_default()),
+    let (user, group) = match &upload.owner {
+        Some(user) => (user.clone(), upload.group.clone().unwrap_or_default()),
         None if !is_new => return Ok(None),
-        None => match readable_by_cassandra(node, sent, file, paths, warnings)? {
+        None => match readable_by_cassandra(node, upload, file, paths, warnings)? {
             Some(owner) => owner,
             None => return Ok(None),
         },
@@ -41,7 +41,7 @@ pub(crate) fn choose<H: Host + Files + Script>(
 /// creates. A file outside of Cassandra's configuration stays root's: root may execute it.
 fn readable_by_cassandra<H: Host + Files + Script>(
     node: &Node<H>,
-    sent: &Sent,
+    upload: &FileUpload,
     file: &FileFacts,
     paths: &Paths,
     warnings: &mut Vec<String>,
@@ -59,7 +59,7 @@ fn readable_by_cassandra<H: Host + Files + Script>(
     if account.is_empty() || account.starts_with("0:") {
         return Ok(None);
     }
-    let given = sent.path(paths);
+    let given = upload.path(paths);
     let is_below = |dir: &str| given.starts_with(&format!("{dir}/")) && !given.contains("/../");
     match account.split_once(':').filter(|_| is_below(&paths.conf_dir) || is_below(PACKAGE_DIR)) {
         Some((_, gid)) if allows(0o040) => Ok(Some((String::new(), gid.into()))),

@@ -1,5 +1,5 @@
-//! What the operator asks for, and what of it is refused before a job is made.
-use crate::{jmx::Setter, jvm_files::is_jvm_file, settings};
+//! Declares, parses and validates the arguments of `configure`, before a job is created.
+use crate::{jmx::JmxSetter, jvm_files::is_jvm_file, settings};
 use quorate_confedit::{Yaml, jvm};
 use quorate_lifecycle::{
     Paths,
@@ -13,23 +13,23 @@ pub(crate) const ALLOW_UNKNOWN: &str = "allow-unknown-settings";
 pub(crate) const SKIP_JVM_CHECK: &str = "skip-jvm-check";
 
 /// The checked arguments.
-pub(crate) struct Request {
+pub(crate) struct ConfigureRequest {
     /// Keys of cassandra.yaml; a key without a value is removed.
     pub(crate) keys: Vec<(String, Option<String>)>,
     pub(crate) jvm_set: Vec<String>,
     pub(crate) jvm_unset: Vec<String>,
-    pub(crate) files: Vec<Sent>,
+    pub(crate) files: Vec<FileUpload>,
     pub(crate) render: bool,
     pub(crate) allow_unknown: bool,
     pub(crate) skip_jvm_check: bool,
     /// Present with `--apply jmx`.
-    pub(crate) setters: Option<Vec<Setter>>,
+    pub(crate) setters: Option<Vec<JmxSetter>>,
     pub(crate) roll_back_after_ms: u64,
     pub(crate) service: Service,
 }
 
 /// One `--file`.
-pub(crate) struct Sent {
+pub(crate) struct FileUpload {
     pub(crate) sha256: String,
     /// Absolute, or relative to the directory of the configuration.
     pub(crate) remote: String,
@@ -71,7 +71,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
     ]
 }
 
-impl Request {
+impl ConfigureRequest {
     pub(crate) fn read(args: &Args) -> Result<Self, Failure> {
         Paths::check(args)?;
         let (set, jvm_set, unset) = (args.texts("set")?, args.texts("jvm")?, args.texts("unset")?);
@@ -92,7 +92,11 @@ impl Request {
             keys: keys.collect::<Result<_, _>>()?,
             jvm_set,
             jvm_unset,
-            files: args.uploads("file")?.into_iter().map(Sent::new).collect::<Result<_, _>>()?,
+            files: args
+                .uploads("file")?
+                .into_iter()
+                .map(FileUpload::new)
+                .collect::<Result<_, _>>()?,
             render: args.flag("render")?,
             allow_unknown: args.flag(ALLOW_UNKNOWN)?,
             skip_jvm_check: args.flag(SKIP_JVM_CHECK)?,
@@ -114,17 +118,18 @@ impl Request {
     }
 
     pub(crate) fn sends_jvm_file(&self) -> bool {
-        self.files.iter().any(|sent| sent.remote.rsplit('/').next().is_some_and(is_jvm_file))
+        self.files.iter().any(|upload| upload.remote.rsplit('/').next().is_some_and(is_jvm_file))
     }
 
     /// A key whose change is never rolled back once the node was started with it.
-    pub(crate) fn one_way_key(&self) -> Option<&str> {
+    pub(crate) fn irreversible_key(&self) -> Option<&str> {
         // A node that refuses to start without UUIDs has written nothing, and needs its old yaml.
         let keys = self.keys.iter().filter(|(key, value)| {
-            key != settings::UUIDS || value.as_ref().is_some_and(|value| value != "false")
+            key != settings::SSTABLE_UUIDS_KEY
+                || value.as_ref().is_some_and(|value| value != "false")
         });
         let mut keys = keys.map(|(key, _)| top(key));
-        keys.find(|key| settings::ONE_WAY.contains(key))
+        keys.find(|key| settings::IRREVERSIBLE_KEYS.contains(key))
     }
 
     fn check(&self) -> Result<(), Failure> {
@@ -148,8 +153,8 @@ impl Request {
                 None => yaml.unset(key),
             });
             tried.map_err(|refusal| Failure::usage(refusal.why))?;
-            if settings::IDENTITY.contains(&top(key)) {
-                return Err(identity(key));
+            if settings::IDENTITY_KEYS.contains(&top(key)) {
+                return Err(identity_error(key));
             }
             if top(key) == "seed_provider" && key.contains('.') {
                 return Err(Failure::usage("seed_provider is a list: set it as a whole"));
@@ -177,7 +182,7 @@ impl Request {
             let is_leftover = self.jvm_unset.contains(option)
                 && (property.starts_with("replace_") || property.starts_with("ignore_"));
             if settings::IDENTITY_PROPERTIES.contains(&property) && !is_leftover {
-                return Err(identity(&name));
+                return Err(identity_error(&name));
             }
             if names.contains(&name) {
                 return Err(Failure::usage(format!("the JVM option {name} is named twice")));
@@ -187,21 +192,21 @@ impl Request {
         Ok(())
     }
 
-    fn as_setters(&self) -> Result<Vec<Setter>, Failure> {
+    fn as_setters(&self) -> Result<Vec<JmxSetter>, Failure> {
         let only_set = || Failure::usage("--apply jmx works with --set alone");
         if self.edits_jvm() || !self.files.is_empty() {
             return Err(only_set());
         }
         let keys = self.keys.iter();
-        keys.map(|(key, value)| Setter::new(key, value.as_ref().ok_or_else(only_set)?)).collect()
+        keys.map(|(key, value)| JmxSetter::new(key, value.as_ref().ok_or_else(only_set)?)).collect()
     }
 }
 
-fn identity(name: &str) -> Failure {
+fn identity_error(name: &str) -> Failure {
     Failure::usage(format!("{name} is part of a node's identity, which configure doesn't change"))
 }
 
-impl Sent {
+impl FileUpload {
     fn new(upload: Upload) -> Result<Self, Failure> {
         let rest = upload.rest.unwrap_or_default();
         let parts: Vec<_> = rest.split(':').collect();

@@ -1,21 +1,21 @@
-//! One node's turn: write, restart, and go back where the node doesn't come up.
-use crate::{change::Change, request::Request, uploads};
+//! Applies a change to one node: writes, restarts, and rolls back if the node doesn't come up.
+use crate::{change::FileChangeSet, request::ConfigureRequest, uploads};
 use quorate_lifecycle::{Paths, Process, Started, try_start};
 use quorate_sdk::{Failure, Files, Host, Node, Nodetool, Outcome, Script, Shell};
 
-/// Gates that speak against the node even where it believes that it serves: its peers don't see
-/// it, clients don't reach it, or it began as another node.
-const OWN_FAULTS: [&str; 3] = ["not-up", "not-serving", "other-node"];
+/// Gates whose failure is the node's fault even if it believes that it serves: its peers don't see
+/// it, clients don't reach it, or it started as another node.
+const NODE_FAULT_GATES: [&str; 3] = ["not-up", "not-serving", "other-node"];
 
 /// A node whose files need a restart.
-pub(crate) struct Roll<'a, H> {
+pub(crate) struct NodeRollout<'a, H> {
     pub(crate) node: &'a Node<H>,
-    pub(crate) request: &'a Request,
+    pub(crate) request: &'a ConfigureRequest,
     pub(crate) paths: &'a Paths,
-    pub(crate) change: Change<'a, H>,
+    pub(crate) change: FileChangeSet<'a, H>,
 }
 
-impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
+impl<H: Host + Files + Nodetool + Script + Shell> NodeRollout<'_, H> {
     pub(crate) fn run(mut self) -> Result<Outcome, Failure> {
         self.request.service.check(self.node)?;
         if let Err(failure) = self.write_and_stop() {
@@ -23,12 +23,14 @@ impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
             return Err(failure.because("the files are as before"));
         }
         // No later attempt or job may take back what the node has been started with.
-        if self.request.one_way_key().is_some() {
-            self.change.keep().map_err(|failure| failure.because("the new files are in place"))?;
+        if self.request.irreversible_key().is_some() {
+            self.change
+                .commit()
+                .map_err(|failure| failure.because("the new files are in place"))?;
         }
         match self.start().map_err(|failure| failure.because("the new files are in place"))? {
             Started::Healthy(healthy) => {
-                self.change.keep()?;
+                self.change.commit()?;
                 let seconds = healthy.waited_ms.div_ceil(1000);
                 Ok(Outcome::done(format!("configured, healthy after {seconds} s")))
             }
@@ -52,13 +54,14 @@ impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
         self.change.restore().map_err(|failure| failure.because(what))
     }
 
-    /// Always fails, with what became of the node.
+    /// Rolls the node back if that is possible and useful. Always returns an error that describes
+    /// the node's final state.
     fn roll_back(&self, cause: Failure) -> Result<Outcome, Failure> {
         let serves = self.serves()?;
-        if serves && !is_own_fault(&cause) {
+        if serves && !is_node_fault(&cause) {
             return Err(cause.because("the node serves with the new configuration, and keeps it"));
         }
-        if let Some(key) = self.request.one_way_key() {
+        if let Some(key) = self.request.irreversible_key() {
             return Err(cause.because(format!("not rolled back, since {key} has no way back")));
         }
         if !self.change.has_markers() {
@@ -78,7 +81,7 @@ impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
         let Started::Not(again) = self.start().map_err(context)? else {
             return Err(Failure::new("rolled-back", format!("rolled back, healthy: {cause}")));
         };
-        let (code, state) = match !is_own_fault(&again) && self.serves().map_err(context)? {
+        let (code, state) = match !is_node_fault(&again) && self.serves().map_err(context)? {
             true => ("rolled-back", "rolled back, serving but not healthy"),
             false => ("down", "down with the old configuration"),
         };
@@ -90,6 +93,6 @@ impl<H: Host + Files + Nodetool + Script + Shell> Roll<'_, H> {
     }
 }
 
-fn is_own_fault(failure: &Failure) -> bool {
-    failure.extra.gate.as_deref().is_some_and(|gate| OWN_FAULTS.contains(&gate))
+fn is_node_fault(failure: &Failure) -> bool {
+    failure.extra.gate.as_deref().is_some_and(|gate| NODE_FAULT_GATES.contains(&gate))
 }

@@ -2,7 +2,7 @@
 
 /// Keys that say who a node is and which data it has. With another value a node refuses to start,
 /// or joins as a new and empty node, which no roll-back undoes.
-pub(crate) const IDENTITY: [&str; 13] = [
+pub(crate) const IDENTITY_KEYS: [&str; 13] = [
     "cluster_name",
     "num_tokens",
     "initial_token",
@@ -31,14 +31,14 @@ pub(crate) const IDENTITY_PROPERTIES: [&str; 8] = [
 ];
 
 /// The key that puts UUIDs into the names of SSTables.
-pub(crate) const UUIDS: &str = "uuid_sstable_identifiers_enabled";
+pub(crate) const SSTABLE_UUIDS_KEY: &str = "uuid_sstable_identifiers_enabled";
 
 /// Keys with which a node writes data that the old configuration may not find or read.
-pub(crate) const ONE_WAY: [&str; 4] = [
+pub(crate) const IRREVERSIBLE_KEYS: [&str; 4] = [
     "storage_compatibility_mode",
     "commitlog_directory",
     "transparent_data_encryption_options",
-    UUIDS,
+    SSTABLE_UUIDS_KEY,
 ];
 
 /// Whether the text gives a value to a name such as `keystore_password`, at any depth.

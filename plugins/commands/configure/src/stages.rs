@@ -1,10 +1,10 @@
 //! The stages `check`, `canary` and `roll`.
 use crate::{
-    change::Change,
-    drafts::Draft,
-    jmx::{Setter, UNITS_SINCE},
-    request::{self, Request},
-    roll::Roll,
+    change::FileChangeSet,
+    drafts::FileDraft,
+    jmx::{JmxSetter, UNITS_SINCE},
+    request::{self, ConfigureRequest},
+    roll::NodeRollout,
 };
 use quorate_lifecycle::{Paths, Release, settings, start_limit_ms};
 use quorate_sdk::{
@@ -15,7 +15,7 @@ use quorate_sdk::{
 const CHECK: &str = "check";
 const CANARY: &str = "canary";
 
-/// What `configure` says of itself.
+/// Returns the manifest of `configure`.
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: request::arguments(),
@@ -30,13 +30,13 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// Checks every node, then changes one node alone, then the rest.
+/// Plans to check every node, then change one node alone, then the rest.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
-    let request = Request::read(&args)?;
+    let request = ConfigureRequest::read(&args)?;
     let (gates, how) = match request.setters {
         Some(_) => (Vec::new(), "without a restart"),
         None => (vec!["new-process".into()], "with a restart"),
@@ -46,7 +46,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         select: Select { first: Some(1), ..changing.clone() },
         strategy: Some("one".into()),
         gates: gates.clone(),
-        no_way_back: request.one_way_key().map(|key| {
+        no_way_back: request.irreversible_key().map(|key| {
             format!("with another {key}, nodes write data that the old configuration may not read")
         }),
         ..Stage::new(CANARY, &format!("Change one node, {how}"))
@@ -71,17 +71,17 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
-    let request = Request::read(args)?;
+    let request = ConfigureRequest::read(args)?;
     let paths = Paths::find(node, args)?;
     check_units(node, request.setters.as_deref().unwrap_or_default())?;
     let mut warnings = Vec::new();
-    let drafts = Draft::all(node, &request, &paths, &mut warnings);
+    let drafts = FileDraft::for_request(node, &request, &paths, &mut warnings);
     let is_check = node.context().stage == CHECK;
     if is_check {
         warnings.iter().for_each(|warning| node.warn(warning));
     }
     let drafts = drafts?;
-    let differences = differences(&drafts);
+    let differences = describe_differences(&drafts);
     let checked = |or: &str| Outcome::done(if differences.is_empty() { or } else { &differences });
     if let Some(setters) = &request.setters {
         return match is_check {
@@ -95,7 +95,7 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
                    would lose the writes in its commit log";
         return Err(Failure::new("refused", why));
     }
-    let mut change = Change::new(node, drafts)?;
+    let mut change = FileChangeSet::new(node, drafts)?;
     // An earlier attempt may have stopped the node, and have left no marker.
     change.needs_restart |= !is_check && node.context().attempt > 1 && !node.facts().is_up();
     match (is_check, change.needs_restart) {
@@ -105,21 +105,21 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
             Ok(checked("the files are as asked, but the node isn't known to run with them"))
         }
         (true, false) if change.has_markers() => Ok(checked("only old markers are to be removed")),
-        (false, true) => Roll { node, request: &request, paths: &paths, change }.run(),
-        (_, false) => change.keep().map(|()| Outcome::skipped("equal already")),
+        (false, true) => NodeRollout { node, request: &request, paths: &paths, change }.run(),
+        (_, false) => change.commit().map(|()| Outcome::skipped("equal already")),
     }
 }
 
-/// Without directories, so that nodes with the same edits tell the same line.
-fn differences(drafts: &[Draft]) -> String {
-    let told = drafts.iter().filter(|draft| draft.differs()).map(|draft| {
+/// Describes the edits without directories, so that nodes with the same edits report the same line.
+fn describe_differences(drafts: &[FileDraft]) -> String {
+    let lines = drafts.iter().filter(|draft| draft.differs()).map(|draft| {
         let name = draft.path.rsplit('/').next().unwrap_or_default();
         format!("{name}: {}", draft.differences.join(", "))
     });
-    told.collect::<Vec<_>>().join("; ")
+    lines.collect::<Vec<_>>().join("; ")
 }
 
-fn warn_of_short_timeout<H: Host>(node: &Node<H>, request: &Request) {
+fn warn_of_short_timeout<H: Host>(node: &Node<H>, request: &ConfigureRequest) {
     let limit_ms = start_limit_ms(node, request.roll_back_after_ms);
     if limit_ms < request.roll_back_after_ms {
         let seconds = limit_ms.div_ceil(1000);
@@ -127,9 +127,9 @@ fn warn_of_short_timeout<H: Host>(node: &Node<H>, request: &Request) {
     }
 }
 
-fn check_units<H: Host>(node: &Node<H>, setters: &[Setter]) -> Result<(), Failure> {
+fn check_units<H: Host>(node: &Node<H>, setters: &[JmxSetter]) -> Result<(), Failure> {
     match setters.iter().find(|setter| setter.has_unit) {
-        Some(Setter { key, .. }) if Release::of(node.facts())?.line() < UNITS_SINCE => {
+        Some(JmxSetter { key, .. }) if Release::of(node.facts())?.line() < UNITS_SINCE => {
             let old = settings::other_names(key).join(" or ");
             Err(Failure::new("refused", format!("before {UNITS_SINCE}, {key} is called {old}")))
         }
@@ -140,10 +140,10 @@ fn check_units<H: Host>(node: &Node<H>, setters: &[Setter]) -> Result<(), Failur
 /// The running node comes first: a value that it refuses never reaches the file.
 fn set_by_jmx<H: Host + Files + Nodetool>(
     node: &Node<H>,
-    setters: &[Setter],
-    drafts: &[Draft],
+    setters: &[JmxSetter],
+    drafts: &[FileDraft],
 ) -> Result<Outcome, Failure> {
-    let after = |done: &[Setter], failure: Failure| {
+    let after = |done: &[JmxSetter], failure: Failure| {
         let keys: Vec<_> = done.iter().map(|setter| setter.key).collect();
         match keys.is_empty() {
             true => failure,
@@ -151,7 +151,7 @@ fn set_by_jmx<H: Host + Files + Nodetool>(
         }
     };
     for (at, setter) in setters.iter().enumerate() {
-        let set = node.nodetool(&setter.words).on_lost(OnLost::Again).check();
+        let set = node.nodetool(&setter.args).on_lost(OnLost::Again).check();
         set.map_err(|failure| after(&setters[..at], failure))?;
     }
     for draft in drafts.iter().filter(|draft| draft.differs()) {

@@ -1,12 +1,12 @@
 //! Checks of sent files. A command can read a sent file only once it is on the node, so these run
 //! in the node's turn, between the write and the drain.
 use crate::{
-    change::Change,
+    change::FileChangeSet,
     drafts::{read_yaml, refused},
     jvm_faults,
     jvm_files::{JvmFiles, TextFile},
     keys,
-    request::Request,
+    request::ConfigureRequest,
     settings,
 };
 use quorate_confedit::{Refusal, Yaml, properties};
@@ -20,8 +20,8 @@ const RACKDC_KEYS: [&str; 5] = ["dc", "rack", "dc_suffix", "prefer_local", "ec2_
 /// their doubtful lines.
 pub(crate) fn check<H: Host + Files + Nodetool + Script + Shell>(
     node: &Node<H>,
-    change: &Change<'_, H>,
-    request: &Request,
+    change: &FileChangeSet<'_, H>,
+    request: &ConfigureRequest,
     paths: &Paths,
 ) -> Result<(), Failure> {
     if request.files.is_empty() {
@@ -35,7 +35,10 @@ pub(crate) fn check<H: Host + Files + Nodetool + Script + Shell>(
     };
     if let Some(marker) = marker_of_sent(&paths.yaml)? {
         let (old, new) = (read_yaml(host, marker)?.0, read_yaml(host, &paths.yaml)?.0);
-        same_identity((marker, of_yaml(&old)), (&paths.yaml, of_yaml(&new)))?;
+        require_same_identity(
+            (marker, protected_in_yaml(&old)),
+            (&paths.yaml, protected_in_yaml(&new)),
+        )?;
         if let Ok(release) = Release::of(node.facts()) {
             warn(keys::check(&paths.yaml, (&old, &new), &release, request)?);
         }
@@ -45,7 +48,10 @@ pub(crate) fn check<H: Host + Files + Nodetool + Script + Shell>(
         let (old, new) = (TextFile::read(host, marker)?.text, TextFile::read(host, &rackdc)?.text);
         let lines = properties::near_misses(&new, &RACKDC_KEYS).into_iter();
         warn(lines.map(|line| format!("{rackdc}: {line}")).collect());
-        same_identity((marker, of_properties(&old)), (&rackdc, of_properties(&new)))?;
+        require_same_identity(
+            (marker, protected_in_properties(&old)),
+            (&rackdc, protected_in_properties(&new)),
+        )?;
     }
     if request.sends_jvm_file()
         && let Ok(release) = Release::of(node.facts())
@@ -64,11 +70,11 @@ pub(crate) fn check<H: Host + Files + Nodetool + Script + Shell>(
 }
 
 /// The settings that a sent file mustn't change, with their values.
-type Guarded = Result<Vec<(&'static str, Option<String>)>, Refusal>;
+type ProtectedSettings = Result<Vec<(&'static str, Option<String>)>, Refusal>;
 
-fn same_identity(
-    (marker, old): (&str, Guarded),
-    (path, new): (&str, Guarded),
+fn require_same_identity(
+    (marker, old): (&str, ProtectedSettings),
+    (path, new): (&str, ProtectedSettings),
 ) -> Result<(), Failure> {
     let old = old.map_err(|refusal| refused(marker, &refusal))?;
     let new = new.map_err(|refusal| refused(path, &refusal))?;
@@ -80,7 +86,7 @@ fn same_identity(
     }
 }
 
-fn of_yaml(yaml: &Yaml) -> Guarded {
+fn protected_in_yaml(yaml: &Yaml) -> ProtectedSettings {
     let value = |key| match key {
         "data_file_directories" => Ok(yaml.list(key)?.map(|list| list.join("\n"))),
         "transparent_data_encryption_options" => {
@@ -89,10 +95,10 @@ fn of_yaml(yaml: &Yaml) -> Guarded {
         }
         _ => Ok(yaml.scalar(key)?.filter(|value| *value != "false").map(Into::into)),
     };
-    let keys = settings::IDENTITY.into_iter().chain(settings::ONE_WAY);
+    let keys = settings::IDENTITY_KEYS.into_iter().chain(settings::IRREVERSIBLE_KEYS);
     keys.map(|key| Ok((key, value(key)?))).collect()
 }
 
-fn of_properties(text: &str) -> Guarded {
-    settings::IDENTITY.into_iter().map(|key| Ok((key, properties::get(text, key)?))).collect()
+fn protected_in_properties(text: &str) -> ProtectedSettings {
+    settings::IDENTITY_KEYS.into_iter().map(|key| Ok((key, properties::get(text, key)?))).collect()
 }

@@ -3,11 +3,11 @@ use quorate_confedit::{Refusal, Yaml};
 use quorate_lifecycle::{DirectorySettings, Paths};
 use quorate_sdk::{Args, Failure, FileFacts, Files, Host, Node, Script};
 
-/// Cassandra refuses to start with a key that it doesn't know, and names the key. So neither a
-/// person nor a reboot starts a node whose data is half moved.
-pub(crate) const LOCK: &str = "quorate_flatten_unfinished";
+/// Cassandra refuses to start with a key that it doesn't know, and names the key. So neither an
+/// operator nor a reboot can start a node whose data is half moved.
+pub(crate) const LOCK_KEY: &str = "quorate_flatten_unfinished";
 
-pub(crate) struct Layout {
+pub(crate) struct DataLayout {
     /// The directory that stays, then those that go.
     pub(crate) directories: Vec<String>,
     /// Cassandra's other directories, which have to stay where they are.
@@ -18,7 +18,7 @@ pub(crate) struct Layout {
     text: String,
 }
 
-impl Layout {
+impl DataLayout {
     pub(crate) fn read<H: Host + Script + Files>(
         node: &Node<H>,
         args: &Args,
@@ -34,7 +34,7 @@ impl Layout {
             directories[..=index].rotate_right(1);
         }
         let others = other_directories(node, &settings.with_working_directory(node)?);
-        let is_locked = Yaml::parse(&text).map_err(refused)?.has(LOCK);
+        let is_locked = Yaml::parse(&text).map_err(refused)?.has(LOCK_KEY);
         Ok(Self { directories, others, file, is_locked, text })
     }
 
@@ -44,14 +44,14 @@ impl Layout {
 
     /// The yaml with all directories, on which Cassandra doesn't start.
     pub(crate) fn locked_yaml(&self) -> Result<String, Failure> {
-        self.edited(|yaml| yaml.set(LOCK, "true"))
+        self.edited(|yaml| yaml.set(LOCK_KEY, "true"))
     }
 
     /// The yaml with one directory, on which Cassandra starts again.
     pub(crate) fn flat_yaml(&self) -> Result<String, Failure> {
         self.edited(|yaml| {
             yaml.set_list("data_file_directories", &self.directories[..1])?;
-            yaml.unset(LOCK)
+            yaml.unset(LOCK_KEY)
         })
     }
 

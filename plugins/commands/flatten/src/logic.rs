@@ -1,5 +1,5 @@
-//! What each stage of `flatten` does on a node.
-use crate::layout::{LOCK, Layout};
+//! Runs the stages of `flatten` on one node.
+use crate::layout::{DataLayout, LOCK_KEY};
 use quorate_node_data::{Identity, answer, step};
 use quorate_sdk::{
     Args, Call, Condition, Failure, FileFacts, Files, Healthy, Host, Node, NodeFactsExt, Nodetool,
@@ -7,9 +7,9 @@ use quorate_sdk::{
 };
 use quorate_service::{Service, drain};
 
-const STOPPED: &str = "Cassandra stays stopped until flatten has run again";
+const STOPPED_MESSAGE: &str = "Cassandra stays stopped until flatten has run again";
 
-/// Runs one stage on one node, and takes up what an earlier attempt or job has left there.
+/// Runs one stage on one node, and recovers from what an earlier attempt or job left there.
 ///
 /// # Errors
 /// The step that failed. Once data may have moved, the code is [`STAYS_OUT`].
@@ -18,26 +18,26 @@ pub fn run<H: Host + Nodetool + Script + Shell + Files>(
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let stage = node.context().stage.as_str();
-    // A new attempt that can't even look at the node mustn't clear the last attempt's verdict.
+    // A retry that cannot even inspect the node must not clear the last attempt's verdict.
     let is_retry = stage == "flatten" && node.context().attempt > 1;
-    let flatten = Flatten::read(node, args)
+    let flatten = NodeFlatten::read(node, args)
         .map_err(|failure| if is_retry { stays_out(failure) } else { failure })?;
     match stage {
-        _ if flatten.layout.is_flat() && flatten.noted.is_empty() => {
+        _ if flatten.layout.is_flat() && flatten.recorded_identity.is_empty() => {
             Ok(Outcome::skipped("the node has one data directory"))
         }
-        "check" if flatten.has_begun() => {
+        "check" if flatten.has_started() => {
             flatten.service.check(node).map(|()| Outcome::done("an earlier flatten is unfinished"))
         }
         "check" => flatten.check().map(|_| Outcome::done("there is room, and no names collide")),
-        "flatten" if flatten.has_begun() => {
-            let finish = |()| flatten.finish(&flatten.noted, &flatten.layout.file);
+        "flatten" if flatten.has_started() => {
+            let finish = |()| flatten.finish(&flatten.recorded_identity, &flatten.layout.file);
             let stopped = flatten.service.check(node).and_then(|()| flatten.stop());
             stopped.and_then(finish).map_err(stays_out)
         }
         "flatten" => {
             let identity = flatten.check()?;
-            flatten.finish(&identity, &flatten.begin(&identity)?).map_err(stays_out)
+            flatten.finish(&identity, &flatten.stop_and_lock(&identity)?).map_err(stays_out)
         }
         other => Err(Failure::usage(format!("flatten has no stage '{other}'"))),
     }
@@ -47,27 +47,28 @@ fn stays_out(failure: Failure) -> Failure {
     Failure { code: STAYS_OUT.into(), ..failure }
 }
 
-struct Flatten<'a, H> {
+struct NodeFlatten<'a, H> {
     node: &'a Node<H>,
     service: Service,
     wait_ms: Option<u64>,
-    layout: Layout,
-    /// The identity that an earlier attempt has noted on the node, or nothing.
-    noted: String,
+    layout: DataLayout,
+    /// The identity that an earlier attempt recorded on the node; empty if there is none.
+    recorded_identity: String,
 }
 
-impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
+impl<'a, H: Host + Nodetool + Script + Shell + Files> NodeFlatten<'a, H> {
     fn read(node: &'a Node<H>, args: &Args) -> Result<Self, Failure> {
         let mut flatten = Self {
             node,
             service: Service::read(args)?,
             wait_ms: args.duration_ms("wait-timeout")?,
-            layout: Layout::read(node, args)?,
-            noted: String::new(),
+            layout: DataLayout::read(node, args)?,
+            recorded_identity: String::new(),
         };
-        flatten.noted = answer(flatten.step("read_identity"))?;
-        if flatten.layout.is_locked && flatten.noted.is_empty() {
-            let message = format!("cassandra.yaml has {LOCK}, and the record of that move is gone");
+        flatten.recorded_identity = answer(flatten.step("read_identity"))?;
+        if flatten.layout.is_locked && flatten.recorded_identity.is_empty() {
+            let message =
+                format!("cassandra.yaml has {LOCK_KEY}, and the record of that move is gone");
             return Err(Failure::new("refused", message));
         }
         Ok(flatten)
@@ -80,7 +81,7 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
             .env("OTHERS", self.layout.others.join("\n"))
     }
 
-    fn has_begun(&self) -> bool {
+    fn has_started(&self) -> bool {
         self.layout.is_locked || self.layout.is_flat()
     }
 
@@ -89,7 +90,7 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
         Ok(format!("{host_id}\n{}\n", tokens.join("\n")))
     }
 
-    /// Refuses what can't work, and gives the node's identity.
+    /// Checks the preconditions and returns the node's identity.
     fn check(&self) -> Result<String, Failure> {
         self.layout.locked_yaml()?;
         self.layout.flat_yaml()?;
@@ -102,14 +103,14 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
         self.service.check(self.node)?;
         match self.identity() {
             // An earlier attempt has stopped the node.
-            Err(_) if !self.noted.is_empty() => Ok(self.noted.clone()),
+            Err(_) if !self.recorded_identity.is_empty() => Ok(self.recorded_identity.clone()),
             asked => asked,
         }
     }
 
     /// The facts may be older than what an earlier attempt did, so the node itself is asked.
     fn stop(&self) -> Result<(), Failure> {
-        let is_first = self.noted.is_empty() && self.node.facts().is_up();
+        let is_first = self.recorded_identity.is_empty() && self.node.facts().is_up();
         if is_first || self.node.wait(Condition::Stopped {}, Some(0)).is_err() {
             drain(self.node)?;
         } else {
@@ -125,14 +126,16 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
     }
 
     /// Stops the node, lists its files and locks its yaml. Nothing has moved where this fails.
-    fn begin(&self, identity: &str) -> Result<FileFacts, Failure> {
+    fn stop_and_lock(&self, identity: &str) -> Result<FileFacts, Failure> {
         self.step("note_identity").stdin(identity).check()?;
         self.stop()?;
         let failure = match self.step("list_files").check() {
             Ok(_) => match self.replace(&self.layout.file, &self.layout.locked_yaml()?) {
                 Err(failure) if failure.code == "changed" => failure,
                 // After any other failure the yaml may be locked.
-                locked => return locked.map_err(|failure| stays_out(failure.because(STOPPED))),
+                locked => {
+                    return locked.map_err(|failure| stays_out(failure.because(STOPPED_MESSAGE)));
+                }
             },
             Err(failure) => failure,
         };
@@ -143,7 +146,7 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> Flatten<'a, H> {
 
     fn finish(&self, identity: &str, yaml: &FileFacts) -> Result<Outcome, Failure> {
         if !self.layout.is_flat() {
-            self.move_data(yaml).map_err(|failure| failure.because(STOPPED))?;
+            self.move_data(yaml).map_err(|failure| failure.because(STOPPED_MESSAGE))?;
         }
         self.start()?;
         if self.identity()? != identity {

@@ -6,7 +6,7 @@ use quorate_sdk::{
 };
 use quorate_service::Service;
 
-/// What `flatten` says of itself.
+/// Returns the manifest of `flatten`.
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
@@ -35,10 +35,10 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// The stages `check` and `flatten`.
+/// Plans the stages `check` and `flatten`.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     Service::read(&args)?;

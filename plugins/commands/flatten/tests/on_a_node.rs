@@ -6,7 +6,7 @@ use quorate_sdk::{Failure, Node, Outcome, RunContext, STAYS_OUT, testing::args};
 use serde_json::json;
 
 /// Makes each directory look like a file system of its own.
-const APART: &str = r#"echo '[ "$2" != "%d %m" ] || exec echo "$3"
+const SEPARATE_FILE_SYSTEMS: &str = r#"echo '[ "$2" != "%d %m" ] || exec echo "$3"
     PATH=${PATH#*:} exec stat "$@"' >bin/stat; chmod +x bin/stat"#;
 /// Kills the script in place of each call of these programs that no earlier attempt has got to.
 const KILLER: &str = r#": >bin/seen; for name in cp mv rm sync; do
@@ -35,8 +35,8 @@ fn data(machine: &Machine, directories: &str) -> String {
 }
 
 #[test]
-fn all_data_ends_in_one_directory_and_the_old_files_are_kept() {
-    for (set_up, links) in [(":", "4"), (APART, "2")] {
+fn moves_all_data_and_keeps_old_files() {
+    for (set_up, links) in [(":", "4"), (SEPARATE_FILE_SYSTEMS, "2")] {
         let machine = machine();
         machine.sh(set_up);
         let (all, old) = (data(&machine, "d1 d2"), data(&machine, "d2"));
@@ -54,10 +54,10 @@ fn all_data_ends_in_one_directory_and_the_old_files_are_kept() {
 }
 
 #[test]
-fn killed_anywhere_the_node_has_all_its_data_or_cannot_start() {
+fn killed_flatten_leaves_node_complete_or_locked() {
     let machine = machine();
     let all = data(&machine, "d1 d2");
-    machine.sh(&format!("{APART}; {KILLER}"));
+    machine.sh(&format!("{SEPARATE_FILE_SYSTEMS}; {KILLER}"));
     let (mut kills, mut locked) = (String::new(), 0);
     while let Err(failure) = stage(&machine, "flatten") {
         let before = std::mem::replace(&mut kills, machine.sh("cat bin/seen"));
@@ -76,15 +76,20 @@ fn killed_anywhere_the_node_has_all_its_data_or_cannot_start() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_while_the_node_serves() {
-    let full = format!("{APART}; echo 'echo; echo a 9 9 0 100% /' >bin/df; chmod +x bin/df");
+fn failed_preconditions_refuse_before_the_stop() {
+    let full = format!(
+        "{SEPARATE_FILE_SYSTEMS}; echo 'echo; echo a 9 9 0 100% /' >bin/df; chmod +x bin/df"
+    );
     for (harm, why) in [
         ("echo x >d2/shop/carts-01/nb-1-big-Data.db", "names collide"),
         ("ln -s ../../bin d2/shop/items-03", "is a link"),
         (r#"echo "  - $PWD/d2" >>cassandra.yaml"#, "overlap"),
         (r#"mkdir -p d2/a/b; echo "hints_directory: $PWD/d2/a/b" >>cassandra.yaml"#, "be moved"),
         ("mkdir d2/.quorate-flatten", "is unfinished"),
-        (&APART.replace("%d %m", "%d").replace("$3", "0"), "file system of its own"),
+        (
+            &SEPARATE_FILE_SYSTEMS.replace("%d %m", "%d").replace("$3", "0"),
+            "file system of its own",
+        ),
         (&full, "MiB free"),
     ] {
         let machine = machine();
@@ -98,7 +103,7 @@ fn what_cannot_work_is_refused_while_the_node_serves() {
 }
 
 #[test]
-fn with_a_transaction_log_the_node_is_started_as_it_was() {
+fn transaction_log_restarts_node_unchanged() {
     let machine = machine();
     machine.sh("echo a >d2/shop/carts-01/nb_txn_compaction_1.log; cp cassandra.yaml before");
     let old = data(&machine, "d2");
@@ -108,7 +113,7 @@ fn with_a_transaction_log_the_node_is_started_as_it_was() {
 }
 
 #[test]
-fn a_node_that_comes_back_as_another_is_stopped_in_every_attempt() {
+fn changed_identity_stops_node_in_every_attempt() {
     let machine = machine();
     machine.sh("echo 'sed -i s/7/8/ info' >before-start");
     for _attempt in 0..2 {
@@ -118,7 +123,7 @@ fn a_node_that_comes_back_as_another_is_stopped_in_every_attempt() {
 }
 
 #[test]
-fn a_file_that_gets_lost_keeps_the_node_from_starting() {
+fn lost_file_prevents_start() {
     let machine = machine();
     machine.sh("echo '! grep -q ^quorate cassandra.yaml || rm d2/system/*/*' >before-stop");
     let failure = stage(&machine, "flatten").unwrap_err();
@@ -137,7 +142,7 @@ fn into_chooses_among_the_data_directories() {
 }
 
 #[test]
-fn a_node_whose_yaml_changes_during_the_stop_is_started_as_it_was() {
+fn concurrent_yaml_edit_restarts_node_unchanged() {
     let machine = machine();
     machine.sh("echo 'echo >>cassandra.yaml' >before-stop");
     assert!(stage(&machine, "flatten").unwrap_err().message.contains("serves again"));
@@ -145,7 +150,7 @@ fn a_node_whose_yaml_changes_during_the_stop_is_started_as_it_was() {
 }
 
 #[test]
-fn a_retry_starts_no_node_that_has_lost_its_lock_or_was_down_for_ten_days() {
+fn retry_refuses_lost_lock_and_long_downtime() {
     let machine = machine();
     machine.sh(": >d2/.quorate-job");
     stage(&machine, "flatten").unwrap_err();

@@ -1,4 +1,4 @@
-//! The command `reboot`: a rolling reboot, one machine of it.
+//! The command `reboot`: reboots one machine as part of a rolling reboot.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,30 +1,30 @@
-//! What `reboot` does: drain, stop, reboot, wait for the file systems, start, wait until healthy.
-use crate::machine::{Machine, is_away};
+//! The steps of `reboot`: drain, stop, reboot, wait for the file systems, start, wait until
+//! healthy.
+use crate::machine::{MachineState, is_unreachable};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, Failure, Healthy, Host, Impact, Manifest, Node, NodeFactsExt,
     Nodetool, OnLost, Outcome, PlanContext, PlanDocument, Script, Shell, WaitResult, argument,
 };
 use quorate_service::{Service, split};
 
-const REBOOT: &str = "systemctl reboot";
-/// The pause between the first two looks at a machine that isn't ready, in milliseconds; each
-/// further one is twice as long, until it is the longest.
-const PAUSE_MS: u64 = 5_000;
-const LONGEST_PAUSE_MS: u64 = 60_000;
-/// How long what is written may take to get to the disks, in milliseconds.
-const SYNC_MS: u64 = 60_000;
-/// Where a node isn't healthy for so long, in milliseconds, its machine may have gone down again.
-const AGAIN_MS: u64 = 180_000;
-const STOPPED: &str = "Cassandra is stopped on this node";
+const DEFAULT_REBOOT_COMMAND: &str = "systemctl reboot";
+/// The first pause between probes of a machine that isn't ready. It doubles up to the maximum.
+const FIRST_POLL_MS: u64 = 5_000;
+const MAX_POLL_MS: u64 = 60_000;
+/// Time limit of `sync`.
+const SYNC_TIMEOUT_MS: u64 = 60_000;
+/// If a node isn't healthy after this time, its machine may have gone down again.
+const RECHECK_AFTER_MS: u64 = 180_000;
+const STOPPED_MESSAGE: &str = "Cassandra is stopped on this node";
 
-/// What `reboot` says of itself.
+/// Returns the manifest of `reboot`.
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
             Service::argument(),
             argument("no-drain", ArgumentKind::Flag, "Stop the node without any nodetool command"),
             Argument {
-                default: Some(REBOOT.into()),
+                default: Some(DEFAULT_REBOOT_COMMAND.into()),
                 program: true,
                 ..argument(
                     "reboot-command",
@@ -57,8 +57,8 @@ pub fn manifest() -> Manifest {
 }
 
 /// The argument `--reboot-command`, split into words.
-fn command(args: &Args) -> Result<Vec<String>, Failure> {
-    let line = args.text("reboot-command")?.unwrap_or(REBOOT);
+fn reboot_command(args: &Args) -> Result<Vec<String>, Failure> {
+    let line = args.text("reboot-command")?.unwrap_or(DEFAULT_REBOOT_COMMAND);
     let wrong = |what: &str| Failure::usage(format!("--reboot-command '{line}': {what}"));
     let words = split(line).map_err(|what| wrong(&what))?;
     if words.first().is_none_or(String::is_empty) {
@@ -67,149 +67,159 @@ fn command(args: &Args) -> Result<Vec<String>, Failure> {
     Ok(words)
 }
 
-/// Refuses arguments that make no sense while nothing is touched yet; else one stage.
+/// Validates the arguments and returns the default plan of one stage.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     Service::read(&args)?;
-    command(&args)?;
+    reboot_command(&args)?;
     Ok(PlanDocument::default())
 }
 
-/// Reboots one machine. One whose Cassandra is down already is rebooted all the same.
+/// Reboots one machine, even if its Cassandra is already down.
 ///
 /// # Errors
-/// The step that failed. From the stop of Cassandra on, the message says how that was left.
+/// The step that failed. Once Cassandra was stopped, the message says in which state it was left.
 pub fn run<H: Host + Nodetool + Shell + Script>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
     let service = Service::read(args)?;
-    let reboot = command(args)?;
+    let reboot = reboot_command(args)?;
     let is_up = node.facts().is_up();
     node.progress("looking whether it can be rebooted");
-    let mut before = Machine::of(node, &reboot)?;
-    before.expect(args, is_up)?;
+    let mut before = MachineState::probe(node, &reboot)?;
+    before.set_expected_mounts(args, is_up)?;
     service.take_down(node, !args.flag("no-drain")?)?;
-    let synced = node.shell(["sync"]).timeout_ms(Some(SYNC_MS)).on_lost(OnLost::Again).check();
+    let synced =
+        node.shell(["sync"]).timeout_ms(Some(SYNC_TIMEOUT_MS)).on_lost(OnLost::Again).check();
     if let Err(failure) = synced {
         node.warn(&format!("what is written may not be on the disks yet: {failure}"));
     }
 
     node.progress("rebooting");
-    let began = node.host().now_ms();
-    let asked = before.run(node, &reboot, OnLost::Expected);
-    if let Err(failure) = &asked
+    let started_ms = node.host().now_ms();
+    let reboot_result = before.run_in_boot(node, &reboot, OnLost::Expected);
+    if let Err(failure) = &reboot_result
         && failure.code != "exit"
     {
-        return Err(failure.clone().because(STOPPED));
+        return Err(failure.clone().because(STOPPED_MESSAGE));
     }
-    let away_ms = node.host().now_ms().saturating_sub(began);
+    let downtime_ms = node.host().now_ms().saturating_sub(started_ms);
     loop {
-        let (machine, late) = mounted(node, &before)?;
+        let (machine, late) = wait_for_mounts(node, &before)?;
         // Somebody else may have rebooted it meanwhile, and a command that fails may do it as well.
-        let stays = machine.boot == before.boot;
-        let refused = || match &asked {
+        let same_boot = machine.boot_id == before.boot_id;
+        let refused = || match &reboot_result {
             Err(failure) => failure.clone(),
             Ok(_) => Failure::new("transport", "it couldn't be reached when it was to be rebooted"),
         };
-        if stays && !is_up {
+        if same_boot && !is_up {
             return Err(refused());
         }
         match start(node, &service, &machine, late) {
             Ok(false) => continue,
-            Ok(true) if stays => {
+            Ok(true) if same_boot => {
                 let what = "the machine wasn't rebooted, and Cassandra was started again";
                 return Err(refused().because(what));
             }
-            Err(failure) if stays => {
+            Err(failure) if same_boot => {
                 let what = format!("the machine wasn't rebooted, and {failure}");
                 return Err(refused().because(what));
             }
             started => started?,
         };
-        if let Some(healthy) = healthy(node, &service, &machine, late)? {
+        if let Some(healthy) = wait_until_healthy(node, &service, &machine, late)? {
             let version = healthy.node.version.map(|version| format!(", {version}"));
-            let (seconds, version) = (away_ms.div_ceil(1000), version.unwrap_or_default());
+            let (seconds, version) = (downtime_ms.div_ceil(1000), version.unwrap_or_default());
             return Ok(Outcome::done(format!("rebooted, back after {seconds} s{version}")));
         }
         node.warn("the machine is away, or was rebooted once more");
     }
 }
 
-/// Waits until what was mounted before the reboot is mounted again, as long as the node's time
-/// lasts: sshd may be back before it, and a Cassandra without its data ends, or isn't the same
-/// node. Whether something was missing in this boot when it was looked at first. A machine that is
-/// still in the boot before has lost nothing.
-fn mounted<H: Host + Script>(node: &Node<H>, before: &Machine) -> Result<(Machine, bool), Failure> {
-    let (mut told, mut late, mut pause) = (String::new(), String::new(), PAUSE_MS);
+/// Waits, within the node's time limit, until everything that was mounted before the reboot is
+/// mounted again. sshd may be back earlier, and a Cassandra without its data exits or becomes
+/// another node.
+///
+/// Returns the machine's state, and whether a mount was seen missing in this boot. A machine that
+/// is still in its previous boot has lost nothing.
+fn wait_for_mounts<H: Host + Script>(
+    node: &Node<H>,
+    before: &MachineState,
+) -> Result<(MachineState, bool), Failure> {
+    let (mut told, mut late, mut pause) = (String::new(), String::new(), FIRST_POLL_MS);
     loop {
-        let waits = match Machine::of(node, &[]) {
+        let waits = match MachineState::probe(node, &[]) {
             Ok(now) => {
-                let missing = now.lacks(before).join(", ");
-                if missing.is_empty() || now.boot == before.boot {
-                    let was_late = late == now.boot;
+                let missing = now.missing_mounts(before).join(", ");
+                if missing.is_empty() || now.boot_id == before.boot_id {
+                    let was_late = late == now.boot_id;
                     return Ok((now, was_late));
                 }
-                late = now.boot;
+                late = now.boot_id;
                 format!("waiting until {missing} is mounted; Cassandra starts then")
             }
             // Nobody else would start its Cassandra.
-            Err(failure) if is_away(&failure) => format!("waiting for its machine: {failure}"),
-            Err(failure) => return Err(failure.because(STOPPED)),
+            Err(failure) if is_unreachable(&failure) => {
+                format!("waiting for its machine: {failure}")
+            }
+            Err(failure) => return Err(failure.because(STOPPED_MESSAGE)),
         };
         if told != waits {
             node.progress(&waits);
             told = waits;
         }
         node.sleep_ms(pause);
-        pause = (pause * 2).min(LONGEST_PAUSE_MS);
+        pause = (pause * 2).min(MAX_POLL_MS);
     }
 }
 
-/// Starts Cassandra in this boot of the machine. Whether the machine still is in it, and there.
+/// Starts Cassandra in this boot of the machine. Returns `false` if the machine is unreachable or
+/// in another boot.
 ///
-/// `anew` stops it before: what began without its data mustn't go on, and the service of an init
-/// script counts as started until it is stopped, although its process has ended.
+/// `stop_first` stops the service before: a process that started without its data must not
+/// continue, and an init script's service counts as started until it is stopped, even if its
+/// process has ended.
 fn start<H: Host + Script>(
     node: &Node<H>,
     service: &Service,
-    machine: &Machine,
-    anew: bool,
+    machine: &MachineState,
+    stop_first: bool,
 ) -> Result<bool, Failure> {
     node.progress("starting");
-    if anew {
-        // It may fail where nothing runs. What is in the way of both shows at the start.
-        let _ = machine.run(node, &service.argv("stop"), OnLost::Again);
+    if stop_first {
+        // The stop may fail if nothing runs. A problem that affects both shows at the start.
+        let _ = machine.run_in_boot(node, &service.argv("stop"), OnLost::Again);
     }
-    let started = machine.run(node, &service.argv("start"), OnLost::Again);
-    started.map_err(|failure| failure.because(STOPPED))
+    let started = machine.run_in_boot(node, &service.argv("start"), OnLost::Again);
+    started.map_err(|failure| failure.because(STOPPED_MESSAGE))
 }
 
-/// Waits until the node is healthy. Where no Cassandra runs after a while, its start has failed
-/// when the machine came up, and it is started `anew`, once. None: the machine is away, or in
-/// another boot.
-fn healthy<H: Host + Nodetool + Script>(
+/// Waits until the node is healthy. If no Cassandra runs after a while, its start at boot has
+/// failed, and it is stopped and started once more. Returns `None` if the machine is unreachable or
+/// in another boot.
+fn wait_until_healthy<H: Host + Nodetool + Script>(
     node: &Node<H>,
     service: &Service,
-    machine: &Machine,
-    mut anew: bool,
+    machine: &MachineState,
+    mut stop_first: bool,
 ) -> Result<Option<WaitResult>, Failure> {
     loop {
         node.progress("waiting until healthy");
-        match node.wait(Healthy, Some(AGAIN_MS)) {
+        match node.wait(Healthy, Some(RECHECK_AFTER_MS)) {
             Err(failure) if failure.code == "timed-out" => {}
             ended => return ended.map(Some),
         }
-        if !machine.run(node, &["true".into()], OnLost::Again)? {
+        if !machine.run_in_boot(node, &["true".into()], OnLost::Again)? {
             return Ok(None);
         }
-        if !anew && nothing_listens(node) {
+        if !stop_first && nothing_listens(node) {
             node.warn("no Cassandra runs: its service is stopped and started once more");
-            anew = true;
-            if !start(node, service, machine, anew)? {
+            stop_first = true;
+            if !start(node, service, machine, stop_first)? {
                 return Ok(None);
             }
         }

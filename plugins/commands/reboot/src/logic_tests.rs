@@ -6,7 +6,7 @@ use quorate_sdk::{
 use serde_json::json;
 
 const CHECKS: &str = "script [] systemctl reboot";
-const LOOKS: &str = "script [] ";
+const PROBES: &str = "script [] ";
 const REBOOTS: &str = "script [] b1 systemctl reboot";
 const STOPS: &str = "script [] b2 service cassandra stop";
 const STARTS: &str = "script [] b2 service cassandra start";
@@ -24,12 +24,12 @@ fn machine(boot: &str, data: bool) -> Reply {
 }
 
 /// What a script says that is for another boot than the machine's.
-fn another() -> Reply {
+fn another_boot() -> Reply {
     exit(1, "the machine is in another boot")
 }
 
 /// The machine can't be reached.
-fn away() -> Reply {
+fn unreachable_machine() -> Reply {
     Reply::Error(CallError::new("transport", "no route"))
 }
 
@@ -37,8 +37,8 @@ fn healthy() -> Reply {
     Reply::Node(facts("UN"))
 }
 
-fn late() -> Reply {
-    Reply::Error(CallError::timed_out(AGAIN_MS))
+fn timed_out() -> Reply {
+    Reply::Error(CallError::timed_out(RECHECK_AFTER_MS))
 }
 
 /// What comes before the reboot of a node that is up, and `rest`.
@@ -56,10 +56,10 @@ fn up(rest: impl IntoIterator<Item = (&'static str, Reply)>) -> Scripted {
 }
 
 #[test]
-fn a_machine_is_rebooted_between_a_drain_and_a_start() {
+fn reboots_between_drain_and_start() {
     let host = up([
         (REBOOTS, ok()),
-        (LOOKS, machine("b2", true)),
+        (PROBES, machine("b2", true)),
         (STARTS, ok()),
         ("wait healthy", healthy()),
     ]);
@@ -68,12 +68,12 @@ fn a_machine_is_rebooted_between_a_drain_and_a_start() {
     let on_lost: Vec<_> = host.requests().iter().map(|request| request.options.on_lost).collect();
     use OnLost::{Again, Expected};
     assert_eq!(on_lost, [Again, Again, Again, Expected, Again, Again]);
-    assert_eq!(host.requests()[2].options.timeout_ms, Some(SYNC_MS), "a disk may hang");
+    assert_eq!(host.requests()[2].options.timeout_ms, Some(SYNC_TIMEOUT_MS), "a disk may hang");
     host.assert_finished();
 }
 
 #[test]
-fn a_machine_that_cannot_be_rebooted_keeps_its_cassandra() {
+fn failed_precheck_leaves_cassandra_running() {
     let host = Scripted::new([(CHECKS, exit(1, "systemctl isn't there"))]);
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
     assert_eq!(failure.message, "looking at the machine: exit status 1: systemctl isn't there");
@@ -81,15 +81,15 @@ fn a_machine_that_cannot_be_rebooted_keeps_its_cassandra() {
 }
 
 #[test]
-fn a_machine_whose_cassandra_is_down_is_rebooted_all_the_same() {
+fn reboots_even_if_cassandra_is_down() {
     let host = Scripted::new([
         ("script [] sudo reboot", machine("b1", true)),
         ("wait service-controllable", healthy()),
         ("shell svc stop", exit(1, "not running")),
-        ("refresh n1", away()),
+        ("refresh n1", unreachable_machine()),
         ("shell sync", ok()),
         ("script [] b1 sudo reboot", ok()),
-        (LOOKS, machine("b2", true)),
+        (PROBES, machine("b2", true)),
         ("script [] b2 svc start", ok()),
         ("wait healthy", healthy()),
     ]);
@@ -99,7 +99,7 @@ fn a_machine_whose_cassandra_is_down_is_rebooted_all_the_same() {
 }
 
 #[test]
-fn where_the_reboot_is_refused_cassandra_is_started_again() {
+fn refused_reboot_restarts_cassandra() {
     let refused = || (REBOOTS, exit(1, "Access denied"));
     let starts = "script [] b1 service cassandra start";
     for (started, told) in [
@@ -109,7 +109,7 @@ fn where_the_reboot_is_refused_cassandra_is_started_again() {
             "Cassandra is stopped on this node: service cassandra start: exit status 1: bad yaml",
         ),
     ] {
-        let host = up([refused(), (LOOKS, machine("b1", true)), (starts, started)]);
+        let host = up([refused(), (PROBES, machine("b1", true)), (starts, started)]);
         let failure = run(&host.node("UN"), &args([])).unwrap_err();
         let why = "systemctl reboot: exit status 1: Access denied";
         assert_eq!(failure.message, format!("the machine wasn't rebooted, and {told}: {why}"));
@@ -118,11 +118,12 @@ fn where_the_reboot_is_refused_cassandra_is_started_again() {
 }
 
 #[test]
-fn a_reboot_that_is_refused_and_comes_all_the_same_is_one() {
+fn refused_reboot_that_happens_counts() {
     let refused = || (REBOOTS, exit(1, "Failed to start reboot.target: Connection timed out"));
-    let back = [(LOOKS, machine("b2", true)), (STARTS, ok()), ("wait healthy", healthy())];
+    let back = [(PROBES, machine("b2", true)), (STARTS, ok()), ("wait healthy", healthy())];
     // It is in another boot already, or goes down before Cassandra is started.
-    let late = [(LOOKS, machine("b1", true)), ("script [] b1 service cassandra start", another())];
+    let late =
+        [(PROBES, machine("b1", true)), ("script [] b1 service cassandra start", another_boot())];
     for before in [vec![], late.to_vec()] {
         let host = up([refused()].into_iter().chain(before).chain(back.clone()));
         run(&host.node("UN"), &args([])).unwrap();
@@ -131,10 +132,10 @@ fn a_reboot_that_is_refused_and_comes_all_the_same_is_one() {
 }
 
 #[test]
-fn a_machine_that_somebody_else_has_rebooted_meanwhile_is_not_rebooted_again() {
+fn does_not_repeat_foreign_reboot() {
     let host = up([
-        (REBOOTS, another()),
-        (LOOKS, machine("b2", true)),
+        (REBOOTS, another_boot()),
+        (PROBES, machine("b2", true)),
         (STARTS, ok()),
         ("wait healthy", healthy()),
     ]);
@@ -143,12 +144,12 @@ fn a_machine_that_somebody_else_has_rebooted_meanwhile_is_not_rebooted_again() {
 }
 
 #[test]
-fn a_machine_that_could_not_be_told_to_reboot_has_its_cassandra_started_again() {
+fn undelivered_reboot_restarts_cassandra() {
     let host = up([
-        (REBOOTS, away()),
-        (LOOKS, away()),
+        (REBOOTS, unreachable_machine()),
+        (PROBES, unreachable_machine()),
         ("sleep 5000", ok()),
-        (LOOKS, machine("b1", true)),
+        (PROBES, machine("b1", true)),
         ("script [] b1 service cassandra start", ok()),
     ]);
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
@@ -157,7 +158,7 @@ fn a_machine_that_could_not_be_told_to_reboot_has_its_cassandra_started_again() 
 }
 
 #[test]
-fn a_machine_that_does_not_go_down_keeps_cassandra_stopped() {
+fn missing_shutdown_leaves_cassandra_stopped() {
     let message = "it ended well, and the node wasn't started anew in 300 s".to_owned();
     let stays = CallError::new("no-reboot", message);
     let host = up([(REBOOTS, Reply::Error(stays))]);
@@ -174,14 +175,14 @@ fn a_machine_that_does_not_go_down_keeps_cassandra_stopped() {
 }
 
 #[test]
-fn cassandra_starts_anew_once_its_file_systems_are_there_however_long_that_takes() {
+fn restarts_cassandra_after_late_mounts() {
     let looks = (0..100).flat_map(|look| {
         let pause = ["sleep 5000", "sleep 10000", "sleep 20000", "sleep 40000", "sleep 60000"];
-        [(LOOKS, machine("b2", false)), (pause[look.min(4)], ok())]
+        [(PROBES, machine("b2", false)), (pause[look.min(4)], ok())]
     });
     // Its service began without them: it may count as started, and run no more.
     let rest = [
-        (LOOKS, machine("b2", true)),
+        (PROBES, machine("b2", true)),
         (STOPS, exit(1, "no such process")),
         (STARTS, ok()),
         ("wait healthy", healthy()),
@@ -195,10 +196,10 @@ fn cassandra_starts_anew_once_its_file_systems_are_there_however_long_that_takes
 }
 
 #[test]
-fn missing_file_systems_that_are_to_be_ignored_are_not_waited_for() {
+fn ignore_mounts_skips_the_wait() {
     let host = up([
         (REBOOTS, ok()),
-        (LOOKS, machine("b2", false)),
+        (PROBES, machine("b2", false)),
         (STARTS, ok()),
         ("wait healthy", healthy()),
     ]);
@@ -207,7 +208,7 @@ fn missing_file_systems_that_are_to_be_ignored_are_not_waited_for() {
 }
 
 #[test]
-fn what_no_start_of_the_machine_mounts_is_told_before_anything_is_stopped() {
+fn manual_mount_is_reported_before_the_stop() {
     let told = "boot b1\nlisted ext4 /\nmount ext4 /\nmount xfs /media/ephemeral0\n";
     let seen = |boot: &str| {
         let stdout = Output::whole(told.replace("b1", boot));
@@ -228,7 +229,7 @@ fn what_no_start_of_the_machine_mounts_is_told_before_anything_is_stopped() {
             ("wait stopped", Reply::Node(facts("DN"))),
             ("shell sync", ok()),
             (REBOOTS, ok()),
-            (LOOKS, back),
+            (PROBES, back),
             (STARTS, ok()),
             ("wait healthy", healthy()),
         ]);
@@ -239,7 +240,7 @@ fn what_no_start_of_the_machine_mounts_is_told_before_anything_is_stopped() {
 }
 
 #[test]
-fn a_cassandra_that_was_down_stays_so_where_the_reboot_is_refused() {
+fn refused_reboot_leaves_down_node_down() {
     let host = Scripted::new([
         (CHECKS, machine("b1", false)),
         ("wait service-controllable", healthy()),
@@ -247,7 +248,7 @@ fn a_cassandra_that_was_down_stays_so_where_the_reboot_is_refused() {
         ("wait stopped", Reply::Node(facts("DN"))),
         ("shell sync", ok()),
         (REBOOTS, exit(1, "Access denied")),
-        (LOOKS, machine("b1", false)),
+        (PROBES, machine("b1", false)),
     ]);
     let failure = run(&host.node("DN"), &args([])).unwrap_err();
     assert_eq!(failure.message, "systemctl reboot: exit status 1: Access denied");
@@ -255,7 +256,7 @@ fn a_cassandra_that_was_down_stays_so_where_the_reboot_is_refused() {
 }
 
 #[test]
-fn a_cassandra_that_is_down_gets_what_should_have_been_mounted() {
+fn down_node_waits_for_fstab_mounts() {
     let host = Scripted::new([
         (CHECKS, machine("b1", false)),
         ("wait service-controllable", healthy()),
@@ -263,9 +264,9 @@ fn a_cassandra_that_is_down_gets_what_should_have_been_mounted() {
         ("wait stopped", Reply::Node(facts("DN"))),
         ("shell sync", ok()),
         (REBOOTS, ok()),
-        (LOOKS, machine("b2", false)),
+        (PROBES, machine("b2", false)),
         ("sleep 5000", ok()),
-        (LOOKS, machine("b2", true)),
+        (PROBES, machine("b2", true)),
         (STOPS, ok()),
         (STARTS, ok()),
         ("wait healthy", healthy()),
@@ -275,23 +276,23 @@ fn a_cassandra_that_is_down_gets_what_should_have_been_mounted() {
 }
 
 #[test]
-fn a_service_whose_cassandra_died_when_the_machine_started_is_stopped_and_started_once() {
+fn cassandra_dead_at_boot_is_restarted_once() {
     let refused = "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: \
                    'Connection refused (Connection refused)'.";
     let host = up([
         (REBOOTS, ok()),
-        (LOOKS, machine("b2", true)),
+        (PROBES, machine("b2", true)),
         (STARTS, ok()),
-        ("wait healthy", late()),
+        ("wait healthy", timed_out()),
         (STAYS, ok()),
         // It replays its commit log.
         ("nodetool version", exit(1, "error: Server is not initialized yet")),
-        ("wait healthy", late()),
+        ("wait healthy", timed_out()),
         (STAYS, ok()),
         ("nodetool version", exit(1, refused)),
         (STOPS, ok()),
         (STARTS, ok()),
-        ("wait healthy", late()),
+        ("wait healthy", timed_out()),
         // Whoever mends it now isn't disturbed.
         (STAYS, ok()),
         ("wait healthy", healthy()),
@@ -301,29 +302,33 @@ fn a_service_whose_cassandra_died_when_the_machine_started_is_stopped_and_starte
 }
 
 #[test]
-fn a_machine_that_is_rebooted_once_more_has_its_mounts_awaited_and_cassandra_started_again() {
+fn second_reboot_repeats_mount_wait_and_start() {
     let third = || {
         let starts = "script [] b3 service cassandra start";
         // That it began without its data was in the boot before.
-        [(LOOKS, machine("b3", true)), (starts, ok()), ("wait healthy", healthy())]
+        [(PROBES, machine("b3", true)), (starts, ok()), ("wait healthy", healthy())]
     };
     let start_is_late = vec![
-        (LOOKS, machine("b2", false)),
+        (PROBES, machine("b2", false)),
         ("sleep 5000", ok()),
-        (LOOKS, machine("b2", true)),
-        (STOPS, another()),
-        (STARTS, another()),
+        (PROBES, machine("b2", true)),
+        (STOPS, another_boot()),
+        (STARTS, another_boot()),
     ];
-    let goes_while_starting =
-        vec![(LOOKS, machine("b2", true)), (STARTS, away()), (LOOKS, away()), ("sleep 5000", ok())];
+    let goes_while_starting = vec![
+        (PROBES, machine("b2", true)),
+        (STARTS, unreachable_machine()),
+        (PROBES, unreachable_machine()),
+        ("sleep 5000", ok()),
+    ];
     let goes_later = vec![
-        (LOOKS, machine("b2", true)),
+        (PROBES, machine("b2", true)),
         (STARTS, ok()),
-        ("wait healthy", late()),
+        ("wait healthy", timed_out()),
         (STAYS, ok()),
         ("nodetool version", ok()),
-        ("wait healthy", late()),
-        (STAYS, another()),
+        ("wait healthy", timed_out()),
+        (STAYS, another_boot()),
     ];
     for second in [start_is_late, goes_while_starting, goes_later] {
         let host = up([(REBOOTS, ok())].into_iter().chain(second).chain(third()));
@@ -333,16 +338,20 @@ fn a_machine_that_is_rebooted_once_more_has_its_mounts_awaited_and_cassandra_sta
 }
 
 #[test]
-fn a_machine_whose_time_is_over_while_it_is_awaited_fails() {
+fn time_limit_ends_wait_for_machine() {
     let over = CallError::new("time-over", "its time is over");
-    let host =
-        up([(REBOOTS, ok()), (LOOKS, away()), ("sleep 5000", ok()), (LOOKS, Reply::Error(over))]);
+    let host = up([
+        (REBOOTS, ok()),
+        (PROBES, unreachable_machine()),
+        ("sleep 5000", ok()),
+        (PROBES, Reply::Error(over)),
+    ]);
     assert_eq!(run(&host.node("UN"), &args([])).unwrap_err().code, "time-over");
     host.assert_finished();
 }
 
 #[test]
-fn a_command_without_a_program_is_refused_when_planning() {
+fn plan_rejects_command_without_program() {
     for wrong in ["", "''", "'systemctl reboot"] {
         let arguments = [("reboot-command".to_owned(), json!(wrong))].into();
         let context = PlanContext { cluster: "test".into(), arguments, ..Default::default() };

@@ -1,70 +1,72 @@
-//! What a machine tells of itself: which boot it is in, and which file systems are mounted.
+//! Probes a machine for its boot id and mounted file systems.
 use quorate_sdk::{Args, Failure, Host, Node, OnLost, Script};
 use std::collections::BTreeSet;
 
-const LOOK: &str = concat!(include_str!("boot.sh"), include_str!("look.sh"));
-const IN_BOOT: &str = concat!(include_str!("boot.sh"), include_str!("in_boot.sh"));
-/// What the latter says last where it runs nothing.
-const ANOTHER: &str = "the machine is in another boot";
+const PROBE_SCRIPT: &str = concat!(include_str!("boot.sh"), include_str!("look.sh"));
+const IN_BOOT_SCRIPT: &str = concat!(include_str!("boot.sh"), include_str!("in_boot.sh"));
+/// The last message of `in_boot.sh` if it runs nothing.
+const OTHER_BOOT_MESSAGE: &str = "the machine is in another boot";
 
 /// File systems that come and go with what is plugged in, or that are mounted when they are used.
-const PASSING: [&str; 4] = ["iso9660", "squashfs", "udf", "vfat"];
+const TRANSIENT_FILE_SYSTEMS: [&str; 4] = ["iso9660", "squashfs", "udf", "vfat"];
 /// Below these, programs mount for themselves: containers, sessions, automounters.
-const OTHERS: [&str; 4] =
+const IGNORED_MOUNT_ROOTS: [&str; 4] =
     ["/run/", "/var/lib/containers/", "/var/lib/docker/", "/var/lib/kubelet/"];
 
 /// A machine as it was seen.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Machine {
-    /// Another one after each start.
-    pub(crate) boot: String,
+pub(crate) struct MachineState {
+    /// Changes with every boot.
+    pub(crate) boot_id: String,
     /// Where file systems of devices are mounted.
     mounts: BTreeSet<String>,
-    /// Where `/etc/fstab` has devices mounted when the machine starts.
-    listed: BTreeSet<String>,
-    /// Where anything else mounts something then, as far as that is known.
-    units: BTreeSet<String>,
+    /// Mount points of devices that `/etc/fstab` mounts at boot.
+    fstab_mounts: BTreeSet<String>,
+    /// Other mount points that are known to be mounted at boot.
+    unit_mounts: BTreeSet<String>,
 }
 
-/// Whether a call failed since its machine can't be reached.
-pub(crate) fn is_away(failure: &Failure) -> bool {
+/// Returns whether a call failed because the machine is unreachable.
+pub(crate) fn is_unreachable(failure: &Failure) -> bool {
     ["moved", "transport"].contains(&failure.code.as_str())
 }
 
-impl Machine {
-    /// Looks at the node's machine; where it is to be rebooted, by `command`, also whether that can
-    /// be.
+impl MachineState {
+    /// Probes the node's machine. If `command` is not empty, also checks that it can reboot the
+    /// machine.
     ///
     /// # Errors
-    /// It can't, or nothing tells one boot from another.
-    pub(crate) fn of<H: Host + Script>(
+    /// The machine cannot be rebooted, or its boots cannot be told apart.
+    pub(crate) fn probe<H: Host + Script>(
         node: &Node<H>,
         command: &[String],
     ) -> Result<Self, Failure> {
-        let look = node.script(LOOK, command.iter().cloned()).on_lost(OnLost::Again);
-        let told = look.titled("looking at the machine").internal().check()?.stdout;
-        if told.is_truncated() {
+        let look = node.script(PROBE_SCRIPT, command.iter().cloned()).on_lost(OnLost::Again);
+        let output = look.titled("looking at the machine").internal().check()?.stdout;
+        if output.is_truncated() {
             let what = "it has more file systems than can be compared after the reboot";
             return Err(Failure::new("mounts", what));
         }
-        Ok(Self::read(&String::from_utf8_lossy(&told.head)))
+        Ok(Self::parse(&String::from_utf8_lossy(&output.head)))
     }
 
-    fn read(text: &str) -> Self {
+    fn parse(text: &str) -> Self {
         let mut machine = Self::default();
         for line in text.lines() {
             let words: Vec<&str> = line.splitn(3, ' ').collect();
             let [what, kind, point] = words[..] else {
-                machine.boot = line.trim_start_matches("boot ").to_owned();
+                machine.boot_id = line.trim_start_matches("boot ").to_owned();
                 continue;
             };
-            if PASSING.contains(&kind) || OTHERS.iter().any(|others| point.starts_with(others)) {
+            if TRANSIENT_FILE_SYSTEMS.contains(&kind)
+                || IGNORED_MOUNT_ROOTS.iter().any(|others| point.starts_with(others))
+            {
                 continue;
             }
             let points = match what {
                 "mount" => &mut machine.mounts,
-                "listed" => &mut machine.listed,
-                "unit" => &mut machine.units,
+                "listed" => &mut machine.fstab_mounts,
+                "unit" => &mut machine.unit_mounts,
                 _ => continue,
             };
             // As /proc/mounts and /etc/fstab write a blank.
@@ -73,21 +75,21 @@ impl Machine {
         machine
     }
 
-    /// Settles what has to be mounted again before Cassandra starts.
+    /// Decides what must be mounted again before Cassandra starts.
     ///
     /// # Errors
-    /// Something is mounted that a start of the machine doesn't mount, as far as that is known.
-    pub(crate) fn expect(&mut self, args: &Args, is_up: bool) -> Result<(), Failure> {
+    /// Something is mounted that, as far as is known, a boot doesn't mount.
+    pub(crate) fn set_expected_mounts(&mut self, args: &Args, is_up: bool) -> Result<(), Failure> {
         if args.flag("ignore-mounts")? {
             self.mounts.clear();
             return Ok(());
         }
         let comes = |point: &String| {
-            point == "/" || self.listed.contains(point) || self.units.contains(point)
+            point == "/" || self.fstab_mounts.contains(point) || self.unit_mounts.contains(point)
         };
         let by_hand: Vec<_> = self.mounts.iter().filter(|point| !comes(point)).cloned().collect();
         // A container has no such list, and its mounts before it starts.
-        if !by_hand.is_empty() && !self.listed.is_empty() && !args.flag("await-mounts")? {
+        if !by_hand.is_empty() && !self.fstab_mounts.is_empty() && !args.flag("await-mounts")? {
             let what = format!(
                 "{} is mounted, and not by /etc/fstab or a unit of systemd: a reboot wouldn't \
                  bring it back. Add it there; --await-mounts where something else mounts it at \
@@ -96,33 +98,38 @@ impl Machine {
             );
             return Err(Failure::new("mounts", what));
         }
-        // A Cassandra that is down may be so for want of one of them.
+        // A Cassandra that is down may be down because one of them is missing.
         if !is_up {
-            self.mounts.extend(self.listed.iter().cloned());
+            self.mounts.extend(self.fstab_mounts.iter().cloned());
         }
         Ok(())
     }
 
-    /// Runs a command on the machine, if it still is in this boot. Whether it is, and there.
+    /// Runs a command if the machine is still in this boot. Returns `false` if it is in another
+    /// boot or unreachable.
     ///
     /// # Errors
-    /// The command's.
-    pub(crate) fn run<H: Host + Script>(
+    /// The command failed.
+    pub(crate) fn run_in_boot<H: Host + Script>(
         &self,
         node: &Node<H>,
         command: &[String],
         on_lost: OnLost,
     ) -> Result<bool, Failure> {
-        let words = [&self.boot].into_iter().chain(command).cloned();
-        let run = node.script(IN_BOOT, words).titled(command.join(" ")).on_lost(on_lost);
+        let words = [&self.boot_id].into_iter().chain(command).cloned();
+        let run = node.script(IN_BOOT_SCRIPT, words).titled(command.join(" ")).on_lost(on_lost);
         match run.check() {
-            Err(failure) if is_away(&failure) || failure.message.ends_with(ANOTHER) => Ok(false),
+            Err(failure)
+                if is_unreachable(&failure) || failure.message.ends_with(OTHER_BOOT_MESSAGE) =>
+            {
+                Ok(false)
+            }
             ended => ended.map(|_| true),
         }
     }
 
-    /// What was mounted before and isn't now.
-    pub(crate) fn lacks(&self, before: &Self) -> Vec<String> {
+    /// Returns the mounts of `before` that are missing now.
+    pub(crate) fn missing_mounts(&self, before: &Self) -> Vec<String> {
         before.mounts.difference(&self.mounts).cloned().collect()
     }
 }
@@ -133,15 +140,15 @@ mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
 
     #[test]
-    fn only_what_a_start_of_the_machine_mounts_is_compared() {
-        let before = Machine::read(
+    fn compares_only_boot_time_mounts() {
+        let before = MachineState::parse(
             "boot 467e1aa8\nmount ext4 /\nmount xfs /var/lib/cassandra\nmount zfs /tank/a\\040b\n\
              mount vfat /boot/efi\nmount squashfs /snap/core/1\nmount ext4 /var/lib/kubelet/pods/1\n",
         );
-        assert_eq!(before.boot, "467e1aa8");
-        let after = Machine::read("boot 8b1ff2b5\nmount ext4 /\nmount ext4 /new\n");
-        assert_eq!(after.lacks(&before), ["/tank/a b", "/var/lib/cassandra"]);
-        assert_eq!(before.lacks(&before), [""; 0]);
+        assert_eq!(before.boot_id, "467e1aa8");
+        let after = MachineState::parse("boot 8b1ff2b5\nmount ext4 /\nmount ext4 /new\n");
+        assert_eq!(after.missing_mounts(&before), ["/tank/a b", "/var/lib/cassandra"]);
+        assert_eq!(before.missing_mounts(&before), [""; 0]);
     }
 
     /// Runs a script of this command on a machine that these files tell of.
@@ -173,23 +180,26 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_tells_what_is_mounted_and_what_its_start_mounts() {
-        let (told, complaint) = script(LOOK, &[]);
-        assert_eq!(complaint, "");
-        let machine = Machine::read(&told);
-        assert!(machine.boot.starts_with("b1:"), "{told}");
+    fn probe_reports_current_and_boot_time_mounts() {
+        let (output, stderr) = script(PROBE_SCRIPT, &[]);
+        assert_eq!(stderr, "");
+        let machine = MachineState::parse(&output);
+        assert!(machine.boot_id.starts_with("b1:"), "{output}");
         let points = |set: &BTreeSet<String>| set.iter().cloned().collect::<Vec<_>>().join(" | ");
         assert_eq!(points(&machine.mounts), "/ | /a\t1 | /a b | /bound | /data/1 | /data2 | /tank");
-        assert_eq!(points(&machine.listed), "/ | /a\t1 | /a b | /data/1 | /data2 | /lazy");
-        assert!(["/bound", "/tank"].iter().all(|point| machine.units.contains(*point)), "{told}");
+        assert_eq!(points(&machine.fstab_mounts), "/ | /a\t1 | /a b | /data/1 | /data2 | /lazy");
+        assert!(
+            ["/bound", "/tank"].iter().all(|point| machine.unit_mounts.contains(*point)),
+            "{output}"
+        );
     }
 
     #[test]
-    fn a_command_for_one_boot_runs_in_no_other() {
-        let (told, _) = script(LOOK, &[]);
-        let boot = Machine::read(&told).boot;
-        assert_eq!(script(IN_BOOT, &[&boot, "echo", "a  b"]).0, "a  b\n");
-        let (told, complaint) = script(IN_BOOT, &["b0:1", "echo", "a", "b"]);
-        assert_eq!((told.as_str(), complaint.trim_end()), ("", ANOTHER));
+    fn command_runs_only_in_its_boot() {
+        let (output, _) = script(PROBE_SCRIPT, &[]);
+        let boot = MachineState::parse(&output).boot_id;
+        assert_eq!(script(IN_BOOT_SCRIPT, &[&boot, "echo", "a  b"]).0, "a  b\n");
+        let (output, stderr) = script(IN_BOOT_SCRIPT, &["b0:1", "echo", "a", "b"]);
+        assert_eq!((output.as_str(), stderr.trim_end()), ("", OTHER_BOOT_MESSAGE));
     }
 }

@@ -4,12 +4,12 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod options;
+mod repairer;
 mod segments;
 mod stages;
 #[cfg(test)]
 mod tests;
 mod tokens;
-mod turns;
 
 pub use stages::{manifest, plan, run};
 

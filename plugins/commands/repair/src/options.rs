@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// What is repaired; the same for the whole job.
 #[derive(Arguments)]
-pub(crate) struct Scope {
+pub(crate) struct RepairScope {
     /// Repair this keyspace; without it, all that have several replicas, except system_traces.
     pub(crate) keyspace_name: Vec<String>,
     /// Repair only this table of the one keyspace.
@@ -27,7 +27,7 @@ pub(crate) struct Scope {
     pub(crate) max_segments: u32,
 }
 
-impl Scope {
+impl RepairScope {
     pub(crate) fn checked(args: &Args) -> Result<Self, Failure> {
         let scope = Self::read(args)?;
         scope.keyspace_name.iter().try_for_each(|name| check_keyspace(name))?;
@@ -44,7 +44,7 @@ impl Scope {
 
 /// How hard the cluster is pressed; `quorate set` changes each of these.
 #[derive(Arguments)]
-pub(crate) struct Pace {
+pub(crate) struct RepairPace {
     /// The share of its time that a replica spends repairing, from 0.01 to 1.
     #[argument(default = "0.9", tunable)]
     intensity: String,
@@ -68,14 +68,14 @@ pub(crate) struct Pace {
     job_threads: u32,
 }
 
-/// The gate that no patience overrides.
+/// The gate that still blocks a segment after `--max-wait`.
 pub(crate) const NO_REPAIR: &str = "no-repair";
 
-impl Pace {
+impl RepairPace {
     pub(crate) fn checked(args: &Args) -> Result<Self, Failure> {
         let pace = Self::read(args)?;
         pace.rest_ms(0)?;
-        pace.words()?;
+        pace.nodetool_options()?;
         if pace.segment_timeout.is_zero() {
             return Err(Failure::usage("--segment-timeout can't be 0"));
         }
@@ -93,8 +93,8 @@ impl Pace {
         Ok((took_ms as f64 / share - took_ms as f64).round() as u64)
     }
 
-    /// Options of `nodetool repair`, where they differ from its defaults.
-    pub(crate) fn words(&self) -> Result<Vec<String>, Failure> {
+    /// Returns the options of `nodetool repair` that differ from its defaults.
+    pub(crate) fn nodetool_options(&self) -> Result<Vec<String>, Failure> {
         let mut words = match self.parallelism.as_str() {
             "parallel" => vec![],
             "dc" => vec!["-dcpar".into()],
@@ -123,7 +123,7 @@ impl Pace {
     }
 
     /// How long a replica gets to come back before skipped segments are tried again.
-    pub(crate) fn respite_ms(&self) -> u64 {
+    pub(crate) fn retry_delay_ms(&self) -> u64 {
         self.max_wait.min(Duration::from_secs(60)).as_millis() as u64
     }
 

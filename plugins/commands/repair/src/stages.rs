@@ -1,7 +1,7 @@
-//! The manifest, the plan, and what is checked before any node repairs.
+//! The manifest, the plan, and the checks before any node repairs.
 use crate::{
-    options::{Pace, Scope},
-    segments, turns,
+    options::{RepairPace, RepairScope},
+    repairer, segments,
 };
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_sdk::{
@@ -9,11 +9,11 @@ use quorate_sdk::{
     Nodetool, Outcome, PlanContext, PlanDocument, Replicas, Stage, Tunables,
 };
 
-/// What `repair` says of itself. Claims keep its runs apart, where other commands have the guard.
+/// Returns the manifest of `repair`. Its runs are kept apart by claims, not by the guard.
 pub fn manifest() -> Manifest {
     let summary = "Repair every range in segments, never two on one replica at the same time";
     Manifest {
-        arguments: [Scope::describe(), Pace::describe()].concat(),
+        arguments: [RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
         ..quorate_sdk::manifest("repair", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
@@ -25,8 +25,8 @@ pub fn manifest() -> Manifest {
 /// Arguments that make no sense, or releases that can't repair as asked.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
-    let scope = Scope::checked(&args)?;
-    Pace::checked(&args)?;
+    let scope = RepairScope::checked(&args)?;
+    RepairPace::checked(&args)?;
     check_repairable(&context.nodes)?;
     let mut known = context.nodes.iter().filter(|node| node.version.is_some());
     known.try_for_each(|node| check_release(node, &scope))?;
@@ -53,11 +53,11 @@ pub fn run<H: Host + Nodetool + Replicas + Tunables>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
-    let scope = Scope::checked(args)?;
+    let scope = RepairScope::checked(args)?;
     let keyspaces = node.host().keyspaces()?;
-    let segments = segments::of_node(node.host(), node.facts(), &keyspaces, &scope)?;
+    let segments = segments::for_node(node.host(), node.facts(), &keyspaces, &scope)?;
     if node.context().stage != "check" {
-        return turns::repair_all(node, &scope, &segments);
+        return repairer::repair_all(node, &scope, &segments);
     }
     check_release(node.facts(), &scope)?;
     node.wait(Condition::NoRepair {}, Some(0))
@@ -72,7 +72,7 @@ pub fn run<H: Host + Nodetool + Replicas + Tunables>(
     Ok(Outcome::done("no other repair runs"))
 }
 
-fn check_release(node: &NodeFacts, scope: &Scope) -> Result<(), Failure> {
+fn check_release(node: &NodeFacts, scope: &RepairScope) -> Result<(), Failure> {
     if scope.incremental && !Release::of(node)?.has_safe_incremental_repair() {
         let message = "--incremental needs Cassandra 4.0: before it, a failed repair leaves \
                        replicas disagreeing on what is repaired (CASSANDRA-9143)";

@@ -1,9 +1,10 @@
 //! The command against a scripted host.
 use crate::{
-    options::{Pace, Scope},
-    plan, run,
-    segments::{Extent, Segment},
-    turns::repair_all,
+    options::{RepairPace, RepairScope},
+    plan,
+    repairer::repair_all,
+    run,
+    segments::{Segment, SegmentExtent},
 };
 use quorate_sdk::{
     Args, CallError, Failure, Node, NodeFacts, Outcome, PlanContext, RunContext,
@@ -26,12 +27,12 @@ fn arguments(given: Value) -> BTreeMap<String, Value> {
     [usual, given].iter().flat_map(|it| it.as_object().unwrap().clone()).collect()
 }
 
-fn ran(stage: &str, given: Value, calls: &[Calls]) -> (Result<Outcome, Failure>, Scripted) {
+fn run_stage(stage: &str, given: Value, calls: &[Calls]) -> (Result<Outcome, Failure>, Scripted) {
     let ranges = json!([{"start": "0", "end": "100", "replicas": ["n1", "n2"]}]);
-    ran_on(facts("UN"), ranges, stage, given, calls)
+    run_stage_on(facts("UN"), ranges, stage, given, calls)
 }
 
-fn ran_on(
+fn run_stage_on(
     node: NodeFacts,
     ranges: Value,
     stage: &str,
@@ -40,7 +41,7 @@ fn ran_on(
 ) -> (Result<Outcome, Failure>, Scripted) {
     let keyspaces = [("shop", 2), ("reaper_db", 1), ("system_traces", 2)];
     let keyspaces = keyspaces.map(|(name, replicas)| json!({"name": name, "replicas": replicas}));
-    let before = [told("keyspaces", json!(keyspaces)), told("ranges shop", ranges)];
+    let before = [json_reply("keyspaces", json!(keyspaces)), json_reply("ranges shop", ranges)];
     let host = Scripted::new(before.into_iter().chain(calls.concat()));
     let arguments = arguments(given);
     let args = Args::new(arguments.clone());
@@ -50,20 +51,20 @@ fn ran_on(
     (end, host)
 }
 
-fn told(call: &'static str, value: Value) -> (&'static str, Reply) {
+fn json_reply(call: &'static str, value: Value) -> (&'static str, Reply) {
     (call, Reply::Json(value))
 }
 
 fn untuned() -> (&'static str, Reply) {
-    told("tunables", json!({}))
+    json_reply("tunables", json!({}))
 }
 
 fn claimed(answer: Value) -> Calls {
-    vec![untuned(), told("claim n1 n2", answer), untuned()]
+    vec![untuned(), json_reply("claim n1 n2", answer), untuned()]
 }
 
 fn released(call: &'static str) -> Calls {
-    vec![told(call, Value::Null)]
+    vec![json_reply(call, Value::Null)]
 }
 
 fn repaired(call: &'static str) -> Calls {
@@ -75,13 +76,14 @@ fn good(call: &'static str) -> Calls {
     [claimed(json!({})), repaired(call)].concat()
 }
 
-fn late() -> Reply {
+fn timeout_reply() -> Reply {
     Reply::Error(CallError::timed_out(1000))
 }
 
 /// A try that ends badly, up to the wait for the server.
 fn waited(call: &'static str, reply: Reply, wait: Reply) -> Calls {
-    let calls = vec![(call, reply), ("wait stopped", late()), untuned(), ("wait no-repair", wait)];
+    let calls =
+        vec![(call, reply), ("wait stopped", timeout_reply()), untuned(), ("wait no-repair", wait)];
     [claimed(json!({})), calls].concat()
 }
 
@@ -91,17 +93,19 @@ fn bad(call: &'static str, reply: Reply, release: &'static str) -> Calls {
 
 /// A try that times out. The claim is released before the wait for the server.
 fn timed_out(call: &'static str, wait: Reply) -> Calls {
-    let waits = vec![("wait stopped", late()), untuned(), ("wait no-repair", wait)];
-    [claimed(json!({})), vec![(call, late()), untuned()], released("release 0"), waits].concat()
+    let waits = vec![("wait stopped", timeout_reply()), untuned(), ("wait no-repair", wait)];
+    [claimed(json!({})), vec![(call, timeout_reply()), untuned()], released("release 0"), waits]
+        .concat()
 }
 
 /// A claim that only asks whether another repair runs.
 fn probed(call: &'static str, is_blocked: bool) -> Calls {
     let unmet = json!({"unmet": [{"node": "n2", "gate": "no-repair", "value": 1, "text": ""}]});
-    [vec![told(call, if is_blocked { unmet } else { json!({}) })], released("release 0")].concat()
+    [vec![json_reply(call, if is_blocked { unmet } else { json!({}) })], released("release 0")]
+        .concat()
 }
 
-fn respite() -> Calls {
+fn retry_delay() -> Calls {
     vec![untuned(), ("sleep 70", printed(""))]
 }
 
@@ -117,37 +121,40 @@ fn unmet(gate: &str) -> Calls {
 }
 
 #[test]
-fn each_mode_has_its_words() {
-    let (end, host) = ran("repair", json!({"segments": 2}), &[good(FIRST), good(SECOND)]);
+fn each_mode_builds_its_nodetool_arguments() {
+    let (end, host) = run_stage("repair", json!({"segments": 2}), &[good(FIRST), good(SECOND)]);
     assert_eq!(end, Ok(Outcome::done("repaired 2 segments of 1 keyspace")));
     assert_eq!(host.lines().last().unwrap(), "> repairing shop 1/2");
     let whole = json!({"whole": true, "keyspace-name": ["shop"], "table": ["a", "b"]});
-    let (_, host) = ran("repair", whole, &[good("nodetool repair -full -pr shop a b")]);
+    let (_, host) = run_stage("repair", whole, &[good("nodetool repair -full -pr shop a b")]);
     assert_eq!(host.limits(), [None]);
-    ran("repair", json!({"incremental": true}), &[good("nodetool repair -pr shop")]).0.unwrap();
+    run_stage("repair", json!({"incremental": true}), &[good("nodetool repair -pr shop")])
+        .0
+        .unwrap();
 }
 
 #[test]
-fn a_slow_segment_is_waited_for_gets_twice_the_time_and_is_halved() {
+fn slow_segment_gets_double_time_then_is_halved() {
     let slow = || timed_out(ALL, Reply::Node(facts("UN")));
-    let (end, host) = ran("repair", json!({}), &[slow(), slow(), good(FIRST), good(SECOND)]);
+    let (end, host) = run_stage("repair", json!({}), &[slow(), slow(), good(FIRST), good(SECOND)]);
     end.unwrap();
     assert_eq!(host.limits(), [1000, 0, 9, 2000, 0, 9, 2000, 2000].map(Some));
 }
 
 #[test]
-fn a_segment_is_given_up_after_three_failures_and_the_next_one_runs() {
+fn segment_is_abandoned_after_three_failures() {
     let replies = [Reply::Error(CallError::lost("gone")), printed(""), exit(2, "error: broken")];
     let tries = replies.map(|reply| bad(FIRST, reply, "release 5000")).concat();
-    let failure = ran("repair", json!({"segments": 2}), &[tries, good(SECOND)]).0.unwrap_err();
+    let failure =
+        run_stage("repair", json!({"segments": 2}), &[tries, good(SECOND)]).0.unwrap_err();
     let message = format!("1 of 2 segments of shop aren't repaired: {FIRST}: error: broken");
     assert_eq!(failure, Failure::new("incomplete", message));
 }
 
 #[test]
-fn nothing_is_repeated_beside_a_repair_that_hangs() {
-    for calls in [timed_out(ALL, late()), waited(ALL, printed(""), late())] {
-        let (end, _) = ran("repair", json!({}), &[calls]);
+fn hung_repair_prevents_retries() {
+    for calls in [timed_out(ALL, timeout_reply()), waited(ALL, printed(""), timeout_reply())] {
+        let (end, _) = run_stage("repair", json!({}), &[calls]);
         assert!(end.unwrap_err().message.starts_with("a repair seems to hang"));
     }
 }
@@ -155,17 +162,18 @@ fn nothing_is_repeated_beside_a_repair_that_hangs() {
 #[test]
 fn segment_with_down_replica_is_retried_at_the_end() {
     let skipped = [claimed(json!({"down": ["n2"]})), released("release 0")].concat();
-    let first = [skipped.clone(), good(SECOND), respite()].concat();
-    let end = ran("repair", json!({"segments": 2}), &[first.clone(), good(FIRST)]).0;
+    let first = [skipped.clone(), good(SECOND), retry_delay()].concat();
+    let end = run_stage("repair", json!({"segments": 2}), &[first.clone(), good(FIRST)]).0;
     assert_eq!(end, Ok(Outcome::done("repaired 2 segments of 1 keyspace")));
-    let message = ran("repair", json!({"segments": 2}), &[first, skipped]).0.unwrap_err().message;
+    let message =
+        run_stage("repair", json!({"segments": 2}), &[first, skipped]).0.unwrap_err().message;
     assert!(message.starts_with("1 of 2 segments") && message.contains("n2"), "{message}");
 }
 
 /// Two of three segments are blocked. Only the first of them waits, in each pass.
 #[test]
 fn blocked_segments_wait_while_other_segments_run() {
-    let other = vec![untuned(), told("claim n1 n3", json!({})), untuned()];
+    let other = vec![untuned(), json_reply("claim n1 n3", json!({})), untuned()];
     let first_pass = [
         unmet("no-repair"),
         released("release 0"),
@@ -173,10 +181,10 @@ fn blocked_segments_wait_while_other_segments_run() {
         other,
         repaired("nodetool repair -full -st -9 -et -8 shop"),
     ];
-    let before = [first_pass.concat(), respite(), probed("claim n1 n2", true), vec![untuned()]];
+    let before = [first_pass.concat(), retry_delay(), probed("claim n1 n2", true), vec![untuned()]];
     let ran = |rest: &[Calls]| {
         let calls = [before.concat(), rest.concat()];
-        ran_on(facts("UN"), two_ranges(), "repair", json!({"segments": 2}), &calls)
+        run_stage_on(facts("UN"), two_ranges(), "repair", json!({"segments": 2}), &calls)
     };
     let (end, host) = ran(&[probed("claim n1 n2", false), good(FIRST), good(SECOND)]);
     assert_eq!(end, Ok(Outcome::done("repaired 3 segments of 1 keyspace")));
@@ -190,58 +198,60 @@ fn blocked_segments_wait_while_other_segments_run() {
 fn whole_repair_lists_its_ranges_before_4_0() {
     let old = NodeFacts { version: Some("3.11.17".into()), ..facts("UN") };
     let calls = [
-        vec![untuned(), told("claim n1 n2 n3", json!({})), untuned()],
+        vec![untuned(), json_reply("claim n1 n2 n3", json!({})), untuned()],
         repaired("nodetool repair -full -st 0 -et 100,-9:-8 shop"),
     ];
-    let (end, host) = ran_on(old, two_ranges(), "repair", json!({"whole": true}), &calls);
+    let (end, host) = run_stage_on(old, two_ranges(), "repair", json!({"whole": true}), &calls);
     end.unwrap();
     assert_eq!(host.limits(), [None]);
 }
 
 #[test]
-fn compactions_that_stick_are_named_once_or_fail_the_node() {
+fn stuck_compactions_warn_once_or_fail() {
     let busy = || unmet("pending-compactions<21");
     let calls = [busy(), repaired(FIRST), busy(), repaired(SECOND)];
-    let (end, host) = ran("repair", json!({"segments": 2}), &calls);
+    let (end, host) = run_stage("repair", json!({"segments": 2}), &calls);
     end.unwrap();
     assert_eq!(host.lines().iter().filter(|it| it.contains("n2 has 38 pending")).count(), 1);
     assert_eq!(
-        ran("repair", json!({"fail-when-busy": true}), &[busy()]).0.unwrap_err().code,
+        run_stage("repair", json!({"fail-when-busy": true}), &[busy()]).0.unwrap_err().code,
         "busy"
     );
 }
 
 #[test]
-fn what_is_changed_during_the_wait_for_a_claim_counts() {
-    let changed = |to| vec![untuned(), told("claim n1 n2", json!({})), told("tunables", to)];
+fn tunables_changed_during_claim_wait_apply() {
+    let changed =
+        |to| vec![untuned(), json_reply("claim n1 n2", json!({})), json_reply("tunables", to)];
     let calls = [
         changed(json!({"max-pending-compactions": 5})),
         released("release 0"),
         changed(json!({"job-threads": 2, "parallelism": "dc"})),
         repaired("nodetool repair -full -st 0 -et 100 -dcpar -j 2 shop"),
     ];
-    ran("repair", json!({}), &calls).0.unwrap();
+    run_stage("repair", json!({}), &calls).0.unwrap();
 }
 
 #[test]
-fn the_pause_and_the_gates_follow_from_the_pace() {
-    let pace = |share| Pace::checked(&Args::new(arguments(json!({"intensity": share})))).unwrap();
+fn pace_determines_rest_and_gates() {
+    let pace =
+        |share| RepairPace::checked(&Args::new(arguments(json!({"intensity": share})))).unwrap();
     assert_eq!(["1", "0.9", "0.3"].map(|it| pace(it).rest_ms(900).unwrap()), [0, 100, 2100]);
     assert_eq!(pace("1").claim(&[]).gates, ["no-repair", "pending-compactions<21"]);
 }
 
 #[test]
-fn the_check_finds_other_repairs_reaper_and_too_many_segments() {
-    ran("check", json!({}), &[vec![("wait no-repair", late())]]).0.unwrap_err();
+fn check_finds_repairs_reaper_and_excess_segments() {
+    run_stage("check", json!({}), &[vec![("wait no-repair", timeout_reply())]]).0.unwrap_err();
     let (end, host) =
-        ran("check", json!({}), &[vec![("wait no-repair", Reply::Node(facts("UN")))]]);
+        run_stage("check", json!({}), &[vec![("wait no-repair", Reply::Node(facts("UN")))]]);
     assert!(end.is_ok() && host.lines()[0].contains("Reaper"));
-    let failure = ran("check", json!({"segments": 9, "max-segments": 8}), &[]).0.unwrap_err();
+    let failure = run_stage("check", json!({"segments": 9, "max-segments": 8}), &[]).0.unwrap_err();
     assert!(failure.message.contains("--max-segments 9 --plugin-limit actions=10036"));
 }
 
 #[test]
-fn the_plan_refuses_what_can_not_work_and_says_what_is_left_out() {
+fn plan_rejects_bad_input_and_reports_partial_repair() {
     let planned = |given, versions: [&str; 2]| {
         let nodes = versions.map(|it| NodeFacts { version: Some(it.into()), ..facts("UN") }).into();
         let (cluster, targets) = ("test".into(), vec!["n1".into()]);
@@ -263,14 +273,14 @@ fn the_plan_refuses_what_can_not_work_and_says_what_is_left_out() {
 }
 
 #[test]
-fn with_many_segments_the_phrase_of_progress_stays_the_same() {
+fn many_segments_keep_one_progress_phrase() {
     let host = Scripted::new(vec![good("nodetool repair -full -pr shop"); 1001].concat());
     let arguments = arguments(json!({}));
-    let scope = Scope::checked(&Args::new(arguments.clone())).unwrap();
+    let scope = RepairScope::checked(&Args::new(arguments.clone())).unwrap();
     let context = RunContext { arguments, ..host.node("UN").context().clone() };
     let replicas = ["n1", "n2"].map(String::from).into();
     let segments =
-        vec![Segment { keyspace: "shop".into(), extent: Extent::Primary, replicas }; 1001];
+        vec![Segment { keyspace: "shop".into(), extent: SegmentExtent::Primary, replicas }; 1001];
     repair_all(&Node::new(host.clone(), facts("UN"), context), &scope, &segments).unwrap();
     assert!(host.lines()[1..].iter().all(|line| line.starts_with("> repairing shop")));
 }

@@ -2,39 +2,40 @@
 
 /// The tokens behind `start`, up to and including `end`, as nodetool takes them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Span {
+pub(crate) struct TokenSpan {
     pub(crate) start: String,
     pub(crate) end: String,
 }
 
 /// The tokens of a partitioner.
 #[derive(Clone, Copy)]
-struct Ring {
-    least: i128,
+struct TokenSpace {
+    min: i128,
     size: u128,
 }
 
-const MURMUR3: Ring = Ring { least: i64::MIN as i128, size: 1 << 64 };
-const RANDOM: Ring = Ring { least: 0, size: 1 << 127 };
+const MURMUR3: TokenSpace = TokenSpace { min: i64::MIN as i128, size: 1 << 64 };
+const RANDOM: TokenSpace = TokenSpace { min: 0, size: 1 << 127 };
 
-impl Ring {
-    /// How far a token lies behind the least one, if the token is of this ring.
-    fn place(self, token: &str) -> Option<u128> {
-        let place = token.parse::<i128>().ok()?.checked_sub(self.least)?;
-        u128::try_from(place).ok().filter(|place| *place < self.size)
+impl TokenSpace {
+    /// Returns a token's distance from the minimum, or `None` if the token is outside this space.
+    fn offset(self, token: &str) -> Option<u128> {
+        let offset = token.parse::<i128>().ok()?.checked_sub(self.min)?;
+        u128::try_from(offset).ok().filter(|offset| *offset < self.size)
     }
 
-    fn token(self, place: u128) -> String {
-        ((place % self.size) as i128 + self.least).to_string()
+    fn token(self, offset: u128) -> String {
+        ((offset % self.size) as i128 + self.min).to_string()
     }
 }
 
-impl Span {
-    /// The ring, the start's place and the width. Which ring it is matters only for the range that
-    /// wraps, and that range starts at the cluster's greatest token, whose size tells the ring.
-    fn measure(&self) -> Option<(Ring, u128, u128)> {
+impl TokenSpan {
+    /// Returns the token space, the start's offset and the width. The space matters only for the
+    /// range that wraps. That range starts at the cluster's greatest token, whose size identifies
+    /// the space.
+    fn measure(&self) -> Option<(TokenSpace, u128, u128)> {
         [MURMUR3, RANDOM].into_iter().find_map(|ring| {
-            let (start, end) = (ring.place(&self.start)?, ring.place(&self.end)?);
+            let (start, end) = (ring.offset(&self.start)?, ring.offset(&self.end)?);
             Some((ring, start, if end > start { end - start } else { ring.size - start + end }))
         })
     }
@@ -44,9 +45,9 @@ impl Span {
         self.measure().map_or(1.0, |(_, _, width)| width as f64)
     }
 
-    /// At least one piece and at most so many. No piece is empty, since equal ends would mean the
-    /// whole ring. A span whose tokens aren't numbers stays whole.
-    pub(crate) fn cut(&self, pieces: u32) -> Vec<Self> {
+    /// Splits the span into at least one and at most `pieces` pieces. No piece is empty, since
+    /// equal ends would mean the whole ring. A span whose tokens aren't numbers stays whole.
+    pub(crate) fn split(&self, pieces: u32) -> Vec<Self> {
         let mut ends = vec![self.start.clone()];
         if let Some((ring, start, width)) = self.measure() {
             let pieces = u128::from(pieces).clamp(1, width);
@@ -63,13 +64,13 @@ mod tests {
     use super::*;
 
     /// Cassandra's `Range.contains`, which knows no ring size.
-    fn holds(span: &Span, token: i128) -> bool {
+    fn holds(span: &TokenSpan, token: i128) -> bool {
         let (start, end): (i128, i128) = (span.start.parse().unwrap(), span.end.parse().unwrap());
         if start < end { start < token && token <= end } else { start < token || token <= end }
     }
 
     #[test]
-    fn each_token_of_a_range_is_in_one_piece_and_no_other_token_is_in_any() {
+    fn pieces_partition_the_range_exactly() {
         let mut state = 1_u128;
         let mut next = || {
             state = state.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
@@ -78,14 +79,14 @@ mod tests {
         for ring in [MURMUR3, RANDOM].repeat(1000) {
             let start = [next() % ring.size, ring.size - 1 - next() % 9][next() as usize % 2];
             let width = [next() % ring.size, next() % 30][next() as usize % 2];
-            let span = Span { start: ring.token(start), end: ring.token(start + width) };
+            let span = TokenSpan { start: ring.token(start), end: ring.token(start + width) };
             let asked = 1 + next() % 12;
-            let pieces = span.cut(asked as u32);
+            let pieces = span.split(asked as u32);
             assert_eq!(pieces.len() as u128, if width == 0 { asked } else { asked.min(width) });
             // What holds a token changes only at the ends of pieces.
             let ends = pieces.iter().chain([&span]).flat_map(|it| [&it.start, &it.end]);
-            for place in ends.map(|end| ring.place(end).unwrap()).flat_map(|at| [at, at + 1]) {
-                let token = ring.token(place).parse().unwrap();
+            for offset in ends.map(|end| ring.offset(end).unwrap()).flat_map(|at| [at, at + 1]) {
+                let token = ring.token(offset).parse().unwrap();
                 let holders = pieces.iter().filter(|piece| holds(piece, token)).count();
                 assert_eq!(holders, usize::from(holds(&span, token)), "{token} of {span:?}");
             }
@@ -93,8 +94,8 @@ mod tests {
     }
 
     #[test]
-    fn tokens_that_are_no_numbers_are_not_cut() {
-        let span = Span { start: "0a".into(), end: "ff".into() };
-        assert_eq!(span.cut(4), [span]);
+    fn non_numeric_tokens_are_not_split() {
+        let span = TokenSpan { start: "0a".into(), end: "ff".into() };
+        assert_eq!(span.split(4), [span]);
     }
 }

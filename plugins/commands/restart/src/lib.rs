@@ -1,4 +1,4 @@
-//! The command `restart`: a rolling restart, one node of it.
+//! The command `restart`: restarts one node as part of a rolling restart.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,11 +1,11 @@
-//! What `restart` does: close clients' connections, drain, stop, start, wait until healthy.
+//! The steps of `restart`: close clients' connections, drain, stop, start, wait until healthy.
 use quorate_sdk::{
     Args, ArgumentKind, Failure, Healthy, Host, Impact, Manifest, Node, Nodetool, Outcome,
     PlanContext, PlanDocument, Shell, argument,
 };
 use quorate_service::Service;
 
-/// What `restart` says of itself.
+/// Returns the manifest of `restart`.
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
@@ -30,10 +30,10 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// Refuses arguments that make no sense while nothing is touched yet; else one stage.
+/// Validates the arguments and returns the default plan of one stage.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Service::read(&Args::new(context.arguments.clone()))?;
     Ok(PlanDocument::default())

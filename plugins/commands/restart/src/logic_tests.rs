@@ -32,14 +32,14 @@ fn checked(calls: impl IntoIterator<Item = (&'static str, Reply)>) -> Scripted {
 }
 
 /// A node that is up and runs this release.
-fn of(host: &Scripted, version: Option<&str>) -> Node<Scripted> {
+fn node_with_version(host: &Scripted, version: Option<&str>) -> Node<Scripted> {
     let node = host.node("UN");
     let version = version.map(str::to_owned);
     Node::new(host.clone(), NodeFacts { version, ..facts("UN") }, node.context().clone())
 }
 
 #[test]
-fn a_node_is_drained_stopped_started_and_waited_for() {
+fn drains_stops_starts_and_waits() {
     let host = checked([
         ("nodetool disablebinary --force", ok()),
         ("nodetool drain", ok()),
@@ -66,7 +66,7 @@ fn a_node_is_drained_stopped_started_and_waited_for() {
 }
 
 #[test]
-fn a_node_that_is_down_is_not_drained_and_may_refuse_to_stop() {
+fn down_node_skips_drain_and_tolerates_failed_stop() {
     let host = checked([
         ("shell service cassandra stop", exit(1, "not running\n")),
         ("refresh n1", no_answer()),
@@ -82,7 +82,7 @@ fn a_node_that_is_down_is_not_drained_and_may_refuse_to_stop() {
 }
 
 #[test]
-fn before_5_0_and_where_the_release_is_unknown_the_drain_closes_connections() {
+fn disablebinary_runs_only_from_5_0() {
     for version in [Some("3.0.29"), Some("3.11.17"), Some("4.1.9"), Some("odd"), None] {
         let host = checked([
             ("nodetool drain", ok()),
@@ -91,7 +91,7 @@ fn before_5_0_and_where_the_release_is_unknown_the_drain_closes_connections() {
             ("shell service cassandra start", ok()),
             ("wait healthy", healthy()),
         ]);
-        run(&of(&host, version), &args([])).unwrap();
+        run(&node_with_version(&host, version), &args([])).unwrap();
         host.assert_finished();
     }
     for version in ["5.0.4", "5.0-rc1", "5.1-SNAPSHOT", "6.0", "10.0.0"] {
@@ -101,7 +101,7 @@ fn before_5_0_and_where_the_release_is_unknown_the_drain_closes_connections() {
             ("nodetool drain", lost),
             ("nodetool enablebinary", ok()),
         ]);
-        run(&of(&host, Some(version)), &args([])).unwrap_err();
+        run(&node_with_version(&host, Some(version)), &args([])).unwrap_err();
         host.assert_finished();
     }
 }
@@ -110,7 +110,7 @@ fn before_5_0_and_where_the_release_is_unknown_the_drain_closes_connections() {
 fn a_failing_drain_leaves_the_node_running() {
     let refused = || exit(1, "Connection refused");
     let host = checked([("nodetool drain", refused())]);
-    let failure = run(&of(&host, Some("4.1.9")), &args([])).unwrap_err();
+    let failure = run(&node_with_version(&host, Some("4.1.9")), &args([])).unwrap_err();
     let drain = "nodetool drain: exit status 1: Connection refused";
     assert_eq!(failure, Failure::new("exit", drain));
     host.assert_finished();
@@ -127,7 +127,7 @@ fn a_failing_drain_leaves_the_node_running() {
 }
 
 #[test]
-fn clients_that_stay_shut_out_are_told_of() {
+fn reports_failed_enablebinary() {
     let host = checked([
         ("nodetool disablebinary --force", Reply::Error(CallError::lost("no answer"))),
         ("nodetool drain", exit(1, "Connection refused")),
@@ -147,7 +147,7 @@ fn clients_that_stay_shut_out_are_told_of() {
 }
 
 #[test]
-fn where_closing_connections_fails_the_drain_does_it() {
+fn failed_disablebinary_only_warns() {
     let host = checked([
         ("nodetool disablebinary --force", exit(1, "unexpected")),
         ("nodetool drain", ok()),
@@ -166,7 +166,7 @@ fn where_closing_connections_fails_the_drain_does_it() {
 }
 
 #[test]
-fn a_drained_node_that_does_not_stop_is_said_to_serve_nobody() {
+fn failed_stop_reports_drained_node() {
     let host = checked([
         ("nodetool disablebinary --force", ok()),
         ("nodetool drain", ok()),
@@ -183,7 +183,7 @@ fn a_drained_node_that_does_not_stop_is_said_to_serve_nobody() {
 }
 
 #[test]
-fn a_node_that_is_up_and_does_not_stop_is_not_started() {
+fn failed_stop_prevents_start() {
     let host = checked([("shell svc stop", exit(5, "timeout")), ("wait stopped", still_answers())]);
     let given = args([("no-drain", json!(true)), ("service", json!("svc {verb}"))]);
     let failure = run(&host.node("UN"), &given).unwrap_err();
@@ -192,7 +192,7 @@ fn a_node_that_is_up_and_does_not_stop_is_not_started() {
 }
 
 #[test]
-fn a_node_that_does_not_start_is_said_to_be_stopped() {
+fn failed_start_reports_stopped_node() {
     let host = checked([
         ("shell service cassandra stop", ok()),
         ("wait stopped", gone()),
@@ -206,7 +206,7 @@ fn a_node_that_does_not_start_is_said_to_be_stopped() {
 }
 
 #[test]
-fn a_node_that_does_not_become_healthy_in_time_fails() {
+fn fails_if_not_healthy_in_time() {
     let host = checked([
         ("nodetool disablebinary --force", ok()),
         ("nodetool drain", ok()),
@@ -221,7 +221,7 @@ fn a_node_that_does_not_become_healthy_in_time_fails() {
 }
 
 #[test]
-fn a_service_without_a_verb_is_refused_when_planning() {
+fn plan_rejects_service_without_verb() {
     for wrong in ["service cassandra stop", "", "'svc {verb}"] {
         let context = PlanContext {
             cluster: "test".into(),
@@ -246,7 +246,7 @@ fn stop_that_stops_nothing_fails_clearly() {
         (0..24).flat_map(|_| [("wait stopped", still_answers()), ("refresh n1", drained())]);
     let stop = [("nodetool drain", ok()), ("shell service cassandra stop", ok())];
     let host = checked(stop.into_iter().chain(looks));
-    let failure = run(&of(&host, None), &args([])).unwrap_err();
+    let failure = run(&node_with_version(&host, None), &args([])).unwrap_err();
     assert_eq!(failure.code, "service");
     let text = "service cassandra stop reported success, but Cassandra still runs after 120 s";
     assert!(failure.message.contains(text), "{failure}");
@@ -263,7 +263,7 @@ fn nodetool_that_stops_with_its_container_is_no_failure() {
         ("shell service cassandra start", ok()),
         ("wait healthy", healthy()),
     ]);
-    run(&of(&host, None), &args([])).unwrap();
+    run(&node_with_version(&host, None), &args([])).unwrap();
     host.assert_finished();
 }
 
@@ -276,7 +276,7 @@ fn node_is_started_if_a_failed_stop_ended_it() {
         ("shell service cassandra start", ok()),
         ("wait healthy", healthy()),
     ]);
-    run(&of(&host, None), &args([])).unwrap();
+    run(&node_with_version(&host, None), &args([])).unwrap();
     host.assert_finished();
 }
 

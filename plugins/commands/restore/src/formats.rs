@@ -1,4 +1,5 @@
-//! Which versions of the SSTable format `big` a node reads. Cassandra's `BigFormat` is the source.
+//! Checks which versions of the SSTable format `big` a node can read. The source is Cassandra's
+//! `BigFormat`.
 use quorate_lifecycle::{Line, Release};
 use quorate_node_data::BackupManifest;
 use quorate_sdk::Failure;
@@ -7,13 +8,13 @@ use quorate_sdk::Failure;
 const OLD_MODE: &str = "CASSANDRA_4";
 
 /// A running Cassandra, as a reader of SSTables.
-pub(crate) struct Reader {
+pub(crate) struct SstableReader {
     release: Release,
     /// The fix for a node that runs in [`OLD_MODE`]; `None` in any other mode.
     old_mode_hint: Option<&'static str>,
 }
 
-impl Reader {
+impl SstableReader {
     pub(crate) fn new(release: Release) -> Self {
         Self { release, old_mode_hint: None }
     }

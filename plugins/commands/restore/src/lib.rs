@@ -1,6 +1,6 @@
 //! The command `restore`: tables of a backup, verified and loaded into running nodes.
 
-mod fit;
+mod compatibility;
 mod formats;
 mod logic;
 mod stages;

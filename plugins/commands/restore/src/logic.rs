@@ -1,5 +1,5 @@
-//! What each stage of `restore` does on a node.
-use crate::{fit, formats::Reader, stages::Options};
+//! Runs the stages of `restore` on one node.
+use crate::{compatibility, formats::SstableReader, stages::RestoreOptions};
 use quorate_lifecycle::{DirectorySettings, Paths, Release};
 use quorate_node_data::{BackupManifest, FileList, Origin, answer, place, step};
 use quorate_sdk::{Args, Call, Failure, Files, Host, Node, Nodetool, Outcome, Replicas, Script};
@@ -12,10 +12,10 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
-    let options = Options::read(args)?;
+    let options = RestoreOptions::read(args)?;
     let settings = Paths::find(node, args)?.directory_settings(node)?;
     let settings = settings.with_working_directory(node)?;
-    let restore = Restore {
+    let restore = NodeRestore {
         node,
         options,
         name: format!("restore-{}", node.context().job),
@@ -25,7 +25,7 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
     match node.context().stage.as_str() {
         "check" => restore.check(),
         "download" => restore.download(),
-        "tables" => restore.tables(),
+        "tables" => restore.check_tables(),
         "load" => restore.load(),
         "clear" => {
             restore.step("clean_up").check()?;
@@ -35,16 +35,16 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
     }
 }
 
-struct Restore<'a, H> {
+struct NodeRestore<'a, H> {
     node: &'a Node<H>,
-    options: Options<'a>,
+    options: RestoreOptions<'a>,
     /// The name of this job's directory and of its snapshot.
     name: String,
     directories: Vec<String>,
     settings: DirectorySettings,
 }
 
-impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         self.step_in(name, &self.directories)
     }
@@ -54,7 +54,7 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
     }
 
     fn transfer(&self, name: &str, origin: &Origin) -> Result<(), Failure> {
-        let Options { tag, download, from_cluster, .. } = self.options;
+        let RestoreOptions { tag, download, from_cluster, .. } = self.options;
         let place = place(tag, from_cluster.unwrap_or(&origin.cluster), &origin.identity);
         let call = self.step(name).env("TRANSFER", download).env("TAG", tag).env("PLACE", &place);
         call.check().map(drop).map_err(|failure| failure.because(place))
@@ -65,10 +65,10 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
     }
 
     /// The backup's manifest, if the backup belongs on the node as it is `now`.
-    fn fitting(&self, now: &Origin) -> Result<BackupManifest, Failure> {
+    fn checked_manifest(&self, now: &Origin) -> Result<BackupManifest, Failure> {
         let manifest = self.manifest()?;
         let list = FileList::parse(&answer(self.step("sum_up"))?)?;
-        fit::check(&manifest, &list, now, &self.options)?;
+        compatibility::check(&manifest, &list, now, &self.options)?;
         Ok(manifest)
     }
 
@@ -77,20 +77,25 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         let release = Release::parse(&now.release)?;
         let reader = if release.has_storage_mode() {
             let local = answer(self.step_in("local_files", &self.settings.sstables()?))?;
-            Reader::with_storage_mode(release, self.settings.storage_mode()?, &local)
+            SstableReader::with_storage_mode(release, self.settings.storage_mode()?, &local)
         } else if Release::parse(&manifest.origin.release)?.line() == release.line() {
             // A node of the same line had these files open.
             return Ok(());
         } else {
-            Reader::new(release)
+            SstableReader::new(release)
         };
         reader.check(&answer(self.step("chosen_versions"))?, manifest)
     }
 
-    fn compare_rings(&self, then: &Origin, now: &Origin, may_differ: bool) -> Result<(), Failure> {
-        if then.predecessors.is_empty() || now.predecessors.is_empty() {
+    fn compare_rings(
+        &self,
+        recorded: &Origin,
+        now: &Origin,
+        may_differ: bool,
+    ) -> Result<(), Failure> {
+        if recorded.predecessors.is_empty() || now.predecessors.is_empty() {
             self.node.warn("it isn't known whether nodes have left the ring since the backup");
-        } else if let Some(change) = fit::ring_change(then, now) {
+        } else if let Some(change) = compatibility::ring_change(recorded, now) {
             if !may_differ {
                 return Err(Failure::new("ring", format!("{change}: --other-ring accepts that")));
             }
@@ -103,24 +108,25 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         let advice = "start it, or leave it out with --ignore-down-nodes";
         let now = Origin::ask_or_advise(self.node, advice)?;
         if Release::parse(&now.release)?.has_import() {
-            fit::check_importable(&self.directories[0])?;
+            compatibility::check_importable(&self.directories[0])?;
         }
         self.transfer("download_manifest", &now)
             .map_err(|failure| failure.because("no complete backup was found"))?;
-        let manifest = self.fitting(&now)?;
-        let then = &manifest.origin;
-        self.compare_rings(then, &now, self.options.other_ring)?;
-        if (&then.data_center, &then.rack) != (&now.data_center, &now.rack) {
+        let manifest = self.checked_manifest(&now)?;
+        let recorded = &manifest.origin;
+        self.compare_rings(recorded, &now, self.options.other_ring)?;
+        if (&recorded.data_center, &recorded.rack) != (&now.data_center, &now.rack) {
             self.node.warn(&format!(
                 "the backup was taken in rack {:?} of {:?}: this node may hold other ranges",
-                then.rack, then.data_center
+                recorded.rack, recorded.data_center
             ));
         }
-        let what = &self.options.what;
-        let wanted = if what.tables.is_empty() { &what.keyspaces } else { &what.tables };
+        let selection = &self.options.transfer;
+        let wanted =
+            if selection.tables.is_empty() { &selection.keyspaces } else { &selection.tables };
         self.step("choose_files").env("WANTED", wanted.join(" ").replace('.', "/")).check()?;
         self.check_formats(&manifest, &now)?;
-        Ok(Outcome::done(match then.schema_versions == now.schema_versions {
+        Ok(Outcome::done(match recorded.schema_versions == now.schema_versions {
             true => "the backup fits this node",
             false => "the backup fits this node; the schema has changed since",
         }))
@@ -132,9 +138,9 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         Ok(Outcome::done("every file has the SHA-256 of the manifest"))
     }
 
-    fn tables(&self) -> Result<Outcome, Failure> {
+    fn check_tables(&self) -> Result<Outcome, Failure> {
         let unsaved = self.find_tables()?;
-        if unsaved.is_empty() || !self.options.what.tables.is_empty() {
+        if unsaved.is_empty() || !self.options.transfer.tables.is_empty() {
             return Ok(Outcome::done("every table exists"));
         }
         let unsaved = unsaved.trim_end().replace('/', ".").replace('\n', ", ");
@@ -143,13 +149,13 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         Ok(Outcome::done(format!("every table exists; {advice}")))
     }
 
-    /// A dropped table leaves its directory behind. A snapshot appears in live tables alone, and so
-    /// tells their directories on every release, without CQL. Gives the live tables that aren't
-    /// restored, one a line.
+    /// Finds the directories of the live tables. A dropped table leaves its directory behind, but a
+    /// snapshot appears only in live tables; this works on every release, without CQL. Returns the
+    /// live tables that aren't restored, one on each line.
     fn find_tables(&self) -> Result<String, Failure> {
         let clear = || answer(self.node.nodetool(["clearsnapshot", "-t", &self.name]));
         clear()?;
-        let keyspaces = self.options.what.keyspaces.iter().map(String::as_str);
+        let keyspaces = self.options.transfer.keyspaces.iter().map(String::as_str);
         let skips = Release::of(self.node.facts()).is_ok_and(|release| release.has_skip_flush());
         let words = ["snapshot"].into_iter().chain(skips.then_some("--skip-flush"));
         let words = words.chain(["-t", &self.name]).chain(keyspaces);
@@ -165,7 +171,7 @@ impl<H: Host + Nodetool + Replicas + Script> Restore<'_, H> {
         // The job may have stood before this stage for days. The tables may be truncated by now, so
         // another ring is no reason to leave them empty.
         let now = Origin::ask(self.node)?;
-        let manifest = self.fitting(&now)?;
+        let manifest = self.checked_manifest(&now)?;
         self.compare_rings(&manifest.origin, &now, true)?;
         self.check_formats(&manifest, &now)?;
         let imports = Release::parse(&now.release)?.has_import();

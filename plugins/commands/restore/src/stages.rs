@@ -8,9 +8,10 @@ use quorate_sdk::{
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
-const OWN: [&str; 4] = ["system", "system_schema", "system_cluster_metadata", "system_accord"];
+const NODE_STATE_KEYSPACES: [&str; 4] =
+    ["system", "system_schema", "system_cluster_metadata", "system_accord"];
 
-/// What `restore` says of itself.
+/// Returns the manifest of `restore`.
 pub fn manifest() -> Manifest {
     let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
     let own = vec![
@@ -36,28 +37,30 @@ pub fn manifest() -> Manifest {
     }
 }
 
-pub(crate) struct Options<'a> {
+pub(crate) struct RestoreOptions<'a> {
     pub(crate) tag: &'a str,
     pub(crate) download: &'a str,
     pub(crate) other_host_ids: bool,
     pub(crate) other_ring: bool,
     pub(crate) from_cluster: Option<&'a str>,
-    pub(crate) what: Transfer,
+    pub(crate) transfer: Transfer,
 }
 
-impl<'a> Options<'a> {
+impl<'a> RestoreOptions<'a> {
     pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
         let needed = |name: &str| {
             let given = args.text(name)?.filter(|text| !text.trim().is_empty());
             given.ok_or_else(|| Failure::usage(format!("restore needs --{name}")))
         };
-        let (tag, what) = (needed("tag")?, Transfer::read(args)?);
+        let (tag, transfer) = (needed("tag")?, Transfer::read(args)?);
         check_tag(tag)?;
         Transfer::check_command("download", needed("download")?)?;
-        if what.keyspaces.is_empty() {
+        if transfer.keyspaces.is_empty() {
             return Err(Failure::usage("restore needs --keyspace-name"));
         }
-        if let Some(own) = what.keyspaces.iter().find(|name| OWN.contains(&name.as_str())) {
+        if let Some(own) =
+            transfer.keyspaces.iter().find(|name| NODE_STATE_KEYSPACES.contains(&name.as_str()))
+        {
             return Err(Failure::usage(format!(
                 "the keyspace {own} is Cassandra's own state, and can't be merged into a live node"
             )));
@@ -68,27 +71,27 @@ impl<'a> Options<'a> {
             other_host_ids: args.flag("other-host-ids")?,
             other_ring: args.flag("other-ring")?,
             from_cluster: args.text("from-cluster")?,
-            what,
+            transfer,
         })
     }
 }
 
-/// The stages `check`, `download`, `tables`, `load` and `clear`.
+/// Plans the stages `check`, `download`, `tables`, `load` and `clear`.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
-    let what = Options::read(&Args::new(context.arguments.clone()))?.what;
+    let transfer = RestoreOptions::read(&Args::new(context.arguments.clone()))?.transfer;
     let stages = vec![
         Stage::at_once("check", "compare the backup's manifest with the node"),
         Stage {
-            max_concurrency: Some(what.nodes),
+            max_concurrency: Some(transfer.nodes),
             keeps_serving: true,
             ..Stage::new("download", "download the files and verify each")
         },
         Stage::at_once("tables", "see that every table exists"),
         Stage {
-            no_way_back: Some(merges(&what, context)),
+            no_way_back: Some(merge_warning(&transfer, context)),
             keeps_serving: true,
             ..Stage::new("load", "load the SSTables")
         },
@@ -97,20 +100,22 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Ok(PlanDocument { stages })
 }
 
-fn merges(what: &Transfer, context: &PlanContext) -> String {
+fn merge_warning(transfer: &Transfer, context: &PlanContext) -> String {
     let merged = "The backup is merged with the live data for good: newer writes and deletions \
                   win, and rows whose tombstones are gone come back.";
     let (some, all) = (context.targets.len(), context.nodes.len());
     if some < all {
         return format!("{merged} Truncate nothing: this job restores only {some} of {all} nodes.");
     }
-    let statements: Vec<String> = if what.tables.is_empty() {
-        what.keyspaces
+    let statements: Vec<String> = if transfer.tables.is_empty() {
+        transfer
+            .keyspaces
             .iter()
             .map(|name| format!("TRUNCATE \"{name}\".<each table of the backup>;"))
             .collect()
     } else {
-        what.tables
+        transfer
+            .tables
             .iter()
             .map(|name| format!("TRUNCATE \"{}\";", name.replace('.', "\".\"")))
             .collect()

@@ -53,7 +53,7 @@ fn assert_refused(machine: &Machine, stage: &str, why: &str) {
 }
 
 #[test]
-fn only_listed_sstables_are_loaded_and_nothing_is_left() {
+fn loads_only_listed_sstables_and_cleans_up() {
     let machine = backed_up("5.0.4");
     machine.sh("echo unlisted >b/data/shop/carts/nb-9-big-Data.db");
     restore(&machine, json!({"table": ["carts"]})).unwrap();
@@ -62,7 +62,7 @@ fn only_listed_sstables_are_loaded_and_nothing_is_left() {
 }
 
 #[test]
-fn before_4_0_sstables_get_fresh_numbers_in_the_table_that_lives() {
+fn renumbers_sstables_in_live_table_before_4_0() {
     let machine = backed_up("3.11.17");
     machine.sh("touch d1/shop/carts-01/dropped d2/shop/carts-01/dropped");
     assert_refused(&machine, "tables", "shop/carts doesn't exist");
@@ -76,7 +76,7 @@ fn before_4_0_sstables_get_fresh_numbers_in_the_table_that_lives() {
 }
 
 #[test]
-fn the_nodetool_of_3_0_is_given_no_flag_that_it_lacks() {
+fn omits_skip_flush_on_3_0() {
     let machine = backed_up("3.0.29");
     machine.sh(
         r#"echo '[ "$1" != --skip-flush ] && [ "$2" != --skip-flush ] || exit 1' >before-snapshot"#,
@@ -85,7 +85,7 @@ fn the_nodetool_of_3_0_is_given_no_flag_that_it_lacks() {
 }
 
 #[test]
-fn a_backup_that_is_damaged_or_foreign_is_never_loaded() {
+fn never_loads_damaged_or_foreign_backup() {
     let machine = backed_up("5.0.4");
     machine.sh("mkdir sound; cp -a store info release bin cassandra.yaml sound");
     for (harm, stage, why) in [
@@ -109,7 +109,7 @@ fn a_backup_that_is_damaged_or_foreign_is_never_loaded() {
 }
 
 #[test]
-fn a_hostile_list_leads_nowhere() {
+fn rejects_unsafe_paths_in_file_list() {
     let machine = backed_up("5.0.4");
     for path in [
         "/a/b",
@@ -135,7 +135,7 @@ fn another_host_id_needs_its_flag() {
 }
 
 #[test]
-fn a_load_that_broke_off_is_repeated_without_the_store() {
+fn interrupted_load_repeats_without_the_store() {
     let machine = backed_up("5.0.4");
     machine.sh(r#"echo 'rm "$5"/*TOC.txt; exit 1' >before-import"#);
     assert_refused(&machine, "load", "nodetool import");
@@ -145,7 +145,7 @@ fn a_load_that_broke_off_is_repeated_without_the_store() {
 }
 
 #[test]
-fn the_plan_stops_before_loading_and_tells_the_statement() {
+fn plan_stops_before_load_and_shows_truncate() {
     let load = plan(&context(json!({"table": ["carts"]}))).unwrap().stages.remove(3);
     assert!(load.no_way_back.unwrap().ends_with(r#"TRUNCATE "shop"."carts";"#));
     for wrong in [
@@ -159,7 +159,7 @@ fn the_plan_stops_before_loading_and_tells_the_statement() {
 }
 
 #[test]
-fn a_ring_that_has_lost_a_node_needs_its_flag() {
+fn changed_ring_needs_other_ring_flag() {
     let machine = backed_up("5.0.4");
     machine.sh("printf 1 >start");
     assert_refused(&machine, "check", "--other-ring");
@@ -170,7 +170,7 @@ fn a_ring_that_has_lost_a_node_needs_its_flag() {
 }
 
 #[test]
-fn nobody_is_told_to_truncate_what_would_not_come_back() {
+fn never_advises_truncating_unrestored_data() {
     let (nodes, targets) = (vec![facts("UN"); 2], vec!["n1".into()]);
     let context = PlanContext { nodes, targets, ..context(json!({})) };
     let advice = plan(&context).unwrap().stages.remove(3).no_way_back.unwrap();

@@ -1,10 +1,10 @@
-//! What `run` does.
+//! Runs a command line, program or script on one node.
 use quorate_sdk::{
     Args, Argument, ArgumentKind, Failure, Host, Impact, Manifest, Node, Outcome, PlanContext,
     PlanDocument, Script, Shell, argument,
 };
 
-/// What `run` says of itself.
+/// Returns the manifest of `run`.
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
@@ -43,14 +43,14 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// What there is to run.
+/// The program or script to run.
 #[derive(Debug, PartialEq)]
-enum Job<'a> {
+enum Invocation<'a> {
     Argv(Vec<String>),
     Script { text: &'a str, interpreter: &'a str, args: Vec<String> },
 }
 
-fn job(args: &Args) -> Result<Job<'_>, Failure> {
+fn parse_invocation(args: &Args) -> Result<Invocation<'_>, Failure> {
     let command = args.text("command")?;
     let script = args.text("script")?;
     let interpreter = args.text("interpreter")?;
@@ -66,36 +66,42 @@ fn job(args: &Args) -> Result<Job<'_>, Failure> {
         (Some(command), None) if command.trim().is_empty() => {
             Err(Failure::usage("--command is empty"))
         }
-        (Some(command), None) => Ok(Job::Argv(vec!["sh".into(), "-c".into(), command.into()])),
-        (None, Some(text)) if text.trim().is_empty() => Err(Failure::usage("the script is empty")),
-        (None, Some(text)) => {
-            Ok(Job::Script { text, interpreter: interpreter.unwrap_or_default(), args: argv })
+        (Some(command), None) => {
+            Ok(Invocation::Argv(vec!["sh".into(), "-c".into(), command.into()]))
         }
+        (None, Some(text)) if text.trim().is_empty() => Err(Failure::usage("the script is empty")),
+        (None, Some(text)) => Ok(Invocation::Script {
+            text,
+            interpreter: interpreter.unwrap_or_default(),
+            args: argv,
+        }),
         (None, None) if argv.is_empty() => Err(Failure::usage(
             "nothing to run: give --command 'COMMAND LINE', --script FILE, or -- PROGRAM ARGUMENTS",
         )),
-        (None, None) => Ok(Job::Argv(argv)),
+        (None, None) => Ok(Invocation::Argv(argv)),
     }
 }
 
-/// Refuses arguments that make no sense while nothing is touched yet; else one stage.
+/// Validates the arguments and returns the default plan of one stage.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
-    job(&Args::new(context.arguments.clone()))?;
+    parse_invocation(&Args::new(context.arguments.clone()))?;
     Ok(PlanDocument::default())
 }
 
-/// Runs it on one node.
+/// Runs the program or script on one node.
 ///
 /// # Errors
-/// Code `exit` where it ended otherwise than with status 0, and whatever keeps it from running.
+/// Code `exit` if it did not end with status 0, or the error that kept it from running.
 pub fn run<H: Host + Shell + Script>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
-    let call = match job(args)? {
-        Job::Argv(argv) => node.shell(argv),
-        Job::Script { text, interpreter: "", args } => node.script(text, args),
-        Job::Script { text, interpreter, args } => node.script(text, args).interpreter(interpreter),
+    let call = match parse_invocation(args)? {
+        Invocation::Argv(argv) => node.shell(argv),
+        Invocation::Script { text, interpreter: "", args } => node.script(text, args),
+        Invocation::Script { text, interpreter, args } => {
+            node.script(text, args).interpreter(interpreter)
+        }
     };
     // The node's limit is the program's: past it, its processes are ended and not left behind.
     let call = call.timeout_ms(node.context().timeout_ms);
@@ -153,14 +159,14 @@ mod tests {
     }
 
     #[test]
-    fn another_exit_fails_with_the_last_line_of_stderr() {
+    fn nonzero_exit_reports_last_stderr_line() {
         let host = Scripted::new([("shell false", exit(3, "one\nno such file\n"))]);
         let end = run(&host.node("UN"), &args([("argv", json!(["false"]))]));
         assert_eq!(end, Err(Failure::new("exit", "exit status 3: no such file")));
     }
 
     #[test]
-    fn an_action_that_is_lost_fails_with_its_own_code() {
+    fn lost_action_keeps_its_code() {
         let lost = Reply::Error(CallError::lost("the node rebooted"));
         let host = Scripted::new([("shell true", lost)]);
         let failure = run(&host.node("UN"), &args([("argv", json!(["true"]))])).unwrap_err();
@@ -169,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_of_the_node_is_the_limit_of_the_program() {
+    fn node_timeout_limits_the_program() {
         let host = Scripted::new([("shell true", ok())]);
         let node = host.node("UN");
         let mut context = node.context().clone();
@@ -180,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn exactly_one_thing_is_run_and_anything_else_is_refused_when_planning() {
+    fn plan_requires_exactly_one_thing_to_run() {
         for wrong in [
             json!({}),
             json!({"command": " "}),

@@ -1,7 +1,8 @@
-//! The mode `delete`: SSTables go into quarantine, and a repair fetches their data anew.
+//! The mode `delete`: moves SSTables into quarantine, then repairs the table to fetch their data
+//! again.
 use crate::{
-    options::Options,
-    table::{Table, start, start_after, stop},
+    options::ScrubOptions,
+    table::{TableFiles, start, start_after_failure, stop},
 };
 use quorate_lifecycle::{Release, check_repairable, full_repair_options, repair};
 use quorate_sdk::{
@@ -13,7 +14,7 @@ use quorate_service::Service;
 /// Refuses where a repair couldn't bring the data back.
 pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
     node: &Node<H>,
-    options: &Options,
+    options: &ScrubOptions,
 ) -> Result<(), Failure> {
     let name = &options.keyspace_name;
     if !node.host().keyspaces()?.iter().any(|it| it.name == *name && it.replicas > 1) {
@@ -24,7 +25,7 @@ pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
     let nodes = node.host().topology()?.nodes;
     let out = match nodes.iter().find(|it| it.key != node.facts().key && it.state.0 != "UN") {
         Some(out) => Some(format!("{} is {}", out.key, out.state.0)),
-        None if node.facts().is_up() => out_now(node)?,
+        None if node.facts().is_up() => find_unavailable_node(node)?,
         None => None,
     };
     if let Some(out) = out {
@@ -34,8 +35,9 @@ pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
     check_repairable(&nodes)
 }
 
-/// A node that has gone out since the job's map was read, which may be hours old.
-fn out_now<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<String>, Failure> {
+/// Describes a node that has become unavailable since the job's topology was read, which may be
+/// hours ago.
+fn find_unavailable_node<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<String>, Failure> {
     let status = node.nodetool(["status"]).on_lost(OnLost::Again).internal().check()?.stdout;
     if status.is_truncated() {
         node.warn(
@@ -54,53 +56,53 @@ fn out_now<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<String>, Failure
 pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     node: &Node<H>,
     args: &Args,
-    options: &Options,
+    options: &ScrubOptions,
 ) -> Result<Outcome, Failure> {
-    let mut may_lack = node.context().attempt > 1;
-    steps(node, args, options, &mut may_lack).map_err(|failure| {
-        if !may_lack {
+    let mut may_lack_data = node.context().attempt > 1;
+    quarantine_and_repair(node, args, options, &mut may_lack_data).map_err(|failure| {
+        if !may_lack_data {
             return failure;
         }
         let what = format!(
             "the node may lack data of {}, and stays out until `quorate continue --retry-failed` \
              has repaired it",
-            options.name()
+            options.qualified_table()
         );
         Failure { code: STAYS_OUT.into(), ..failure.because(what) }
     })
 }
 
 /// A retry restarts the node too, which ends whatever repair an earlier attempt has left running.
-fn steps<H: Host + Nodetool + Shell + Script + Files + Replicas>(
+fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     node: &Node<H>,
     args: &Args,
-    options: &Options,
-    may_lack: &mut bool,
+    options: &ScrubOptions,
+    may_lack_data: &mut bool,
 ) -> Result<Outcome, Failure> {
-    let (service, table) = (Service::read(args)?, Table::find(node, args, options)?);
-    let state = table.ask("state")?;
-    *may_lack = state == "lacking";
+    let (service, table) = (Service::read(args)?, TableFiles::find(node, args, options)?);
+    let state = table.query("state")?;
+    *may_lack_data = state == "lacking";
     match state.as_str() {
         "empty" => return Ok(Outcome::skipped("the table has no SSTable on this node")),
         "repaired" => {
             // Only letting clients in has failed; a restart does that from any state.
             stop(node, &service)?;
             start(node, &service, options)?;
-            return Ok(repaired(options, &table.ask("repaired")?));
+            return Ok(repaired_outcome(options, &table.query("repaired")?));
         }
         _ => check_sources(node, options)?,
     }
-    if !*may_lack && !options.all_sstables {
+    if !*may_lack_data && !options.all_sstables {
         // A compaction may have taken the file while the job stood before this stage.
-        table.ask("names")?;
+        table.query("names")?;
     }
     stop(node, &service)?;
     node.progress("moving SSTables into quarantine");
-    *may_lack = true;
+    *may_lack_data = true;
     if let Err(failure) = table.call("move").check() {
-        if failure.code == "exit" && table.ask("state").is_ok_and(|state| state == "whole") {
-            *may_lack = false;
-            return Err(start_after(node, &service, options, failure));
+        if failure.code == "exit" && table.query("state").is_ok_and(|state| state == "whole") {
+            *may_lack_data = false;
+            return Err(start_after_failure(node, &service, options, failure));
         }
         return Err(failure.because("Cassandra is stopped"));
     }
@@ -114,15 +116,18 @@ fn steps<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     let mut words = full_repair_options(node, Release::of(node.facts()).ok().as_ref())?;
     words.extend([options.keyspace_name.clone(), options.table.clone()]);
     repair(node, &words, None)?;
-    let kept = table.ask("repaired")?;
-    *may_lack = false;
+    let quarantine = table.query("repaired")?;
+    *may_lack_data = false;
     node.progress("letting clients in again");
     let opened = node.nodetool(["enablebinary"]).on_lost(OnLost::Again).check();
     opened.map_err(|failure| failure.because("the table is repaired, but clients are shut out"))?;
-    Ok(repaired(options, &kept))
+    Ok(repaired_outcome(options, &quarantine))
 }
 
-fn repaired(options: &Options, kept: &str) -> Outcome {
-    let kept = kept.replace('\n', ", ");
-    Outcome::done(format!("repaired {}; the old files are in {kept}", options.name()))
+fn repaired_outcome(options: &ScrubOptions, quarantine: &str) -> Outcome {
+    let quarantine = quarantine.replace('\n', ", ");
+    Outcome::done(format!(
+        "repaired {}; the old files are in {quarantine}",
+        options.qualified_table()
+    ))
 }

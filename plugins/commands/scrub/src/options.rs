@@ -4,14 +4,14 @@ use quorate_sdk::{Args, Arguments, Failure};
 use std::time::Duration;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mode {
+pub(crate) enum ScrubMode {
     Online,
     Offline,
     Delete,
 }
 
 #[derive(Arguments)]
-pub(crate) struct Options {
+pub(crate) struct ScrubOptions {
     /// online (nodetool scrub), offline (sstablescrub on the stopped node) or delete (put SSTables
     /// aside, then repair).
     #[argument(default = "online")]
@@ -37,7 +37,7 @@ pub(crate) struct Options {
     wait_timeout: Option<Duration>,
 }
 
-impl Options {
+impl ScrubOptions {
     pub(crate) fn checked(args: &Args) -> Result<Self, Failure> {
         let options = Self::read(args)?;
         let mode = options.mode()?;
@@ -45,13 +45,13 @@ impl Options {
         check_table(&options.table)?;
         let is_named = !options.sstables()?.is_empty();
         for (flag, is_given, fits) in [
-            ("skip-corrupted", options.skip_corrupted, mode != Mode::Delete),
-            ("jobs", options.jobs.is_some(), mode == Mode::Online),
-            ("validate", options.validate, mode == Mode::Offline),
-            ("heap", options.heap.is_some(), mode == Mode::Offline),
-            ("sstable", is_named, mode == Mode::Delete),
-            ("all-sstables", options.all_sstables, mode == Mode::Delete),
-            ("wait-timeout", options.wait_timeout.is_some(), mode != Mode::Online),
+            ("skip-corrupted", options.skip_corrupted, mode != ScrubMode::Delete),
+            ("jobs", options.jobs.is_some(), mode == ScrubMode::Online),
+            ("validate", options.validate, mode == ScrubMode::Offline),
+            ("heap", options.heap.is_some(), mode == ScrubMode::Offline),
+            ("sstable", is_named, mode == ScrubMode::Delete),
+            ("all-sstables", options.all_sstables, mode == ScrubMode::Delete),
+            ("wait-timeout", options.wait_timeout.is_some(), mode != ScrubMode::Online),
         ] {
             if is_given && !fits {
                 return Err(Failure::usage(format!("--mode {} has no --{flag}", options.mode)));
@@ -60,17 +60,17 @@ impl Options {
         if let Some(heap) = options.heap.as_ref().filter(|heap| !is_heap_size(heap)) {
             return Err(Failure::usage(format!("--heap {heap} isn't a size such as 512M or 4G")));
         }
-        if mode == Mode::Delete && is_named == options.all_sstables {
+        if mode == ScrubMode::Delete && is_named == options.all_sstables {
             return Err(Failure::usage("--mode delete needs either --sstable or --all-sstables"));
         }
         Ok(options)
     }
 
-    pub(crate) fn mode(&self) -> Result<Mode, Failure> {
+    pub(crate) fn mode(&self) -> Result<ScrubMode, Failure> {
         match self.mode.as_str() {
-            "online" => Ok(Mode::Online),
-            "offline" => Ok(Mode::Offline),
-            "delete" => Ok(Mode::Delete),
+            "online" => Ok(ScrubMode::Online),
+            "offline" => Ok(ScrubMode::Offline),
+            "delete" => Ok(ScrubMode::Delete),
             "replace" => Err(Failure::usage(
                 "--mode replace isn't there yet, since quorate can't replace nodes; \
                  --mode delete --all-sstables fetches one table anew",
@@ -80,7 +80,7 @@ impl Options {
     }
 
     /// `KEYSPACE.TABLE`.
-    pub(crate) fn name(&self) -> String {
+    pub(crate) fn qualified_table(&self) -> String {
         format!("{}.{}", self.keyspace_name, self.table)
     }
 
@@ -91,7 +91,7 @@ impl Options {
     /// What the files of each named SSTable begin with: `nb-12-big`.
     pub(crate) fn sstables(&self) -> Result<Vec<String>, Failure> {
         let wrong = |path| {
-            let table = self.name();
+            let table = self.qualified_table();
             Failure::usage(format!(
                 "--sstable {path} isn't a file like nb-12-big-Data.db of {table}"
             ))

@@ -1,9 +1,9 @@
-//! The manifest, the plan, and what is checked before any node is touched.
+//! The manifest, the plan, and the checks before any node is touched.
 use crate::{
     delete,
-    options::{Mode, Options},
+    options::{ScrubMode, ScrubOptions},
     rewrite,
-    table::Table,
+    table::TableFiles,
 };
 use quorate_lifecycle::Paths;
 use quorate_sdk::{
@@ -12,24 +12,25 @@ use quorate_sdk::{
 };
 use quorate_service::Service;
 
-/// What `scrub` says of itself.
+/// Returns the manifest of `scrub`.
 pub fn manifest() -> Manifest {
     let summary = "Rewrite a table's damaged SSTables, or put them aside and repair the table";
     Manifest {
-        arguments: [Options::describe(), vec![Service::argument(), Paths::argument()]].concat(),
+        arguments: [ScrubOptions::describe(), vec![Service::argument(), Paths::argument()]]
+            .concat(),
         lighter_stages: vec!["check".into(), "online".into()],
         programs: vec!["service".into()],
         ..quorate_sdk::manifest("scrub", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }
 
-/// A stage that is named as the mode, and before one that stops nodes the stage `check`.
+/// Plans one stage with the name of the mode, preceded by `check` if the mode stops nodes.
 ///
 /// # Errors
-/// With what is wrong with the arguments.
+/// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
-    let options = Options::checked(&args)?;
+    let options = ScrubOptions::checked(&args)?;
     Service::read(&args)?;
     Paths::check(&args)?;
     if !options.sstable.is_empty() && context.targets.len() > 1 {
@@ -39,11 +40,13 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     }
     let check = Stage::at_once("check", "find the table's files, and all that the work needs");
     let stages = match options.mode()? {
-        Mode::Online => {
+        ScrubMode::Online => {
             vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "nodetool scrub") }]
         }
-        Mode::Offline => vec![check, Stage::new("offline", "drain, stop, sstablescrub, start")],
-        Mode::Delete => {
+        ScrubMode::Offline => {
+            vec![check, Stage::new("offline", "drain, stop, sstablescrub, start")]
+        }
+        ScrubMode::Delete => {
             let revived = match options.all_sstables {
                 true => "",
                 false => "; deleted rows come back where only these files still had the tombstones",
@@ -56,7 +59,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
                 no_way_back: Some(format!(
                     "writes to {} that reached no other replica leave the table, and reads may \
                      miss rows until the node is repaired{revived}",
-                    options.name()
+                    options.qualified_table()
                 )),
                 ..Stage::new("delete", "drain, stop, move SSTables into quarantine, start, repair")
             };
@@ -74,21 +77,21 @@ pub fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
-    let options = Options::checked(args)?;
+    let options = ScrubOptions::checked(args)?;
     match (options.mode()?, node.context().stage.as_str()) {
-        (Mode::Online, _) => rewrite::online(node, &options),
-        (Mode::Offline, "check") => {
-            Table::find(node, args, &options)?.ask("tool")?;
+        (ScrubMode::Online, _) => rewrite::online(node, &options),
+        (ScrubMode::Offline, "check") => {
+            TableFiles::find(node, args, &options)?.query("tool")?;
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("the table and sstablescrub are there"))
         }
-        (Mode::Offline, _) => rewrite::offline(node, args, &options),
-        (Mode::Delete, "check") => {
+        (ScrubMode::Offline, _) => rewrite::offline(node, args, &options),
+        (ScrubMode::Delete, "check") => {
             delete::check_sources(node, &options)?;
-            Table::find(node, args, &options)?.ask("names")?;
+            TableFiles::find(node, args, &options)?.query("names")?;
             Service::read(args)?.check(node)?;
             Ok(Outcome::done("the files are there, and all other nodes are up"))
         }
-        (Mode::Delete, _) => delete::run(node, args, &options),
+        (ScrubMode::Delete, _) => delete::run(node, args, &options),
     }
 }

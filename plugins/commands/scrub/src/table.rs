@@ -1,5 +1,5 @@
-//! The table's files on a node, and the stop and the start around work on them.
-use crate::options::Options;
+//! Operations on a table's files on a node, and the stop and start around them.
+use crate::options::ScrubOptions;
 use quorate_lifecycle::Paths;
 use quorate_sdk::{
     Args, Call, Condition, Failure, Files, Host, Node, Nodetool, OnLost, Script, Shell,
@@ -8,18 +8,22 @@ use quorate_service::Service;
 
 pub(crate) const SCRIPT: &str = include_str!("table.sh");
 /// How long Cassandra may go on answering after its service has stopped.
-const STOP_MS: u64 = 120_000;
+const STOP_TIMEOUT_MS: u64 = 120_000;
 
 /// Runs the verbs of `table.sh`.
-pub(crate) struct Table<'a, H> {
+pub(crate) struct TableFiles<'a, H> {
     node: &'a Node<H>,
     directories: Vec<String>,
     variables: [(&'static str, String); 7],
 }
 
-impl<'a, H: Host + Script + Files> Table<'a, H> {
+impl<'a, H: Host + Script + Files> TableFiles<'a, H> {
     /// To be called before Cassandra is stopped, whose process may tell the paths.
-    pub(crate) fn find(node: &'a Node<H>, args: &Args, options: &Options) -> Result<Self, Failure> {
+    pub(crate) fn find(
+        node: &'a Node<H>,
+        args: &Args,
+        options: &ScrubOptions,
+    ) -> Result<Self, Failure> {
         let paths = Paths::find(node, args)?;
         let directories = paths.directory_settings(node)?.sstables()?;
         let chosen =
@@ -42,8 +46,8 @@ impl<'a, H: Host + Script + Files> Table<'a, H> {
         self.variables.iter().fold(call, |call, (name, value)| call.env(*name, value))
     }
 
-    /// What a verb prints that may run twice.
-    pub(crate) fn ask(&self, verb: &str) -> Result<String, Failure> {
+    /// Runs a verb that is safe to repeat and returns its output.
+    pub(crate) fn query(&self, verb: &str) -> Result<String, Failure> {
         let finished = self.call(verb).on_lost(OnLost::Again).internal().check()?;
         Ok(finished.stdout.text()?.trim_end().into())
     }
@@ -55,25 +59,26 @@ pub(crate) fn stop<H: Host + Nodetool + Shell>(
     service: &Service,
 ) -> Result<(), Failure> {
     service.take_down(node, true)?;
-    node.wait(Condition::Stopped {}, Some(STOP_MS)).map(drop)
+    node.wait(Condition::Stopped {}, Some(STOP_TIMEOUT_MS)).map(drop)
 }
 
 /// Starts Cassandra and waits until the node is healthy.
 pub(crate) fn start<H: Host + Shell>(
     node: &Node<H>,
     service: &Service,
-    options: &Options,
+    options: &ScrubOptions,
 ) -> Result<(), Failure> {
     service.bring_up(node)?;
     node.progress("waiting until healthy");
     node.wait(Condition::Healthy {}, options.wait_ms()).map(drop)
 }
 
-/// Starts Cassandra after a failure that has done no harm; tells both.
-pub(crate) fn start_after<H: Host + Shell>(
+/// Starts Cassandra after a harmless failure. The returned error describes both the failure and the
+/// start.
+pub(crate) fn start_after_failure<H: Host + Shell>(
     node: &Node<H>,
     service: &Service,
-    options: &Options,
+    options: &ScrubOptions,
     failure: Failure,
 ) -> Failure {
     match start(node, service, options) {

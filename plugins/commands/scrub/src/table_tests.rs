@@ -7,14 +7,14 @@ use std::{
     process::Command,
 };
 
-struct Disk(tempfile::TempDir);
+struct TestDisk(tempfile::TempDir);
 
 const ONE: &str = "a */shop/orders-1/nb-1-big-Data.db";
 const PART: &str = "a */shop/orders-1/nb-1-big-SAI+aa+x+Meta.db";
 const ELEVEN: &str = "b/shop/orders-1/nb-11-big-Data.db";
 const OTHER: &str = "b/shop/orders2-1/nb-1-big-Data.db";
 
-impl Disk {
+impl TestDisk {
     fn new() -> Self {
         let disk = Self(tempfile::tempdir().unwrap());
         for file in [ONE, PART, ELEVEN, OTHER] {
@@ -48,8 +48,8 @@ impl Disk {
 }
 
 #[test]
-fn all_parts_of_an_sstable_are_moved_once_and_kept() {
-    let disk = Disk::new();
+fn quarantines_all_sstable_components_once() {
+    let disk = TestDisk::new();
     let run = |verb| disk.run(verb, "nb-1-big").unwrap();
     assert_eq!([run("state"), run("move"), run("state")], ["whole", "", "lacking"]);
     assert_eq!(disk.live(), [false, false, true, true]);
@@ -62,9 +62,9 @@ fn all_parts_of_an_sstable_are_moved_once_and_kept() {
 }
 
 #[test]
-fn a_move_that_broke_off_is_finished() {
+fn interrupted_move_is_finished() {
     for chosen in ["all", "nb-1-big nb-11-big"] {
-        let disk = Disk::new();
+        let disk = TestDisk::new();
         fs::remove_file(disk.at(ONE)).unwrap();
         let pending = "a */shop/orders-1/quorate-quarantine.unrepaired";
         disk.write(&format!("{pending}/j-1/nb-1-big-Data.db.quarantined"), "old");
@@ -74,8 +74,8 @@ fn a_move_that_broke_off_is_finished() {
 }
 
 #[test]
-fn nothing_is_moved_where_one_file_is_absent_in_use_or_ambiguous() {
-    let disk = Disk::new();
+fn moves_nothing_if_file_is_absent_busy_or_ambiguous() {
+    let disk = TestDisk::new();
     let refusal = |chosen| disk.run("move", chosen).unwrap_err();
     assert!(refusal("nb-1-big nb-2-big").contains("no nb-2-big"));
     disk.write("b/shop/orders-1/nb_txn_compaction_1.log", "REMOVE:[/b/nb-11-big-,1,8][2]");
@@ -86,8 +86,8 @@ fn nothing_is_moved_where_one_file_is_absent_in_use_or_ambiguous() {
 }
 
 #[test]
-fn sstablescrub_never_runs_beside_another() {
-    let disk = Disk::new();
+fn sstablescrub_never_runs_concurrently() {
+    let disk = TestDisk::new();
     fs::create_dir(disk.at("bin")).unwrap();
     symlink("/bin/echo", disk.at("bin/sstablescrub")).unwrap();
     assert_eq!(disk.run("scrub", "").unwrap(), "-s shop orders");
@@ -100,8 +100,8 @@ fn sstablescrub_never_runs_beside_another() {
 }
 
 #[test]
-fn the_quarantine_belongs_to_the_owner_of_the_table() {
-    let disk = Disk::new();
+fn quarantine_belongs_to_table_owner() {
+    let disk = TestDisk::new();
     let owner = |path| fs::metadata(disk.at(path)).unwrap().uid();
     if owner("b") == 0 {
         chown(disk.at("b/shop/orders-1"), Some(1), None).unwrap();
@@ -113,7 +113,7 @@ fn the_quarantine_belongs_to_the_owner_of_the_table() {
 
 #[test]
 fn sstablescrub_gets_the_heap() {
-    let disk = Disk::new();
+    let disk = TestDisk::new();
     // A child writes the tool: a file that this process has open for writing can't be executed.
     let write =
         "mkdir bin && printf '#!/bin/sh\\necho $MAX_HEAP_SIZE' >bin/sstablescrub && chmod +x bin/*";

@@ -16,7 +16,7 @@ fn arguments(given: Value) -> BTreeMap<String, Value> {
     [usual, given].iter().flat_map(|it| it.as_object().unwrap().clone()).collect()
 }
 
-fn ran(mode: &str, attempt: u32, calls: &[Calls]) -> Result<Outcome, Failure> {
+fn run_stage(mode: &str, attempt: u32, calls: &[Calls]) -> Result<Outcome, Failure> {
     let host = Scripted::new(calls.concat());
     let context = RunContext { attempt, ..host.node_in(mode, "UN").context().clone() };
     let args = Args::new(arguments(json!({"mode": mode, "all-sstables": mode == "delete"})));
@@ -69,17 +69,17 @@ fn neighbour(state: &str) -> Calls {
     vec![("topology", Reply::Node(NodeFacts { key: "n2".into(), ..facts(state) }))]
 }
 
-fn shown(status: &str) -> Calls {
+fn status_calls(status: &str) -> Calls {
     [replicas(3), neighbour("UN"), vec![("nodetool status", printed(status))]].concat()
 }
 
 fn moved(before: &str, reply: Reply) -> Calls {
     let call = vec![("script [] move /d", reply)];
-    [found(), state(before), shown("UN  192.0.2.2  1 GiB"), stopped(), call].concat()
+    [found(), state(before), status_calls("UN  192.0.2.2  1 GiB"), stopped(), call].concat()
 }
 
 #[test]
-fn clients_come_back_after_the_repair_in_a_first_attempt_and_in_a_retry() {
+fn clients_return_after_repair_in_any_attempt() {
     for (attempt, before) in [(1, "whole"), (2, "lacking")] {
         let rest = vec![
             ("nodetool disablebinary", ok()),
@@ -87,11 +87,11 @@ fn clients_come_back_after_the_repair_in_a_first_attempt_and_in_a_retry() {
             ("script [] repaired /d", printed("/q\n")),
             ("nodetool enablebinary", ok()),
         ];
-        let end = ran("delete", attempt, &[moved(before, ok()), started(), rest]);
+        let end = run_stage("delete", attempt, &[moved(before, ok()), started(), rest]);
         assert_eq!(end, Ok(Outcome::done("repaired shop.orders; the old files are in /q")));
     }
     let kept = vec![("script [] repaired /d", printed("/q\n"))];
-    ran("delete", 2, &[found(), state("repaired"), stopped(), started(), kept]).unwrap();
+    run_stage("delete", 2, &[found(), state("repaired"), stopped(), started(), kept]).unwrap();
 }
 
 #[test]
@@ -105,19 +105,19 @@ fn a_node_that_may_lack_data_stays_out() {
         (1, vec![found(), state("lacking"), replicas(3), neighbour("DN")]),
         (2, vec![vec![("script [] paths", lost())]]),
     ] {
-        assert_eq!(ran("delete", attempt, &calls).unwrap_err().code, STAYS_OUT);
+        assert_eq!(run_stage("delete", attempt, &calls).unwrap_err().code, STAYS_OUT);
     }
     let untouched = [moved("whole", exit(1, "")), state("whole"), started()];
-    assert_eq!(ran("delete", 2, &untouched).unwrap_err().code, "exit");
+    assert_eq!(run_stage("delete", 2, &untouched).unwrap_err().code, "exit");
 }
 
 #[test]
 fn nothing_is_stopped_without_other_replicas() {
     for sources in
-        [replicas(1), shown("DN  192.0.2.2  1 GiB"), [replicas(3), neighbour("DN")].concat()]
+        [replicas(1), status_calls("DN  192.0.2.2  1 GiB"), [replicas(3), neighbour("DN")].concat()]
     {
         assert_eq!(
-            ran("delete", 1, &[found(), state("whole"), sources]).unwrap_err().code,
+            run_stage("delete", 1, &[found(), state("whole"), sources]).unwrap_err().code,
             "refused"
         );
     }
@@ -127,27 +127,27 @@ fn nothing_is_stopped_without_other_replicas() {
 fn cassandra_is_started_only_when_sstablescrub_has_ended() {
     let scrub = |reply| [found(), stopped(), vec![("script [] scrub /d", reply)]].concat();
     let idle = |reply| vec![("script [] idle /d", reply)];
-    ran("offline", 1, &[scrub(ok()), started()]).unwrap();
-    ran("offline", 1, &[scrub(exit(1, "")), idle(ok()), started()]).unwrap_err();
+    run_stage("offline", 1, &[scrub(ok()), started()]).unwrap();
+    run_stage("offline", 1, &[scrub(exit(1, "")), idle(ok()), started()]).unwrap_err();
     let passed_over = scrub(exit(0, "Error Loading /d/nb-1-big: Corrupted"));
-    ran("offline", 1, &[passed_over, idle(ok()), started()]).unwrap_err();
-    let failure = ran("offline", 1, &[scrub(lost()), idle(exit(1, ""))]).unwrap_err();
+    run_stage("offline", 1, &[passed_over, idle(ok()), started()]).unwrap_err();
+    let failure = run_stage("offline", 1, &[scrub(lost()), idle(exit(1, ""))]).unwrap_err();
     assert!(failure.message.starts_with("Cassandra stays stopped"));
 }
 
 #[test]
-fn an_online_scrub_whose_nodetool_is_lost_is_waited_for() {
+fn waits_for_online_scrub_after_lost_nodetool() {
     let stats = |text| ("nodetool compactionstats", printed(text));
     let scrub = |reply| vec![stats(""), ("nodetool scrub -j 1 shop orders", reply)];
-    ran("online", 1, &[scrub(ok())]).unwrap();
+    run_stage("online", 1, &[scrub(ok())]).unwrap();
     let aborted = scrub(printed("Aborted scrubbing for at least one table in keyspace shop"));
-    ran("online", 1, &[aborted, vec![stats("")]]).unwrap_err();
+    run_stage("online", 1, &[aborted, vec![stats("")]]).unwrap_err();
     let waits = vec![stats("5f1e Scrub shop orders 1 9 bytes"), ("sleep 60000", ok()), stats("")];
-    assert_eq!(ran("online", 1, &[scrub(lost()), waits]).unwrap_err().code, "lost");
+    assert_eq!(run_stage("online", 1, &[scrub(lost()), waits]).unwrap_err().code, "lost");
 }
 
 #[test]
-fn the_plan_refuses_files_that_may_not_be_the_meant_ones() {
+fn plan_rejects_ambiguous_files() {
     let planned = |given, targets| {
         let targets = vec!["n".into(); targets];
         plan(&PlanContext { arguments: arguments(given), targets, ..Default::default() })
@@ -175,9 +175,9 @@ fn the_plan_refuses_files_that_may_not_be_the_meant_ones() {
 }
 
 #[test]
-fn nothing_is_stopped_for_a_file_that_has_gone_since_the_check() {
+fn vanished_file_prevents_the_stop() {
     let gone = vec![("script [] names /d", exit(1, "no such file"))];
-    let host = Scripted::new([found(), state("whole"), shown(""), gone].concat());
+    let host = Scripted::new([found(), state("whole"), status_calls(""), gone].concat());
     let args = Args::new(arguments(json!({"sstable": ["nb-1-big"]})));
     assert_eq!(run(&host.node_in("delete", "UN"), &args).unwrap_err().code, "exit");
     host.assert_finished();

@@ -1,9 +1,9 @@
-//! A node's SSTables: which release reads them, and how they are exchanged for the snapshot's.
+//! Checks which release can read a node's SSTables, and replaces them with the snapshot's.
 use crate::{
     matrix,
     options::{STORAGE_MODE, STORAGE_MODES},
-    record::Record,
-    server::Access,
+    record::UpgradeRecord,
+    server::UpgradeHost,
     yaml,
 };
 use quorate_lifecycle::{Line, Release};
@@ -12,23 +12,27 @@ use quorate_sdk::{Failure, Node, OnLost};
 const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("data.sh"));
 
 /// Says which formats of live SSTables a release can't read, if there are any.
-pub(crate) fn unreadable(
-    node: &Node<impl Access>,
-    record: &Record,
+pub(crate) fn describe_unreadable(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     release: &Release,
 ) -> Result<Option<String>, Failure> {
     if !record.crosses_lines() {
         return Ok(None);
     }
-    let told = formats(node, record)?;
-    let formats: Vec<_> = told.lines().filter(|format| !matrix::reads(release, format)).collect();
+    let output = formats(node, record)?;
+    let formats: Vec<_> =
+        output.lines().filter(|format| !matrix::can_read(release, format)).collect();
     Ok((!formats.is_empty())
         .then(|| format!("{release} can't read SSTables of the format {}", formats.join(", "))))
 }
 
 /// Fails where SSTables have UUIDs in their names, and the old yaml doesn't ask for such names:
 /// Cassandra wouldn't start.
-pub(crate) fn require_old_names(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+pub(crate) fn require_old_names(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     if !record.has_new_uuids(node)? || !formats(node, record)?.contains("+uuid") {
         return Ok(());
     }
@@ -41,7 +45,10 @@ pub(crate) fn require_old_names(node: &Node<impl Access>, record: &Record) -> Re
 }
 
 /// Fails if the old yaml has the mode `CASSANDRA_4`, in which 5.0 refuses its own SSTable format.
-pub(crate) fn require_old_mode(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+pub(crate) fn require_old_mode(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     if !record.from.has_storage_mode() || !has_formats_of_5(node, record)? {
         return Ok(());
     }
@@ -58,15 +65,18 @@ pub(crate) fn require_old_mode(node: &Node<impl Access>, record: &Record) -> Res
 }
 
 /// Whether live SSTables have the format `oa`, which 5.0 writes from the mode UPGRADING on.
-pub(crate) fn has_formats_of_5(node: &Node<impl Access>, record: &Record) -> Result<bool, Failure> {
+pub(crate) fn has_formats_of_5(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<bool, Failure> {
     let formats = script(node, "listing SSTables", "formats", record, &record.layout.data)?;
     Ok(formats.lines().any(|format| format.starts_with('o')))
 }
 
 /// Returns a text for each directory that is the same for every path that leads there.
-pub(crate) fn identify(
-    node: &Node<impl Access>,
-    record: &Record,
+pub(crate) fn directory_identities(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     dirs: &[String],
 ) -> Result<Vec<String>, Failure> {
     let lines = script(node, "resolving directories", "identify", record, dirs)?;
@@ -74,9 +84,9 @@ pub(crate) fn identify(
 }
 
 /// Names the tables that use the compaction strategy that 5.0 has removed, going by the snapshot.
-pub(crate) fn date_tiered(
-    node: &Node<impl Access>,
-    record: &Record,
+pub(crate) fn describe_date_tiered(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
 ) -> Result<Option<String>, Failure> {
     if !record.crosses_lines() || record.to.line() < Line(5, 0) {
         return Ok(None);
@@ -93,45 +103,51 @@ pub(crate) fn date_tiered(
 }
 
 /// The formats of the live SSTables, one a line.
-fn formats(node: &Node<impl Access>, record: &Record) -> Result<String, Failure> {
-    let told = script(node, "listing SSTables", "formats", record, &record.layout.data)?;
+fn formats(node: &Node<impl UpgradeHost>, record: &UpgradeRecord) -> Result<String, Failure> {
+    let output = script(node, "listing SSTables", "formats", record, &record.layout.data)?;
     // Every node has SSTables of `system.local`: without any, the directories are the wrong ones.
-    if told.is_empty() {
+    if output.is_empty() {
         let what = format!("no SSTable is to be seen in {}", record.layout.data.join(", "));
         return Err(Failure::new("sstables", what));
     }
-    Ok(told)
+    Ok(output)
 }
 
 /// Names the tables of 2.1's logins that hold data. `StartupChecks` of 4.0 refuses those tables.
-pub(crate) fn legacy_auth(
-    node: &Node<impl Access>,
-    record: &Record,
+pub(crate) fn describe_legacy_auth(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
 ) -> Result<Option<String>, Failure> {
-    let told = script(node, "listing system_auth", "legacy-auth", record, &record.layout.data)?;
-    let (to, tables) = (&record.to, told.lines().collect::<Vec<_>>().join(", "));
+    let output = script(node, "listing system_auth", "legacy-auth", record, &record.layout.data)?;
+    let (to, tables) = (&record.to, output.lines().collect::<Vec<_>>().join(", "));
     Ok((!tables.is_empty()).then(|| {
         format!("{to} doesn't start with {tables}: see that roles have every login, then drop them")
     }))
 }
 
 /// Fails where the record's snapshot was cleared.
-pub(crate) fn require_snapshot(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+pub(crate) fn require_snapshot(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     script(node, "looking for the snapshot", "has-snapshot", record, &record.layout.data).map(drop)
 }
 
 /// Makes the snapshot the live data of a stopped node, and sets everything newer aside.
-pub(crate) fn restore(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+pub(crate) fn restore(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     node.progress("restoring the snapshot");
     script(node, "setting the commit log aside", "empty", record, &record.layout.others)?;
     script(node, "restoring the snapshot", "restore", record, &record.layout.data).map(drop)
 }
 
 fn script(
-    node: &Node<impl Access>,
+    node: &Node<impl UpgradeHost>,
     title: &str,
     verb: &str,
-    record: &Record,
+    record: &UpgradeRecord,
     dirs: &[String],
 ) -> Result<String, Failure> {
     let words = [verb, &record.tag].into_iter().chain(dirs.iter().map(String::as_str));

@@ -1,16 +1,16 @@
 //! Reasons why the new release may not start. Only a certain one refuses a node.
-use crate::{options::Options, server::Access};
+use crate::{options::UpgradeOptions, server::UpgradeHost};
 use quorate_sdk::Node;
 
 /// The flag that turns every finding into a warning.
-pub(crate) const OVERRIDE: &str = "ignore-startup-check";
+pub(crate) const IGNORE_FLAG: &str = "ignore-startup-check";
 
-pub(crate) struct Finding {
+pub(crate) struct StartupFinding {
     pub(crate) text: String,
     pub(crate) is_certain: bool,
 }
 
-impl Finding {
+impl StartupFinding {
     pub(crate) fn certain(text: String) -> Self {
         Self { text, is_certain: true }
     }
@@ -27,9 +27,9 @@ impl Finding {
 
 /// Warns of the findings that don't refuse the node, and returns the others as one obstacle.
 pub(crate) fn obstacle(
-    node: &Node<impl Access>,
-    options: &Options,
-    findings: impl IntoIterator<Item = Finding>,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    findings: impl IntoIterator<Item = StartupFinding>,
 ) -> Option<String> {
     let mut certain = Vec::new();
     for finding in findings {
@@ -40,5 +40,5 @@ pub(crate) fn obstacle(
     }
     let what = certain.join("; ");
     (!certain.is_empty())
-        .then(|| format!("{what} (correct that, or start a new job with --{OVERRIDE})"))
+        .then(|| format!("{what} (correct that, or start a new job with --{IGNORE_FLAG})"))
 }

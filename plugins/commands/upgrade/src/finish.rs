@@ -1,7 +1,7 @@
 //! The stages after the last install: `settle`, the storage modes and `sstables`.
 use crate::{
-    options::{Options, STORAGE_MODE, STORAGE_MODES},
-    server::{self, Access},
+    options::{STORAGE_MODE, STORAGE_MODES, UpgradeOptions},
+    server::{self, UpgradeHost},
     yaml::{self, parse, refused},
 };
 use quorate_lifecycle::{Paths, Process, Release, Started, try_start};
@@ -10,13 +10,17 @@ use quorate_sdk::{
 };
 
 /// How long the nodes get to agree on a schema.
-const AGREE_MS: u64 = 600_000;
+const SCHEMA_TIMEOUT_MS: u64 = 600_000;
 
 /// Waits for one schema. A node that is down or has another release holds up the final stages.
-pub(crate) fn settle(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    node.wait(Condition::SchemaAgreed {}, Some(AGREE_MS))?;
+pub(crate) fn settle(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    node.wait(Condition::SchemaAgreed {}, Some(SCHEMA_TIMEOUT_MS))?;
     let (to, nodes) = (&options.to, node.host().topology()?.nodes);
-    if let Some(absent) = nodes.iter().find(|one| options.is_final() && one.state.0 != "UN") {
+    if let Some(absent) = nodes.iter().find(|one| options.is_irreversible() && one.state.0 != "UN")
+    {
         let (address, state) = (&absent.address, &absent.state.0);
         let what =
             format!("{address} is {state}, and what can't be taken back needs every node UN");
@@ -28,18 +32,22 @@ pub(crate) fn settle(node: &Node<impl Access>, options: &Options) -> Result<Outc
     };
     let (count, all) = (others.count() + 1, nodes.len());
     let what = format!("{to} isn't on {count} of {all} nodes, such as {}", first.address);
-    if options.is_final() { Err(Failure::new("mixed", what)) } else { Ok(Outcome::done(what)) }
+    if options.is_irreversible() {
+        Err(Failure::new("mixed", what))
+    } else {
+        Ok(Outcome::done(what))
+    }
 }
 
-/// Restarts a node in the mode at this place of [`STORAGE_MODES`].
-pub(crate) fn storage_mode(
-    node: &Node<impl Access>,
-    options: &Options,
-    place: usize,
+/// Restarts a node in the mode at this index of [`STORAGE_MODES`].
+pub(crate) fn set_storage_mode(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    index: usize,
 ) -> Result<Outcome, Failure> {
     require_every_target(node)?;
     require_release(node, options)?;
-    let (mode, paths) = (STORAGE_MODES[place], Paths::find(node, options.args)?);
+    let (mode, paths) = (STORAGE_MODES[index], Paths::find(node, options.args)?);
     let (text, file) = paths.read_yaml(node)?;
     let mut yaml = parse(&text, &paths)?;
     let now = yaml::storage_mode(&yaml, &paths)?;
@@ -48,17 +56,17 @@ pub(crate) fn storage_mode(
         Ok(Process::find(node)?.is_some_and(|it| it.serves && !it.is_surely_older_than(&file)))
     };
     match STORAGE_MODES.iter().position(|known| *known == now) {
-        Some(at) if at >= place && node.facts().is_up() && runs_with_file()? => {
+        Some(at) if at >= index && node.facts().is_up() && runs_with_file()? => {
             return Ok(Outcome::skipped(format!("is in the mode {now} already")));
         }
-        Some(at) if at > place => {
+        Some(at) if at > index => {
             let why = format!(
                 "the node isn't known to run in the mode {now}: restart it if it does, else write \
                  {mode} there"
             );
             return Err(refused(&paths, why));
         }
-        Some(at) if at + 1 >= place => {}
+        Some(at) if at + 1 >= index => {}
         _ => return Err(refused(&paths, format!("{mode} can't follow the mode {now}"))),
     }
     yaml.set(STORAGE_MODE, mode).map_err(|why| refused(&paths, why))?;
@@ -82,7 +90,10 @@ pub(crate) fn storage_mode(
 }
 
 /// Rewrites the SSTables that have an older format.
-pub(crate) fn sstables(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
+pub(crate) fn upgrade_sstables(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
     require_every_target(node)?;
     require_release(node, options)?;
     node.progress("rewriting SSTables");
@@ -90,22 +101,22 @@ pub(crate) fn sstables(node: &Node<impl Access>, options: &Options) -> Result<Ou
     if let Some(jobs) = options.args.integer("sstable-jobs")? {
         words.extend(["-j".into(), jobs.to_string()]);
     }
-    let said = node.nodetool(words).on_lost(OnLost::Again).check()?.stdout.text()?;
+    let output = node.nodetool(words).on_lost(OnLost::Again).check()?.stdout.text()?;
     // Some releases say so and exit with 0.
-    if let Some(line) = said.lines().find(|line| line.starts_with("Aborted")) {
+    if let Some(line) = output.lines().find(|line| line.starts_with("Aborted")) {
         return Err(Failure::new("exit", line));
     }
     Ok(Outcome::done("SSTables have the format that the node writes"))
 }
 
 /// A node that was skipped may have the old release, or the mode before the last.
-fn require_every_target(node: &Node<impl Access>) -> Result<(), Failure> {
+fn require_every_target(node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
     let what = "this stage needs every node, and the job has left some out: start a new job";
     if node.context().left_out == 0 { Ok(()) } else { Err(Failure::new("not-ready", what)) }
 }
 
 /// Days may have passed since `settle`, in which somebody has taken this node back, or another.
-fn require_release(node: &Node<impl Access>, options: &Options) -> Result<(), Failure> {
+fn require_release(node: &Node<impl UpgradeHost>, options: &UpgradeOptions) -> Result<(), Failure> {
     let differs = |one: &NodeFacts| Release::of(one).is_ok_and(|release| release != options.to);
     let nodes = node.host().topology()?.nodes;
     if let Some(other) = nodes.iter().find(|one| one.key != node.facts().key && differs(one)) {
@@ -113,5 +124,5 @@ fn require_release(node: &Node<impl Access>, options: &Options) -> Result<(), Fa
             format!("{} doesn't run {} any more: start a new job", other.address, options.to);
         return Err(Failure::new("mixed", what));
     }
-    if differs(node.facts()) { server::expect(node, &options.to) } else { Ok(()) }
+    if differs(node.facts()) { server::require_release(node, &options.to) } else { Ok(()) }
 }

@@ -1,44 +1,49 @@
-//! One node's way to the new release: drain, stop, install, configure, start.
+//! Upgrades one node: drain, stop, install, configure, start.
 use crate::{
-    back, java,
-    options::Options,
-    prepare::{Standing, arrived, ensure_snapshot},
-    record::{Phase, Record},
-    server::{self, Access},
+    java,
+    options::UpgradeOptions,
+    prepare::{UpgradeState, already_on_release, ensure_snapshot},
+    record::{UpgradePhase, UpgradeRecord},
+    rollback,
+    server::{self, UpgradeHost},
     yaml,
 };
 use quorate_lifecycle::{Started, try_start};
 use quorate_sdk::{Failure, Node, Outcome};
 
-/// The gates whose failure says that the node didn't come up. With any other the node serves, or
-/// can't be observed, and the old release would mend nothing.
-const NOT_UP: [&str; 5] = ["not-up", "no-answer", "not-serving", "same-process", "other-node"];
+/// The gates whose failure means that the node didn't come up. With any other, the node serves or
+/// can't be observed, and the old release would fix nothing.
+const NOT_UP_GATES: [&str; 5] =
+    ["not-up", "no-answer", "not-serving", "same-process", "other-node"];
 /// The codes of an install that has ended badly. After any other the install may still run.
-const BAD_INSTALL: [&str; 3] = ["exit", "yaml", "absent"];
+const FAILED_INSTALL_CODES: [&str; 3] = ["exit", "yaml", "absent"];
 
 /// Upgrades a node from wherever an earlier attempt has left it.
-pub(crate) fn upgrade(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    let running = server::running(node)?;
+pub(crate) fn upgrade(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    let running = server::running_release(node)?;
     let answers = running.is_some();
-    let mut record = match Standing::of(node, options, running)? {
-        Standing::Arrived => return Ok(arrived(options)),
-        Standing::Before(mut record) => {
+    let mut record = match UpgradeState::detect(node, options, running)? {
+        UpgradeState::Upgraded => return Ok(already_on_release(options)),
+        UpgradeState::NotStarted(mut record) => {
             options.service.check(node)?;
             ensure_snapshot(node, &record)?;
-            record.keep_configuration(node)?;
-            java::keep(node, &record)?;
-            record.enter(node, Phase::Changing)?;
+            record.back_up_configuration(node)?;
+            java::record_current(node, &record)?;
+            record.save_phase(node, UpgradePhase::Changing)?;
             server::stop(node, &options.service)?;
             record
         }
-        Standing::Between(mut record) if record.phase.lacks_data() => {
-            back::mend(node, options, &mut record)?;
+        UpgradeState::InProgress(mut record) if record.phase.lacks_data() => {
+            rollback::recover_data(node, options, &mut record)?;
             return upgrade(node, options);
         }
-        Standing::Between(record) => {
+        UpgradeState::InProgress(record) => {
             options.installer.require()?;
             server::stop_in_any_state(node, &options.service, answers)?;
-            if record.phase == Phase::Changing {
+            if record.phase == UpgradePhase::Changing {
                 record.restore_configuration(node)?;
             }
             record
@@ -46,7 +51,8 @@ pub(crate) fn upgrade(node: &Node<impl Access>, options: &Options) -> Result<Out
     };
     match install_and_start(node, options, &mut record)? {
         Started::Healthy(healthy) => {
-            let (Record { from, to, .. }, seconds) = (&record, healthy.waited_ms.div_ceil(1000));
+            let (UpgradeRecord { from, to, .. }, seconds) =
+                (&record, healthy.waited_ms.div_ceil(1000));
             let mut text = format!("upgraded from {from} to {to}, healthy after {seconds} s");
             match java::changed_heap(node, &record) {
                 Ok(None) => {}
@@ -64,41 +70,47 @@ pub(crate) fn upgrade(node: &Node<impl Access>, options: &Options) -> Result<Out
 
 /// [`Started::Not`] is a reason to take the node back; an error is none.
 fn install_and_start(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &mut Record,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &mut UpgradeRecord,
 ) -> Result<Started, Failure> {
-    if record.phase == Phase::Changing {
+    if record.phase == UpgradePhase::Changing {
         match install(node, options, record) {
-            Ok(()) => record.enter(node, Phase::New)?,
-            Err(bad) if BAD_INSTALL.contains(&bad.code.as_str()) => return Ok(Started::Not(bad)),
+            Ok(()) => record.save_phase(node, UpgradePhase::New)?,
+            Err(bad) if FAILED_INSTALL_CODES.contains(&bad.code.as_str()) => {
+                return Ok(Started::Not(bad));
+            }
             Err(failure) => return Err(failure.because("the node is left between the releases")),
         }
     }
     match try_start(node, &options.service, &record.paths, options.limit_ms)? {
         Started::Not(failure) => match failure.extra.gate.as_deref() {
-            Some(gate) if !NOT_UP.contains(&gate) => {
+            Some(gate) if !NOT_UP_GATES.contains(&gate) => {
                 Err(failure.because(format!("the node is left on {}", record.to)))
             }
             _ => Ok(Started::Not(failure)),
         },
-        healthy => match server::expect(node, &record.to) {
+        healthy => match server::require_release(node, &record.to) {
             Err(failure) if failure.code == "other-release" => Ok(Started::Not(failure)),
             end => end.map(|()| healthy),
         },
     }
 }
 
-fn install(node: &Node<impl Access>, options: &Options, record: &Record) -> Result<(), Failure> {
+fn install(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     options.installer.install(node, record, &record.to)?;
     // An install may have started the service, before its configuration was ready.
     options.service.halt(node)?;
     java::advance(node, record)?;
-    options.installer.adapt(node, record)?;
+    options.installer.run_config_script(node, record)?;
 
     // Cassandra refuses a wrong key before it writes anything. With these faults it would start.
     let new = yaml::read(node, record, &record.paths.yaml)?;
-    let mut fault = yaml::harm(node, record, &new)?;
+    let mut fault = yaml::describe_harm(node, record, &new)?;
     if fault.is_none() && record.leaves_3() && !options.ignores_startup_check {
         let old = yaml::read(node, record, &record.old_yaml(node)?)?;
         fault = yaml::closed_ssl_port(node, record, &old, &new)?;
@@ -106,15 +118,15 @@ fn install(node: &Node<impl Access>, options: &Options, record: &Record) -> Resu
     fault.map_or(Ok(()), |why| Err(yaml::refused(&record.paths, why)))
 }
 
-/// Takes the node back, and tells how that ended and why it was needed.
+/// Rolls the node back. Returns an error that describes the result and the original cause.
 fn roll_back(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &mut Record,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &mut UpgradeRecord,
     cause: &Failure,
 ) -> Failure {
     let end = stop_for_roll_back(node, options, record, cause)
-        .and_then(|()| back::take_back(node, options, record));
+        .and_then(|()| rollback::revert(node, options, record));
     let mut failure = end.err().unwrap_or_else(|| {
         Failure::new("rolled-back", format!("rolled back to {}, healthy", record.from))
     });
@@ -125,24 +137,25 @@ fn roll_back(
 /// Stops the node, unless the new release was started and has closed the way back: a start that is
 /// only slow is then the node's best chance.
 fn stop_for_roll_back(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
     cause: &Failure,
 ) -> Result<(), Failure> {
-    let (was_started, to) = (record.phase == Phase::New, &record.to);
+    let (was_started, to) = (record.phase == UpgradePhase::New, &record.to);
     let may_be_slow = was_started && cause.code == "timed-out";
     if was_started {
         let state = match may_be_slow {
             true => format!("the node is left on {to} and wasn't stopped, so it may still come up"),
             false => "the node wasn't taken back".into(),
         };
-        back::require_way(node, options, record).map_err(|failure| failure.because(state))?;
+        rollback::require_possible(node, options, record)
+            .map_err(|failure| failure.because(state))?;
     }
     node.warn(&format!("taking the node back to {}: {cause}", record.from));
-    server::stop_anyhow(node, &options.service)?;
+    server::stop_with_optional_drain(node, &options.service)?;
     // The process may have written its first files since the look above, or in its drain.
-    if may_be_slow && let Err(failure) = back::require_way(node, options, record) {
+    if may_be_slow && let Err(failure) = rollback::require_possible(node, options, record) {
         options.service.bring_up(node).map_err(|start| start.because(&failure))?;
         return Err(failure.because(format!("the node is left on {to} and was started again")));
     }

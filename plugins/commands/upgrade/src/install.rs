@@ -1,17 +1,17 @@
-//! How a release gets onto a node: the operator's scripts, a package, or a tarball.
-use crate::{record::Record, server::Access};
+//! Installs a release on a node from the operator's scripts, a package, or a tarball.
+use crate::{record::UpgradeRecord, server::UpgradeHost};
 use quorate_lifecycle::Release;
 use quorate_sdk::{Args, Argument, ArgumentKind, Failure, Node, Upload, WriteOptions, argument};
 
 const PACKAGE: &str = concat!(include_str!("strict.sh"), include_str!("package.sh"));
 const TARBALL: &str = concat!(include_str!("strict.sh"), include_str!("tarball.sh"));
-const LINK: &str = "/opt/cassandra";
-const WAYS: &str = "give one of --install-script, --install, --tarball and --tarball-url";
+const DEFAULT_LINK: &str = "/opt/cassandra";
+const METHOD_USAGE: &str = "give one of --install-script, --install, --tarball and --tarball-url";
 /// Words of an install script that edits the yaml, brings another `conf`, or has a tool do so.
 const CONFIGURING_WORDS: [&str; 8] =
     ["yaml", "tar", "ln", "rsync", "ansible", "puppet", "chef", "salt"];
 
-enum Way<'a> {
+enum InstallMethod<'a> {
     Script(&'a str),
     Package(&'a str),
     Upload(Upload),
@@ -20,14 +20,14 @@ enum Way<'a> {
 
 /// The arguments that say how releases are installed.
 pub(crate) struct Installer<'a> {
-    way: Option<Way<'a>>,
+    method: Option<InstallMethod<'a>>,
     link: &'a str,
     fetch_script: Option<&'a str>,
     pub(crate) config_script: Option<&'a str>,
 }
 
 impl<'a> Installer<'a> {
-    /// What `--help` shows.
+    /// Returns the declarations of the install arguments.
     pub(crate) fn arguments() -> [Argument; 8] {
         use ArgumentKind::{File, Text};
         let link = argument("link", Text, "The symbolic link to the tarball that is in use");
@@ -42,87 +42,94 @@ impl<'a> Installer<'a> {
             argument("tarball", ArgumentKind::Upload, "Send this .tar.gz to the nodes"),
             argument("tarball-url", Text, "Let the nodes download this .tar.gz; needs --sha256"),
             argument("sha256", Text, "The digest of the tarball"),
-            Argument { default: Some(LINK.into()), ..link },
+            Argument { default: Some(DEFAULT_LINK.into()), ..link },
             argument("fetch-script", File, "Downloads $VERSION before any node is stopped"),
             argument("config-script", File, "Adapts $CONF_DIR between the install and the start"),
         ]
     }
 
-    /// Fails with what is wrong with the arguments.
+    /// Parses and validates the install arguments.
     pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
         let sha256 = args.text("sha256")?;
-        let ways = [
-            args.text("install-script")?.map(Way::Script),
-            args.text("install")?.map(Way::Package),
-            args.upload("tarball")?.map(Way::Upload),
-            args.text("tarball-url")?.map(|url| Way::Url { url, sha256: sha256.unwrap_or("") }),
+        let methods = [
+            args.text("install-script")?.map(InstallMethod::Script),
+            args.text("install")?.map(InstallMethod::Package),
+            args.upload("tarball")?.map(InstallMethod::Upload),
+            args.text("tarball-url")?
+                .map(|url| InstallMethod::Url { url, sha256: sha256.unwrap_or("") }),
         ];
-        let mut ways = ways.into_iter().flatten();
-        let (way, other) = (ways.next(), ways.next());
-        let link = args.text("link")?.unwrap_or(LINK).trim_end_matches('/');
+        let mut methods = methods.into_iter().flatten();
+        let (method, other) = (methods.next(), methods.next());
+        let link = args.text("link")?.unwrap_or(DEFAULT_LINK).trim_end_matches('/');
         let is_digest = |text: &str| {
             text.len() == 64 && text.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'))
         };
-        Err(Failure::usage(match &way {
-            _ if other.is_some() => WAYS,
+        Err(Failure::usage(match &method {
+            _ if other.is_some() => METHOD_USAGE,
             _ if !link.starts_with('/') => "--link takes an absolute path",
-            Some(Way::Package(tool)) if !["apt", "dnf"].contains(tool) => {
+            Some(InstallMethod::Package(tool)) if !["apt", "dnf"].contains(tool) => {
                 "--install takes apt or dnf"
             }
-            Some(Way::Upload(file)) if file.rest.is_some() => "--tarball takes only a file's name",
-            Some(Way::Upload(file)) if sha256.is_some_and(|given| given != file.sha256) => {
+            Some(InstallMethod::Upload(file)) if file.rest.is_some() => {
+                "--tarball takes only a file's name"
+            }
+            Some(InstallMethod::Upload(file))
+                if sha256.is_some_and(|given| given != file.sha256) =>
+            {
                 "the file of --tarball doesn't have the digest of --sha256"
             }
-            Some(Way::Url { sha256, .. }) if !is_digest(sha256) => {
+            Some(InstallMethod::Url { sha256, .. }) if !is_digest(sha256) => {
                 "--tarball-url needs --sha256 with 64 hexadecimal digits in lower case"
             }
-            Some(Way::Url { url, .. }) if url.contains(['@', '?']) => {
+            Some(InstallMethod::Url { url, .. }) if url.contains(['@', '?']) => {
                 "the journal would keep a login or a query in --tarball-url; use ~/.netrc on the \
                  nodes, or --tarball"
             }
-            None | Some(Way::Script(_) | Way::Package(_)) if sha256.is_some() => {
+            None | Some(InstallMethod::Script(_) | InstallMethod::Package(_))
+                if sha256.is_some() =>
+            {
                 "--sha256 needs --tarball or --tarball-url"
             }
             _ => {
                 let fetch_script = args.text("fetch-script")?;
                 let config_script = args.text("config-script")?;
-                return Ok(Self { way, link, fetch_script, config_script });
+                return Ok(Self { method, link, fetch_script, config_script });
             }
         }))
     }
 
-    /// Fails where no way to install is given, which a job needs only if a node changes releases.
+    /// Fails if no install method is given. A job needs one only if a node changes releases.
     pub(crate) fn require(&self) -> Result<(), Failure> {
-        self.way.as_ref().map(drop).ok_or(Failure::usage(WAYS))
+        self.method.as_ref().map(drop).ok_or(Failure::usage(METHOD_USAGE))
     }
 
     /// Whether anything is downloaded ahead.
     pub(crate) fn fetches(&self) -> bool {
-        self.fetch_script.is_some() || self.is_at_hand()
+        self.fetch_script.is_some() || self.can_inspect_release()
     }
 
     /// Whether the new release's files can be looked at after `fetch`.
-    pub(crate) fn is_at_hand(&self) -> bool {
-        !matches!(self.way, None | Some(Way::Script(_)))
+    pub(crate) fn can_inspect_release(&self) -> bool {
+        !matches!(self.method, None | Some(InstallMethod::Script(_)))
     }
 
     pub(crate) fn uses_packages(&self) -> bool {
-        matches!(self.way, Some(Way::Package(_)))
+        matches!(self.method, Some(InstallMethod::Package(_)))
     }
 
     /// Returns the kind of install as trial.sh names it, and `--link`.
     pub(crate) fn source(&self) -> (&str, &str) {
-        let way = match self.way {
-            None | Some(Way::Script(_)) => "script",
-            Some(Way::Package(tool)) => tool,
-            Some(Way::Upload(_) | Way::Url { .. }) => "tarball",
+        let method = match self.method {
+            None | Some(InstallMethod::Script(_)) => "script",
+            Some(InstallMethod::Package(tool)) => tool,
+            Some(InstallMethod::Upload(_) | InstallMethod::Url { .. }) => "tarball",
         };
-        (way, self.link)
+        (method, self.link)
     }
 
     /// Whether the install script looks as if it converts or replaces the configuration itself.
     pub(crate) fn may_change_configuration(&self) -> bool {
-        let Some(Way::Script(text)) = self.way else { return false };
+        let Some(InstallMethod::Script(text)) = self.method else { return false };
         // dpkg's options that keep the files.
         let text = text.to_ascii_lowercase().replace("confold", "").replace("confdef", "");
         let mut words = text.split(|c: char| !c.is_ascii_alphanumeric());
@@ -130,13 +137,13 @@ impl<'a> Installer<'a> {
     }
 
     /// Says why a tarball's release wouldn't find the node's files, if it wouldn't.
-    pub(crate) fn misplaced(
+    pub(crate) fn describe_misplaced_files(
         &self,
-        node: &Node<impl Access>,
-        record: &Record,
+        node: &Node<impl UpgradeHost>,
+        record: &UpgradeRecord,
     ) -> Result<Option<String>, Failure> {
         // A fetch script may still make the link. `fetch` checks the same after it.
-        if !self.is_at_hand() || self.uses_packages() || self.fetch_script.is_some() {
+        if !self.can_inspect_release() || self.uses_packages() || self.fetch_script.is_some() {
             return Ok(None);
         }
         let words: Vec<_> = ["check", self.link].into_iter().chain(directories(record)).collect();
@@ -148,19 +155,23 @@ impl<'a> Installer<'a> {
     }
 
     /// Brings the new release onto a node that goes on serving.
-    pub(crate) fn fetch(&self, node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+    pub(crate) fn fetch(
+        &self,
+        node: &Node<impl UpgradeHost>,
+        record: &UpgradeRecord,
+    ) -> Result<(), Failure> {
         let run = |text, words: &[&str]| hook(node, record, "fetching", &record.to, text, words);
         if let Some(script) = self.fetch_script {
             run(script, &[])?;
         }
-        let (url, sha256) = match &self.way {
-            None | Some(Way::Script(_)) => return Ok(()),
-            Some(Way::Package(tool)) => {
+        let (url, sha256) = match &self.method {
+            None | Some(InstallMethod::Script(_)) => return Ok(()),
+            Some(InstallMethod::Package(tool)) => {
                 run(PACKAGE, &["fetch", tool])?;
                 return warn_of_new_java(node, record, tool);
             }
-            Some(Way::Url { url, sha256 }) => (*url, *sha256),
-            Some(Way::Upload(file)) => {
+            Some(InstallMethod::Url { url, sha256 }) => (*url, *sha256),
+            Some(InstallMethod::Upload(file)) => {
                 let path = format!("{}-{}.tar.gz", self.link, file.sha256);
                 node.host().put(&file.sha256, &path, &WriteOptions::default())?;
                 ("", file.sha256.as_str())
@@ -174,31 +185,39 @@ impl<'a> Installer<'a> {
     /// Installs either release of the record on a stopped node.
     pub(crate) fn install(
         &self,
-        node: &Node<impl Access>,
-        record: &Record,
+        node: &Node<impl UpgradeHost>,
+        record: &UpgradeRecord,
         release: &Release,
     ) -> Result<(), Failure> {
         let run = |text, words: &[&str]| hook(node, record, "installing", release, text, words);
-        match self.way.as_ref().ok_or(Failure::usage(WAYS))? {
-            Way::Script(script) => run(script, &[]),
+        match self.method.as_ref().ok_or(Failure::usage(METHOD_USAGE))? {
+            InstallMethod::Script(script) => run(script, &[]),
             // rpm overwrites the service's settings, whether or not they were edited.
-            Way::Package("dnf") => {
+            InstallMethod::Package("dnf") => {
                 run(PACKAGE, &["install", "dnf"]).and_then(|()| record.restore_settings(node))
             }
-            Way::Package(tool) => run(PACKAGE, &["install", tool]),
+            InstallMethod::Package(tool) => run(PACKAGE, &["install", tool]),
             _ if *release == record.from => run(TARBALL, &["back", self.link]),
             _ => run(TARBALL, &["install", self.link]),
         }
     }
 
     /// Runs `--config-script`, if it is given.
-    pub(crate) fn adapt(&self, node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+    pub(crate) fn run_config_script(
+        &self,
+        node: &Node<impl UpgradeHost>,
+        record: &UpgradeRecord,
+    ) -> Result<(), Failure> {
         let run = |script| hook(node, record, "configuring", &record.to, script, &[]);
         self.config_script.map_or(Ok(()), run)
     }
 }
 
-fn warn_of_new_java(node: &Node<impl Access>, record: &Record, tool: &str) -> Result<(), Failure> {
+fn warn_of_new_java(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+    tool: &str,
+) -> Result<(), Failure> {
     let call = record.hook(node, &record.to, PACKAGE, &["new-java", tool]);
     let packages = call.titled("looking for a new Java").internal().check()?.stdout.text()?;
     let packages = packages.lines().collect::<Vec<_>>().join(", ");
@@ -212,8 +231,8 @@ fn warn_of_new_java(node: &Node<impl Access>, record: &Record, tool: &str) -> Re
 }
 
 fn hook(
-    node: &Node<impl Access>,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     doing: &str,
     release: &Release,
     text: &str,
@@ -224,6 +243,6 @@ fn hook(
     record.hook(node, release, text, words).titled(title).check().map(drop)
 }
 
-fn directories(record: &Record) -> impl Iterator<Item = &str> {
+fn directories(record: &UpgradeRecord) -> impl Iterator<Item = &str> {
     record.layout.data.iter().chain(&record.layout.others).map(String::as_str)
 }

@@ -1,11 +1,14 @@
-//! A node's Java and heap: what they are before an upgrade, and how the old Java comes back.
-use crate::{matrix, options::Options, record::Record, report::Report, server::Access};
+//! Records a node's Java and heap before an upgrade, and restores the old Java on a rollback.
+use crate::{
+    matrix, options::UpgradeOptions, record::UpgradeRecord, report::ScriptReport,
+    server::UpgradeHost,
+};
 use quorate_sdk::{Failure, Node};
 
 const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("java.sh"));
 
-/// What can be seen of Java on a node that serves.
-pub(crate) struct Java {
+/// The Java and heap of a running node.
+pub(crate) struct JavaFacts {
     /// The major version of the Java that Cassandra's start script would choose for this login.
     pub(crate) login: Option<u32>,
     /// Whether the service starts that Java too. `None` if Cassandra's process can't be seen.
@@ -16,22 +19,28 @@ pub(crate) struct Java {
     pub(crate) heap_variables: Vec<(&'static str, String)>,
 }
 
-impl Java {
-    pub(crate) fn find(node: &Node<impl Access>, record: &Record) -> Result<Self, Failure> {
+impl JavaFacts {
+    pub(crate) fn find(
+        node: &Node<impl UpgradeHost>,
+        record: &UpgradeRecord,
+    ) -> Result<Self, Failure> {
         let report = script(node, record, "looking at Java", "look", None)?;
-        let variable = |name| Some((name, report.one(name)?.to_owned()));
+        let variable = |name| Some((name, report.last_value(name)?.to_owned()));
         let names = ["MAX_HEAP_SIZE", "HEAP_NEWSIZE"];
         Ok(Self {
-            login: report.one("login").and_then(|major| major.parse().ok()),
-            service_uses_it: report.one("service").map(|service| service == "same"),
-            heap: report.one("heap").map(str::to_owned),
+            login: report.last_value("login").and_then(|major| major.parse().ok()),
+            service_uses_it: report.last_value("service").map(|service| service == "same"),
+            heap: report.last_value("heap").map(str::to_owned),
             heap_variables: names.into_iter().filter_map(variable).collect(),
         })
     }
 
     /// Says why the new release doesn't run on the login's Java, if it doesn't.
-    pub(crate) fn misfit(&self, options: &Options) -> Result<Option<String>, Failure> {
-        let javas = matrix::row(&options.to)?.javas;
+    pub(crate) fn describe_mismatch(
+        &self,
+        options: &UpgradeOptions,
+    ) -> Result<Option<String>, Failure> {
+        let javas = matrix::line_info(&options.to)?.javas;
         let found = match self.login {
             _ if options.any_java => return Ok(None),
             Some(java) if javas.contains(&java) => return Ok(None),
@@ -42,23 +51,26 @@ impl Java {
             "{} needs Java {}, and the login has {found}: give --any-java if the service or the \
              install has another",
             options.to,
-            either(javas)
+            list_versions(javas)
         )))
     }
 }
 
 /// Records the heap and the Java of the running Cassandra beside the copy of the configuration.
-pub(crate) fn keep(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+pub(crate) fn record_current(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     script(node, record, "recording Java and the heap", "keep", None).map(drop)
 }
 
 /// Describes how the heap of the new process differs from the recorded one, if it does.
 pub(crate) fn changed_heap(
-    node: &Node<impl Access>,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
 ) -> Result<Option<String>, Failure> {
     let report = script(node, record, "comparing the heap", "heaps", None)?;
-    let heaps = report.one("before").zip(report.one("after"));
+    let heaps = report.last_value("before").zip(report.last_value("after"));
     let changed = heaps.filter(|(before, after)| !is_same_size(before, after));
     Ok(changed.map(|(before, after)| format!("the heap has changed from {before} to {after}")))
 }
@@ -74,7 +86,7 @@ pub(crate) fn is_same_size(one: &str, other: &str) -> bool {
     one == other || bytes(one).is_some_and(|one| Some(one) == bytes(other))
 }
 
-/// What the way back has to do about the machine's default Java.
+/// The action that a rollback needs for the machine's default Java.
 enum DefaultJava {
     Fits,
     /// The path of the Java to choose among the alternatives.
@@ -87,28 +99,30 @@ enum DefaultJava {
 }
 
 fn default_java(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
 ) -> Result<DefaultJava, Failure> {
     let report = script(node, record, "comparing Java", "candidates", None)?;
     fn split(line: &str) -> Option<(u32, &str)> {
         line.split_once(' ').and_then(|(major, path)| Some((major.parse().ok()?, path)))
     }
     // An earlier quorate recorded no Java. Of the installs, only a package brings one by itself.
-    let kept = report.one("kept").and_then(split);
-    if report.one("unchanged").is_some() || kept.is_none() && !options.installer.uses_packages() {
+    let recorded = report.last_value("kept").and_then(split);
+    if report.last_value("unchanged").is_some()
+        || recorded.is_none() && !options.installer.uses_packages()
+    {
         return Ok(DefaultJava::Fits);
     }
-    let supported = matrix::row(&record.from)?.javas;
-    let wanted = kept.map_or(supported.to_vec(), |(major, _)| vec![major]);
-    let default = report.one("default").and_then(|major| major.parse().ok());
+    let supported = matrix::line_info(&record.from)?.javas;
+    let wanted = recorded.map_or(supported.to_vec(), |(major, _)| vec![major]);
+    let default = report.last_value("default").and_then(|major| major.parse().ok());
     if default.is_some_and(|major| wanted.contains(&major)) {
         return Ok(DefaultJava::Fits);
     }
-    let candidates = report.all("candidate").filter_map(split);
+    let candidates = report.values("candidate").filter_map(split);
     let fitting = candidates.filter(|(major, _)| wanted.contains(major));
-    if let Some((_, path)) = fitting.max_by_key(|candidate| Some(*candidate) == kept) {
+    if let Some((_, path)) = fitting.max_by_key(|candidate| Some(*candidate) == recorded) {
         return Ok(DefaultJava::Choose(path.into()));
     }
     if default.is_some_and(|major| supported.contains(&major)) {
@@ -118,21 +132,21 @@ fn default_java(
     let why = format!(
         "{} needs Java {}, the default Java is {found}, and this login can choose no other",
         record.from,
-        either(&wanted)
+        list_versions(&wanted)
     );
-    Ok(DefaultJava::Unfit { why, is_certain: kept.is_some() })
+    Ok(DefaultJava::Unfit { why, is_certain: recorded.is_some() })
 }
 
 /// Fails if the old release would lack its Java. Changes nothing.
 pub(crate) fn require_old(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
 ) -> Result<(), Failure> {
     match default_java(node, options, record)? {
         DefaultJava::Unfit { why, is_certain: true } if !options.any_java => {
-            let cure = "install it, or give --any-java if the service or the install has another";
-            return Err(Failure::new("not-ready", format!("{why}: {cure}")));
+            let hint = "install it, or give --any-java if the service or the install has another";
+            return Err(Failure::new("not-ready", format!("{why}: {hint}")));
         }
         DefaultJava::Unfit { why, .. } => node.warn(&why),
         DefaultJava::Fits | DefaultJava::Choose(_) => {}
@@ -142,9 +156,9 @@ pub(crate) fn require_old(
 
 /// Makes the old release's Java the machine's default again, if that has changed.
 pub(crate) fn restore(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
 ) -> Result<(), Failure> {
     if let DefaultJava::Choose(path) = default_java(node, options, record)? {
         script(node, record, "choosing the old Java", "choose", Some(&path))?;
@@ -155,24 +169,27 @@ pub(crate) fn restore(
 
 /// Undoes [`restore`] if the new release doesn't run on the old Java. No package would do so, since
 /// a default that was chosen stays.
-pub(crate) fn advance(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
-    let javas: Vec<_> = matrix::row(&record.to)?.javas.iter().map(u32::to_string).collect();
+pub(crate) fn advance(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    let javas: Vec<_> = matrix::line_info(&record.to)?.javas.iter().map(u32::to_string).collect();
     script(node, record, "choosing the new Java", "advance", Some(&javas.join(" "))).map(drop)
 }
 
-fn either(javas: &[u32]) -> String {
+fn list_versions(javas: &[u32]) -> String {
     javas.iter().map(u32::to_string).collect::<Vec<_>>().join(" or ")
 }
 
 fn script(
-    node: &Node<impl Access>,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     title: &str,
     verb: &str,
     operand: Option<&str>,
-) -> Result<Report, Failure> {
+) -> Result<ScriptReport, Failure> {
     let words = [&*record.tag, &record.paths.conf_dir].into_iter().chain(operand);
-    crate::record::run(node, SCRIPT, title, verb, words).map(Report)
+    crate::record::run(node, SCRIPT, title, verb, words).map(ScriptReport)
 }
 
 #[cfg(test)]

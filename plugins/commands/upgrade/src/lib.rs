@@ -1,8 +1,7 @@
-//! The command `upgrade`: takes a cluster to another release of Cassandra, or back.
+//! The command `upgrade`: upgrades a cluster to another Cassandra release, or rolls it back.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod back;
 mod data;
 mod findings;
 mod finish;
@@ -14,12 +13,13 @@ mod options;
 mod prepare;
 mod record;
 mod report;
+mod rollback;
 mod server;
 mod stages;
 mod trial;
 mod yaml;
 
-pub use server::Access;
+pub use server::UpgradeHost;
 pub use stages::{manifest, plan, run};
 
 quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);

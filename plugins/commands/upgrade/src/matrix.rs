@@ -1,10 +1,10 @@
-//! Which release may follow which, and what each needs. The sources are NEWS.txt and
-//! `BigFormat.java` of Cassandra, and `upgrade_manifest.py` of cassandra-dtest.
+//! The supported upgrade paths and the requirements of each release line. The sources are NEWS.txt
+//! and `BigFormat.java` of Cassandra, and `upgrade_manifest.py` of cassandra-dtest.
 use quorate_lifecycle::{Line, Release};
 use quorate_sdk::Failure;
 
-/// What is known of a line.
-pub(crate) struct Row {
+/// The successors and requirements of a release line.
+pub(crate) struct ReleaseLineInfo {
     /// The lines that may follow.
     next: &'static [Line],
     /// The major versions of Java that the line runs on.
@@ -15,8 +15,8 @@ pub(crate) struct Row {
     pub(crate) jamm: &'static str,
 }
 
-/// The row of a release's line; fails for a line that this command doesn't know.
-pub(crate) fn row(release: &Release) -> Result<Row, Failure> {
+/// Returns the facts of a release's line. Fails for a line that this command doesn't know.
+pub(crate) fn line_info(release: &Release) -> Result<ReleaseLineInfo, Failure> {
     let (next, javas, formats, jamm): (&[Line], &[u32], _, _) = match release.line() {
         Line(3, 0) => (&[Line(3, 11), Line(4, 0), Line(4, 1)], &[8], "jklm", "0.3.0"),
         Line(3, 11) => (&[Line(4, 0), Line(4, 1)], &[8], "jklm", "0.3.0"),
@@ -28,7 +28,7 @@ pub(crate) fn row(release: &Release) -> Result<Row, Failure> {
             return Err(Failure::usage(what));
         }
     };
-    Ok(Row { next, javas, formats, jamm })
+    Ok(ReleaseLineInfo { next, javas, formats, jamm })
 }
 
 /// Fails unless one upgrade leads from one release to the other.
@@ -37,7 +37,7 @@ pub(crate) fn check(from: &Release, to: &Release) -> Result<(), Failure> {
     if from > to {
         return refuse("that release is older; --back takes an upgrade back");
     }
-    if from.line() != to.line() && !row(from)?.next.contains(&to.line()) {
+    if from.line() != to.line() && !line_info(from)?.next.contains(&to.line()) {
         return refuse("upgrade to 4.0 or 4.1 first");
     }
     let first = if from.line() == Line(3, 0) { "3.0.20" } else { "3.11.6" };
@@ -49,8 +49,8 @@ pub(crate) fn check(from: &Release, to: &Release) -> Result<(), Failure> {
 
 /// Whether a release reads SSTables of a format as `data.sh` tells it: `nb`, or `nb+uuid` for the
 /// names that 4.1 brought.
-pub(crate) fn reads(release: &Release, format: &str) -> bool {
-    row(release).is_ok_and(|row| format.starts_with(|c| row.formats.contains(c)))
+pub(crate) fn can_read(release: &Release, format: &str) -> bool {
+    line_info(release).is_ok_and(|info| format.starts_with(|c| info.formats.contains(c)))
         && (release.line() >= Line(4, 1) || !format.ends_with("+uuid"))
 }
 
@@ -91,7 +91,7 @@ mod tests {
             ("5.0.4", "me nb nb+uuid oa da"),
         ] {
             let mut formats = vec!["ka", "me", "nb", "nb+uuid", "oa", "da", "unknown"];
-            formats.retain(|format| reads(&of(release), format));
+            formats.retain(|format| can_read(&of(release), format));
             assert_eq!(formats.join(" "), read);
         }
     }

@@ -1,5 +1,5 @@
 //! The command's arguments.
-use crate::{findings::OVERRIDE, install::Installer, matrix};
+use crate::{findings::IGNORE_FLAG, install::Installer, matrix};
 use quorate_lifecycle::{Paths, Release};
 use quorate_sdk::{
     Args, Argument,
@@ -15,7 +15,7 @@ pub(crate) const STORAGE_MODES: [&str; 3] = ["CASSANDRA_4", "UPGRADING", "NONE"]
 const ROLL_BACK_MINUTES: u64 = 10;
 
 /// The arguments, checked.
-pub(crate) struct Options<'a> {
+pub(crate) struct UpgradeOptions<'a> {
     pub(crate) args: &'a Args,
     pub(crate) to: Release,
     pub(crate) back: bool,
@@ -26,13 +26,13 @@ pub(crate) struct Options<'a> {
     pub(crate) service: Service,
     /// How long a node has to become healthy.
     pub(crate) limit_ms: u64,
-    /// The place in [`STORAGE_MODES`] that the cluster is taken to.
+    /// The index of the target mode in [`STORAGE_MODES`].
     pub(crate) storage_mode: usize,
     pub(crate) sstables: bool,
 }
 
-impl<'a> Options<'a> {
-    /// What `--help` shows.
+impl<'a> UpgradeOptions<'a> {
+    /// Returns the declarations of all arguments.
     pub(crate) fn arguments() -> Vec<Argument> {
         let preset = |name, kind, default: &str, help| Argument {
             default: Some(default.into()),
@@ -57,7 +57,7 @@ impl<'a> Options<'a> {
             ),
             argument("any-java", Flag, "Don't check that the new release runs on the nodes' Java"),
             argument(
-                OVERRIDE,
+                IGNORE_FLAG,
                 Flag,
                 "Only warn if the new release is not expected to start with a node's \
                  configuration or tables",
@@ -81,16 +81,16 @@ impl<'a> Options<'a> {
         all
     }
 
-    /// Fails with what is wrong with the arguments.
+    /// Parses and validates the arguments.
     pub(crate) fn read(args: &'a Args) -> Result<Self, Failure> {
         Paths::check(args)?;
         let to = Release::parse(args.text("to")?.unwrap_or_default())
             .map_err(|failure| Failure::usage(format!("--to: {failure}")))?;
-        matrix::row(&to)?;
+        matrix::line_info(&to)?;
         let storage_mode = match args.text("storage-mode")? {
             None => 0,
             Some(mode) => (1..STORAGE_MODES.len())
-                .find(|&place| STORAGE_MODES[place] == mode)
+                .find(|&index| STORAGE_MODES[index] == mode)
                 .ok_or(Failure::usage("--storage-mode takes UPGRADING or NONE"))?,
         };
         let options = Self {
@@ -99,7 +99,7 @@ impl<'a> Options<'a> {
             back: args.flag("back")?,
             from_snapshot: args.flag("from-snapshot")?,
             any_java: args.flag("any-java")?,
-            ignores_startup_check: args.flag(OVERRIDE)?,
+            ignores_startup_check: args.flag(IGNORE_FLAG)?,
             installer: Installer::read(args)?,
             service: Service::read(args)?,
             limit_ms: args.duration_ms("roll-back-after")?.unwrap_or(ROLL_BACK_MINUTES * 60_000),
@@ -108,7 +108,7 @@ impl<'a> Options<'a> {
         };
         Err(Failure::usage(if storage_mode > 0 && !options.to.has_storage_mode() {
             "--storage-mode needs 5.0"
-        } else if options.back && options.is_final() {
+        } else if options.back && options.is_irreversible() {
             "--back can't be given with --storage-mode or --sstables"
         } else if options.limit_ms == 0 {
             "--roll-back-after has to be more than 0"
@@ -119,8 +119,8 @@ impl<'a> Options<'a> {
         }))
     }
 
-    /// Whether a stage is asked for that can't be taken back.
-    pub(crate) fn is_final(&self) -> bool {
+    /// Returns whether an irreversible stage is requested.
+    pub(crate) fn is_irreversible(&self) -> bool {
         self.storage_mode > 0 || self.sstables
     }
 

@@ -1,106 +1,122 @@
 //! The stages before any node stops: `check`, `fetch` and `snapshot`.
 use crate::{
     data,
-    findings::{self, Finding},
-    java::Java,
+    findings::{self, StartupFinding},
+    java::JavaFacts,
     matrix,
-    options::Options,
-    record::{Phase, Record},
-    server::{self, Access},
+    options::UpgradeOptions,
+    record::{UpgradePhase, UpgradeRecord},
+    server::{self, UpgradeHost},
     trial,
 };
 use quorate_lifecycle::{Paths, Release, check_tag, free_bytes, repairs_by_itself};
 use quorate_sdk::{Condition, Failure, Node, NodeFactsExt, OnLost, Outcome};
 
 /// Bytes that each data directory needs for the flushes of the snapshot and of the drain.
-const LEAST_FREE: u64 = 1 << 30;
+const MIN_FREE_BYTES: u64 = 1 << 30;
 
-/// Where a node stands on its way to the new release.
-pub(crate) enum Standing {
+/// A node's progress towards the new release.
+pub(crate) enum UpgradeState {
     /// The node runs the new release.
-    Arrived,
+    Upgraded,
     /// The node runs an old release. The record isn't written yet.
-    Before(Record),
-    /// An earlier attempt has left the node on its way, with this record.
-    Between(Record),
+    NotStarted(UpgradeRecord),
+    /// An earlier attempt left the upgrade unfinished, with this record.
+    InProgress(UpgradeRecord),
 }
 
-impl Standing {
-    /// Of a node on which this release runs, or none.
-    pub(crate) fn of(
-        node: &Node<impl Access>,
-        options: &Options,
+impl UpgradeState {
+    /// Determines the state of a node. `running` is its release, or `None` if no Cassandra answers.
+    pub(crate) fn detect(
+        node: &Node<impl UpgradeHost>,
+        options: &UpgradeOptions,
         running: Option<Release>,
     ) -> Result<Self, Failure> {
         let (to, tag) = (options.to.clone(), options.tag(&node.context().job));
-        let counts = |record: &Record| match (record.phase, &running) {
-            (Phase::Restoring | Phase::Unrepaired, _) => true,
-            (Phase::Changing, None) => record.to == to,
+        let counts = |record: &UpgradeRecord| match (record.phase, &running) {
+            (UpgradePhase::Restoring | UpgradePhase::Unrepaired, _) => true,
+            (UpgradePhase::Changing, None) => record.to == to,
             // What another job has upgraded may have served for weeks: a failed start mustn't
             // take it back.
-            (Phase::New, None) => record.tag == tag,
+            (UpgradePhase::New, None) => record.tag == tag,
             // A node that another job has left, and that runs again, was put right by hand.
             // One that runs its old release has a configuration that is newer than the copy.
-            (Phase::Changing, Some(runs)) => record.tag == tag && *runs != record.from,
-            (Phase::Old, _) | (Phase::New, Some(_)) => false,
+            (UpgradePhase::Changing, Some(runs)) => record.tag == tag && *runs != record.from,
+            (UpgradePhase::Old, _) | (UpgradePhase::New, Some(_)) => false,
         };
-        if let Some(record) = Record::read(node)?.filter(counts) {
+        if let Some(record) = UpgradeRecord::read(node)?.filter(counts) {
             if record.phase.lacks_data() && record.tag != tag {
                 let what = format!("the node lacks data: end `--back --to {}` first", record.from);
                 return Err(Failure::new("not-ready", what));
             }
-            return Ok(Self::Between(record));
+            return Ok(Self::InProgress(record));
         }
         let what = "no Cassandra answers nodetool; start it, since a node is drained first";
         let from = running.ok_or(Failure::new("down", what))?;
         if from == to {
-            return Ok(Self::Arrived);
+            return Ok(Self::Upgraded);
         }
         matrix::check(&from, &to)?;
         options.installer.require()?;
         check_tag(&tag)?;
         let paths = Paths::find(node, options.args)?;
         let layout = paths.directories(node)?.into();
-        Ok(Self::Before(Record { phase: Phase::Old, from, to, tag, paths, layout }))
+        Ok(Self::NotStarted(UpgradeRecord {
+            phase: UpgradePhase::Old,
+            from,
+            to,
+            tag,
+            paths,
+            layout,
+        }))
     }
 
-    /// The same by the cluster's map where that tells enough, which spares the node a JVM.
-    fn by_map(node: &Node<impl Access>, options: &Options) -> Result<Self, Failure> {
+    /// Like [`Self::detect`], but takes the release from the topology if possible, which saves a
+    /// JVM start.
+    fn detect_from_topology(
+        node: &Node<impl UpgradeHost>,
+        options: &UpgradeOptions,
+    ) -> Result<Self, Failure> {
         let running = match Release::of(node.facts()) {
             Ok(release) if node.facts().is_up() => Some(release),
-            _ => server::running(node)?,
+            _ => server::running_release(node)?,
         };
-        Self::of(node, options, running)
+        Self::detect(node, options, running)
     }
 }
 
 /// The outcome of a node that runs the wanted release.
-pub(crate) fn arrived(options: &Options) -> Outcome {
+pub(crate) fn already_on_release(options: &UpgradeOptions) -> Outcome {
     Outcome::skipped(format!("runs {} already", options.to))
 }
 
 /// Names everything that stands in the way of a node's upgrade.
-pub(crate) fn check(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    let record = match Standing::by_map(node, options)? {
-        Standing::Arrived => {
+pub(crate) fn check(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    let record = match UpgradeState::detect_from_topology(node, options)? {
+        UpgradeState::Upgraded => {
             if options.storage_mode > 0 {
                 options.service.check(node)?;
             }
-            return Ok(arrived(options));
+            return Ok(already_on_release(options));
         }
-        Standing::Between(_) => return Ok(Outcome::done("goes on with an unfinished upgrade")),
-        Standing::Before(record) => record,
+        UpgradeState::InProgress(_) => {
+            return Ok(Outcome::done("goes on with an unfinished upgrade"));
+        }
+        UpgradeState::NotStarted(record) => record,
     };
     options.service.check(node)?;
     warn_of_repairs(node)?;
     let mut obstacles = Vec::new();
     for dir in &record.layout.data {
-        if free_bytes(node, dir)? < LEAST_FREE {
+        if free_bytes(node, dir)? < MIN_FREE_BYTES {
             obstacles.push(format!("less than 1 GiB is free in {dir}"));
         }
     }
-    let (installer, java) = (&options.installer, Java::find(node, &record)?);
-    obstacles.extend(installer.misplaced(node, &record)?);
+    let (installer, java) = (&options.installer, JavaFacts::find(node, &record)?);
+    obstacles.extend(installer.describe_misplaced_files(node, &record)?);
     if installer.config_script.is_none() {
         let found = trial::unconverted_yaml(node, options, &record)?;
         obstacles.extend(findings::obstacle(node, options, found));
@@ -111,11 +127,11 @@ pub(crate) fn check(node: &Node<impl Access>, options: &Options) -> Result<Outco
         obstacles.extend(findings::obstacle(node, options, found));
     }
     if record.crosses_lines() {
-        let unreadable = data::unreadable(node, &record, &record.to)?;
+        let unreadable = data::describe_unreadable(node, &record, &record.to)?;
         obstacles.extend(unreadable.map(|why| format!("{why}: run upgradesstables first")));
-        obstacles.extend(java.misfit(options)?);
+        obstacles.extend(java.describe_mismatch(options)?);
         if record.leaves_3() {
-            obstacles.extend(data::legacy_auth(node, &record)?);
+            obstacles.extend(data::describe_legacy_auth(node, &record)?);
         }
         for quiet in [Condition::SchemaAgreed {}, Condition::NoStreams {}, Condition::NoRepair {}] {
             obstacles.extend(node.wait(quiet, Some(0)).err().map(|failure| failure.message));
@@ -129,7 +145,7 @@ pub(crate) fn check(node: &Node<impl Access>, options: &Options) -> Result<Outco
 
 /// Neither is an obstacle: a paused Reaper keeps its keyspace, and only 5.0 has auto repair, from
 /// which no upgrade leads to another line.
-fn warn_of_repairs(node: &Node<impl Access>) -> Result<(), Failure> {
+fn warn_of_repairs(node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
     if node.host().keyspaces()?.iter().any(|keyspace| keyspace.name == "reaper_db") {
         node.warn("the keyspace reaper_db is there: pause Reaper until every node is upgraded");
     }
@@ -140,13 +156,16 @@ fn warn_of_repairs(node: &Node<impl Access>) -> Result<(), Failure> {
 }
 
 /// Downloads the new release while the node serves, and tries its start-up.
-pub(crate) fn fetch(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    match Standing::by_map(node, options)? {
-        Standing::Arrived => return Ok(arrived(options)),
-        Standing::Between(record) => options.installer.fetch(node, &record)?,
-        Standing::Before(record) => {
+pub(crate) fn fetch(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    match UpgradeState::detect_from_topology(node, options)? {
+        UpgradeState::Upgraded => return Ok(already_on_release(options)),
+        UpgradeState::InProgress(record) => options.installer.fetch(node, &record)?,
+        UpgradeState::NotStarted(record) => {
             options.installer.fetch(node, &record)?;
-            let found = trial::run(node, options, &record, &Java::find(node, &record)?)?;
+            let found = trial::run(node, options, &record, &JavaFacts::find(node, &record)?)?;
             refuse(node, options, found)?;
         }
     }
@@ -154,21 +173,26 @@ pub(crate) fn fetch(node: &Node<impl Access>, options: &Options) -> Result<Outco
 }
 
 /// Takes a snapshot of every keyspace, and checks the tables' definitions in it.
-pub(crate) fn snapshot(node: &Node<impl Access>, options: &Options) -> Result<Outcome, Failure> {
-    let record = match Standing::by_map(node, options)? {
-        Standing::Arrived => return Ok(arrived(options)),
-        Standing::Between(record) => return Ok(Outcome::skipped(format!("keeps {}", record.tag))),
-        Standing::Before(record) => record,
+pub(crate) fn snapshot(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    let record = match UpgradeState::detect_from_topology(node, options)? {
+        UpgradeState::Upgraded => return Ok(already_on_release(options)),
+        UpgradeState::InProgress(record) => {
+            return Ok(Outcome::skipped(format!("keeps {}", record.tag)));
+        }
+        UpgradeState::NotStarted(record) => record,
     };
     take_snapshot(node, &record.tag, node.context().attempt > 1)?;
-    refuse(node, options, data::date_tiered(node, &record)?.map(Finding::certain))?;
+    refuse(node, options, data::describe_date_tiered(node, &record)?.map(StartupFinding::certain))?;
     Ok(Outcome::done(format!("took the snapshot {}", record.tag)))
 }
 
 fn refuse(
-    node: &Node<impl Access>,
-    options: &Options,
-    found: impl IntoIterator<Item = Finding>,
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    found: impl IntoIterator<Item = StartupFinding>,
 ) -> Result<(), Failure> {
     let obstacle = findings::obstacle(node, options, found);
     obstacle.map_or(Ok(()), |what| Err(Failure::new("not-ready", what)))
@@ -176,7 +200,10 @@ fn refuse(
 
 /// Takes the snapshot where it is missing: somebody may have cleared it during the pause, or the
 /// node was between two releases in the stage `snapshot`.
-pub(crate) fn ensure_snapshot(node: &Node<impl Access>, record: &Record) -> Result<(), Failure> {
+pub(crate) fn ensure_snapshot(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
     match data::require_snapshot(node, record) {
         Err(failure) if failure.code == "exit" => {
             node.warn(&format!("the snapshot {} isn't there, and is taken now", record.tag));
@@ -186,7 +213,7 @@ pub(crate) fn ensure_snapshot(node: &Node<impl Access>, record: &Record) -> Resu
     }
 }
 
-fn take_snapshot(node: &Node<impl Access>, tag: &str, again: bool) -> Result<(), Failure> {
+fn take_snapshot(node: &Node<impl UpgradeHost>, tag: &str, again: bool) -> Result<(), Failure> {
     // Cassandra refuses a tag of which a part is left.
     if again {
         node.nodetool(["clearsnapshot", "-t", tag]).on_lost(OnLost::Again).internal().check()?;

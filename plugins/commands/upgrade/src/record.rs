@@ -1,6 +1,6 @@
-//! What a node keeps of its upgrade, so that a later attempt or job knows the old release, its
-//! configuration and its directories while no Cassandra runs.
-use crate::{report::Report, server::Access};
+//! The record of an upgrade that is stored on the node. From it a later attempt or job learns the
+//! old release, its configuration and its directories, even while no Cassandra runs.
+use crate::{report::ScriptReport, server::UpgradeHost};
 use quorate_lifecycle::{Directories, Line, Paths, Release};
 use quorate_sdk::{Call, Failure, Node, OnLost};
 
@@ -8,7 +8,7 @@ const SCRIPT: &str = concat!(include_str!("strict.sh"), include_str!("record.sh"
 
 /// How far a node has come.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum UpgradePhase {
     /// The old release is installed, with its configuration and all data.
     Old,
     /// Software and configuration may be anything between the releases.
@@ -21,7 +21,7 @@ pub(crate) enum Phase {
     Unrepaired,
 }
 
-impl Phase {
+impl UpgradePhase {
     const ALL: [Self; 5] =
         [Self::Old, Self::Changing, Self::New, Self::Restoring, Self::Unrepaired];
 
@@ -43,14 +43,14 @@ impl Phase {
 
 /// A node's directories, by what an upgrade does with them.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Layout {
+pub(crate) struct DirectoryLayout {
     /// Those with SSTables.
     pub(crate) data: Vec<String>,
     /// Those of the commit log, the hints and the saved caches.
     pub(crate) others: Vec<String>,
 }
 
-impl From<Directories> for Layout {
+impl From<Directories> for DirectoryLayout {
     fn from(all: Directories) -> Self {
         Self {
             data: all.data.into_iter().chain(all.local_system_data).collect(),
@@ -60,31 +60,31 @@ impl From<Directories> for Layout {
 }
 
 /// One node's upgrade.
-pub(crate) struct Record {
-    pub(crate) phase: Phase,
+pub(crate) struct UpgradeRecord {
+    pub(crate) phase: UpgradePhase,
     pub(crate) from: Release,
     pub(crate) to: Release,
     /// Names the snapshot and the copy of the configuration.
     pub(crate) tag: String,
     pub(crate) paths: Paths,
-    pub(crate) layout: Layout,
+    pub(crate) layout: DirectoryLayout,
 }
 
-impl Record {
+impl UpgradeRecord {
     /// The record of the node's last upgrade, if it has one.
-    pub(crate) fn read(node: &Node<impl Access>) -> Result<Option<Self>, Failure> {
+    pub(crate) fn read(node: &Node<impl UpgradeHost>) -> Result<Option<Self>, Failure> {
         let text = script(node, "reading the record of the last upgrade", "read", &[])?;
         let damaged = Failure::new("record", "the node's record in ~/.quorate-upgrade is damaged");
         if text.is_empty() { Ok(None) } else { Self::parse(&text).map(Some).ok_or(damaged) }
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let report = Report(text.into());
-        let all = |name| -> Vec<String> { report.all(name).map(str::to_owned).collect() };
+        let report = ScriptReport(text.into());
+        let all = |name| -> Vec<String> { report.values(name).map(str::to_owned).collect() };
         let one = |name| all(name).pop();
         let phase = one("phase")?;
         Some(Self {
-            phase: Phase::ALL.into_iter().find(|known| known.name() == phase)?,
+            phase: UpgradePhase::ALL.into_iter().find(|known| known.name() == phase)?,
             from: Release::parse(&one("from")?).ok()?,
             to: Release::parse(&one("to")?).ok()?,
             tag: one("tag")?,
@@ -95,12 +95,16 @@ impl Record {
                 log: one("log"),
                 storage_dir: one("storage"),
             },
-            layout: Layout { data: all("data"), others: all("other") },
+            layout: DirectoryLayout { data: all("data"), others: all("other") },
         })
     }
 
     /// Writes the record to the node's disk with this phase.
-    pub(crate) fn enter(&mut self, node: &Node<impl Access>, phase: Phase) -> Result<(), Failure> {
+    pub(crate) fn save_phase(
+        &mut self,
+        node: &Node<impl UpgradeHost>,
+        phase: UpgradePhase,
+    ) -> Result<(), Failure> {
         self.phase = phase;
         let Self { from, to, tag, paths, layout, .. } = &*self;
         let mut lines = vec![format!("from {from}"), format!("to {to}"), format!("tag {tag}")];
@@ -114,43 +118,49 @@ impl Record {
     }
 
     /// Copies the configuration as it is now.
-    pub(crate) fn keep_configuration(&self, node: &Node<impl Access>) -> Result<(), Failure> {
+    pub(crate) fn back_up_configuration(
+        &self,
+        node: &Node<impl UpgradeHost>,
+    ) -> Result<(), Failure> {
         script(node, "copying the configuration", "keep", &self.configuration()).map(drop)
     }
 
     /// Puts the copied files back, and keeps those that they replace.
-    pub(crate) fn restore_configuration(&self, node: &Node<impl Access>) -> Result<(), Failure> {
+    pub(crate) fn restore_configuration(
+        &self,
+        node: &Node<impl UpgradeHost>,
+    ) -> Result<(), Failure> {
         script(node, "restoring the configuration", "restore", &self.configuration()).map(drop)
     }
 
     /// Puts back the service's settings that lie outside of the configuration's directory.
-    pub(crate) fn restore_settings(&self, node: &Node<impl Access>) -> Result<(), Failure> {
+    pub(crate) fn restore_settings(&self, node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
         let title = "restoring the service's settings";
         script(node, title, "restore-settings", &self.configuration()).map(drop)
     }
 
     /// Puts back these settings and cassandra.in.sh, which fits only the old release.
-    pub(crate) fn restore_service(&self, node: &Node<impl Access>) -> Result<(), Failure> {
+    pub(crate) fn restore_service(&self, node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
         let title = "restoring the service's files";
         script(node, title, "restore-service", &self.configuration()).map(drop)
     }
 
     /// Returns the path of the copy of the old cassandra.yaml.
-    pub(crate) fn old_yaml(&self, node: &Node<impl Access>) -> Result<String, Failure> {
+    pub(crate) fn old_yaml(&self, node: &Node<impl UpgradeHost>) -> Result<String, Failure> {
         let path = script(node, "finding the old yaml", "old-yaml", &self.configuration())?;
         Ok(path.trim_end_matches('\n').into())
     }
 
     /// Names the copied files that were changed after the record was written.
-    pub(crate) fn changed_since(&self, node: &Node<impl Access>) -> Result<String, Failure> {
-        let told = script(node, "comparing the configuration", "changed", &self.configuration())?;
-        Ok(told.lines().collect::<Vec<_>>().join(", "))
+    pub(crate) fn changed_since(&self, node: &Node<impl UpgradeHost>) -> Result<String, Failure> {
+        let output = script(node, "comparing the configuration", "changed", &self.configuration())?;
+        Ok(output.lines().collect::<Vec<_>>().join(", "))
     }
 
     /// Whether the yaml names SSTables by UUIDs, and its copy doesn't.
-    pub(crate) fn has_new_uuids(&self, node: &Node<impl Access>) -> Result<bool, Failure> {
-        let told = script(node, "comparing SSTables' names", "new-uuids", &self.configuration())?;
-        Ok(!told.is_empty())
+    pub(crate) fn has_new_uuids(&self, node: &Node<impl UpgradeHost>) -> Result<bool, Failure> {
+        let output = script(node, "comparing SSTables' names", "new-uuids", &self.configuration())?;
+        Ok(!output.is_empty())
     }
 
     fn configuration(&self) -> [String; 3] {
@@ -170,7 +180,7 @@ impl Record {
     /// Prepares a script that gets the variables of an install of either release.
     pub(crate) fn hook<'a>(
         &self,
-        node: &'a Node<impl Access>,
+        node: &'a Node<impl UpgradeHost>,
         release: &Release,
         text: &str,
         words: &[&str],
@@ -188,12 +198,12 @@ impl Record {
 }
 
 /// Returns the name of the node's directory in `~/.quorate-upgrade`.
-pub(crate) fn id(node: &Node<impl Access>) -> &str {
+pub(crate) fn id(node: &Node<impl UpgradeHost>) -> &str {
     node.facts().host_id.as_deref().unwrap_or(&node.facts().address)
 }
 
 fn script(
-    node: &Node<impl Access>,
+    node: &Node<impl UpgradeHost>,
     title: &str,
     verb: &str,
     rest: &[String],
@@ -203,7 +213,7 @@ fn script(
 
 /// Runs a script that takes `VERB ID ...`, and returns its output.
 pub(crate) fn run<'a>(
-    node: &'a Node<impl Access>,
+    node: &'a Node<impl UpgradeHost>,
     text: &str,
     title: &str,
     verb: &'a str,

@@ -1,4 +1,4 @@
-//! The Cassandra of a node: which release runs, and how it is stopped before an install.
+//! Finds out which Cassandra release runs on a node, and stops it before an install.
 use quorate_lifecycle::Release;
 use quorate_sdk::{
     Failure, Files, Host, Node, NodeFactsExt, Nodetool, OnLost, Replicas, Script, Shell,
@@ -6,23 +6,23 @@ use quorate_sdk::{
 use quorate_service::Service;
 
 /// How long a Cassandra that may be half started gets for its drain.
-const DRAIN_MS: u64 = 300_000;
+const DRAIN_TIMEOUT_MS: u64 = 300_000;
 
 /// Every permission that an upgrade needs.
-pub trait Access: Host + Nodetool + Shell + Script + Files + Replicas {}
-impl<H: Host + Nodetool + Shell + Script + Files + Replicas> Access for H {}
+pub trait UpgradeHost: Host + Nodetool + Shell + Script + Files + Replicas {}
+impl<H: Host + Nodetool + Shell + Script + Files + Replicas> UpgradeHost for H {}
 
 /// The release that runs now. The code `exit` says that no Cassandra answers.
-pub(crate) fn release(node: &Node<impl Access>) -> Result<Release, Failure> {
-    let told = node.nodetool(["version"]).on_lost(OnLost::Again).internal().check()?;
-    let told = told.stdout.text()?;
-    let release = told.lines().find_map(|line| line.strip_prefix("ReleaseVersion:"));
+pub(crate) fn release(node: &Node<impl UpgradeHost>) -> Result<Release, Failure> {
+    let output = node.nodetool(["version"]).on_lost(OnLost::Again).internal().check()?;
+    let output = output.stdout.text()?;
+    let release = output.lines().find_map(|line| line.strip_prefix("ReleaseVersion:"));
     let release = release.ok_or(Failure::new("release", "nodetool version tells no release"))?;
     Release::parse(release.trim())
 }
 
 /// The release that runs now, if a Cassandra answers.
-pub(crate) fn running(node: &Node<impl Access>) -> Result<Option<Release>, Failure> {
+pub(crate) fn running_release(node: &Node<impl UpgradeHost>) -> Result<Option<Release>, Failure> {
     match release(node) {
         Err(failure) if failure.code == "exit" => Ok(None),
         other => other.map(Some),
@@ -30,7 +30,10 @@ pub(crate) fn running(node: &Node<impl Access>) -> Result<Option<Release>, Failu
 }
 
 /// Fails with the code `other-release` unless this release runs.
-pub(crate) fn expect(node: &Node<impl Access>, wanted: &Release) -> Result<(), Failure> {
+pub(crate) fn require_release(
+    node: &Node<impl UpgradeHost>,
+    wanted: &Release,
+) -> Result<(), Failure> {
     match release(node)? {
         runs if runs == *wanted => Ok(()),
         runs => Err(Failure::new("other-release", format!("the node runs {runs}, not {wanted}"))),
@@ -38,7 +41,7 @@ pub(crate) fn expect(node: &Node<impl Access>, wanted: &Release) -> Result<(), F
 }
 
 /// Stops a Cassandra that is well. A drain that fails leaves it running.
-pub(crate) fn stop(node: &Node<impl Access>, service: &Service) -> Result<(), Failure> {
+pub(crate) fn stop(node: &Node<impl UpgradeHost>, service: &Service) -> Result<(), Failure> {
     quorate_service::drain(node)?;
     let what = "Cassandra is drained on this node and serves nobody until it is restarted";
     service.halt(node).map_err(|failure| failure.because(what))
@@ -46,8 +49,13 @@ pub(crate) fn stop(node: &Node<impl Access>, service: &Service) -> Result<(), Fa
 
 /// Stops a Cassandra in any state. A drain is tried, since it leaves no commit log for another
 /// release to replay; a Cassandra that is dead or half started refuses the drain.
-pub(crate) fn stop_anyhow(node: &Node<impl Access>, service: &Service) -> Result<(), Failure> {
-    if let Err(failure) = node.nodetool(["drain"]).timeout_ms(Some(DRAIN_MS)).internal().check() {
+pub(crate) fn stop_with_optional_drain(
+    node: &Node<impl UpgradeHost>,
+    service: &Service,
+) -> Result<(), Failure> {
+    if let Err(failure) =
+        node.nodetool(["drain"]).timeout_ms(Some(DRAIN_TIMEOUT_MS)).internal().check()
+    {
         node.info(&format!("the node is stopped without a drain: {failure}"));
     }
     service.halt(node)
@@ -55,7 +63,7 @@ pub(crate) fn stop_anyhow(node: &Node<impl Access>, service: &Service) -> Result
 
 /// Stops the Cassandra that an earlier attempt or job has left. `answers`: it answers nodetool.
 pub(crate) fn stop_in_any_state(
-    node: &Node<impl Access>,
+    node: &Node<impl UpgradeHost>,
     service: &Service,
     answers: bool,
 ) -> Result<(), Failure> {
@@ -63,5 +71,9 @@ pub(crate) fn stop_in_any_state(
     if answers {
         service.check(node)?;
     }
-    if answers && node.facts().is_up() { stop(node, service) } else { stop_anyhow(node, service) }
+    if answers && node.facts().is_up() {
+        stop(node, service)
+    } else {
+        stop_with_optional_drain(node, service)
+    }
 }

@@ -1,9 +1,9 @@
-//! The manifest, the stages, and what is refused before a job begins.
+//! The manifest, the stages, and the checks before a job starts.
 use crate::{
-    back, finish, forward, matrix,
-    options::{Options, STORAGE_MODE, STORAGE_MODES},
-    prepare,
-    server::Access,
+    finish, forward, matrix,
+    options::{STORAGE_MODE, STORAGE_MODES, UpgradeOptions},
+    prepare, rollback,
+    server::UpgradeHost,
 };
 use quorate_lifecycle::Release;
 use quorate_sdk::{
@@ -11,10 +11,10 @@ use quorate_sdk::{
 };
 use std::collections::BTreeSet;
 
-/// What `upgrade` says of itself.
+/// Returns the manifest of `upgrade`.
 pub fn manifest() -> Manifest {
     Manifest {
-        arguments: Options::arguments(),
+        arguments: UpgradeOptions::arguments(),
         lighter_stages: ["check", "fetch", "snapshot", "settle", "sstables"].map(Into::into).into(),
         programs: vec!["date".into(), "service".into()],
         ..quorate_sdk::manifest(
@@ -33,21 +33,26 @@ pub fn manifest() -> Manifest {
 /// The arguments make no sense, or no single upgrade leads from the cluster's releases to `--to`.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
-    let options = Options::read(&args)?;
+    let options = UpgradeOptions::read(&args)?;
     let mut stages = vec![Stage::at_once("check", "Look for what stands in the way")];
     if options.back {
         options.installer.require()?;
         let summary = format!("Take the nodes back to {}", options.to);
-        stages.push(Stage { select: checked(), ..replacing(&options, "back", &summary) });
+        stages.push(Stage { select: checked_nodes(), ..replace_stage(&options, "back", &summary) });
     } else {
         check_cluster(context, &options)?;
-        stages.extend(installing(&options));
+        stages.extend(install_stages(&options));
     }
     let settle = Stage::at_once("settle", "Wait for one schema, and count the releases");
     // To skip the node on which `settle` has refused only hands the stage to another node.
-    stages.push(Stage { once: true, again_elsewhere: options.is_final(), refresh: true, ..settle });
+    stages.push(Stage {
+        once: true,
+        again_elsewhere: options.is_irreversible(),
+        refresh: true,
+        ..settle
+    });
 
-    let mut last = irreversible(&options);
+    let mut last = irreversible_stages(&options);
     let is_there = |node| Release::of(node).as_ref() == Ok(&options.to);
     if let Some(first) = last.first_mut()
         && !context.nodes.iter().all(is_there)
@@ -62,24 +67,24 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 ///
 /// # Errors
 /// The step that failed, and in which state the node is left.
-pub fn run<H: Access>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
-    let options = &Options::read(args)?;
+pub fn run<H: UpgradeHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    let options = &UpgradeOptions::read(args)?;
     match node.context().stage.as_str() {
-        "check" if options.back => back::check(node, options),
+        "check" if options.back => rollback::check(node, options),
         "check" => prepare::check(node, options),
         "fetch" => prepare::fetch(node, options),
         "snapshot" => prepare::snapshot(node, options),
         "canary" | "roll" => forward::upgrade(node, options),
-        "back" => back::run(node, options),
+        "back" => rollback::run(node, options),
         "settle" => finish::settle(node, options),
-        "scm-1" => finish::storage_mode(node, options, 1),
-        "scm-2" => finish::storage_mode(node, options, 2),
-        "sstables" => finish::sstables(node, options),
+        "scm-1" => finish::set_storage_mode(node, options, 1),
+        "scm-2" => finish::set_storage_mode(node, options, 2),
+        "sstables" => finish::upgrade_sstables(node, options),
         other => Err(Failure::usage(format!("upgrade has no stage {other}"))),
     }
 }
 
-fn check_cluster(context: &PlanContext, options: &Options) -> Result<(), Failure> {
+fn check_cluster(context: &PlanContext, options: &UpgradeOptions) -> Result<(), Failure> {
     let (to, targets) = (&options.to, context.targets.iter().collect::<BTreeSet<_>>());
     let mut lines = BTreeSet::from([to.line()]);
     for node in &context.nodes {
@@ -117,48 +122,49 @@ fn check_cluster(context: &PlanContext, options: &Options) -> Result<(), Failure
 }
 
 /// The nodes for which `check` has found something to do.
-fn checked() -> Select {
+fn checked_nodes() -> Select {
     Select { done_of: Some("check".into()), ..Select::default() }
 }
 
-fn restarting(name: &str, summary: &str) -> Stage {
+fn restart_stage(name: &str, summary: &str) -> Stage {
     Stage { gates: vec!["new-process".into()], ..Stage::new(name, summary) }
 }
 
 /// A stage that replaces a node's release, and with `--from-snapshot` maybe its data.
-fn replacing(options: &Options, name: &str, summary: &str) -> Stage {
-    Stage { risks_data: options.from_snapshot, ..restarting(name, summary) }
+fn replace_stage(options: &UpgradeOptions, name: &str, summary: &str) -> Stage {
+    Stage { risks_data: options.from_snapshot, ..restart_stage(name, summary) }
 }
 
-fn installing(options: &Options) -> impl Iterator<Item = Stage> {
+fn install_stages(options: &UpgradeOptions) -> impl Iterator<Item = Stage> {
     let to = &options.to;
-    let ahead = |name, summary: &str| Stage { select: checked(), ..Stage::at_once(name, summary) };
+    let ahead =
+        |name, summary: &str| Stage { select: checked_nodes(), ..Stage::at_once(name, summary) };
     let fetch = options.installer.fetches().then(|| ahead("fetch", &format!("Download {to}")));
     fetch.into_iter().chain([
         ahead("snapshot", "Take a snapshot of every keyspace"),
         Stage {
-            select: Select { first: Some(1), ..checked() },
-            ..replacing(options, "canary", &format!("Upgrade one node to {to}"))
+            select: Select { first: Some(1), ..checked_nodes() },
+            ..replace_stage(options, "canary", &format!("Upgrade one node to {to}"))
         },
         Stage {
-            select: Select { rest_of: Some("canary".into()), ..checked() },
+            select: Select { rest_of: Some("canary".into()), ..checked_nodes() },
             refresh: true,
             pause: Some(format!(
                 "Look at the canary's log and at its clients. Change no schema, and repair, add \
                  or remove no node, until every node runs {to}"
             )),
-            ..replacing(options, "roll", &format!("Upgrade the other nodes to {to}"))
+            ..replace_stage(options, "roll", &format!("Upgrade the other nodes to {to}"))
         },
     ])
 }
 
-fn irreversible(options: &Options) -> Vec<Stage> {
-    let modes = (1..=options.storage_mode).map(|place| {
-        let summary = format!("Restart with {STORAGE_MODE}: {}", STORAGE_MODES[place]);
+fn irreversible_stages(options: &UpgradeOptions) -> Vec<Stage> {
+    let modes = (1..=options.storage_mode).map(|index| {
+        let summary = format!("Restart with {STORAGE_MODE}: {}", STORAGE_MODES[index]);
         Stage {
             refresh: true,
-            no_way_back: (place == 1).then(|| "nodes write files that 4.x can't read".into()),
-            ..restarting(&format!("scm-{place}"), &summary)
+            no_way_back: (index == 1).then(|| "nodes write files that 4.x can't read".into()),
+            ..restart_stage(&format!("scm-{index}"), &summary)
         }
     });
     let sstables = options.sstables.then(|| Stage {

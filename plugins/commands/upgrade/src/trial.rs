@@ -1,12 +1,12 @@
 //! The trial of the new release's start-up, on a copy of the configuration, while the node serves.
 use crate::{
-    findings::Finding,
-    java::{self, Java},
+    findings::StartupFinding,
+    java::{self, JavaFacts},
     matrix,
-    options::Options,
-    record::{self, Record},
-    report::Report,
-    server::Access,
+    options::UpgradeOptions,
+    record::{self, UpgradeRecord},
+    report::ScriptReport,
+    server::UpgradeHost,
     yaml,
 };
 use quorate_sdk::{Failure, Node};
@@ -25,10 +25,10 @@ const LIMIT_MS: u64 = 300_000;
 
 /// Checks the node's yaml as it is. That is the new release's yaml unless a script converts it.
 pub(crate) fn unconverted_yaml(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
-) -> Result<Vec<Finding>, Failure> {
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<Vec<StartupFinding>, Failure> {
     let live = yaml::read(node, record, &record.paths.yaml)?;
     let is_final =
         options.installer.config_script.is_none() && !options.installer.may_change_configuration();
@@ -39,11 +39,11 @@ pub(crate) fn unconverted_yaml(
 /// Runs the config script on a copy, and tries what the new release's start script would do.
 /// Without a config script, the yaml is left to [`unconverted_yaml`].
 pub(crate) fn run(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
-    java: &Java,
-) -> Result<Vec<Finding>, Failure> {
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+    java: &JavaFacts,
+) -> Result<Vec<StartupFinding>, Failure> {
     let (installer, mut found) = (&options.installer, Vec::new());
     let report = match launch(node, options, record, java) {
         Ok(report) => {
@@ -52,18 +52,18 @@ pub(crate) fn run(
         }
         Err(failure) if ["exit", "timed-out"].contains(&&*failure.code) => {
             node.warn(&format!("the start-up of {} couldn't be tried: {failure}", record.to));
-            Report(String::new())
+            ScriptReport(String::new())
         }
         Err(failure) => return Err(failure),
     };
-    match report.one("yaml") {
+    match report.last_value("yaml") {
         Some(path) => found.extend(converted_yaml(node, record, path)?),
         None if installer.config_script.is_some() => {
             found.extend(unconverted_yaml(node, options, record)?);
         }
         None => {}
     }
-    let doubt = report.one("doubt");
+    let doubt = report.last_value("doubt");
     if let Some(why) = doubt {
         node.warn(&format!("--config-script couldn't be tried, so findings only warn: {why}"));
     }
@@ -72,27 +72,27 @@ pub(crate) fn run(
 }
 
 fn converted_yaml(
-    node: &Node<impl Access>,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     path: &str,
-) -> Result<Vec<Finding>, Failure> {
+) -> Result<Vec<StartupFinding>, Failure> {
     let old = yaml::read(node, record, &record.paths.yaml)?;
     match yaml::read(node, record, path).and_then(|new| yaml::findings(node, record, &old, &new)) {
         // After the install, the same failure would take the node back.
         Err(failure) if failure.code == "yaml" => {
-            Ok(vec![Finding::certain(failure.because("after --config-script").message)])
+            Ok(vec![StartupFinding::certain(failure.because("after --config-script").message)])
         }
         found => found,
     }
 }
 
 fn launch(
-    node: &Node<impl Access>,
-    options: &Options,
-    record: &Record,
-    java: &Java,
-) -> Result<Report, Failure> {
-    let javas = matrix::row(&record.to)?.javas;
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+    java: &JavaFacts,
+) -> Result<ScriptReport, Failure> {
+    let javas = matrix::line_info(&record.to)?.javas;
     let fitting = java.login.filter(|major| javas.contains(major));
     let major = fitting.or(javas.last().copied()).unwrap_or_default();
     let (way, link) = options.installer.source();
@@ -109,48 +109,60 @@ fn launch(
     for (name, value) in &java.heap_variables {
         call = call.env(*name, value);
     }
-    call.titled(title).timeout_ms(Some(LIMIT_MS)).internal().check()?.stdout.text().map(Report)
+    call.titled(title)
+        .timeout_ms(Some(LIMIT_MS))
+        .internal()
+        .check()?
+        .stdout
+        .text()
+        .map(ScriptReport)
 }
 
 fn launch_findings(
-    options: &Options,
-    record: &Record,
-    java: &Java,
-    report: &Report,
-) -> Result<Vec<Finding>, Failure> {
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+    java: &JavaFacts,
+    report: &ScriptReport,
+) -> Result<Vec<StartupFinding>, Failure> {
     let (to, mut found) = (&record.to, Vec::new());
     // What an install script brings can't be seen ahead.
-    let is_at_hand = options.installer.is_at_hand();
+    let is_at_hand = options.installer.can_inspect_release();
     // Between lines, `check` has taken the login's Java for the service's already.
     let is_services_java =
         !options.any_java && java.service_uses_it.unwrap_or(record.crosses_lines());
-    for jar in report.all("missing") {
+    for jar in report.values("missing") {
         let text = format!("the JVM's options name {jar}, which isn't there with {to}");
-        found.push(Finding::certain(text));
+        found.push(StartupFinding::certain(text));
     }
-    let stops = report.one("env-fails").map(|why| format!("cassandra-env.sh stops {to}: {why}"));
-    let jamm = matrix::row(to)?.jamm;
-    if let Some(named) = report.one("jamm").filter(|named| *named != jamm)
+    let stops =
+        report.last_value("env-fails").map(|why| format!("cassandra-env.sh stops {to}: {why}"));
+    let jamm = matrix::line_info(to)?.jamm;
+    if let Some(named) = report.last_value("jamm").filter(|named| *named != jamm)
         && record.crosses_lines()
         && (!is_at_hand || stops.is_some())
     {
         let text = format!("cassandra-env.sh names jamm-{named}.jar, and {to} has jamm-{jamm}.jar");
-        found.push(Finding::possible(text));
+        found.push(StartupFinding::possible(text));
     }
-    let before = java.heap.as_deref().or(report.one("old-heap"));
+    let before = java.heap.as_deref().or(report.last_value("old-heap"));
     if let Some(before) = before.filter(|_| stops.is_none()) {
-        found.extend(heap_change(record, before, report.one("heap")).map(Finding::possible));
+        found.extend(
+            heap_change(record, before, report.last_value("heap")).map(StartupFinding::possible),
+        );
     }
-    let refuses = report.one("jvm-fails").map(|why| format!("Java refuses the options: {why}"));
-    let failures = stops.into_iter().chain(refuses).map(Finding::certain);
+    let refuses =
+        report.last_value("jvm-fails").map(|why| format!("Java refuses the options: {why}"));
+    let failures = stops.into_iter().chain(refuses).map(StartupFinding::certain);
     found.extend(failures.map(|finding| finding.certain_if(is_at_hand && is_services_java)));
-    found.extend(report.all("replaced").map(|file| {
-        Finding::possible(format!("the package replaces {file}, which was edited on this node"))
+    found.extend(report.values("replaced").map(|file| {
+        StartupFinding::possible(format!(
+            "the package replaces {file}, which was edited on this node"
+        ))
     }));
     Ok(found)
 }
 
-fn heap_change(record: &Record, before: &str, after: Option<&str>) -> Option<String> {
+fn heap_change(record: &UpgradeRecord, before: &str, after: Option<&str>) -> Option<String> {
     let (old, new) = (record.from.jvm_options_file(), record.to.jvm_options_file());
     // Without any -Xmx before and after the install, the service itself sets the heap.
     if after.map_or(old == new, |after| java::is_same_size(before, after)) {

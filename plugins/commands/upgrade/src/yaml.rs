@@ -1,10 +1,10 @@
-//! What the new release demands of cassandra.yaml.
+//! Checks cassandra.yaml against the requirements of the new release.
 use crate::{
     data,
-    findings::Finding,
+    findings::StartupFinding,
     options::{STORAGE_MODE, STORAGE_MODES},
-    record::{Layout, Record},
-    server::Access,
+    record::{DirectoryLayout, UpgradeRecord},
+    server::UpgradeHost,
 };
 use quorate_confedit::Yaml;
 use quorate_lifecycle::{
@@ -19,7 +19,11 @@ const LEGACY_PORT: [&str; 2] =
     ["enable_legacy_ssl_storage_port", "legacy_ssl_storage_port_enabled"];
 
 /// Reads and parses a cassandra.yaml, or a copy of it.
-pub(crate) fn read(node: &Node<impl Access>, record: &Record, path: &str) -> Result<Yaml, Failure> {
+pub(crate) fn read(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+    path: &str,
+) -> Result<Yaml, Failure> {
     let paths = Paths { yaml: path.into(), ..record.paths.clone() };
     parse(&paths.read_yaml(node)?.0, &paths)
 }
@@ -42,19 +46,19 @@ pub(crate) fn storage_mode<'a>(yaml: &'a Yaml, paths: &Paths) -> Result<&'a str,
 
 /// Lists what is wrong with the yaml that the new release would start with.
 pub(crate) fn findings(
-    node: &Node<impl Access>,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     old: &Yaml,
     new: &Yaml,
-) -> Result<Vec<Finding>, Failure> {
-    let mut found = keys(record, old, new);
-    found.extend(harm(node, record, new)?.map(Finding::certain));
-    found.extend(closed_ssl_port(node, record, old, new)?.map(Finding::certain));
+) -> Result<Vec<StartupFinding>, Failure> {
+    let mut found = key_findings(record, old, new);
+    found.extend(describe_harm(node, record, new)?.map(StartupFinding::certain));
+    found.extend(closed_ssl_port(node, record, old, new)?.map(StartupFinding::certain));
     if record.from.has_storage_mode()
         && storage_mode(new, &record.paths)? == STORAGE_MODES[0]
         && data::has_formats_of_5(node, record)?
     {
-        found.push(Finding::certain(format!(
+        found.push(StartupFinding::certain(format!(
             "{} doesn't start on SSTables of the format oa with {STORAGE_MODE}: {}, the default",
             record.to, STORAGE_MODES[0]
         )));
@@ -62,8 +66,8 @@ pub(crate) fn findings(
     Ok(found)
 }
 
-fn keys(record: &Record, old: &Yaml, new: &Yaml) -> Vec<Finding> {
-    let (Record { from, to, .. }, keys) = (record, new.keys());
+fn key_findings(record: &UpgradeRecord, old: &Yaml, new: &Yaml) -> Vec<StartupFinding> {
+    let (UpgradeRecord { from, to, .. }, keys) = (record, new.keys());
     let mut found = Vec::new();
     for key in &keys {
         let advice = || settings::advice(key, to.line());
@@ -74,12 +78,14 @@ fn keys(record: &Record, old: &Yaml, new: &Yaml) -> Vec<Finding> {
                 let is_twin = |other: &&str| other > key && keys.contains(other);
                 let twin = settings::other_names(key).into_iter().find(is_twin);
                 twin.map(|twin| {
-                    Finding::possible(format!("{to} may refuse {key} beside {twin}: keep one"))
+                    StartupFinding::possible(format!(
+                        "{to} may refuse {key} beside {twin}: keep one"
+                    ))
                 })
             }
             Support::Doubtful if !is_removed => (record.crosses_lines() || !old.has(key))
-                .then(|| Finding::possible(format!("{to} may not know {key}{}", advice()))),
-            Support::Rejected | Support::Doubtful => Some(Finding::certain(format!(
+                .then(|| StartupFinding::possible(format!("{to} may not know {key}{}", advice()))),
+            Support::Rejected | Support::Doubtful => Some(StartupFinding::certain(format!(
                 "{to} doesn't start with {key} in the yaml{}",
                 advice()
             ))),
@@ -91,14 +97,15 @@ fn keys(record: &Record, old: &Yaml, new: &Yaml) -> Vec<Finding> {
 }
 
 /// Says why a start with this yaml would succeed and do harm, if it would.
-pub(crate) fn harm(
-    node: &Node<impl Access>,
-    record: &Record,
+pub(crate) fn describe_harm(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     new: &Yaml,
 ) -> Result<Option<String>, Failure> {
-    let (old, now) = (&record.layout, Layout::from(Directories::of(new.text(), &record.paths)?));
+    let (old, now) =
+        (&record.layout, DirectoryLayout::from(Directories::of(new.text(), &record.paths)?));
     if now != *old {
-        let identify = |dirs| data::identify(node, record, dirs);
+        let identify = |dirs| data::directory_identities(node, record, dirs);
         let sorted = |mut dirs: Vec<String>| {
             dirs.sort();
             dirs
@@ -117,8 +124,8 @@ pub(crate) fn harm(
 /// Says why the nodes that still run 3.x couldn't reach this one, if they couldn't. They send
 /// encrypted traffic to `ssl_storage_port`, which 4.x opens only on request.
 pub(crate) fn closed_ssl_port(
-    node: &Node<impl Access>,
-    record: &Record,
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
     old: &Yaml,
     new: &Yaml,
 ) -> Result<Option<String>, Failure> {

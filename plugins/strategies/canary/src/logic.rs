@@ -1,10 +1,10 @@
-//! What `canary` proposes.
+//! Groups nodes for the strategy `canary`.
 use quorate_sdk::{
     Args, ArgumentKind, Failure, Group, Proposal, StrategyManifest, StrategyNode, StrategyView,
     argument,
 };
 
-/// What `canary` says of itself.
+/// Returns the manifest of `canary`.
 pub fn manifest() -> StrategyManifest {
     StrategyManifest {
         arguments: vec![
@@ -23,49 +23,48 @@ pub fn manifest() -> StrategyManifest {
     }
 }
 
-/// Three groups: the canary, what else waits in its rack, what else waits. A canary that has had
-/// its turn isn't chosen again, and no second one beside it: then the first group is left out, and
-/// its pause with it.
+/// Proposes three groups of waiting nodes: the canary, the rest of its rack, and all others. Once
+/// the canary has run, no second one is chosen: the first group and its pause are left out.
 ///
 /// # Errors
-/// `first` is no target of the job, or an argument is of another type.
+/// `first` is not a target of the job, or an argument has the wrong type.
 pub fn propose(view: &StrategyView, args: &Args) -> Result<Proposal, Failure> {
     let pause_after = args.flag("pause")?;
     let canary = match args.text("first")? {
-        Some(key) => Some(named(view, key)?),
-        None => first(view),
+        Some(key) => Some(find_by_key(view, key)?),
+        None => default_canary(view),
     };
     let Some(canary) = canary else { return Ok(Proposal::default()) };
     let mut groups =
         [Group { pause_after, ..Group::default() }, Group::default(), Group::default()];
     for node in view.nodes.iter().filter(|node| node.is_waiting()) {
         let rack = node.data_center == canary.data_center && node.rack == canary.rack;
-        let place = match (node.id == canary.id, rack) {
+        let index = match (node.id == canary.id, rack) {
             (true, _) => 0,
             (false, true) => 1,
             (false, false) => 2,
         };
-        groups[place].nodes.push(node.id);
+        groups[index].nodes.push(node.id);
     }
     let groups = groups.into_iter().filter(|group| !group.nodes.is_empty()).collect();
     Ok(Proposal { groups })
 }
 
-fn named<'a>(view: &'a StrategyView, key: &str) -> Result<&'a StrategyNode, Failure> {
+fn find_by_key<'a>(view: &'a StrategyView, key: &str) -> Result<&'a StrategyNode, Failure> {
     view.nodes
         .iter()
         .find(|node| node.key == key)
         .ok_or_else(|| Failure::usage(format!("--first {key}: the job has no such target")))
 }
 
-/// The first node that is on its way or done: the canary of an earlier call, for views keep their
-/// order. Else the first that waits. A node that was skipped or failed shows nothing, so another
-/// has to.
-fn first(view: &StrategyView) -> Option<&StrategyNode> {
-    let begun =
+/// Returns the first node that has started or is done: it is the canary of an earlier call, because
+/// views keep their order. Otherwise returns the first waiting node. A skipped or failed node
+/// proves nothing, so it is not a canary.
+fn default_canary(view: &StrategyView) -> Option<&StrategyNode> {
+    let has_started =
         |node: &&StrategyNode| matches!(node.phase.as_str(), "running" | "confirming" | "done");
     let nodes = || view.nodes.iter();
-    nodes().find(begun).or_else(|| nodes().find(|node| node.is_waiting()))
+    nodes().find(has_started).or_else(|| nodes().find(|node| node.is_waiting()))
 }
 
 #[cfg(test)]
@@ -80,10 +79,10 @@ mod tests {
         (0..).zip(racks).map(|(id, (dc, rack))| target(id, dc, rack)).collect()
     }
 
-    fn with(phases: &[(usize, &str)]) -> StrategyView {
+    fn view_with_phases(phases: &[(usize, &str)]) -> StrategyView {
         let mut nodes = nodes();
-        for (place, phase) in phases {
-            nodes[*place].phase = (*phase).into();
+        for (index, phase) in phases {
+            nodes[*index].phase = (*phase).into();
         }
         view(nodes)
     }
@@ -101,53 +100,53 @@ mod tests {
     #[test]
     fn one_node_then_its_rack_then_the_rest() {
         let expected = [(vec![0], false), (vec![3], false), (vec![1, 2, 4], false)];
-        assert_eq!(groups(&with(&[]), &args([])), expected);
+        assert_eq!(groups(&view_with_phases(&[]), &args([])), expected);
     }
 
     #[test]
     fn the_first_node_can_be_named() {
         let given = args([("first", json!("n2"))]);
         let expected = [(vec![2], false), (vec![4], false), (vec![0, 1, 3], false)];
-        assert_eq!(groups(&with(&[]), &given), expected);
-        let failure = propose(&with(&[]), &args([("first", json!("n9"))])).unwrap_err();
+        assert_eq!(groups(&view_with_phases(&[]), &given), expected);
+        let failure = propose(&view_with_phases(&[]), &args([("first", json!("n9"))])).unwrap_err();
         assert_eq!(failure, Failure::usage("--first n9: the job has no such target"));
     }
 
     #[test]
-    fn a_pause_comes_after_the_first_node_and_only_there() {
+    fn pauses_only_after_the_canary() {
         let given = args([("pause", json!(true))]);
         let expected = [(vec![0], true), (vec![3], false), (vec![1, 2, 4], false)];
-        assert_eq!(groups(&with(&[]), &given), expected);
+        assert_eq!(groups(&view_with_phases(&[]), &given), expected);
         // The job goes on after the pause.
         let expected = [(vec![3], false), (vec![1, 2, 4], false)];
-        assert_eq!(groups(&with(&[(0, "done")]), &given), expected);
+        assert_eq!(groups(&view_with_phases(&[(0, "done")]), &given), expected);
     }
 
     #[test]
-    fn a_canary_that_had_its_turn_is_the_canary_still() {
+    fn started_canary_is_not_replaced() {
         for phase in ["running", "confirming", "done"] {
             let expected = [(vec![3], false), (vec![1, 2, 4], false)];
-            assert_eq!(groups(&with(&[(0, phase)]), &args([])), expected, "{phase}");
+            assert_eq!(groups(&view_with_phases(&[(0, phase)]), &args([])), expected, "{phase}");
         }
         let given = args([("first", json!("n2"))]);
         let expected = [(vec![0, 1, 3], false)];
-        assert_eq!(groups(&with(&[(2, "done"), (4, "running")]), &given), expected);
+        assert_eq!(groups(&view_with_phases(&[(2, "done"), (4, "running")]), &given), expected);
     }
 
     #[test]
-    fn a_node_that_was_skipped_or_failed_is_no_canary() {
+    fn skipped_or_failed_node_is_not_the_canary() {
         for phase in ["skipped", "failed"] {
             let expected = [(vec![1], false), (vec![2, 3, 4], false)];
-            assert_eq!(groups(&with(&[(0, phase)]), &args([])), expected, "{phase}");
+            assert_eq!(groups(&view_with_phases(&[(0, phase)]), &args([])), expected, "{phase}");
         }
     }
 
     #[test]
-    fn where_nothing_waits_nothing_is_proposed() {
+    fn proposes_nothing_if_no_node_waits() {
         let all = [(0, "done"), (1, "failed"), (2, "skipped"), (3, "running"), (4, "confirming")];
-        assert_eq!(groups(&with(&all), &args([])), []);
-        let skipped = [0, 1, 2, 3, 4].map(|place| (place, "skipped"));
-        assert_eq!(groups(&with(&skipped), &args([])), []);
+        assert_eq!(groups(&view_with_phases(&all), &args([])), []);
+        let skipped = [0, 1, 2, 3, 4].map(|index| (index, "skipped"));
+        assert_eq!(groups(&view_with_phases(&skipped), &args([])), []);
         assert_eq!(groups(&view([]), &args([])), []);
     }
 }

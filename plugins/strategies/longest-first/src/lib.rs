@@ -1,4 +1,4 @@
-//! The strategy `longest-first`: what took longest the last time begins first.
+//! The strategy `longest-first`: the nodes that took longest last time start first.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

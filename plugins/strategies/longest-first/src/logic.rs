@@ -1,8 +1,8 @@
-//! What `longest-first` proposes.
+//! Orders nodes for the strategy `longest-first`.
 use quorate_sdk::{Args, Failure, Group, Proposal, StrategyManifest, StrategyNode, StrategyView};
 use std::cmp::Reverse;
 
-/// What `longest-first` says of itself.
+/// Returns the manifest of `longest-first`.
 pub fn manifest() -> StrategyManifest {
     quorate_sdk::strategy_manifest(
         "longest-first",
@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_is_first_and_an_unknown_one_before_it() {
+    fn unknown_duration_comes_first_then_longest() {
         let nodes =
             [took(0, Some(500)), took(1, Some(90_000)), took(2, None), took(3, Some(2_000))];
         let proposal = propose(&view(nodes), &args([])).unwrap();

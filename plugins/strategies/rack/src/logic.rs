@@ -1,8 +1,8 @@
-//! What `rack` proposes.
+//! Groups nodes for the strategy `rack`.
 use quorate_sdk::{Args, Failure, Group, Proposal, StrategyManifest, StrategyView};
 use std::collections::BTreeMap;
 
-/// What `rack` says of itself.
+/// Returns the manifest of `rack`.
 pub fn manifest() -> StrategyManifest {
     quorate_sdk::strategy_manifest(
         "rack",
@@ -11,33 +11,33 @@ pub fn manifest() -> StrategyManifest {
     )
 }
 
-/// A group for each rack that has waiting nodes, in order of data center and rack. A rack with
-/// nodes on their way comes before all others, so that it is finished before another is begun.
-/// Where nothing of it waits any more it can't be named, and only the guard keeps its last nodes
-/// apart from the next rack's.
+/// Proposes a group for each rack that has waiting nodes, ordered by data center and rack. A rack
+/// with nodes in progress comes first, so that it finishes before another starts. Once none of its
+/// nodes waits it cannot be proposed, and only the guard keeps its last nodes apart from the next
+/// rack's.
 ///
 /// # Errors
 /// None; the signature is that of every strategy.
 pub fn propose(view: &StrategyView, _: &Args) -> Result<Proposal, Failure> {
-    let mut racks: BTreeMap<(&str, &str), Rack> = BTreeMap::new();
+    let mut racks: BTreeMap<(&str, &str), RackGroup> = BTreeMap::new();
     for node in &view.nodes {
         let rack = racks.entry((&node.data_center, &node.rack)).or_default();
-        rack.begun |= matches!(node.phase.as_str(), "running" | "confirming");
+        rack.in_progress |= matches!(node.phase.as_str(), "running" | "confirming");
         if node.is_waiting() {
             rack.waiting.push(node.id);
         }
     }
-    let mut racks: Vec<Rack> =
+    let mut racks: Vec<RackGroup> =
         racks.into_values().filter(|rack| !rack.waiting.is_empty()).collect();
-    racks.sort_by_key(|rack| !rack.begun);
+    racks.sort_by_key(|rack| !rack.in_progress);
     let groups = racks.into_iter().map(|rack| Group { nodes: rack.waiting, ..Group::default() });
     Ok(Proposal { groups: groups.collect() })
 }
 
 #[derive(Default)]
-struct Rack {
+struct RackGroup {
     /// A node of it runs or is unconfirmed.
-    begun: bool,
+    in_progress: bool,
     waiting: Vec<u32>,
 }
 
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn every_rack_is_a_group_in_order_of_data_center_and_rack() {
+    fn groups_are_ordered_by_data_center_and_rack() {
         let nodes = [
             target(0, "dc2", "r1"),
             target(1, "dc1", "r2"),
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rack_that_is_begun_comes_first() {
+    fn rack_in_progress_comes_first() {
         for phase in ["running", "confirming"] {
             let nodes = [
                 target(0, "dc1", "r1"),

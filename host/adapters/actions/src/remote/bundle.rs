@@ -1,48 +1,46 @@
-//! The bundle: one file that holds an action and its supervisor.
-use super::{private, shared, stripped};
+//! Builds the bundle: one file that holds an action and its supervisor.
+use super::{lease_scripts, private_files, strip_script};
 use crate::quote;
 use bytes::Bytes;
-use quorate_ports::{Action, FaultKind, PrivateFile, Program};
-use quorate_ssh::Fault;
+use quorate_ports::{Action, PrivateFile, Program, TransportErrorKind};
+use quorate_ssh::TransportFault;
 use std::{sync::LazyLock, time::Duration};
 
 /// The end of every bundle.
 pub(super) static SUPERVISE: LazyLock<String> = LazyLock::new(|| {
-    let own = [include_str!("copies.sh"), include_str!("supervise.sh")].map(stripped).concat();
-    format!("{}{own}", *shared::FENCE)
+    let own = [include_str!("copies.sh"), include_str!("supervise.sh")].map(strip_script).concat();
+    format!("{}{own}", *lease_scripts::FENCE)
 });
 
-/// Where the program finds its private files: a parameter of `launch`.
-const PRIVATE: &str = "\"$2\"";
+/// The shell word for the directory of private files: a parameter of `launch`.
+const PRIVATE_DIR_WORD: &str = "\"$2\"";
 
-/// An action as it travels.
+/// An action, encoded for delivery.
 #[derive(Clone)]
 pub(crate) struct Bundle {
-    /// All of it. It may hold secrets.
+    /// The whole file. It may hold secrets.
     pub(crate) bytes: Bytes,
-    /// The same, where it is nothing but a script.
+    /// The same as text, if the bundle is only a script and sets no variables.
     pub(crate) text: Option<String>,
 }
 
-/// An action as a shell script; behind it, as raw bytes, its private files, a script that isn't
-/// UTF-8, and its standard input.
-/// `grace` is between SIGTERM and SIGKILL.
+/// Encodes an action as a shell script, followed by raw bytes: its private files, a script that is
+/// not UTF-8, and its standard input. `grace` is the time between SIGTERM and SIGKILL.
 ///
 /// # Errors
-/// What no program can be given: NUL bytes, no program at all, a variable whose name no shell
-/// takes.
-pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Fault> {
-    private::check(&action.private)?;
-    let (program, text) = program(&action.program, &action.private)?;
-    // What is no text for a shell travels as it is.
+/// The action has a NUL byte, no program, or an invalid variable name.
+pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, TransportFault> {
+    private_files::check_names(&action.private_files)?;
+    let (program, text) = program(&action.program, &action.private_files)?;
+    // A script that is not UTF-8 is sent as raw bytes.
     let (text, raw) = match text.map(std::str::from_utf8) {
         Some(Err(_)) => (None, text),
         utf8 => (utf8.and_then(Result::ok), None),
     };
     let mut head = String::from("#!/bin/sh\n");
-    head.push_str(&limits(action.timeout_ms, grace));
-    head.push_str(&shared::fenced(action.fence.as_ref())?);
-    head.push_str(&action.known.map_or("known_attempt=\n".into(), |known| {
+    head.push_str(&limit_variables(action.timeout_ms, grace));
+    head.push_str(&lease_scripts::fence_variables(action.fence.as_ref())?);
+    head.push_str(&action.known_actions.map_or("known_attempt=\n".into(), |known| {
         format!("known_attempt={} known_seq={}\n", known.attempt, known.seq)
     }));
     head.push_str("launch() {\n");
@@ -52,26 +50,27 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Fault> 
         ("QUORATE_ACTION", action.id.to_string()),
     ];
     if action.env.iter().any(|(name, _)| name == "PATH") {
-        // What starts a session of its own is found by ours.
+        // Resolve the program that starts a new session with our PATH, not the action's.
         head.push_str("set -- \"$1\" \"$2\" \"${3:+$(command -v \"$3\")}\"\n");
     }
     let given = action.env.iter().map(|(name, value)| (name.as_str(), value.clone()));
-    // Ours last: what a script is told about itself is true.
+    // Export our variables last, so that they override the action's.
     for (name, value) in given.chain(own) {
         head.push_str(&format!(
             "export {}={}\n",
-            variable(name)?,
+            check_variable_name(name)?,
             quote::word(&format!("the variable {name}"), &value)?
         ));
     }
-    if let Some(name) = first_word(&action.program) {
-        // What starts the session would say it too, in its own words and with a status of its own.
+    if let Some(name) = required_program(&action.program) {
+        // The program that starts the session would report this too, but with its own message and
+        // status.
         let name = quote::word("the program", &name)?;
         head.push_str(&format!(
             "command -v {name} >/dev/null 2>&1 || {{ printf '%s: not found\\n' {name} >&2; exit 127; }}\n"
         ));
     }
-    // $3 starts a session of its own, if anything does.
+    // $3, if set, is the program that starts a new session.
     head.push_str(&format!("exec ${{3:+\"$3\"}} {program}\n}}\n"));
     let mut stage = String::from("stage() {\n");
     if let Some(text) = text {
@@ -84,7 +83,7 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Fault> 
     // Where the bytes begin depends on how many digits that number has.
     let mut end = 0;
     loop {
-        let unpack = unpack(action, raw, end);
+        let unpack = unpack_commands(action, raw, end);
         let text = format!("{head}{stage}{unpack}{tail}");
         if unpack.is_empty() {
             // Variables may be secret, and there are shells whose printf is a program with
@@ -94,7 +93,7 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Fault> 
         }
         if end == text.len() {
             let mut bytes = text.into_bytes();
-            for file in &action.private {
+            for file in &action.private_files {
                 bytes.extend_from_slice(file.bytes.expose());
             }
             bytes.extend_from_slice(raw.unwrap_or_default());
@@ -105,15 +104,15 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Fault> 
     }
 }
 
-/// The commands that take what lies behind a script of `at` bytes apart.
-fn unpack(action: &Action, raw: Option<&[u8]>, mut at: usize) -> String {
+/// Returns the commands that extract the raw bytes after a script of `at` bytes.
+fn unpack_commands(action: &Action, raw: Option<&[u8]>, mut at: usize) -> String {
     let mut commands = String::new();
-    if !action.private.is_empty() {
+    if !action.private_files.is_empty() {
         commands.push_str("mkdir \"$dir/private.$$\" || return 1\n");
     }
-    for file in &action.private {
+    for file in &action.private_files {
         let length = file.bytes.expose().len();
-        // Byte by byte: the one way of dd's to begin and end anywhere. Secrets are short.
+        // Byte by byte, because only then can dd start and end anywhere. Secrets are short.
         commands.push_str(&format!(
             "dd bs=1 skip={at} count={length} if=\"$0\" of=\"$dir/private.$$/{}\" 2>/dev/null || return 1\n",
             file.name
@@ -136,13 +135,13 @@ fn unpack(action: &Action, raw: Option<&[u8]>, mut at: usize) -> String {
     commands
 }
 
-/// The words that `exec` is given, and the text of a script.
+/// Returns the words for `exec`, and the script's text if the program is a script.
 fn program<'a>(
     program: &'a Program,
     files: &[PrivateFile],
-) -> Result<(String, Option<&'a [u8]>), Fault> {
+) -> Result<(String, Option<&'a [u8]>), TransportFault> {
     match program {
-        Program::Argv(argv) => Ok((private::command(argv, files, PRIVATE)?, None)),
+        Program::Argv(argv) => Ok((private_files::command(argv, files, PRIVATE_DIR_WORD)?, None)),
         Program::Script { text, interpreter, args } => {
             let mut words = match (interpreter.as_str(), shebang(text)) {
                 ("", Some(words)) => quote::command(&words)?,
@@ -154,15 +153,15 @@ fn program<'a>(
             for (at, argument) in args.iter().enumerate() {
                 words.push(' ');
                 let what = format!("argument {}", at + 1);
-                words.push_str(&private::word(&what, argument, files, PRIVATE)?);
+                words.push_str(&private_files::word(&what, argument, files, PRIVATE_DIR_WORD)?);
             }
             Ok((words, Some(text)))
         }
     }
 }
 
-/// The program that has to be there, apart from `sh`.
-fn first_word(program: &Program) -> Option<String> {
+/// Returns the program that must be installed, apart from `sh`.
+fn required_program(program: &Program) -> Option<String> {
     match program {
         Program::Argv(argv) => argv.first().cloned(),
         Program::Script { text, interpreter, .. } if interpreter.is_empty() => {
@@ -172,8 +171,8 @@ fn first_word(program: &Program) -> Option<String> {
     }
 }
 
-/// What the kernel would make of a script's first line: a program and at most one argument. Read
-/// here, because the file may lie where nothing may be executed.
+/// Parses a script's first line as the kernel would: a program and at most one argument. This is
+/// done here because the file may be on a file system that forbids execution.
 fn shebang(text: &[u8]) -> Option<Vec<String>> {
     let line = text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
     let line = String::from_utf8_lossy(line);
@@ -192,24 +191,27 @@ fn shebang(text: &[u8]) -> Option<Vec<String>> {
     )
 }
 
-fn variable(name: &str) -> Result<&str, Fault> {
+fn check_variable_name(name: &str) -> Result<&str, TransportFault> {
     let valid = name.bytes().enumerate().all(|(at, byte)| {
         byte.is_ascii_alphabetic() || byte == b'_' || (at > 0 && byte.is_ascii_digit())
     });
     if valid && !name.is_empty() {
         return Ok(name);
     }
-    Err(Fault::new(FaultKind::Configuration, format!("{name:?} can't be the name of a variable"))
-        .hint("letters, digits and underscores, not beginning with a digit"))
+    Err(TransportFault::new(
+        TransportErrorKind::Configuration,
+        format!("{name:?} can't be the name of a variable"),
+    )
+    .hint("letters, digits and underscores, not beginning with a digit"))
 }
 
-/// Between SIGTERM and SIGKILL, as scripts count it: in tenths of a second.
-pub(super) fn tenths(grace: Duration) -> u128 {
+/// Converts the time between SIGTERM and SIGKILL to tenths of a second, the scripts' unit.
+pub(super) fn grace_tenths(grace: Duration) -> u128 {
     grace.as_millis().div_ceil(100).max(1)
 }
 
-fn limits(timeout_ms: Option<u64>, grace: Duration) -> String {
-    let grace = tenths(grace);
+fn limit_variables(timeout_ms: Option<u64>, grace: Duration) -> String {
+    let grace = grace_tenths(grace);
     match timeout_ms {
         None => format!("limit= grace={grace}\n"),
         Some(ms) => format!(
@@ -241,14 +243,14 @@ mod tests {
             stdin: Vec::new(),
             env: Vec::new(),
             timeout_ms: None,
-            private: Vec::new(),
+            private_files: Vec::new(),
             fence: None,
-            known: None,
+            known_actions: None,
         }
     }
 
     #[test]
-    fn a_script_runs_under_its_own_shebang_unless_an_interpreter_is_given() {
+    fn script_uses_shebang_unless_interpreter_given() {
         for (text, words) in [
             ("#!/bin/bash\nx", Some(&["/bin/bash"][..])),
             ("#! /usr/bin/env  bash -x \nx", Some(&["/usr/bin/env", "bash -x"])),
@@ -273,21 +275,21 @@ mod tests {
         assert_eq!(program(&script("python3"), &[]).unwrap().0, "'python3' \"$1\" 'a b'");
     }
 
-    fn failed(action: &Action) -> Fault {
+    fn bundle_fault(action: &Action) -> TransportFault {
         bundle(action, Duration::from_secs(1)).err().unwrap()
     }
 
     #[test]
-    fn what_cannot_be_passed_is_refused_without_showing_values() {
+    fn invalid_input_errors_do_not_leak_values() {
         let mut bad = action(Program::Argv(vec!["true".into()]));
         for name in ["", "1A", "A-B", "A B", "A=B", "Ä"] {
             bad.env = vec![(name.into(), "SECRET".into())];
-            let fault = failed(&bad);
-            assert_eq!(fault.kind, FaultKind::Configuration);
+            let fault = bundle_fault(&bad);
+            assert_eq!(fault.kind, TransportErrorKind::Configuration);
             assert!(!format!("{fault:?}").contains("SECRET"));
         }
         bad.env = vec![("A".into(), "SECRET\0".into())];
-        assert!(!format!("{:?}", failed(&bad)).contains("SECRET"));
-        failed(&action(Program::Argv(vec![])));
+        assert!(!format!("{:?}", bundle_fault(&bad)).contains("SECRET"));
+        bundle_fault(&action(Program::Argv(vec![])));
     }
 }

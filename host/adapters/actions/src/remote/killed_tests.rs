@@ -1,14 +1,13 @@
-//! What is killed: connections, supervisors, and programs whose time is over, under every shell
-//! that is installed.
+//! Killed connections, killed supervisors and timed-out programs, under every installed shell.
 use super::*;
 
 #[test]
-fn an_action_survives_its_connection_and_output_goes_on_where_it_was() {
+fn action_survives_disconnect_and_output_resumes() {
     for node in nodes() {
         let action = sh(
             "n=0; while [ $n -lt 300 ]; do echo line $n; echo err $n >&2; n=$((n+1)); [ $n -ne 150 ] || { touch half; while [ ! -f go ]; do sleep 0.02; done; }; done",
         );
-        let (mut from, mut out, mut err) = (Offsets::default(), Vec::new(), Vec::new());
+        let (mut from, mut out, mut err) = (OutputOffsets::default(), Vec::new(), Vec::new());
         let mut attached = node.deliver(&action, from);
         wait_for("the half", || node.path("half").exists());
         let mut frames = 0;
@@ -16,12 +15,12 @@ fn an_action_survives_its_connection_and_output_goes_on_where_it_was() {
             if let Some(Frame::Data { stream, offset, bytes }) = attached.next() {
                 frames += 1;
                 match stream {
-                    Stream::Stdout => {
+                    OutputStream::Stdout => {
                         assert_eq!(offset, from.out);
                         from.out += bytes.len() as u64;
                         out.extend_from_slice(&bytes);
                     }
-                    Stream::Stderr => {
+                    OutputStream::Stderr => {
                         from.err += bytes.len() as u64;
                         err.extend_from_slice(&bytes);
                     }
@@ -41,9 +40,9 @@ fn an_action_survives_its_connection_and_output_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_supervisor_that_vanished_leaves_a_lost_action() {
+fn killed_supervisor_means_lost_action() {
     for node in nodes() {
-        let mut attached = node.deliver(&sh("echo begun; sleep 100"), Offsets::default());
+        let mut attached = node.deliver(&sh("echo begun; sleep 100"), OutputOffsets::default());
         let action = sh("");
         while !matches!(attached.next(), Some(Frame::Data { .. })) {}
         let pid = fs::read_to_string(node.directory(&action).join("pid")).unwrap();
@@ -57,11 +56,11 @@ fn a_supervisor_that_vanished_leaves_a_lost_action() {
             node.shell
         );
         // A delivery afterwards is told the same, and starts nothing.
-        let again = node.deliver(&action, Offsets { out: 6, err: 0 }).finish();
+        let again = node.deliver(&action, OutputOffsets { out: 6, err: 0 }).finish();
         assert!(matches!(again.last, Some(Frame::Lost(_))), "{}: {again:?}", node.shell);
         // A reset of the node may have left less than what was sent: nobody has emptied it, and
         // nothing is sent twice.
-        let less = node.attach(&action, Offsets { out: 60, err: 0 }).finish();
+        let less = node.attach(&action, OutputOffsets { out: 60, err: 0 }).finish();
         assert!(matches!(less.last, Some(Frame::Lost(_))), "{}: {less:?}", node.shell);
         assert!(less.out.is_empty(), "{}: {less:?}", node.shell);
         for child in children.split_whitespace() {
@@ -71,17 +70,22 @@ fn a_supervisor_that_vanished_leaves_a_lost_action() {
 }
 
 #[test]
-fn a_time_limit_ends_the_whole_group_and_is_told_apart() {
+fn timeout_kills_process_group_and_is_reported() {
     for node in nodes() {
-        let begun = Instant::now();
+        let started = Instant::now();
         // The program and its child ignore SIGTERM.
         let mut action = sh("trap '' TERM; sleep 100 & echo $$ $!; wait; sleep 100");
         action.timeout_ms = Some(300);
-        let finished = node.deliver(&action, Offsets::default()).finish();
-        assert_eq!(finished.last, Some(Frame::Ended(Ended::Timeout(300))), "{}", node.shell);
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
+        assert_eq!(
+            finished.last,
+            Some(Frame::ProgramEnd(ProgramEnd::Timeout(300))),
+            "{}",
+            node.shell
+        );
         assert!(
-            begun.elapsed() >= Duration::from_millis(800)
-                && begun.elapsed() < Duration::from_secs(20)
+            started.elapsed() >= Duration::from_millis(800)
+                && started.elapsed() < Duration::from_secs(20)
         );
         for pid in finished.text().split_whitespace() {
             wait_for("the end of the group", || !is_running(pid));
@@ -91,18 +95,23 @@ fn a_time_limit_ends_the_whole_group_and_is_told_apart() {
         action.id.seq = 2;
         // Long enough for it to set its trap.
         action.timeout_ms = Some(2000);
-        let finished = node.deliver(&action, Offsets::default()).finish();
-        assert_eq!(finished.last, Some(Frame::Ended(Ended::Timeout(2000))), "{}", node.shell);
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
+        assert_eq!(
+            finished.last,
+            Some(Frame::ProgramEnd(ProgramEnd::Timeout(2000))),
+            "{}",
+            node.shell
+        );
         assert_eq!(finished.text(), "bye\n", "{}", node.shell);
     }
 }
 
 #[test]
-fn an_action_within_its_limit_leaves_its_daemons_and_nothing_of_ours() {
+fn finished_action_leaves_only_its_daemons() {
     for node in nodes() {
         let mut action = sh("sleep 60 >/dev/null 2>&1 & echo $!; exit 7");
         action.timeout_ms = Some(3_600_123);
-        let finished = node.deliver(&action, Offsets::default()).finish();
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
         assert_eq!(finished.code(), 7, "{}", node.shell);
         let daemon = finished.text().trim().to_owned();
         assert!(is_running(&daemon), "{}: a service that an action started was ended", node.shell);
@@ -112,13 +121,13 @@ fn an_action_within_its_limit_leaves_its_daemons_and_nothing_of_ours() {
             !processes().iter().any(|line| line.contains("3600.123"))
         });
         wait_for("the supervisor's last words", || {
-            node.left(&action) == ["err", "out", "pid", "run", "status"]
+            node.remaining_files(&action) == ["err", "out", "pid", "run", "status"]
         });
     }
 }
 
 #[test]
-fn a_program_that_ended_by_itself_is_not_told_as_late() {
+fn late_timer_does_not_mask_exit_status() {
     for node in nodes() {
         let mut action = sh("exit 5");
         action.timeout_ms = Some(3_600_124);
@@ -128,28 +137,29 @@ fn a_program_that_ended_by_itself_is_not_told_as_late() {
         assert_eq!(made.matches(waited).count(), 1);
         let text = made.replace(waited, &format!("{waited}kill -USR1 $$\n"));
         let bundle = Bundle { bytes: text.clone().into(), text: Some(text) };
-        let (script, _) = start(claim(&action), None, &bundle, Offsets::default(), false).unwrap();
-        assert_eq!(node.attached(script, b"").finish().code(), 5, "{}", node.shell);
+        let (script, _) =
+            start(claim(&action), None, &bundle, OutputOffsets::default(), false).unwrap();
+        assert_eq!(node.run_script(script, b"").finish().code(), 5, "{}", node.shell);
     }
 }
 
 /// The process limit of the account, or the end of memory: what was delivered stayed there with its
 /// secrets.
 #[test]
-fn what_did_not_start_and_never_will_leaves_no_secret() {
+fn unstarted_action_leaves_no_secret() {
     let mut action = sh("echo ran");
     action.env = vec![("TOKEN".into(), "s3cret-in-a-variable".into())];
     // BusyBox brings its own setsid.
     for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
         node.wrap("setsid", "exit 1");
-        let finished = node.deliver(&action, Offsets::default()).finish();
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
         assert!(matches!(finished.last, Some(Frame::Unstarted(_))), "{}: {finished:?}", node.shell);
         let all: Vec<_> = fs::read_dir(node.directory(&action)).unwrap().collect();
         assert_eq!(all.len(), 1, "{}: {all:?}", node.shell);
-        assert_eq!(node.left(&action), ["run"], "{}", node.shell);
+        assert_eq!(node.remaining_files(&action), ["run"], "{}", node.shell);
         // Nothing is started of it any more.
         fs::remove_file(node.path("bin/setsid")).unwrap();
-        let again = node.deliver(&action, Offsets::default()).finish();
+        let again = node.deliver(&action, OutputOffsets::default()).finish();
         assert!(matches!(again.last, Some(Frame::Unstarted(_))), "{}: {again:?}", node.shell);
     }
     // A delivery or a supervisor that was killed before its claim.
@@ -160,25 +170,26 @@ fn what_did_not_start_and_never_will_leaves_no_secret() {
         for name in ["bundle.7", "script.7", "stdin.7", "private.7/0"] {
             fs::write(directory.join(name), "s3cret").unwrap();
         }
-        let settled = node.attached(settle(claim(&action), None, Offsets::default()).unwrap(), b"");
+        let settled =
+            node.run_script(settle(claim(&action), None, OutputOffsets::default()).unwrap(), b"");
         let settled = settled.finish();
         assert!(matches!(settled.last, Some(Frame::Unstarted(_))), "{}: {settled:?}", node.shell);
-        assert_eq!(node.left(&action), ["run"], "{}", node.shell);
+        assert_eq!(node.remaining_files(&action), ["run"], "{}", node.shell);
     }
 }
 
 /// `echo … >/dev/stderr`: nothing came of the file until it was longer than what had been sent
 /// before.
 #[test]
-fn a_program_that_empties_its_own_output_is_noticed_and_what_it_prints_then_comes_from_its_beginning()
- {
+fn truncated_output_restarts_at_offset_zero() {
     for node in nodes() {
         let texts = ["warning 1", "warning 2", "a much longer line", "short"];
         let echo = |text: &str| {
             format!("echo '{text}' >/dev/stderr; while [ ! -f '{text}' ]; do sleep 0.02; done\n")
         };
         let action = sh(&texts.map(echo).concat());
-        let (mut attached, mut seen) = (node.deliver(&action, Offsets::default()), Vec::new());
+        let (mut attached, mut seen) =
+            (node.deliver(&action, OutputOffsets::default()), Vec::new());
         let last = loop {
             match attached.next().unwrap() {
                 Frame::Data { offset, bytes, .. } => {
@@ -187,38 +198,45 @@ fn a_program_that_empties_its_own_output_is_noticed_and_what_it_prints_then_come
                     fs::write(node.path(text.trim_end()), "").unwrap();
                     seen.push(text.trim_end().to_owned());
                 }
-                Frame::Emptied(Stream::Stderr) => seen.push("emptied".to_owned()),
-                Frame::Claimed | Frame::Beat => {}
+                Frame::Truncated(OutputStream::Stderr) => seen.push("emptied".to_owned()),
+                Frame::Claimed | Frame::Heartbeat => {}
                 last => break last,
             }
         };
-        assert_eq!(last, Frame::Ended(Ended::Exit(Exit::Code(0))), "{}", node.shell);
+        assert_eq!(last, Frame::ProgramEnd(ProgramEnd::Exit(Exit::Code(0))), "{}", node.shell);
         assert_eq!(seen.join(", "), texts.join(", emptied, "), "{}", node.shell);
     }
 }
 
 #[test]
-fn a_file_that_is_emptied_while_it_is_sent_breaks_no_frame() {
+fn truncation_during_send_breaks_no_frame() {
     // BusyBox's dd is its own.
     for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
         let action = sh("echo 1234567890");
-        node.deliver(&action, Offsets::default()).finish();
+        node.deliver(&action, OutputOffsets::default()).finish();
         let out = node.directory(&action).join("out");
         let first = format!(
             "case $1 in if=*/out) [ -f '{0}.was' ] || echo x >'{0}'; : >'{0}.was';; esac",
             out.display()
         );
         node.wrap("dd", &first);
-        let mut attached = node.attach(&action, Offsets::default());
+        let mut attached = node.attach(&action, OutputOffsets::default());
         let mut frames = Vec::new();
         while let Some(frame) = attached.next() {
             frames.push(frame);
         }
-        let [Frame::Claimed, Frame::Emptied(Stream::Stdout), Frame::Data { bytes, .. }, end] =
-            frames.as_slice()
+        let [
+            Frame::Claimed,
+            Frame::Truncated(OutputStream::Stdout),
+            Frame::Data { bytes, .. },
+            end,
+        ] = frames.as_slice()
         else {
             panic!("{}: {frames:?}", node.shell)
         };
-        assert_eq!((&bytes[..], end), (&b"x\n"[..], &Frame::Ended(Ended::Exit(Exit::Code(0)))));
+        assert_eq!(
+            (&bytes[..], end),
+            (&b"x\n"[..], &Frame::ProgramEnd(ProgramEnd::Exit(Exit::Code(0))))
+        );
     }
 }

@@ -1,21 +1,22 @@
-//! What runs on nodes: POSIX shell, put together from the files beside this one.
+//! Builds the POSIX shell scripts that run on nodes, from the `.sh` files in this folder.
 //!
-//! A login shell may be anything (csh and fish included), so that it only ever sees [`LOADER`]: no
-//! quote within quotes, no backslash, no exclamation mark. Everything else follows on standard
-//! input, where only `sh` reads it. Data are single-quoted words there, or raw bytes behind the
-//! script; never part of an argument list.
+//! The login shell may be anything, including csh and fish, so it only ever sees [`LOADER`], which
+//! has no nested quotes, backslashes or exclamation marks. Everything else follows on standard
+//! input, where only `sh` reads it. Data is sent as single-quoted words or as raw bytes after the
+//! script, never in an argument list.
 
 mod bundle;
-mod key;
-mod private;
-mod shared;
+mod dir_names;
+mod lease_scripts;
+mod private_files;
 
 use crate::quote;
 use bytes::Bytes;
 use quorate_ports::{
-    ActionId, Boot, FaultKind, JobId, NodeKey, Nonce, PastAction, ProbeRequest, Query, Stream,
+    ActionId, BootId, JobId, NodeKey, Nonce, OutputStream, PastAction, ProbeRequest, Query,
+    TransportErrorKind,
 };
-use quorate_ssh::Fault;
+use quorate_ssh::TransportFault;
 use std::{
     fmt,
     hash::{BuildHasher, Hasher, RandomState},
@@ -24,63 +25,63 @@ use std::{
 };
 
 pub(crate) use bundle::{Bundle, bundle};
-pub(crate) use key::{job_of, key, unsafe_name};
-pub use shared::check_lease_dir;
-pub(crate) use shared::{hold, holders, leave, release, running, tenant};
+pub(crate) use dir_names::{action_dir_name, decode_name, job_id_from_dir};
+pub use lease_scripts::check_lease_dir;
+pub(crate) use lease_scripts::{hold, holders, leave, parse_entry, release, running};
 
-/// Has a shell greet, and run the first line of its standard input. A greeting tells which boot the
-/// shell is of. It is part of the command because sshd takes no input before the command runs: to
-/// ask for it would take one round trip more. As [`LOADER`], this must suit every login shell.
-/// `QUORATE_TEST_PROC` is for tests that have a node start anew without its machine.
+/// Makes a shell print a greeting and then run the first line of its standard input. The greeting
+/// names the node's boot. It is part of the command because sshd accepts no input before the
+/// command runs, so asking for it would cost another round trip. As part of [`LOADER`], this must
+/// work in every login shell. `QUORATE_TEST_PROC` lets tests fake a reboot.
 macro_rules! greet_and_read {
     () => {
         r#"b=; l=; { IFS= read -r b <${QUORATE_TEST_PROC:-/proc}/sys/kernel/random/boot_id; IFS= read -r l </proc/1/stat; } 2>/dev/null; set -- ${l##*) }; echo quorate-greets; echo "quorate-greets boot ${b:+$b:${20:-}}"; IFS= read -r c && eval "$c""#
     };
 }
-/// What a POSIX shell is given.
-pub(crate) const READ: &str = greet_and_read!();
-/// What the login shell is given: [`READ`] in a POSIX shell. With `--sudo`, [`crate::sudo`] makes
-/// the line.
+/// The loader for a POSIX shell.
+pub(crate) const POSIX_LOADER: &str = greet_and_read!();
+/// The command for the login shell: it runs [`POSIX_LOADER`] in `sh`. With `--sudo`,
+/// [`crate::sudo`] builds the line instead.
 pub(crate) const LOADER: &str = concat!("exec sh -c '", greet_and_read!(), "'");
-/// The mark of a greeting. A shell of which none was seen gets nothing that could start an action.
-pub(crate) const GREETING: &str = "quorate-greets";
+/// The mark of a greeting. A shell that has not greeted gets nothing that could start an action.
+pub(crate) const GREETING_MARK: &str = "quorate-greets";
 
-static PRELUDE: LazyLock<String> = LazyLock::new(|| stripped(include_str!("prelude.sh")));
-static UNSHARED: LazyLock<String> = LazyLock::new(|| stripped(include_str!("unshared.sh")));
-static CLAIM: LazyLock<String> = LazyLock::new(|| stripped(include_str!("claim.sh")));
-static START: LazyLock<String> = LazyLock::new(|| stripped(include_str!("start.sh")));
-static SETTLE: LazyLock<String> = LazyLock::new(|| stripped(include_str!("settle.sh")));
-static ATTACH: LazyLock<String> = LazyLock::new(|| stripped(include_str!("attach.sh")));
-static STREAM: LazyLock<String> = LazyLock::new(|| stripped(include_str!("stream.sh")));
-static FORGET: LazyLock<String> = LazyLock::new(|| stripped(include_str!("forget.sh")));
-static END: LazyLock<String> = LazyLock::new(|| stripped(include_str!("end.sh")));
-static OVER: LazyLock<String> = LazyLock::new(|| stripped(include_str!("over.sh")));
-static PRIVATE: LazyLock<String> = LazyLock::new(|| stripped(include_str!("private.sh")));
-static PROBE: LazyLock<String> = LazyLock::new(|| stripped(include_str!("probe.sh")));
-static OUTLIVED: LazyLock<String> = LazyLock::new(|| stripped(include_str!("outlived.sh")));
-static QUERY: LazyLock<String> = LazyLock::new(|| stripped(include_str!("query.sh")));
+static PRELUDE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("prelude.sh")));
+static UNSHARED: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("unshared.sh")));
+static CLAIM: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("claim.sh")));
+static START: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("start.sh")));
+static SETTLE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("settle.sh")));
+static ATTACH: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("attach.sh")));
+static STREAM: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("stream.sh")));
+static FORGET: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("forget.sh")));
+static END: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("end.sh")));
+static OVER: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("over.sh")));
+static PRIVATE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("private.sh")));
+static PROBE: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("probe.sh")));
+static OUTLIVED: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("outlived.sh")));
+static QUERY: LazyLock<String> = LazyLock::new(|| strip_script(include_str!("query.sh")));
 
-/// What a shell needs for actions, and keeps from its first one on.
-static KIT: LazyLock<Bytes> = LazyLock::new(|| {
-    let serve = stripped(include_str!("serve.sh"));
+/// The shell functions for actions. They are sent once per shell, before its first action.
+static ACTION_LIBRARY: LazyLock<Bytes> = LazyLock::new(|| {
+    let serve = strip_script(include_str!("serve.sh"));
     let supervise = bundle::SUPERVISE.replace('\'', "'\\''");
     let text = format!(
         "nl='\n'\nmask=$(umask)\nlooked=\nsupervise='{supervise}'\n{}{}\
          act() {{\n{}{}{}{}exec <&3 3<&- 4>&-\n}}\n{serve}",
         *CLAIM, *UNSHARED, *PRELUDE, *START, *STREAM, *FORGET
     );
-    collected(&text, &new_mark()).into()
+    with_collector(&text, &new_mark()).into()
 });
 
 /// The text that a [`LOADER`] reads.
 #[derive(Clone)]
 pub(crate) struct Script {
-    /// What a shell has to be given before its first script of this kind. Nothing for most kinds:
-    /// their scripts end the shell.
-    pub(crate) kit: Bytes,
-    /// All of it, up to where its own input begins. It may hold secrets.
+    /// Code that a shell must receive before its first script of this kind. Empty for most kinds,
+    /// whose scripts end the shell.
+    pub(crate) library: Bytes,
+    /// The script, up to the start of its own input. It may hold secrets.
     pub(crate) text: Bytes,
-    /// The line that comes before its own output.
+    /// The line that precedes the script's output.
     pub(crate) mark: String,
     /// Whether it marks standard error as well.
     pub(crate) marks_stderr: bool,
@@ -92,66 +93,66 @@ impl fmt::Debug for Script {
     }
 }
 
-/// Bytes of each stream that were delivered before.
+/// Bytes of each stream that were already delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Offsets {
+pub(crate) struct OutputOffsets {
     /// Of standard output.
     pub(crate) out: u64,
     /// Of standard error.
     pub(crate) err: u64,
 }
 
-impl Offsets {
-    /// That of one stream.
-    pub(crate) fn of(&mut self, stream: Stream) -> &mut u64 {
+impl OutputOffsets {
+    /// Returns the offset of `stream`.
+    pub(crate) fn for_stream(&mut self, stream: OutputStream) -> &mut u64 {
         match stream {
-            Stream::Stdout => &mut self.out,
-            Stream::Stderr => &mut self.err,
+            OutputStream::Stdout => &mut self.out,
+            OutputStream::Stderr => &mut self.err,
         }
     }
 }
 
-/// Longer bundles follow behind the script: as a word they are quoted, held and compared as a
+/// Longer bundles are sent after the script, because as a word they are quoted, stored and compared
 /// whole.
-const LONGEST: usize = 16 * 1024;
-/// Longer actions are collected by `dd`, which takes two processes: a shell's `read` takes a byte
+const MAX_INLINE_BUNDLE_BYTES: usize = 16 * 1024;
+/// Longer actions are read with `dd`. That costs two processes, but a shell's `read` takes one byte
 /// at a time.
-const LINE: usize = 4 * 1024;
-/// The line that says, after the end was told, that the action's files may go.
+const MAX_LINE_BYTES: usize = 4 * 1024;
+/// The line that allows an action's files to be removed, sent after its end was reported.
 pub(crate) const FORGET_LINE: &[u8] = b"forget\n";
 
-/// What every attachment to an action is told of it.
+/// Identifies an action's claim in every attachment.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Claim<'a> {
+pub(crate) struct ClaimRef<'a> {
     /// The action.
     pub(crate) id: &'a ActionId,
-    /// What its claim on the node is for.
+    /// The digest that the claim on the node must have.
     pub(crate) digest: &'a str,
-    /// The node's when the action was written down.
-    pub(crate) boot: &'a Boot,
+    /// The node's boot when the action was journalled.
+    pub(crate) boot: &'a BootId,
 }
 
-/// Has a shell that has run an action greet once more.
+/// Returns a script that makes a shell greet again after an action.
 pub(crate) fn greeting() -> Script {
     let mark = new_mark();
     let text = format!("mark={mark}; greet\n").into();
-    Script { kit: KIT.clone(), text, mark, marks_stderr: false }
+    Script { library: ACTION_LIBRARY.clone(), text, mark, marks_stderr: false }
 }
 
-/// Delivers a bundle and attaches; gives what has to follow the script, to the end of the input.
-/// Where nothing does, the input stays open for [`FORGET_LINE`], and behind that for the next
-/// action. `again`: something was sent before, and may still arrive.
+/// Returns the script that delivers a bundle and attaches, and the bytes that must follow it up to
+/// the end of the input. If there are none, the input stays open for [`FORGET_LINE`] and then for
+/// the next action. `is_redelivery` means that something was sent before and may still arrive.
 pub(crate) fn start(
-    claim: Claim<'_>,
+    claim: ClaimRef<'_>,
     root: Option<&str>,
     bundle: &Bundle,
-    from: Offsets,
-    again: bool,
-) -> Result<(Script, Option<Bytes>), Fault> {
-    let text = bundle.text.as_deref().filter(|text| text.len() <= LONGEST);
-    let (word, behind) = match text {
+    from: OutputOffsets,
+    is_redelivery: bool,
+) -> Result<(Script, Option<Bytes>), TransportFault> {
+    let text = bundle.text.as_deref().filter(|text| text.len() <= MAX_INLINE_BUNDLE_BYTES);
+    let (word, trailing_input) = match text {
         Some(text) => {
-            // The shell has the supervisor.
+            // The shell already has the supervisor.
             let own = text.strip_suffix(bundle::SUPERVISE.as_str());
             let rest = if own.is_some() { "\"$supervise\"" } else { "" };
             (quote::word("the action", own.unwrap_or(text))? + rest, None)
@@ -159,141 +160,169 @@ pub(crate) fn start(
         None => ("''".to_owned(), Some(bundle.bytes.clone())),
     };
     let mark = new_mark();
-    let given = format!(
+    let variables = format!(
         "mark={mark} {} bytes={} unable={}",
-        asked(claim, root, from)?.replace('\n', " "),
+        attachment_variables(claim, root, from)?.replace('\n', " "),
         bundle.bytes.len(),
-        if again { "fault" } else { "unstarted" },
+        if is_redelivery { "fault" } else { "unstarted" },
     );
     // An end of line can only be within quotes here.
-    let line = format!("{given} text={}; act\n", word.replace('\n', "'\"$nl\"'"));
-    let text = match line.len() <= LINE {
+    let line = format!("{variables} text={}; act\n", word.replace('\n', "'\"$nl\"'"));
+    let text = match line.len() <= MAX_LINE_BYTES {
         true => line,
-        false => collected(&format!("{given} text={word}\nact\n"), &mark),
+        false => with_collector(&format!("{variables} text={word}\nact\n"), &mark),
     };
-    Ok((Script { kit: KIT.clone(), text: text.into(), mark, marks_stderr: false }, behind))
+    Ok((
+        Script { library: ACTION_LIBRARY.clone(), text: text.into(), mark, marks_stderr: false },
+        trailing_input,
+    ))
 }
 
-/// Decides whether an action was started, of which that isn't known; where it was, attaches to it.
-/// The input stays open as with [`start`].
-pub(crate) fn settle(claim: Claim<'_>, root: Option<&str>, from: Offsets) -> Result<Script, Fault> {
+/// Settles whether an action with unknown state was started, and attaches to it if so. The input
+/// stays open as with [`start`].
+pub(crate) fn settle(
+    claim: ClaimRef<'_>,
+    root: Option<&str>,
+    from: OutputOffsets,
+) -> Result<Script, TransportFault> {
     Ok(script(
-        &asked(claim, root, from)?,
+        &attachment_variables(claim, root, from)?,
         &[&PRELUDE, &CLAIM, &UNSHARED, &SETTLE, &STREAM, &FORGET],
     ))
 }
 
 /// Attaches to an action that was claimed. The input stays open as with [`start`].
-pub(crate) fn attach(claim: Claim<'_>, root: Option<&str>, from: Offsets) -> Result<Script, Fault> {
+pub(crate) fn attach(
+    claim: ClaimRef<'_>,
+    root: Option<&str>,
+    from: OutputOffsets,
+) -> Result<Script, TransportFault> {
     Ok(script(
-        &asked(claim, root, from)?,
+        &attachment_variables(claim, root, from)?,
         &[&PRELUDE, &CLAIM, &UNSHARED, &ATTACH, &STREAM, &FORGET],
     ))
 }
 
 /// Removes an ended action's files.
-pub(crate) fn forget(id: &ActionId, root: Option<&str>) -> Result<Script, Fault> {
-    Ok(script(&place(&key(id), root)?, &[&PRELUDE, &CLAIM, &UNSHARED, &FORGET]))
+pub(crate) fn forget(id: &ActionId, root: Option<&str>) -> Result<Script, TransportFault> {
+    Ok(script(
+        &path_variables(&action_dir_name(id), root)?,
+        &[&PRELUDE, &CLAIM, &UNSHARED, &FORGET],
+    ))
 }
 
 /// Ends what still runs of an action that was lost; it never starts again. `grace` is between
 /// SIGTERM and SIGKILL.
-pub(crate) fn end(past: &PastAction, root: Option<&str>, grace: Duration) -> Result<Script, Fault> {
-    let (place, boot) = (place(&key(&past.id), root)?, boot(&past.boot)?);
-    let given = format!("{place}{boot} grace={}\n", bundle::tenths(grace));
-    Ok(script(&given, &[&PRELUDE, &CLAIM, &UNSHARED, &END]))
+pub(crate) fn end(
+    past: &PastAction,
+    root: Option<&str>,
+    grace: Duration,
+) -> Result<Script, TransportFault> {
+    let (place, boot) = (path_variables(&action_dir_name(&past.id), root)?, boot(&past.boot)?);
+    let variables = format!("{place}{boot} grace={}\n", bundle::grace_tenths(grace));
+    Ok(script(&variables, &[&PRELUDE, &CLAIM, &UNSHARED, &END]))
 }
 
-/// Removes everything of a job but for the mark that nothing of it is started any more.
+/// Removes all files of a job, except the marker that keeps its actions from starting.
 pub(crate) fn forget_job(
     job: &JobId,
     nonce: Option<Nonce>,
     root: Option<&str>,
-) -> Result<Script, Fault> {
-    Ok(script(&place(&key::job_key(job, nonce), root)?, &[&PRELUDE, &UNSHARED, &OVER]))
+) -> Result<Script, TransportFault> {
+    Ok(script(
+        &path_variables(&dir_names::job_dir_name(job, nonce), root)?,
+        &[&PRELUDE, &UNSHARED, &OVER],
+    ))
 }
 
-/// What every attachment to an action is given.
-fn asked(claim: Claim<'_>, root: Option<&str>, from: Offsets) -> Result<String, Fault> {
-    let digest = quote::word("the action's digest", &key::safe_name(claim.digest))?;
-    let (place, boot) = (place(&key(claim.id), root)?, boot(claim.boot)?);
+/// Returns the variable assignments that every attachment needs.
+fn attachment_variables(
+    claim: ClaimRef<'_>,
+    root: Option<&str>,
+    from: OutputOffsets,
+) -> Result<String, TransportFault> {
+    let digest = quote::word("the action's digest", &dir_names::encode_name(claim.digest))?;
+    let (place, boot) = (path_variables(&action_dir_name(claim.id), root)?, boot(claim.boot)?);
     Ok(format!("{place}digest={digest} {boot} out={} err={}\n", from.out, from.err))
 }
 
-fn boot(boot: &Boot) -> Result<String, Fault> {
+fn boot(boot: &BootId) -> Result<String, TransportFault> {
     Ok(format!("boot={}", quote::word("the node's boot", &boot.0)?))
 }
 
 /// Runs a query. A fault of its own is a line on standard error that begins with the mark again.
-pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, Fault> {
-    private::check(&query.private)?;
-    let words = private::command(&query.argv, &query.private, "\"$private\"")?;
-    let mut given = "printf '%s\\n' \"$mark\"\nprintf '%s\\n' \"$mark\" >&2\n".to_owned();
-    if !query.private.is_empty() {
-        given.push_str(&format!("{}\n{}{}", directory(root)?, *UNSHARED, *PRIVATE));
-        for file in &query.private {
-            given.push_str(&format!("lay {} {}\n", file.name, file.bytes.expose().len()));
+pub(crate) fn query(query: &Query, root: Option<&str>) -> Result<Script, TransportFault> {
+    private_files::check_names(&query.private_files)?;
+    let words = private_files::command(&query.argv, &query.private_files, "\"$private\"")?;
+    let mut variables = "printf '%s\\n' \"$mark\"\nprintf '%s\\n' \"$mark\" >&2\n".to_owned();
+    if !query.private_files.is_empty() {
+        variables.push_str(&format!("{}\n{}{}", root_variable(root)?, *UNSHARED, *PRIVATE));
+        for file in &query.private_files {
+            variables.push_str(&format!("lay {} {}\n", file.name, file.bytes.expose().len()));
         }
-        given.push_str("umask \"$mask\"\n");
+        variables.push_str("umask \"$mask\"\n");
     }
-    given.push_str(&format!("set -- {words}\n"));
-    let script = script(&given, &[&QUERY]);
+    variables.push_str(&format!("set -- {words}\n"));
+    let script = script(&variables, &[&QUERY]);
     let mut text = Vec::from(script.text);
-    for file in &query.private {
+    for file in &query.private_files {
         text.extend_from_slice(file.bytes.expose());
     }
     Ok(Script { text: text.into(), marks_stderr: true, ..script })
 }
 
-/// Looks at the node. `nap` leaves something running that [`outlived`] asks for.
+/// Probes the node. With `nap` set, it leaves a process running that [`outlived`] checks for.
 pub(crate) fn probe(
     node: &NodeKey,
     request: &ProbeRequest,
     root: Option<&str>,
-) -> Result<Script, Fault> {
+) -> Result<Script, TransportFault> {
     let words: Result<Vec<_>, _> =
         request.programs.iter().map(|program| quote::word("a program's name", program)).collect();
-    let given = format!(
+    let variables = format!(
         "{} key= {} run={} me={} nap={}\nset -- {}\n",
-        directory(root)?,
-        shared::place(&request.place)?,
-        quote::word("the look's name", &request.look)?,
-        quote::word("the node's key", &key::safe_name(&node.0))?,
+        root_variable(root)?,
+        lease_scripts::lease_dir_variable(&request.shared_dir)?,
+        quote::word("the look's name", &request.preflight_id)?,
+        quote::word("the node's key", &dir_names::encode_name(&node.0))?,
         u8::from(request.thorough).to_string().trim_start_matches('0'),
         words?.join(" ")
     );
-    Ok(script(&given, &[&PRELUDE, &UNSHARED, &shared::SHARED, &PROBE]))
+    Ok(script(&variables, &[&PRELUDE, &UNSHARED, &lease_scripts::SHARED, &PROBE]))
 }
 
-/// Asks whether what a probe left running is still there.
-pub(crate) fn outlived(node: &NodeKey, root: Option<&str>) -> Result<Script, Fault> {
-    let me = quote::word("the node's key", &key::safe_name(&node.0))?;
-    Ok(script(&format!("{} key= me={me}\n", directory(root)?), &[&PRELUDE, &UNSHARED, &OUTLIVED]))
+/// Checks whether the process that a probe left is still running.
+pub(crate) fn outlived(node: &NodeKey, root: Option<&str>) -> Result<Script, TransportFault> {
+    let me = quote::word("the node's key", &dir_names::encode_name(&node.0))?;
+    Ok(script(
+        &format!("{} key= me={me}\n", root_variable(root)?),
+        &[&PRELUDE, &UNSHARED, &OUTLIVED],
+    ))
 }
 
-fn place(key: &str, root: Option<&str>) -> Result<String, Fault> {
+fn path_variables(key: &str, root: Option<&str>) -> Result<String, TransportFault> {
     let key = quote::word("the action's id", key)?;
-    Ok(format!("{} key={key}\n", directory(root)?))
+    Ok(format!("{} key={key}\n", root_variable(root)?))
 }
 
-/// Whether `--remote-dir` can be a directory on nodes.
+/// Checks that `--remote-dir` can be used as a directory on nodes.
 ///
 /// # Errors
-/// In words: why it can't.
+/// A message with the reason.
 pub fn check_remote_dir(root: &str) -> Result<(), String> {
-    directory(Some(root)).map(drop).map_err(|fault| match fault.hint.as_str() {
+    root_variable(Some(root)).map(drop).map_err(|fault| match fault.hint.as_str() {
         "" => fault.message,
         hint => format!("{}: {hint}", fault.message),
     })
 }
 
-/// Where state lies on the node, as given.
-fn directory(root: Option<&str>) -> Result<String, Fault> {
+/// Returns the assignment of `root`, the state directory on the node.
+fn root_variable(root: Option<&str>) -> Result<String, TransportFault> {
     // `~` is the login's home directory, where relative names begin anyway.
     let root = root.map(|root| root.strip_prefix("~/").unwrap_or(root)).unwrap_or_default();
     if root.contains('\n') || root.starts_with('~') {
-        return Err(Fault::new(
-            FaultKind::Configuration,
+        return Err(TransportFault::new(
+            TransportErrorKind::Configuration,
             format!("--remote-dir {root:?} can't be used as a directory there"),
         )
         .hint("give it from the root, or below the login's home directory: ~/NAME"));
@@ -301,22 +330,22 @@ fn directory(root: Option<&str>) -> Result<String, Fault> {
     Ok(format!("root={}", quote::word("--remote-dir", root)?))
 }
 
-/// A word that nothing else on the node prints.
+/// Returns a random word that nothing else on the node prints.
 fn new_mark() -> String {
     format!("quorate-{:016x}", RandomState::new().build_hasher().finish())
 }
 
-fn script(given: &str, parts: &[&str]) -> Script {
+fn script(variables: &str, parts: &[&str]) -> Script {
     let mark = new_mark();
-    let text = format!("mark={mark}\n{given}{}", parts.concat());
-    let text = collected(&text, &mark).into();
-    Script { kit: Bytes::new(), text, mark, marks_stderr: false }
+    let text = format!("mark={mark}\n{variables}{}", parts.concat());
+    let text = with_collector(&text, &mark).into();
+    Script { library: Bytes::new(), text, mark, marks_stderr: false }
 }
 
-/// Commands behind a line that collects them up to the end mark, and runs them. What was cut short
-/// never runs. A shell's `read` takes a byte at a time, so dd takes what there is of exactly this
-/// many bytes, which is nearly always all; `read` takes what it left.
-fn collected(commands: &str, mark: &str) -> String {
+/// Prefixes `commands` with a line that reads them up to the end mark and then runs them, so that a
+/// truncated script never runs. A shell's `read` takes one byte at a time, so `dd` first reads up
+/// to the exact length, which nearly always gets everything; `read` takes the rest.
+fn with_collector(commands: &str, mark: &str) -> String {
     let rest = format!("{commands}#{mark}\n");
     format!(
         "n=; s=$(dd bs={} count=1 2>/dev/null; echo _); s=${{s%_}}; \
@@ -326,8 +355,8 @@ fn collected(commands: &str, mark: &str) -> String {
     )
 }
 
-/// A script without its comments and indentation, which needn't travel.
-fn stripped(text: &str) -> String {
+/// Removes a script's comments and indentation, which need not be sent.
+fn strip_script(text: &str) -> String {
     text.lines()
         .map(str::trim_start)
         .filter(|line| !line.starts_with('#'))

@@ -1,18 +1,18 @@
-//! Whose the directories must be that hold what runs, under every shell that is installed. Only
-//! root can give something away: what isn't root's own is another's for everybody else, so that for
-//! others some of these have nothing to try.
+//! Ownership and permission checks for the directories that hold actions, under every installed
+//! shell. Only root can give a file to another user, so some of these tests are skipped for other
+//! users.
 use super::{
-    probe::{look, of, request},
+    probe::{request, run_probe, values_of},
     *,
 };
 use std::os::unix::fs::{DirBuilderExt, chown, lchown};
 
-const THEIRS: Option<u32> = Some(65_534);
+const OTHER_UID: Option<u32> = Some(65_534);
 
-/// Nodes, where things can be given away.
-fn nodes_of_root() -> Vec<Node> {
-    let root = |node: &Node| fs::metadata(node.home.path()).unwrap().uid() == 0;
-    let nodes: Vec<Node> = nodes().into_iter().filter(root).collect();
+/// Returns the test nodes if running as root, and none otherwise.
+fn nodes_if_root() -> Vec<TestNode> {
+    let root = |node: &TestNode| fs::metadata(node.home.path()).unwrap().uid() == 0;
+    let nodes: Vec<TestNode> = nodes().into_iter().filter(root).collect();
     if nodes.is_empty() {
         eprintln!("not root: not tried");
     }
@@ -28,17 +28,17 @@ fn private_directories(path: &Path) {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path).unwrap();
 }
 
-fn deliver_below(node: &Node, root: &Path, action: &Action, again: bool) -> Option<Frame> {
+fn deliver_below(node: &TestNode, root: &Path, action: &Action, again: bool) -> Option<Frame> {
     let bundle = bundle(action, Duration::from_secs(1)).unwrap();
     let (script, _) =
-        start(claim(action), root.to_str(), &bundle, Offsets::default(), again).unwrap();
-    node.attached(script, b"").finish().last
+        start(claim(action), root.to_str(), &bundle, OutputOffsets::default(), again).unwrap();
+    node.run_script(script, b"").finish().last
 }
 
-const ENDED: Option<Frame> = Some(Frame::Ended(Ended::Exit(Exit::Code(0))));
+const ENDED: Option<Frame> = Some(Frame::ProgramEnd(ProgramEnd::Exit(Exit::Code(0))));
 
 #[test]
-fn a_directory_that_others_may_change_is_refused_with_the_cure() {
+fn rejects_directory_writable_by_others() {
     for node in nodes() {
         let parent = node.path("shared");
         let root = parent.join("q");
@@ -52,13 +52,14 @@ fn a_directory_that_others_may_change_is_refused_with_the_cure() {
             let bundle = bundle(&action, Duration::from_secs(1)).unwrap();
             let root = root.to_str().unwrap();
             let (script, _) =
-                start(claim(&action), Some(root), &bundle, Offsets::default(), false).unwrap();
-            node.attached(script, b"").finish().last
+                start(claim(&action), Some(root), &bundle, OutputOffsets::default(), false)
+                    .unwrap();
+            node.run_script(script, b"").finish().last
         };
-        let ended = Some(Frame::Ended(Ended::Exit(Exit::Code(0))));
-        let refused = |last: Option<Frame>, cure: String| {
+        let ended = Some(Frame::ProgramEnd(ProgramEnd::Exit(Exit::Code(0))));
+        let refused = |last: Option<Frame>, hint: String| {
             assert!(
-                matches!(&last, Some(Frame::Unstarted(why)) if why.contains(&cure)),
+                matches!(&last, Some(Frame::Unstarted(why)) if why.contains(&hint)),
                 "{}: {last:?}",
                 node.shell
             );
@@ -86,25 +87,25 @@ fn a_directory_that_others_may_change_is_refused_with_the_cure() {
         mode(&parent, 0o777);
         let link = node.path("link");
         symlink(&root, &link).unwrap();
-        let told = look(&node, "n", link.to_str(), &request(&[], false));
-        let why = of(&told, "unwritable");
-        assert!(why.len() == 1 && why[0].contains("chmod go-w"), "{}: {told:?}", node.shell);
+        let output = run_probe(&node, "n", link.to_str(), &request(&[], false));
+        let why = values_of(&output, "unwritable");
+        assert!(why.len() == 1 && why[0].contains("chmod go-w"), "{}: {output:?}", node.shell);
         assert_eq!(fs::read_to_string(node.path("count")).unwrap(), "x\nx\n");
     }
 }
 
 #[test]
-fn a_directory_below_one_of_another_user_is_refused() {
-    for node in nodes_of_root() {
+fn rejects_parent_owned_by_another_user() {
+    for node in nodes_if_root() {
         let parent = node.path("theirs");
         fs::create_dir(&parent).unwrap();
-        chown(&parent, THEIRS, None).unwrap();
+        chown(&parent, OTHER_UID, None).unwrap();
         let action = sh("echo x >>count");
         let bundle = bundle(&action, Duration::from_secs(1)).unwrap();
         let root = parent.join("q").display().to_string();
         let (script, _) =
-            start(claim(&action), Some(&root), &bundle, Offsets::default(), false).unwrap();
-        let last = node.attached(script, b"").finish().last;
+            start(claim(&action), Some(&root), &bundle, OutputOffsets::default(), false).unwrap();
+        let last = node.run_script(script, b"").finish().last;
         assert!(
             matches!(&last, Some(Frame::Unstarted(why)) if why.contains("belongs to another user (65534)")),
             "{}: {last:?}",
@@ -115,8 +116,8 @@ fn a_directory_below_one_of_another_user_is_refused() {
 }
 
 #[test]
-fn nothing_is_used_through_a_link_that_another_user_can_lead_elsewhere() {
-    for node in nodes_of_root() {
+fn rejects_links_controlled_by_another_user() {
+    for node in nodes_if_root() {
         let own = node.path("own");
         let mut action = sh("echo x >>count");
         action.id.nonce = Some(Nonce(7));
@@ -130,11 +131,11 @@ fn nothing_is_used_through_a_link_that_another_user_can_lead_elsewhere() {
         symlink(&own, node.path("their link")).unwrap();
         symlink("their link", node.path("by way")).unwrap();
         symlink("./theirs/../theirs/q", node.path("by their directory")).unwrap();
-        chown(&theirs, THEIRS, None).unwrap();
-        lchown(node.path("their link"), THEIRS, None).unwrap();
+        chown(&theirs, OTHER_UID, None).unwrap();
+        lchown(node.path("their link"), OTHER_UID, None).unwrap();
         for name in ["theirs/q", "their link", "by way", "by their directory"] {
             let root = node.path(name);
-            let told = |last: &Option<Frame>| {
+            let output = |last: &Option<Frame>| {
                 let (Some(Frame::Fault(why)) | Some(Frame::Unstarted(why))) = last else {
                     panic!("{} by {name}: {last:?}", node.shell);
                 };
@@ -142,32 +143,32 @@ fn nothing_is_used_through_a_link_that_another_user_can_lead_elsewhere() {
             };
             for again in [false, true] {
                 let last = deliver_below(&node, &root, &action, again);
-                told(&last);
+                output(&last);
                 assert_eq!(matches!(last, Some(Frame::Fault(_))), again, "{}", node.shell);
             }
-            let (root, from) = (root.to_str(), Offsets::default());
+            let (root, from) = (root.to_str(), OutputOffsets::default());
             for script in [
                 settle(claim(&action), root, from),
                 attach(claim(&action), root, from),
                 forget(&action.id, root),
                 forget_job(&action.id.job, action.id.nonce, root),
             ] {
-                let finished = node.attached(script.unwrap(), b"").finish();
-                told(&finished.last);
+                let finished = node.run_script(script.unwrap(), b"").finish();
+                output(&finished.last);
                 assert!(!finished.claimed, "{} by {name}", node.shell);
             }
-            let seen = look(&node, "n", root, &request(&[], true));
-            let why = of(&seen, "unwritable");
+            let seen = run_probe(&node, "n", root, &request(&[], true));
+            let why = values_of(&seen, "unwritable");
             assert!(why.len() == 1 && why[0].contains("(65534)"), "{}: {seen:?}", node.shell);
         }
-        assert!(own.join("actions").join(key(&action.id)).join("status").exists());
+        assert!(own.join("actions").join(action_dir_name(&action.id)).join("status").exists());
         assert!(!own.join("probes/n").exists() && !own.join("probes/n,nap").exists());
         assert_eq!(fs::read_to_string(node.path("count")).unwrap(), "x\n", "{}", node.shell);
     }
 }
 
 #[test]
-fn links_of_ones_own_are_followed() {
+fn follows_own_links() {
     for node in nodes() {
         let deep = node.path("é -> \u{fc}/b c");
         private_directories(&deep);
@@ -176,10 +177,10 @@ fn links_of_ones_own_are_followed() {
         symlink(node.path("links/1/"), node.path("links/2")).unwrap();
         symlink("links/../links/2/b c", node.path("3 *")).unwrap();
         let root = node.path("3 *");
-        let told = look(&node, "n", root.to_str(), &request(&[], false));
-        assert_eq!(of(&told, "unwritable"), Vec::<&str>::new(), "{}", node.shell);
+        let output = run_probe(&node, "n", root.to_str(), &request(&[], false));
+        assert_eq!(values_of(&output, "unwritable"), Vec::<&str>::new(), "{}", node.shell);
         assert_eq!(deliver_below(&node, &root, &sh("true"), false), ENDED, "{}", node.shell);
-        assert!(deep.join("actions").join(key(&sh("").id)).join("status").exists());
+        assert!(deep.join("actions").join(action_dir_name(&sh("").id)).join("status").exists());
         // What is there must be ours, and not lead elsewhere either.
         let mut other = sh("true");
         other.id.job = JobId("j2".into());
@@ -191,13 +192,13 @@ fn links_of_ones_own_are_followed() {
             node.shell
         );
         symlink("round", node.path("round")).unwrap();
-        let told = look(&node, "n", node.path("round").to_str(), &request(&[], false));
-        assert_eq!(of(&told, "unwritable").len(), 1, "{}: {told:?}", node.shell);
+        let output = run_probe(&node, "n", node.path("round").to_str(), &request(&[], false));
+        assert_eq!(values_of(&output, "unwritable").len(), 1, "{}: {output:?}", node.shell);
     }
 }
 
 #[test]
-fn every_delivery_looks_whose_the_directory_is() {
+fn every_delivery_checks_ownership() {
     for node in nodes() {
         let (root, jobs) = (node.path("q"), node.path("q/actions"));
         let mut action = sh("echo x >>count");
@@ -225,11 +226,11 @@ fn every_delivery_looks_whose_the_directory_is() {
 }
 
 #[test]
-fn what_others_made_while_the_directory_was_open_to_them_is_refused() {
-    for node in nodes_of_root() {
+fn rejects_directories_planted_by_another_user() {
+    for node in nodes_if_root() {
         let root = node.path("q");
         let action = sh("echo x >>count");
-        let directory = root.join("actions").join(key(&action.id));
+        let directory = root.join("actions").join(action_dir_name(&action.id));
         // With a claim and an end, as if it had run.
         private_directories(&directory.join("run"));
         fs::write(directory.join("run").join(&action.digest), "").unwrap();
@@ -237,7 +238,7 @@ fn what_others_made_while_the_directory_was_open_to_them_is_refused() {
             fs::write(directory.join(name), text).unwrap();
         }
         for path in [directory.parent().unwrap(), &directory] {
-            chown(path, THEIRS, None).unwrap();
+            chown(path, OTHER_UID, None).unwrap();
             let last = deliver_below(&node, &root, &action, false);
             assert!(
                 matches!(&last, Some(Frame::Unstarted(why)) if why.contains("(65534)")),
@@ -251,19 +252,20 @@ fn what_others_made_while_the_directory_was_open_to_them_is_refused() {
 }
 
 #[test]
-fn a_fault_behind_somebodys_claim_is_not_told_as_unstarted() {
+fn fault_after_claim_is_not_unstarted() {
     // BusyBox has an rm of its own.
     for node in nodes().into_iter().filter(|node| node.shell != "busybox") {
         let action = sh("true");
-        node.deliver(&action, Offsets::default()).finish();
+        node.deliver(&action, OutputOffsets::default()).finish();
         let rm = node.path("bin/rm");
         let _ = fs::remove_file(&rm);
         fs::write(&rm, "#!/bin/sh\necho it stays >&2\nexit 1\n").unwrap();
         mode(&rm, 0o755);
         // As a first delivery, which finds the claim there.
         let bundle = bundle(&action, Duration::from_secs(1)).unwrap();
-        let (script, _) = start(claim(&action), None, &bundle, Offsets::default(), false).unwrap();
-        let finished = node.attached(script, FORGET_LINE).finish();
+        let (script, _) =
+            start(claim(&action), None, &bundle, OutputOffsets::default(), false).unwrap();
+        let finished = node.run_script(script, FORGET_LINE).finish();
         assert!(finished.claimed, "{}: {finished:?}", node.shell);
         assert_eq!(finished.last, Some(Frame::Fault("it stays".into())), "{}", node.shell);
     }

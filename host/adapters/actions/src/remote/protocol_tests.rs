@@ -1,7 +1,7 @@
-//! The scripts, run here by every shell that is installed, with pipes in place of a channel.
+//! The scripts, run locally by every installed shell, with pipes in place of a channel.
 use super::*;
-use crate::frames::{Ended, Frame, Frames};
-use quorate_ports::{Action, Exit, JobId, NodeKey, PrivateFile, Program, Stream};
+use crate::frames::{Frame, FrameDecoder, ProgramEnd};
+use quorate_ports::{Action, Exit, JobId, NodeKey, OutputStream, PrivateFile, Program};
 use std::{
     fs,
     io::{Read, Write},
@@ -15,7 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-#[path = "arrival_tests.rs"]
+#[path = "upload_tests.rs"]
 mod arrival;
 
 #[path = "copies_tests.rs"]
@@ -24,7 +24,7 @@ mod copies;
 #[path = "fence_tests.rs"]
 mod fence;
 
-#[path = "forgotten_tests.rs"]
+#[path = "removal_tests.rs"]
 mod forgotten;
 
 #[path = "killed_tests.rs"]
@@ -36,7 +36,7 @@ mod lease;
 #[path = "ownership_tests.rs"]
 mod ownership;
 
-#[path = "private_tests.rs"]
+#[path = "private_file_tests.rs"]
 mod private;
 
 #[path = "probe_tests.rs"]
@@ -49,7 +49,7 @@ mod queries;
 mod sudo;
 
 /// A machine: a shell as its `sh`, and a home directory.
-pub(crate) struct Node {
+pub(crate) struct TestNode {
     pub(crate) shell: &'static str,
     pub(crate) path: String,
     pub(crate) home: tempfile::TempDir,
@@ -57,7 +57,7 @@ pub(crate) struct Node {
     loader: String,
 }
 
-pub(crate) fn found(program: &str) -> Option<PathBuf> {
+pub(crate) fn find_program(program: &str) -> Option<PathBuf> {
     std::env::split_paths(&std::env::var_os("PATH")?)
         .map(|directory| directory.join(program))
         .find(|path| path.exists())
@@ -74,10 +74,10 @@ pub(crate) fn write_program(path: &Path, text: &str) {
 }
 
 /// One node for each shell. BusyBox gets nothing but itself.
-pub(crate) fn nodes() -> Vec<Node> {
+pub(crate) fn nodes() -> Vec<TestNode> {
     let mut nodes = Vec::new();
     for shell in ["dash", "bash", "busybox"] {
-        let Some(program) = found(shell) else {
+        let Some(program) = find_program(shell) else {
             assert!(std::env::var_os("QUORATE_ALL_SHELLS").is_none(), "{shell} is not installed");
             eprintln!("{shell} is not installed: not tried");
             continue;
@@ -101,37 +101,37 @@ pub(crate) fn nodes() -> Vec<Node> {
                 format!("{}:{}", bin.display(), std::env::var("PATH").unwrap())
             }
         };
-        nodes.push(Node { shell, path, home, loader: LOADER.to_owned() });
+        nodes.push(TestNode { shell, path, home, loader: LOADER.to_owned() });
     }
     assert!(!nodes.is_empty());
     nodes
 }
 
 /// A boot that isn't compared with any.
-static UNKNOWN: Boot = Boot(String::new());
+static UNKNOWN: BootId = BootId(String::new());
 
-fn claim(action: &Action) -> Claim<'_> {
-    Claim { id: &action.id, digest: &action.digest, boot: &UNKNOWN }
+fn claim(action: &Action) -> ClaimRef<'_> {
+    ClaimRef { id: &action.id, digest: &action.digest, boot: &UNKNOWN }
 }
 
-/// What a script printed: what is behind its mark, before which the shell greeted.
-fn behind<'a>(mark: &str, printed: &'a [u8]) -> Option<&'a [u8]> {
+/// Returns a script's output: the bytes after its mark, which follows the shell's greeting.
+fn after_mark<'a>(mark: &str, printed: &'a [u8]) -> Option<&'a [u8]> {
     let mark = format!("{mark}\n");
     let at = printed.windows(mark.len()).position(|part| part == mark.as_bytes())?;
     Some(&printed[at + mark.len()..])
 }
 
 /// An attachment in progress.
-struct Attached {
+struct Attachment {
     child: Child,
-    frames: Frames,
+    frames: FrameDecoder,
     marked: Option<Vec<u8>>,
     mark: String,
 }
 
-impl Node {
+impl TestNode {
     fn spawn(&self, login_shell: &str) -> Child {
-        quorate_signals::default_for_children();
+        quorate_signals::restore_defaults_for_children();
         Command::new(login_shell)
             .arg("-c")
             .arg(&self.loader)
@@ -149,35 +149,35 @@ impl Node {
             .unwrap()
     }
 
-    fn attached(&self, script: Script, input: &[u8]) -> Attached {
+    fn run_script(&self, script: Script, input: &[u8]) -> Attachment {
         let mut child = self.spawn("sh");
         let mut stdin = child.stdin.take().unwrap();
-        let mut bytes = [script.kit, script.text].concat();
+        let mut bytes = [script.library, script.text].concat();
         bytes.extend_from_slice(input);
         // The other end may end before it has read all: then it wanted no more.
         thread::spawn(move || drop(stdin.write_all(&bytes)));
-        let frames = Frames::new(&script.mark);
-        Attached { child, frames, marked: Some(Vec::new()), mark: script.mark }
+        let frames = FrameDecoder::new(&script.mark);
+        Attachment { child, frames, marked: Some(Vec::new()), mark: script.mark }
     }
 
-    fn deliver(&self, action: &Action, from: Offsets) -> Attached {
+    fn deliver(&self, action: &Action, from: OutputOffsets) -> Attachment {
         let bundle = bundle(action, Duration::from_millis(500)).unwrap();
         let (script, behind) = start(claim(action), None, &bundle, from, false).unwrap();
-        self.attached(script, &behind.unwrap_or_default())
+        self.run_script(script, &behind.unwrap_or_default())
     }
 
-    fn attach(&self, action: &Action, from: Offsets) -> Attached {
-        self.attached(attach(claim(action), None, from).unwrap(), b"")
+    fn attach(&self, action: &Action, from: OutputOffsets) -> Attachment {
+        self.run_script(attach(claim(action), None, from).unwrap(), b"")
     }
 
     pub(crate) fn directory(&self, action: &Action) -> PathBuf {
-        self.home.path().join(".quorate/actions").join(key(&action.id))
+        self.home.path().join(".quorate/actions").join(action_dir_name(&action.id))
     }
 
     /// What is in the action's directory, without what a supervisor leaves until all of it is
     /// forgotten: an emptied bundle, and the pid and the status that it had written down before its
     /// claim.
-    fn left(&self, action: &Action) -> Vec<String> {
+    fn remaining_files(&self, action: &Action) -> Vec<String> {
         let mut names: Vec<_> = fs::read_dir(self.directory(action))
             .unwrap()
             .map(Result::unwrap)
@@ -195,7 +195,7 @@ impl Node {
 
     /// Does something first whenever this program is called. Not under BusyBox, which has its own.
     pub(crate) fn wrap(&self, program: &str, first: &str) {
-        let own = found(program).unwrap().canonicalize().unwrap();
+        let own = find_program(program).unwrap().canonicalize().unwrap();
         let path = self.home.path().join("bin").join(program);
         write_program(&path, &format!("#!/bin/sh\n{first}\nexec {} \"$@\"\n", own.display()));
     }
@@ -205,7 +205,7 @@ impl Node {
     }
 }
 
-impl Attached {
+impl Attachment {
     /// The next frame; `None` at the end of the stream.
     fn next(&mut self) -> Option<Frame> {
         loop {
@@ -223,7 +223,7 @@ impl Attached {
                 None => self.frames.push(&buffer[..read]),
                 Some(held) => {
                     held.extend_from_slice(&buffer[..read]);
-                    if let Some(rest) = behind(&self.mark, held) {
+                    if let Some(rest) = after_mark(&self.mark, held) {
                         self.frames.push(rest);
                         self.marked = None;
                     }
@@ -233,20 +233,20 @@ impl Attached {
     }
 
     /// Everything up to the end.
-    fn finish(mut self) -> Finished {
-        let mut finished = Finished::default();
+    fn finish(mut self) -> AttachmentResult {
+        let mut finished = AttachmentResult::default();
         while let Some(frame) = self.next() {
             match frame {
                 Frame::Claimed => finished.claimed = true,
-                Frame::Beat => {}
+                Frame::Heartbeat => {}
                 Frame::Data { stream, bytes, .. } => match stream {
-                    Stream::Stdout => finished.out.extend_from_slice(&bytes),
-                    Stream::Stderr => finished.err.extend_from_slice(&bytes),
+                    OutputStream::Stdout => finished.out.extend_from_slice(&bytes),
+                    OutputStream::Stderr => finished.err.extend_from_slice(&bytes),
                 },
                 last => finished.last = Some(last),
             }
         }
-        self.child.stderr.take().unwrap().read_to_string(&mut finished.said).unwrap();
+        self.child.stderr.take().unwrap().read_to_string(&mut finished.script_stderr).unwrap();
         self.child.wait().unwrap();
         finished
     }
@@ -260,22 +260,22 @@ impl Attached {
 }
 
 #[derive(Debug, Default)]
-struct Finished {
+struct AttachmentResult {
     claimed: bool,
     out: Vec<u8>,
     err: Vec<u8>,
     last: Option<Frame>,
-    said: String,
+    script_stderr: String,
 }
 
-impl Finished {
+impl AttachmentResult {
     fn text(&self) -> &str {
         std::str::from_utf8(&self.out).unwrap()
     }
 
     fn code(&self) -> i32 {
         match self.last {
-            Some(Frame::Ended(Ended::Exit(Exit::Code(code)))) => code,
+            Some(Frame::ProgramEnd(ProgramEnd::Exit(Exit::Code(code)))) => code,
             _ => panic!("{self:?}"),
         }
     }
@@ -296,9 +296,9 @@ pub(crate) fn action(argv: &[&str]) -> Action {
         stdin: Vec::new(),
         env: Vec::new(),
         timeout_ms: None,
-        private: Vec::new(),
+        private_files: Vec::new(),
         fence: None,
-        known: None,
+        known_actions: None,
     }
 }
 
@@ -315,9 +315,9 @@ fn script(text: &str, interpreter: &str, args: &[&str]) -> Action {
 }
 
 fn wait_for(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
+    let started = Instant::now();
     while !holds() {
-        assert!(begun.elapsed() < Duration::from_secs(20), "{what} did not come about");
+        assert!(started.elapsed() < Duration::from_secs(20), "{what} did not come about");
         thread::sleep(Duration::from_millis(10));
     }
 }
@@ -328,7 +328,7 @@ pub(crate) fn is_running(pid: &str) -> bool {
 }
 
 #[test]
-fn an_action_gets_its_arguments_variables_and_input_as_they_are() {
+fn action_gets_exact_arguments_variables_and_input() {
     let odd =
         ["a b", "", "'", "\"$HOME\"", "`id`", "\\n", "*", "é\u{81}\u{85}", "x\ny\n", "-n", "#"];
     for node in nodes() {
@@ -342,7 +342,7 @@ fn an_action_gets_its_arguments_variables_and_input_as_they_are() {
         let mut action = action(&argv);
         action.env = vec![("SECRET".into(), "it's\n$x\\".into())];
         action.stdin = (0..=255).chain(b"\nlast".iter().copied()).collect();
-        let finished = node.deliver(&action, Offsets::default()).finish();
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
         let mut expected: String = odd.iter().map(|text| format!("[{text}]")).collect();
         expected.push_str("[it's\n$x\\][10.0.0.1][j1][j1/10.0.0.1/main/1/1]");
         let mut expected = expected.into_bytes();
@@ -355,7 +355,7 @@ fn an_action_gets_its_arguments_variables_and_input_as_they_are() {
         );
         assert_eq!(finished.out, expected, "{}", node.shell);
         assert_eq!(
-            (finished.err.as_slice(), finished.code(), finished.said.as_str()),
+            (finished.err.as_slice(), finished.code(), finished.script_stderr.as_str()),
             (&b"oops\n"[..], 3, ""),
             "{}",
             node.shell
@@ -364,13 +364,13 @@ fn an_action_gets_its_arguments_variables_and_input_as_they_are() {
 }
 
 #[test]
-fn variables_of_an_action_may_have_the_names_of_ours() {
+fn action_variables_may_reuse_our_names() {
     for node in nodes() {
         let mut action = script("echo $dir $owner $mask $limit $n $mark \"$1\"", "", &["argument"]);
         action.env = ["dir", "owner", "mask", "limit", "n", "mark"]
             .map(|name| (name.to_owned(), format!("my-{name}")))
             .to_vec();
-        let finished = node.deliver(&action, Offsets::default()).finish();
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
         assert_eq!(
             finished.text(),
             "my-dir my-owner my-mask my-limit my-n my-mark argument\n",
@@ -381,26 +381,26 @@ fn variables_of_an_action_may_have_the_names_of_ours() {
 }
 
 #[test]
-fn an_action_may_bring_a_path_and_separators_of_its_own() {
+fn action_may_set_path_and_ifs() {
     for node in nodes() {
         let mut action = script("printf %s \"$PATH\"", "/bin/sh", &[]);
         action.env = vec![("PATH".into(), "/nowhere".into()), ("IFS".into(), "set".into())];
-        let finished = node.deliver(&action, Offsets::default()).finish();
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
         assert_eq!((finished.text(), finished.code()), ("/nowhere", 0), "{}", node.shell);
     }
 }
 
 #[test]
-fn a_short_action_waits_for_no_whole_second() {
+fn short_action_finishes_within_a_second() {
     for node in nodes() {
         // The best of a few: the machine may be busy. How long one takes is what `tests/bench`
         // measures.
         let best = (1..=5).map(|seq| {
             let mut action = action(&["true"]);
             action.id.seq = seq;
-            let begun = Instant::now();
-            assert_eq!(node.deliver(&action, Offsets::default()).finish().code(), 0);
-            begun.elapsed()
+            let started = Instant::now();
+            assert_eq!(node.deliver(&action, OutputOffsets::default()).finish().code(), 0);
+            started.elapsed()
         });
         let best = best.min().unwrap();
         assert!(best < Duration::from_secs(1), "{}: {best:?}", node.shell);
@@ -408,31 +408,32 @@ fn a_short_action_waits_for_no_whole_second() {
 }
 
 #[test]
-fn an_action_starts_once_however_often_it_is_delivered() {
+fn repeated_delivery_starts_action_once() {
     for node in nodes() {
         let action = sh("echo begun >>count; sleep 0.3; echo done");
-        let attached: Vec<_> = (0..6).map(|_| node.deliver(&action, Offsets::default())).collect();
+        let attached: Vec<_> =
+            (0..6).map(|_| node.deliver(&action, OutputOffsets::default())).collect();
         for attached in attached {
             let finished = attached.finish();
             assert_eq!((finished.text(), finished.code()), ("done\n", 0), "{}", node.shell);
             assert!(finished.claimed);
         }
-        let again = node.deliver(&action, Offsets::default()).finish();
+        let again = node.deliver(&action, OutputOffsets::default()).finish();
         assert_eq!(again.text(), "done\n");
         assert_eq!(fs::read_to_string(node.path("count")).unwrap(), "begun\n", "{}", node.shell);
     }
 }
 
 #[test]
-fn output_can_be_taken_up_at_any_byte() {
+fn output_resumes_at_any_offset() {
     for node in nodes() {
         // Beyond several blocks and one frame, with every byte of a different place different
         // enough.
         let action = sh("seq 1 60000");
-        let whole = node.deliver(&action, Offsets::default()).finish().out;
+        let whole = node.deliver(&action, OutputOffsets::default()).finish().out;
         assert_eq!(whole.len(), (1..=60000).map(|n: u32| n.to_string().len() + 1).sum::<usize>());
         for from in [1, 4095, 4096, 4097, 8191, 262_144, 262_145, whole.len() - 1, whole.len()] {
-            let rest = node.attach(&action, Offsets { out: from as u64, err: 0 }).finish();
+            let rest = node.attach(&action, OutputOffsets { out: from as u64, err: 0 }).finish();
             assert!(rest.out == whole[from..], "{} from {from}", node.shell);
         }
     }
@@ -447,14 +448,14 @@ fn processes() -> Vec<String> {
 }
 
 #[test]
-fn secrets_are_in_no_argument_list_and_stay_in_no_file() {
+fn secrets_stay_out_of_arguments_and_files() {
     for node in nodes() {
         let mut action = sh(
             "touch started; while [ ! -f go ]; do sleep 0.02; done; read -r line; echo ${#line} ${#TOKEN}",
         );
         action.env = vec![("TOKEN".into(), "s3cret-in-a-variable".into())];
         action.stdin = b"s3cret-on-the-input\n".to_vec();
-        let attached = node.deliver(&action, Offsets::default());
+        let attached = node.deliver(&action, OutputOffsets::default());
         wait_for("the start", || node.path("started").exists());
         let seen: Vec<_> = processes().into_iter().filter(|line| line.contains("s3cret")).collect();
         assert_eq!(seen, Vec::<String>::new(), "{}", node.shell);
@@ -465,9 +466,12 @@ fn secrets_are_in_no_argument_list_and_stay_in_no_file() {
                 let text = fs::read_to_string(node.directory(&action).join(name));
                 text.is_ok_and(|text| text.contains("s3cret"))
             };
-            !node.left(&action).iter().any(|name| name.starts_with("stdin") || holds(name))
+            !node
+                .remaining_files(&action)
+                .iter()
+                .any(|name| name.starts_with("stdin") || holds(name))
         });
-        for name in node.left(&action) {
+        for name in node.remaining_files(&action) {
             let path = node.directory(&action).join(&name);
             if path.is_file() {
                 assert!(
@@ -493,11 +497,11 @@ fn secrets_are_in_no_argument_list_and_stay_in_no_file() {
 }
 
 #[test]
-fn files_that_an_action_makes_have_the_mode_of_the_account() {
+fn action_keeps_the_accounts_umask() {
     for node in nodes() {
         let expected = Command::new("sh").args(["-c", "umask"]).output().unwrap().stdout;
         assert_eq!(
-            node.deliver(&sh("umask"), Offsets::default()).finish().out,
+            node.deliver(&sh("umask"), OutputOffsets::default()).finish().out,
             expected,
             "{}",
             node.shell
@@ -506,15 +510,15 @@ fn files_that_an_action_makes_have_the_mode_of_the_account() {
 }
 
 #[test]
-fn a_script_runs_by_its_shebang_its_interpreter_or_sh() {
+fn script_runs_by_shebang_interpreter_or_sh() {
     for node in nodes() {
         let mut seq = 0;
         let mut run = |mut action: Action| {
             seq += 1;
             action.id.seq = seq;
-            let finished = node.deliver(&action, Offsets::default()).finish();
+            let finished = node.deliver(&action, OutputOffsets::default()).finish();
             wait_for("the script's removal", || {
-                !node.left(&action).iter().any(|name| name.starts_with("script"))
+                !node.remaining_files(&action).iter().any(|name| name.starts_with("script"))
             });
             (finished.text().to_owned(), finished.code())
         };
@@ -538,9 +542,10 @@ fn a_script_runs_by_its_shebang_its_interpreter_or_sh() {
 }
 
 #[test]
-fn a_program_that_is_not_there_is_the_actions_own_failure() {
+fn missing_program_exits_with_127() {
     for node in nodes() {
-        let finished = node.deliver(&action(&["no-such-program"]), Offsets::default()).finish();
+        let finished =
+            node.deliver(&action(&["no-such-program"]), OutputOffsets::default()).finish();
         assert_eq!(finished.code(), 127, "{}", node.shell);
         assert!(
             String::from_utf8_lossy(&finished.err).contains("no-such-program"),
@@ -551,22 +556,23 @@ fn a_program_that_is_not_there_is_the_actions_own_failure() {
 }
 
 #[test]
-fn attaching_to_what_is_not_there_is_lost() {
+fn attaching_to_missing_action_is_lost() {
     for node in nodes() {
-        let finished = node.attach(&sh("true"), Offsets::default()).finish();
+        let finished = node.attach(&sh("true"), OutputOffsets::default()).finish();
         assert!(matches!(&finished.last, Some(Frame::Lost(_))), "{}: {finished:?}", node.shell);
     }
 }
 
 #[test]
-fn a_node_that_cannot_hold_the_action_says_so() {
+fn unusable_state_directory_refuses_action() {
     for node in nodes() {
         let action = sh("true");
         let bundle = bundle(&action, Duration::from_secs(1)).unwrap();
         for root in ["/proc/none", "/dev/null/x"] {
             let (script, _) =
-                start(claim(&action), Some(root), &bundle, Offsets::default(), false).unwrap();
-            let finished = node.attached(script, b"").finish();
+                start(claim(&action), Some(root), &bundle, OutputOffsets::default(), false)
+                    .unwrap();
+            let finished = node.run_script(script, b"").finish();
             assert!(
                 matches!(&finished.last, Some(Frame::Unstarted(why)) if why.contains(root)),
                 "{}: {finished:?}",
@@ -575,29 +581,34 @@ fn a_node_that_cannot_hold_the_action_says_so() {
         }
         for root in ["~/else where", "else where", node.path("else where").to_str().unwrap()] {
             let (script, _) =
-                start(claim(&action), Some(root), &bundle, Offsets::default(), false).unwrap();
-            assert_eq!(node.attached(script, b"").finish().code(), 0, "{root}");
-            assert!(node.path("else where/actions").join(key(&action.id)).is_dir());
+                start(claim(&action), Some(root), &bundle, OutputOffsets::default(), false)
+                    .unwrap();
+            assert_eq!(node.run_script(script, b"").finish().code(), 0, "{root}");
+            assert!(node.path("else where/actions").join(action_dir_name(&action.id)).is_dir());
         }
     }
 }
 
 #[test]
-fn without_setsid_a_shell_with_job_control_does_or_the_node_is_refused() {
+fn without_setsid_uses_job_control_or_refuses() {
     // BusyBox brings its own.
     for mut node in nodes().into_iter().filter(|node| node.shell != "busybox") {
         let bin = node.path("few");
         fs::create_dir(&bin).unwrap();
         symlink(fs::read_link(node.path("bin/sh")).unwrap(), bin.join("sh")).unwrap();
         for tool in ["cat", "chmod", "dd", "ls", "mkdir", "mv", "rm", "sleep", "tail", "tr", "wc"] {
-            symlink(found(tool).unwrap(), bin.join(tool)).unwrap();
+            symlink(find_program(tool).unwrap(), bin.join(tool)).unwrap();
         }
         node.path = bin.display().to_string();
         let mut action = sh("echo $$; sleep 100 & wait");
         action.timeout_ms = Some(200);
-        let finished = node.deliver(&action, Offsets::default()).finish();
+        let finished = node.deliver(&action, OutputOffsets::default()).finish();
         if node.shell == "bash" {
-            assert_eq!(finished.last, Some(Frame::Ended(Ended::Timeout(200))), "{finished:?}");
+            assert_eq!(
+                finished.last,
+                Some(Frame::ProgramEnd(ProgramEnd::Timeout(200))),
+                "{finished:?}"
+            );
             wait_for("the end of the group", || !is_running(finished.text()));
         } else {
             assert!(

@@ -1,8 +1,8 @@
-//! Queries: their arguments, and their end when nobody waits for them.
+//! Queries: their arguments, and their termination when the caller stops waiting.
 use super::*;
 
 pub(super) fn run_query(
-    node: &Node,
+    node: &TestNode,
     login_shell: &str,
     argv: &[&str],
 ) -> (Vec<u8>, Vec<u8>, Option<i32>) {
@@ -11,13 +11,14 @@ pub(super) fn run_query(
 }
 
 pub(super) fn private_query(
-    node: &Node,
+    node: &TestNode,
     login_shell: &str,
     argv: Vec<String>,
-    private: Vec<PrivateFile>,
+    private_files: Vec<PrivateFile>,
     root: Option<&str>,
 ) -> (Vec<u8>, Vec<u8>, Option<i32>) {
-    let request = Query { argv, timeout: Duration::from_secs(10), max_output: 1 << 20, private };
+    let request =
+        Query { argv, timeout: Duration::from_secs(10), max_output_bytes: 1 << 20, private_files };
     let script = query(&request, root).unwrap();
     let mut child = node.spawn(login_shell);
     let mut stdin = child.stdin.take().unwrap();
@@ -28,12 +29,12 @@ pub(super) fn private_query(
     child.stderr.take().unwrap().read_to_end(&mut err).unwrap();
     let status = child.wait().unwrap();
     drop(stdin);
-    let cut = |stream: Vec<u8>| behind(&script.mark, &stream).unwrap_or(b"no mark").to_vec();
+    let cut = |stream: Vec<u8>| after_mark(&script.mark, &stream).unwrap_or(b"no mark").to_vec();
     (cut(out), cut(err), status.code())
 }
 
 #[test]
-fn a_query_gets_its_arguments_as_they_are_under_any_login_shell() {
+fn query_gets_exact_arguments_in_any_login_shell() {
     let odd =
         ["a b", "", "'", "\"$HOME\"", "`id`", "\\n", "*", "!x", "é\u{81}", "x\ny\n", "#quorate"];
     let mut argv = vec!["sh", "-c", "printf '[%s]' \"$@\"; echo oops >&2; cat; exit 5", "sh"];
@@ -41,7 +42,7 @@ fn a_query_gets_its_arguments_as_they_are_under_any_login_shell() {
     let expected: String = odd.iter().map(|text| format!("[{text}]")).collect();
     for node in nodes() {
         for login_shell in ["sh", "dash", "bash", "csh", "tcsh", "fish", "zsh", "ksh"] {
-            let Some(login_shell) = found(login_shell) else { continue };
+            let Some(login_shell) = find_program(login_shell) else { continue };
             let (out, err, code) = run_query(&node, login_shell.to_str().unwrap(), &argv);
             let seen = (
                 String::from_utf8_lossy(&out).into_owned(),
@@ -59,13 +60,13 @@ fn a_query_gets_its_arguments_as_they_are_under_any_login_shell() {
 }
 
 #[test]
-fn a_query_is_ended_when_nobody_listens_any_more() {
+fn query_ends_when_input_closes() {
     for node in nodes() {
         let request = Query {
             argv: ["sh", "-c", "echo $$ >pid; sleep 100; true"].map(String::from).to_vec(),
             timeout: Duration::from_secs(10),
-            max_output: 100,
-            private: Vec::new(),
+            max_output_bytes: 100,
+            private_files: Vec::new(),
         };
         let mut child = node.spawn("sh");
         let mut stdin = child.stdin.take().unwrap();

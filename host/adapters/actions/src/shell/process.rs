@@ -1,8 +1,8 @@
-//! A shell on the operator's own machine, behind pipes: what a channel is to a node's.
+//! A shell on the operator's machine, driven over pipes. The local counterpart of an SSH channel.
 use crate::remote::LOADER;
 use bytes::{Bytes, BytesMut};
-use quorate_ports::{BoxFuture, Exit, FaultKind};
-use quorate_ssh::{Fault, Output};
+use quorate_ports::{BoxFuture, Exit, TransportErrorKind};
+use quorate_ssh::{ChannelOutput, TransportFault};
 use std::{
     os::unix::process::ExitStatusExt,
     path::Path,
@@ -18,28 +18,30 @@ use tokio::{
 };
 
 /// Bytes that are read or written at a time: what a pipe holds on Linux.
-const CHUNK: usize = 64 * 1024;
+const CHUNK_BYTES: usize = 64 * 1024;
 
-/// A shell and its pipes. Dropping it closes them, which ends what listens to nobody any more, and
-/// only that.
-pub(super) struct Process {
+/// A shell and its pipes. Dropping it closes them, which ends only the processes that wait on them.
+pub(super) struct LocalShell {
     child: Child,
     stdin: Option<ChildStdin>,
-    /// Gives the input back where it has to stay open.
+    /// The pending write. It returns the input if that must stay open.
     sending: Option<BoxFuture<'static, Option<ChildStdin>>>,
-    taken: Arc<AtomicU64>,
+    bytes_sent: Arc<AtomicU64>,
     stdout: Option<ChildStdout>,
     stderr: Option<ChildStderr>,
     exited: bool,
 }
 
-impl Process {
-    /// A shell that waits for a script, in this directory, with these variables beside this
+impl LocalShell {
+    /// Starts a shell that waits for a script, in `directory`, with `environment` added to this
     /// process's own.
     ///
     /// # Errors
-    /// It can't be started.
-    pub(super) fn spawn(directory: &Path, environment: &[(String, String)]) -> Result<Self, Fault> {
+    /// The shell cannot be started.
+    pub(super) fn spawn(
+        directory: &Path,
+        environment: &[(String, String)],
+    ) -> Result<Self, TransportFault> {
         let spawned = Command::new("sh")
             .env_remove(quorate_ports::CQL_PASSWORD_VARIABLE)
             .arg("-c")
@@ -54,16 +56,15 @@ impl Process {
             .spawn();
         let mut child = spawned.map_err(|error| {
             let message = format!("sh can't be started in {}: {error}", directory.display());
-            Fault::new(FaultKind::Node, message)
+            TransportFault::new(TransportErrorKind::Node, message)
         })?;
         let (stdin, stdout, stderr) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take());
-        let taken = Arc::default();
-        Ok(Self { child, stdin, sending: None, taken, stdout, stderr, exited: false })
+        let bytes_sent = Arc::default();
+        Ok(Self { child, stdin, sending: None, bytes_sent, stdout, stderr, exited: false })
     }
 
-    /// Does this with the standard input, behind what is being sent; gives the input back where it
-    /// stays open.
+    /// Queues an operation on the standard input. `next` returns the input if it stays open.
     fn queue<F>(&mut self, next: impl FnOnce(ChildStdin) -> F + Send + 'static)
     where
         F: Future<Output = Option<ChildStdin>> + Send,
@@ -78,11 +79,11 @@ impl Process {
         }));
     }
 
-    /// Sends bytes. A shell that takes no more has ended, which shows in its outputs.
+    /// Queues bytes. A shell that accepts no more has ended, which its output shows.
     pub(super) fn write(&mut self, bytes: Bytes) {
-        let taken = self.taken.clone();
+        let taken = self.bytes_sent.clone();
         self.queue(async move |mut stdin| {
-            for part in bytes.chunks(CHUNK) {
+            for part in bytes.chunks(CHUNK_BYTES) {
                 stdin.write_all(part).await.ok()?;
                 taken.fetch_add(part.len() as u64, Ordering::Relaxed);
             }
@@ -90,73 +91,76 @@ impl Process {
         });
     }
 
-    /// Ends the standard input.
-    pub(super) fn end(&mut self) {
+    /// Closes the standard input.
+    pub(super) fn close_input(&mut self) {
         self.queue(async |_| None);
     }
 
     /// Waits until everything was sent.
     ///
     /// # Errors
-    /// Nobody takes it any more.
-    pub(super) async fn sent(&mut self) -> Result<(), Fault> {
+    /// The input is closed.
+    pub(super) async fn flush(&mut self) -> Result<(), TransportFault> {
         if let Some(sending) = &mut self.sending {
             self.stdin = sending.await;
             self.sending = None;
         }
-        if self.stdin.is_some() { Ok(()) } else { Err(broken()) }
+        if self.stdin.is_some() { Ok(()) } else { Err(disconnect_fault()) }
     }
 
     pub(super) fn is_sending(&self) -> bool {
         self.sending.is_some()
     }
 
-    pub(super) fn taken(&self) -> u64 {
-        self.taken.load(Ordering::Relaxed)
+    pub(super) fn bytes_sent(&self) -> u64 {
+        self.bytes_sent.load(Ordering::Relaxed)
     }
 
-    /// The next output. Nothing is lost when this is dropped before it is ready.
+    /// Returns the next output. Cancel-safe.
     ///
     /// # Errors
-    /// Nobody knows how the shell ended.
-    pub(super) async fn next(&mut self) -> Result<Output, Fault> {
+    /// The shell's exit status cannot be read.
+    pub(super) async fn next(&mut self) -> Result<ChannelOutput, TransportFault> {
         loop {
             tokio::select! {
                 biased;
-                bytes = read(&mut self.stdout), if self.stdout.is_some() => match bytes {
-                    Some(bytes) => return Ok(Output::Stdout(bytes)),
+                bytes = read_chunk(&mut self.stdout), if self.stdout.is_some() => match bytes {
+                    Some(bytes) => return Ok(ChannelOutput::Stdout(bytes)),
                     None => self.stdout = None,
                 },
-                bytes = read(&mut self.stderr), if self.stderr.is_some() => match bytes {
-                    Some(bytes) => return Ok(Output::Stderr(bytes)),
+                bytes = read_chunk(&mut self.stderr), if self.stderr.is_some() => match bytes {
+                    Some(bytes) => return Ok(ChannelOutput::Stderr(bytes)),
                     None => self.stderr = None,
                 },
-                kept = sent(&mut self.sending), if self.sending.is_some() => {
+                stdin = sent(&mut self.sending), if self.sending.is_some() => {
                     self.sending = None;
-                    self.stdin = kept;
+                    self.stdin = stdin;
                 }
                 status = self.child.wait(), if !self.exited => {
                     self.exited = true;
                     return match status {
-                        Ok(status) => Ok(Output::Exit(exit(status))),
-                        Err(_) => Err(broken()),
+                        Ok(status) => Ok(ChannelOutput::Exit(to_exit(status))),
+                        Err(_) => Err(disconnect_fault()),
                     };
                 }
-                else => return Ok(Output::Closed),
+                else => return Ok(ChannelOutput::Closed),
             }
         }
     }
 }
 
-/// The fault of a shell that ended too early.
-pub(super) fn broken() -> Fault {
-    Fault::new(FaultKind::Disconnected, "the shell on this machine ended without a word")
+/// Returns the fault of a shell that ended too early.
+pub(super) fn disconnect_fault() -> TransportFault {
+    TransportFault::new(
+        TransportErrorKind::Disconnected,
+        "the shell on this machine ended without a word",
+    )
 }
 
-/// The next bytes of a pipe; `None` where it ended. Nothing is ready of one that isn't there.
-async fn read(pipe: &mut Option<impl AsyncRead + Unpin>) -> Option<Bytes> {
+/// Reads the next bytes of a pipe; `None` at its end. Never completes for an absent pipe.
+async fn read_chunk(pipe: &mut Option<impl AsyncRead + Unpin>) -> Option<Bytes> {
     let Some(pipe) = pipe else { return std::future::pending().await };
-    let mut buffer = BytesMut::with_capacity(CHUNK);
+    let mut buffer = BytesMut::with_capacity(CHUNK_BYTES);
     match pipe.read_buf(&mut buffer).await {
         Ok(read) if read > 0 => Some(buffer.freeze()),
         _ => None,
@@ -170,7 +174,7 @@ async fn sent(sending: &mut Option<BoxFuture<'static, Option<ChildStdin>>>) -> O
     }
 }
 
-fn exit(status: ExitStatus) -> Exit {
+fn to_exit(status: ExitStatus) -> Exit {
     match (status.code(), status.signal()) {
         (Some(code), _) => Exit::Code(code),
         (None, signal) => Exit::Signal(signal.unwrap_or_default()),

@@ -1,4 +1,4 @@
-//! What a component is known by.
+//! The digest that identifies a component.
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use std::fmt;
@@ -6,16 +6,16 @@ use std::fmt;
 /// SHA-256 of a component, in hexadecimal.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Digest(String);
+pub struct ComponentDigest(String);
 
-impl Digest {
-    /// That of these bytes.
-    pub fn of(bytes: &[u8]) -> Self {
+impl ComponentDigest {
+    /// Hashes `bytes`.
+    pub fn from_bytes(bytes: &[u8]) -> Self {
         Self(format!("{:x}", Sha256::digest(bytes)))
     }
 }
 
-impl TryFrom<String> for Digest {
+impl TryFrom<String> for ComponentDigest {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
@@ -27,7 +27,7 @@ impl TryFrom<String> for Digest {
     }
 }
 
-impl fmt::Display for Digest {
+impl fmt::Display for ComponentDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }

@@ -1,13 +1,13 @@
-//! What went wrong with a file of plugins.
+//! The error type of the plugin store and of policy files.
 use std::{fmt::Display, path::Path};
 
-/// A file that can't be used, or something that can't be done with a plugin.
+/// An unusable file, or a failed operation on a plugin.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{what}")]
+#[error("{message}")]
 pub struct PluginError {
-    /// What happened.
-    pub what: String,
-    /// Where: a file, with its line where one is known. Empty where that tells nothing.
+    /// The description of the failure.
+    pub message: String,
+    /// The file, with its line if that is known; empty if no location is useful.
     pub at: String,
     /// What to do about it, line by line.
     pub hints: Vec<String>,
@@ -15,26 +15,26 @@ pub struct PluginError {
 
 impl PluginError {
     pub(crate) fn new(what: impl Display) -> Self {
-        Self { what: what.to_string(), at: String::new(), hints: Vec::new() }
+        Self { message: what.to_string(), at: String::new(), hints: Vec::new() }
     }
 
-    pub(crate) fn file(path: &Path, what: impl Display) -> Self {
+    pub(crate) fn in_file(path: &Path, what: impl Display) -> Self {
         Self { at: path.display().to_string(), ..Self::new(what) }
     }
 
-    /// In a line of a file; lines count from 1.
-    pub(crate) fn line(path: &Path, line: usize, what: impl Display) -> Self {
+    /// Creates an error for a line of a file; lines count from 1.
+    pub(crate) fn at_line(path: &Path, line: usize, what: impl Display) -> Self {
         Self { at: format!("{}:{line}", path.display()), ..Self::new(what) }
     }
 
-    /// Of a TOML file with this text.
-    pub(crate) fn toml(path: &Path, text: &str, error: &toml::de::Error) -> Self {
-        // What isn't at one place concerns the whole file.
+    /// Creates an error from a parse error in the TOML file with this text.
+    pub(crate) fn from_toml(path: &Path, text: &str, error: &toml::de::Error) -> Self {
+        // An error without a position concerns the whole file.
         let before = error.span().and_then(|span| text.get(..span.start));
         let what = error.message().replace('\n', " ");
         match before {
-            Some(before) => Self::line(path, before.matches('\n').count() + 1, what),
-            None => Self::file(path, what),
+            Some(before) => Self::at_line(path, before.matches('\n').count() + 1, what),
+            None => Self::in_file(path, what),
         }
     }
 

@@ -1,6 +1,6 @@
-//! Reads files that decide what may run, and writes files whole or not at all.
+//! Trusted reads of the files that decide what may run, and atomic writes.
 use crate::plugins::PluginError;
-use crate::trust::Fault;
+use crate::trust::TrustError;
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, Read, Write},
@@ -8,38 +8,36 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// How the name of a file ends that is being written.
-pub(crate) const HALF: &str = ".new";
+/// The suffix of a file that is being written.
+pub(crate) const TEMP_SUFFIX: &str = ".new";
 
-/// Reads a file that only this user or root can have written; none where it isn't there.
+/// Reads a file that only this user or root can have written; `None` if it does not exist.
 ///
 /// # Errors
-/// It can't be read, or others may write to it, put another in its place, or lead a link on the way
-/// elsewhere.
+/// The file is unreadable, or others can write to it, replace it, or redirect a link on its path.
 pub(crate) fn read_trusted(path: &Path) -> Result<Option<String>, PluginError> {
-    let fault = |error: io::Error| PluginError::file(path, error);
+    let fault = |error: io::Error| PluginError::in_file(path, error);
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         there => there.map_err(fault)?,
     };
-    // A link that leads nowhere is a mistake, and no absence.
+    // A dangling link is an error, not a missing file.
     io::read_to_string(open_regular(path)?).map(Some).map_err(fault)
 }
 
-/// Reads a file that was written here, and that nobody else can have put in its place; none where
-/// it isn't there.
+/// Reads a file that this crate wrote, and that nobody else can have replaced; `None` if it does
+/// not exist.
 ///
 /// # Errors
-/// It can't be read, is a link or another thing that was never written here, or others may write to
-/// it or to its directory.
-pub(crate) fn read_own(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
-    let fault = |error: io::Error| PluginError::file(path, error);
+/// The file is unreadable or not a regular file, or others can write to it or to its directory.
+pub(crate) fn read_stored(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
+    let fault = |error: io::Error| PluginError::in_file(path, error);
     let metadata = match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         metadata => metadata.map_err(fault)?,
     };
     if !metadata.is_file() {
-        return Err(PluginError::file(path, "it isn't the regular file that was written there")
+        return Err(PluginError::in_file(path, "it isn't the regular file that was written there")
             .hint("remove it, and `quorate plugin update` takes it from its source again"));
     }
     let mut bytes = Vec::new();
@@ -48,29 +46,28 @@ pub(crate) fn read_own(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
 }
 
 fn open_regular(path: &Path) -> Result<File, PluginError> {
-    let file = crate::trust::open(path).map_err(|fault| untrusted(path, &fault))?;
-    match file.metadata().map_err(|error| PluginError::file(path, error))?.is_file() {
+    let file = crate::trust::open_trusted(path).map_err(|fault| untrusted_error(path, &fault))?;
+    match file.metadata().map_err(|error| PluginError::in_file(path, error))?.is_file() {
         true => Ok(file),
-        false => Err(PluginError::file(path, "it isn't a regular file")),
+        false => Err(PluginError::in_file(path, "it isn't a regular file")),
     }
 }
 
-fn untrusted(path: &Path, fault: &Fault) -> PluginError {
-    let error = PluginError::file(path, fault);
-    match fault.cure() {
-        Some(cure) => error.hint(format!("it decides what may run on your nodes: {cure}")),
+fn untrusted_error(path: &Path, fault: &TrustError) -> PluginError {
+    let error = PluginError::in_file(path, fault);
+    match fault.fix_command() {
+        Some(fix) => error.hint(format!("it decides what may run on your nodes: {fix}")),
         None => error,
     }
 }
 
-/// Writes a file whole or not at all. When this returns it would outlast a power cut. Only one
-/// process may write the same file at a time.
-pub(crate) fn write_whole(path: &Path, bytes: &[u8], mode: u32) -> Result<(), PluginError> {
-    let fault = |error: io::Error| PluginError::file(path, error);
-    // The file may be a link into somebody's repository, and stays one.
+/// Writes a file atomically and durably. Only one process may write the same file at a time.
+pub(crate) fn write_atomically(path: &Path, bytes: &[u8], mode: u32) -> Result<(), PluginError> {
+    let fault = |error: io::Error| PluginError::in_file(path, error);
+    // The file may be a link into a repository; keep the link.
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let new = beside(&path);
-    // What a crash left there has the mode of its making.
+    let new = temp_path(&path);
+    // A file that a crash left there would keep its old mode.
     let _ = fs::remove_file(&new);
     let mut options = OpenOptions::new();
     let file = options.write(true).create_new(true).mode(mode).open(&new);
@@ -78,7 +75,7 @@ pub(crate) fn write_whole(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Pl
         .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
         .and_then(|()| fs::rename(&new, &path));
     if written.is_err() {
-        // The first error is the one to tell.
+        // Report the first error.
         let _ = fs::remove_file(&new);
     }
     written.map_err(fault)?;
@@ -86,9 +83,9 @@ pub(crate) fn write_whole(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Pl
     File::open(directory).and_then(|directory| directory.sync_all()).map_err(fault)
 }
 
-fn beside(path: &Path) -> PathBuf {
+fn temp_path(path: &Path) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
-    name.push(HALF);
+    name.push(TEMP_SUFFIX);
     path.with_file_name(name)
 }
 
@@ -98,16 +95,16 @@ mod tests {
     use std::{fs::Permissions, os::unix::fs::PermissionsExt};
 
     #[test]
-    fn what_others_may_write_is_refused_and_so_is_what_they_may_replace() {
+    fn rejects_file_that_others_can_write_or_replace() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("policy.toml");
         assert_eq!(read_trusted(&path), Ok(None));
-        write_whole(&path, b"x", 0o644).unwrap();
+        write_atomically(&path, b"x", 0o644).unwrap();
         assert_eq!(read_trusted(&path), Ok(Some("x".into())));
         for (what, usual) in [(path.as_path(), 0o644), (dir.path(), 0o700)] {
             fs::set_permissions(what, Permissions::from_mode(0o775)).unwrap();
             let error = read_trusted(&path).unwrap_err();
-            assert!(error.what.contains("others may write"), "{error}");
+            assert!(error.message.contains("others may write"), "{error}");
             assert!(
                 error.hints[0].ends_with(&format!("chmod go-w {}", what.display())),
                 "{error:?}"
@@ -119,11 +116,11 @@ mod tests {
         assert!(read_trusted(&link).is_err());
         let directory = dir.path().join("directory");
         fs::create_dir(&directory).unwrap();
-        assert!(read_trusted(&directory).unwrap_err().what.contains("regular file"));
+        assert!(read_trusted(&directory).unwrap_err().message.contains("regular file"));
     }
 
     #[test]
-    fn a_home_that_is_swapped_meanwhile_gives_no_file_of_others() {
+    fn swapped_home_never_yields_untrusted_file() {
         let team = tempfile::tempdir().unwrap();
         let homes = [("mine", 0o644), ("theirs", 0o666)].map(|(name, mode)| {
             let home = team.path().join(name);
@@ -143,18 +140,18 @@ mod tests {
             });
             while !swaps.is_finished() {
                 assert_ne!(read_trusted(&file), Ok(Some("theirs".into())));
-                assert_ne!(read_own(&file), Ok(Some("theirs".into())));
+                assert_ne!(read_stored(&file), Ok(Some("theirs".into())));
             }
         });
     }
 
     #[test]
-    fn a_link_stays_one() {
+    fn atomic_write_keeps_symlink() {
         let dir = tempfile::tempdir().unwrap();
         let (real, link) = (dir.path().join("real"), dir.path().join("link"));
         fs::write(&real, "old").unwrap();
         std::os::unix::fs::symlink(&real, &link).unwrap();
-        write_whole(&link, b"new", 0o644).unwrap();
+        write_atomically(&link, b"new", 0o644).unwrap();
         assert_eq!(fs::read_to_string(&real).unwrap(), "new");
         assert!(link.is_symlink());
     }

@@ -1,6 +1,6 @@
-//! `plugins.lock`: what is installed, for people to read, to edit and to keep under version
-//! control.
-use crate::plugins::{Digest, Name, PluginError, time};
+//! Parses and renders `plugins.lock`: the list of installed plugins, which the operator may read,
+//! edit and keep under version control.
+use crate::plugins::{ComponentDigest, PluginError, PluginName, datetime};
 use quorate_ports::{ComponentKind, UnixMs};
 use semver::Version;
 use serde::{Deserialize, Serialize};
@@ -9,8 +9,8 @@ use std::{
     path::Path,
 };
 
-/// What the file begins with.
-const HEAD: &str = "\
+/// The comment at the start of the file.
+const HEADER: &str = "\
 # What is installed for quorate on this machine, and what it may do.
 # `quorate plugin` writes this file anew, without other comments. Edits by hand count.
 ";
@@ -18,22 +18,22 @@ const HEAD: &str = "\
 /// An installed command or strategy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Entry {
+pub struct LockEntry {
     /// Whether it is a command or a strategy.
     #[serde(with = "kind")]
     pub kind: ComponentKind,
     /// The component's own version.
     pub version: Version,
-    /// The name that the component gives itself, where it is called otherwise here.
+    /// The name in the component's manifest, if the local name differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub own_name: Option<Name>,
-    /// Where it was taken from: a file, or `oci:` and a reference.
+    pub own_name: Option<PluginName>,
+    /// Its source: a file, or `oci:` and a reference.
     pub source: String,
     /// The digest of its bytes.
-    pub sha256: Digest,
+    pub sha256: ComponentDigest,
     /// The capabilities that it was granted, by the names of their interfaces.
     pub capabilities: BTreeSet<String>,
-    /// The programs that `shell` may run for it; any where there is none.
+    /// The programs that it may run through `shell`; empty means any.
     #[serde(default)]
     pub programs: BTreeSet<String>,
     /// The variables that it may set for those programs.
@@ -42,14 +42,14 @@ pub struct Entry {
     /// The arguments in which the operator may name a further program.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub program_arguments: BTreeSet<String>,
-    /// Who signed it, as a file of signers calls them; only shown. What a policy wants signed has
-    /// its signature checked whenever it is used.
+    /// The signer's name from a file of allowed signers, for display only. If a policy requires a
+    /// signature, it is checked at every use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signer: Option<String>,
-    /// Who installed it.
+    /// The operator who installed it.
     pub by: String,
-    /// When they did.
-    #[serde(with = "time::in_toml")]
+    /// The time of the installation.
+    #[serde(with = "datetime::in_toml")]
     pub at: UnixMs,
 }
 
@@ -58,24 +58,27 @@ pub struct Entry {
 #[serde(deny_unknown_fields)]
 struct LockFile {
     #[serde(default)]
-    plugin: BTreeMap<Name, Entry>,
+    plugin: BTreeMap<PluginName, LockEntry>,
 }
 
-/// Reads the file's text.
+/// Parses the file's text.
 ///
 /// # Errors
-/// What it doesn't say, or says wrongly, and in which line.
-pub(crate) fn read(path: &Path, text: &str) -> Result<BTreeMap<Name, Entry>, PluginError> {
+/// Names what is missing or invalid, and the line.
+pub(crate) fn read(
+    path: &Path,
+    text: &str,
+) -> Result<BTreeMap<PluginName, LockEntry>, PluginError> {
     let file: LockFile = toml::from_str(text).map_err(|error| {
-        PluginError::toml(path, text, &error)
+        PluginError::from_toml(path, text, &error)
             .hint("mend that line, or remove the whole entry and install the plugin again")
     })?;
     Ok(file.plugin)
 }
 
-/// The file's text.
-pub(crate) fn text(plugin: BTreeMap<Name, Entry>) -> Result<String, toml::ser::Error> {
-    Ok(format!("{HEAD}\n{}", toml::to_string(&LockFile { plugin })?))
+/// Renders the file's text.
+pub(crate) fn render(plugin: BTreeMap<PluginName, LockEntry>) -> Result<String, toml::ser::Error> {
+    Ok(format!("{HEADER}\n{}", toml::to_string(&LockFile { plugin })?))
 }
 
 mod kind {
@@ -126,31 +129,31 @@ by = "anna@bastion"
 at = 2026-12-20T20:15:00Z
 "#;
 
-    fn read(text: &str) -> Result<BTreeMap<Name, Entry>, PluginError> {
+    fn read(text: &str) -> Result<BTreeMap<PluginName, LockEntry>, PluginError> {
         super::read(Path::new("plugins.lock"), text)
     }
 
     #[test]
-    fn what_is_written_reads_the_same() {
-        assert_eq!(text(read(TEXT).unwrap()).unwrap(), TEXT);
+    fn lock_file_survives_round_trip() {
+        assert_eq!(render(read(TEXT).unwrap()).unwrap(), TEXT);
         assert!(read("").unwrap().is_empty());
-        assert!(read(&text(BTreeMap::new()).unwrap()).unwrap().is_empty());
+        assert!(read(&render(BTreeMap::new()).unwrap()).unwrap().is_empty());
     }
 
     #[test]
-    fn an_edit_that_makes_sense_counts() {
+    fn accepts_valid_edit() {
         let edited = TEXT
             .replace("[\"nodetool\", \"shell\"]", "[\n  \"nodetool\", # no shell\n]")
             .replace("2026-12-20T20:14:36Z", "2026-12-20 21:14:36+01:00")
             .replace("programs = []\n", "");
         let (old, new) = (read(TEXT).unwrap(), read(&edited).unwrap());
-        let clear = Name::try_from("clear".to_owned()).unwrap();
+        let clear = PluginName::try_from("clear".to_owned()).unwrap();
         assert_eq!(new[&clear].capabilities, BTreeSet::from(["nodetool".to_owned()]));
         assert_eq!(new[&clear].at, old[&clear].at);
     }
 
     #[test]
-    fn an_edit_that_makes_none_is_an_error_with_its_line() {
+    fn invalid_edit_is_reported_with_line() {
         for (from, to, line, what) in [
             ("kind = \"command\"", "kind = \"comand\"", 5, "either \"command\" or"),
             ("version = \"1.2.0\"", "version = \"1.2\"", 6, "version"),
@@ -166,7 +169,7 @@ at = 2026-12-20T20:15:00Z
             let edited = TEXT.replace(from, to);
             assert_ne!(edited, TEXT);
             let error = read(&edited).unwrap_err();
-            assert!(error.what.contains(what), "{to}: {error}");
+            assert!(error.message.contains(what), "{to}: {error}");
             assert_eq!(error.at, format!("plugins.lock:{line}"), "{to}: {error}");
         }
     }

@@ -1,14 +1,14 @@
-//! How an installed command or strategy is called.
+//! The local name of an installed command or strategy.
 use serde::{Deserialize, Serialize};
 use std::{fmt, ops::Deref};
 
-/// A name as it is typed: letters, digits, dashes and underscores, beginning with a letter or digit
-/// and not ending with a dash, 64 of them at most.
+/// A plugin's name: at most 64 letters, digits, dashes and underscores. It starts with a letter or
+/// digit, and does not end with a dash.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Name(String);
+pub struct PluginName(String);
 
-impl TryFrom<String> for Name {
+impl TryFrom<String> for PluginName {
     type Error = String;
 
     fn try_from(name: String) -> Result<Self, String> {
@@ -27,7 +27,7 @@ impl TryFrom<String> for Name {
     }
 }
 
-impl Deref for Name {
+impl Deref for PluginName {
     type Target = str;
 
     fn deref(&self) -> &str {
@@ -35,7 +35,7 @@ impl Deref for Name {
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for PluginName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
@@ -46,13 +46,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_can_be_typed_and_leads_nowhere_else() {
+    fn accepts_only_safe_names() {
         for name in ["clear-snapshots", "a", "x2", "Clear_Old", "2x"] {
-            assert_eq!(&*Name::try_from(name.to_owned()).unwrap(), name);
+            assert_eq!(&*PluginName::try_from(name.to_owned()).unwrap(), name);
         }
         let long = "a".repeat(65);
         for name in ["", "../x", ".x", "a b", "-x", "x-", "_x", "é", "a/b", "a\n", &long] {
-            assert!(Name::try_from(name.to_owned()).is_err(), "{name:?}");
+            assert!(PluginName::try_from(name.to_owned()).is_err(), "{name:?}");
         }
     }
 }

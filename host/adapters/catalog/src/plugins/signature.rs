@@ -1,11 +1,12 @@
-//! Signatures of components: those of `ssh-keygen -Y sign`.
+//! Verifies components' signatures from `ssh-keygen -Y sign`.
 use ssh_key::{Algorithm, Error, HashAlg, PublicKey, SshSig, public::KeyData};
 use std::fmt;
 
-/// What a signature has to be made for, so that one for something else isn't taken for it.
-pub const NAMESPACE: &str = "quorate-plugin";
+/// The namespace that a signature must have, so that one made for another purpose is not accepted.
+pub const SIGNATURE_NAMESPACE: &str = "quorate-plugin";
 
-/// A signature that fits a component. Whose it is, a file of signers knows.
+/// A signature that was verified against a component. A file of allowed signers identifies the
+/// signer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signature {
     pub(crate) key: PublicKey,
@@ -13,11 +14,11 @@ pub struct Signature {
 }
 
 impl Signature {
-    /// Reads the text of a `.sig` file, and checks that it was made of these bytes.
+    /// Parses the text of a `.sig` file, and verifies it against `bytes`.
     ///
     /// # Errors
-    /// It wasn't, or is no such signature; for people.
-    pub fn read(text: &str, bytes: &[u8]) -> Result<Self, String> {
+    /// The text is no supported signature, or does not match.
+    pub fn verify(text: &str, bytes: &[u8]) -> Result<Self, String> {
         let signature = SshSig::from_pem(text.trim_start())
             .map_err(|error| format!("it is no signature of ssh-keygen -Y sign: {error}"))?;
         if matches!(signature.public_key(), KeyData::Certificate(_)) {
@@ -27,10 +28,10 @@ impl Signature {
             return Err("it was made with SHA-1, which anybody can forge: sign again".into());
         }
         let key = PublicKey::from(signature.public_key().clone());
-        match key.verify(NAMESPACE, bytes, &signature) {
+        match key.verify(SIGNATURE_NAMESPACE, bytes, &signature) {
             Ok(()) => Ok(Self { key, text: text.to_owned() }),
             Err(Error::Namespace) => Err(format!(
-                "it was made for '{}': sign with -n {NAMESPACE}",
+                "it was made for '{}': sign with -n {SIGNATURE_NAMESPACE}",
                 signature.namespace().escape_debug()
             )),
             Err(Error::AlgorithmUnsupported { .. }) => {
@@ -40,7 +41,7 @@ impl Signature {
         }
     }
 
-    /// The text that it was read from.
+    /// Returns the text of the `.sig` file.
     pub fn text(&self) -> &str {
         &self.text
     }

@@ -1,5 +1,7 @@
-//! Signatures that the real ssh-keygen makes, against files of allowed signers.
-use crate::plugins::{NAMESPACE, Policies, Signature, allowed_signers::AllowedSigners};
+//! Tests of signatures from the real ssh-keygen against files of allowed signers.
+use crate::plugins::{
+    PluginPolicies, SIGNATURE_NAMESPACE, Signature, allowed_signers::AllowedSigners,
+};
 use quorate_ports::UnixMs;
 use std::{
     fs,
@@ -19,9 +21,9 @@ fn ssh_keygen(words: &[&str]) {
 }
 
 /// A directory with a component and a key.
-struct Desk(TempDir);
+struct SigningDir(TempDir);
 
-impl Desk {
+impl SigningDir {
     fn new(kind: &[&str]) -> Self {
         let dir = TempDir::new().unwrap();
         let key = dir.path().join("key");
@@ -40,31 +42,31 @@ impl Desk {
         let _ = fs::remove_file(&signature);
         let words = ["-Y", "sign", "-q", "-n", namespace, "-f"];
         ssh_keygen(&[&words[..], &[key.to_str().unwrap(), file.to_str().unwrap()]].concat());
-        Signature::read(&fs::read_to_string(signature).unwrap(), b"component")
+        Signature::verify(&fs::read_to_string(signature).unwrap(), b"component")
     }
 
     fn public_key(&self) -> String {
         fs::read_to_string(self.path("key.pub")).unwrap().trim_end().to_owned()
     }
 
-    /// Whose signature it is, with this file of allowed signers.
-    fn who(&self, text: &str, signature: &Signature) -> Result<String, String> {
+    /// Finds the signer, with `text` as the file of allowed signers.
+    fn find_signer(&self, text: &str, signature: &Signature) -> Result<String, String> {
         let path = self.path("allowed_signers");
         fs::write(&path, text).unwrap();
         let signers =
             AllowedSigners::read(&path).map_err(|error| format!("{error} {}", error.at))?;
-        signers.who(signature, NOW).map(str::to_owned)
+        signers.find_signer(signature, NOW).map(str::to_owned)
     }
 }
 
-/// Of the same bytes, by two keys.
+/// Signs the same bytes with two keys.
 pub(crate) fn two_signatures() -> (Signature, Signature) {
-    let sign = || Desk::new(&["-t", "ed25519"]).sign("key", NAMESPACE).unwrap();
+    let sign = || SigningDir::new(&["-t", "ed25519"]).sign("key", SIGNATURE_NAMESPACE).unwrap();
     (sign(), sign())
 }
 
 #[test]
-fn every_kind_of_key_signs() {
+fn verifies_every_key_type() {
     for kind in [
         &["-t", "ed25519"][..],
         &["-t", "ecdsa", "-b", "256"],
@@ -72,45 +74,51 @@ fn every_kind_of_key_signs() {
         &["-t", "ecdsa", "-b", "521"],
         &["-t", "rsa", "-b", "2048"],
     ] {
-        let desk = Desk::new(kind);
-        let signature = desk.sign("key", NAMESPACE).unwrap();
-        let allowed = format!("anna@example.com {}\n", desk.public_key());
-        assert_eq!(desk.who(&allowed, &signature).as_deref(), Ok("anna@example.com"), "{kind:?}");
-        let text = fs::read_to_string(desk.path("a.wasm.sig")).unwrap();
-        let why = Signature::read(&text, b"Component").unwrap_err();
+        let signing = SigningDir::new(kind);
+        let signature = signing.sign("key", SIGNATURE_NAMESPACE).unwrap();
+        let allowed = format!("anna@example.com {}\n", signing.public_key());
+        assert_eq!(
+            signing.find_signer(&allowed, &signature).as_deref(),
+            Ok("anna@example.com"),
+            "{kind:?}"
+        );
+        let text = fs::read_to_string(signing.path("a.wasm.sig")).unwrap();
+        let why = Signature::verify(&text, b"Component").unwrap_err();
         assert!(why.contains("isn't the file that was signed"), "{kind:?}: {why}");
     }
 }
 
 #[test]
-fn what_was_signed_for_something_else_does_not_count() {
-    let desk = Desk::new(&["-t", "ed25519"]);
-    let why = desk.sign("key", "git").unwrap_err();
+fn rejects_other_namespace_and_malformed_signature() {
+    let signing = SigningDir::new(&["-t", "ed25519"]);
+    let why = signing.sign("key", "git").unwrap_err();
     assert!(why.contains("made for 'git'") && why.contains("-n quorate-plugin"), "{why}");
-    let why = Signature::read("hello", b"").unwrap_err();
+    let why = Signature::verify("hello", b"").unwrap_err();
     assert!(why.contains("ssh-keygen -Y sign"), "{why}");
-    let text = fs::read_to_string(desk.path("a.wasm.sig")).unwrap();
-    assert!(Signature::read(&text[..text.len() / 2], b"component").is_err());
+    let text = fs::read_to_string(signing.path("a.wasm.sig")).unwrap();
+    assert!(Signature::verify(&text[..text.len() / 2], b"component").is_err());
 }
 
 #[test]
-fn a_certificate_is_told_from_a_key() {
-    let desk = Desk::new(&["-t", "ed25519"]);
-    let path = |name: &str| desk.path(name).to_str().unwrap().to_owned();
+fn rejects_signature_made_with_certificate() {
+    let signing = SigningDir::new(&["-t", "ed25519"]);
+    let path = |name: &str| signing.path(name).to_str().unwrap().to_owned();
     ssh_keygen(&["-q", "-t", "ed25519", "-N", "", "-f", &path("ca")]);
     ssh_keygen(&["-q", "-s", &path("ca"), "-I", "anna", "-n", "anna", &path("key.pub")]);
-    let why = desk.sign("key-cert.pub", NAMESPACE).unwrap_err();
+    let why = signing.sign("key-cert.pub", SIGNATURE_NAMESPACE).unwrap_err();
     assert!(why.contains("made with a certificate"), "{why}");
 }
 
 #[test]
-fn a_line_says_for_what_and_when_a_key_counts() {
-    let desk = Desk::new(&["-t", "ed25519"]);
-    let signature = desk.sign("key", NAMESPACE).unwrap();
-    let who = |options: &str| {
-        let text =
-            format!("# Who signs plugins.\n\n\"*@example.com\" {options} {}\n", desk.public_key());
-        desk.who(&text, &signature)
+fn signer_options_limit_namespace_and_validity() {
+    let signing = SigningDir::new(&["-t", "ed25519"]);
+    let signature = signing.sign("key", SIGNATURE_NAMESPACE).unwrap();
+    let signer_with = |options: &str| {
+        let text = format!(
+            "# Who signs plugins.\n\n\"*@example.com\" {options} {}\n",
+            signing.public_key()
+        );
+        signing.find_signer(&text, &signature)
     };
     for options in [
         "",
@@ -118,19 +126,19 @@ fn a_line_says_for_what_and_when_a_key_counts() {
         r#"Namespaces="quorate-*",valid-after="20260101",valid-before="20261231235959Z""#,
         r#"valid-before="202606150000Z""#,
     ] {
-        assert_eq!(who(options).as_deref(), Ok("*@example.com"), "{options}");
+        assert_eq!(signer_with(options).as_deref(), Ok("*@example.com"), "{options}");
     }
     for (options, what) in [
         (r#"namespaces="git""#, "may not sign for quorate-plugin"),
         (r#"namespaces="*,!quorate-plugin""#, "may not sign for quorate-plugin"),
         (r#"valid-after="20260616Z""#, "could not sign yet"),
         (r#"valid-before="20260614Z""#, "could not sign any more"),
-        // Somewhere this is over.
+        // In some time zone this has passed.
         (r#"valid-before="202606150900""#, "could not sign any more"),
         (r#"valid-after="20260614200000""#, "could not sign yet"),
         ("cert-authority", "certificates aren't supported"),
     ] {
-        let why = who(options).unwrap_err();
+        let why = signer_with(options).unwrap_err();
         assert!(why.contains(what) && why.contains("allowed_signers:3"), "{options}: {why}");
     }
     for options in [
@@ -141,22 +149,23 @@ fn a_line_says_for_what_and_when_a_key_counts() {
         r#"namespaces="git"#,
         "no-pty",
     ] {
-        let why = who(options).unwrap_err();
+        let why = signer_with(options).unwrap_err();
         assert!(why.ends_with("allowed_signers:3"), "{options}: {why}");
     }
 }
 
 #[test]
-fn an_unknown_signer_is_shown_by_the_key() {
-    let (desk, other) = (Desk::new(&["-t", "ed25519"]), Desk::new(&["-t", "ed25519"]));
-    let signature = desk.sign("key", NAMESPACE).unwrap();
-    let why = desk.who(&format!("bob {}", other.public_key()), &signature).unwrap_err();
+fn unknown_signer_is_named_by_fingerprint() {
+    let (signing, other) =
+        (SigningDir::new(&["-t", "ed25519"]), SigningDir::new(&["-t", "ed25519"]));
+    let signature = signing.sign("key", SIGNATURE_NAMESPACE).unwrap();
+    let why = signing.find_signer(&format!("bob {}", other.public_key()), &signature).unwrap_err();
     assert!(why.contains(&format!("has no key {signature}")) && why.contains("SHA256:"), "{why}");
     // A second line of the same key may allow what the first one doesn't.
-    let key = desk.public_key();
+    let key = signing.public_key();
     let text = format!("anna valid-before=\"20200101Z\" {key}\nanna {key}\n");
-    assert_eq!(desk.who(&text, &signature).as_deref(), Ok("anna"));
+    assert_eq!(signing.find_signer(&text, &signature).as_deref(), Ok("anna"));
     assert!(AllowedSigners::read(Path::new("/nowhere/allowed_signers")).is_err());
-    let nobody = Policies::default();
-    assert!(nobody.signer(&signature, NOW).unwrap_err().contains("no policy names"));
+    let nobody = PluginPolicies::default();
+    assert!(nobody.find_signer(&signature, NOW).unwrap_err().contains("no policy names"));
 }

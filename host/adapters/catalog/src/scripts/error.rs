@@ -1,17 +1,17 @@
-//! What is wrong with a script, or a directory of scripts.
-use crate::trust::Fault;
+//! The error type for scripts and commands directories.
+use crate::trust::TrustError;
 use quorate_script_header::Problem;
 use std::{fmt, io, path::Path, path::PathBuf};
 
-/// Why a script can't be a command, or a directory can't be looked into.
+/// The reason why a script cannot be a command, or a directory cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct ScriptError {
     /// The file or directory.
     pub path: PathBuf,
-    /// The line that is wrong, counted from 1, where it is one.
+    /// The invalid line, counted from 1, if the error concerns one.
     pub line: Option<usize>,
-    /// What is wrong with it, and what helps, for people.
-    pub what: String,
+    /// The description of the problem, with its fix.
+    pub message: String,
 }
 
 /// `PATH:LINE: what is wrong`.
@@ -21,30 +21,30 @@ impl fmt::Display for ScriptError {
         if let Some(line) = self.line {
             write!(f, ":{line}")?;
         }
-        write!(f, ": {}", self.what)
+        write!(f, ": {}", self.message)
     }
 }
 
 impl ScriptError {
     pub(crate) fn new(path: &Path, what: impl Into<String>) -> Self {
-        Self { path: path.to_owned(), line: None, what: what.into() }
+        Self { path: path.to_owned(), line: None, message: what.into() }
     }
 
     pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Self {
         Self::new(path, format!("it can't be read: {error}"))
     }
 
-    pub(crate) fn untrusted(path: &Path, fault: &Fault) -> Self {
-        match fault.cure() {
-            Some(cure) => Self::new(
+    pub(crate) fn untrusted(path: &Path, fault: &TrustError) -> Self {
+        match fault.fix_command() {
+            Some(fix) => Self::new(
                 path,
-                format!("{fault}, and it decides what may run on your nodes: {cure}"),
+                format!("{fault}, and it decides what may run on your nodes: {fix}"),
             ),
             None => Self::new(path, fault.to_string()),
         }
     }
 
-    pub(crate) fn of_head(path: &Path, problem: Problem) -> Self {
-        Self { path: path.to_owned(), line: problem.line, what: problem.what }
+    pub(crate) fn from_header(path: &Path, problem: Problem) -> Self {
+        Self { path: path.to_owned(), line: problem.line, message: problem.what }
     }
 }

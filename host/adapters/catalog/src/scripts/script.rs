@@ -1,4 +1,4 @@
-//! A file that is a command.
+//! Reads one script, parses its header, and wraps it in a component.
 use crate::scripts::{ScriptError, near_misses::near_misses};
 use quorate_bundled::Bundled;
 use quorate_contract::Manifest;
@@ -12,30 +12,32 @@ use std::{
 /// A script, and the command that it is.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Script {
-    /// The name of the command: that of the file, up to its first dot.
+    /// The command's name: the file's name up to its first dot.
     pub name: String,
-    /// Where it was found.
+    /// The path at which it was found.
     pub path: PathBuf,
-    /// What its head says; else why it can't be run, which is an error only for who wants it run.
+    /// The manifest from its header, or the reason why it cannot run. That becomes an error only if
+    /// the script is used.
     pub manifest: Result<Manifest, ScriptError>,
-    /// The script as it was when its head was read.
+    /// The script's text when its header was read.
     text: Vec<u8>,
 }
 
 impl Script {
-    /// Reads any file as a script, whoever may write to it: for who names a file, and looks at it.
+    /// Reads any file as a script, without checking who may write to it. For files that the
+    /// operator names explicitly.
     pub fn read(path: &Path) -> Self {
         Self::read_at(path, path)
     }
 
-    /// A script that comes with quorate. It lies in no file, and its path is its name.
+    /// Creates a bundled script. It has no file, so its path is its name.
     pub fn bundled(script: &Bundled) -> Self {
         let path = PathBuf::from(script.name);
         let manifest = manifest(script.name, &path, script.bytes);
         Self { name: script.name.to_owned(), path, manifest, text: script.bytes.to_vec() }
     }
 
-    /// Reads the script that was found at `path`, and lies at `file`.
+    /// Reads the script that was found at `path`, which resolves to `file`.
     pub(crate) fn read_at(path: &Path, file: &Path) -> Self {
         let name = command_name(path);
         let (text, manifest) = match text(path, file) {
@@ -48,47 +50,47 @@ impl Script {
         Self { name, path: path.to_owned(), manifest, text }
     }
 
-    /// One that can't be run.
-    pub(crate) fn refused(path: &Path, error: ScriptError) -> Self {
+    /// Creates a script that cannot run because of `error`.
+    pub(crate) fn unusable(path: &Path, error: ScriptError) -> Self {
         let name = command_name(path);
         Self { name, path: path.to_owned(), manifest: Err(error), text: Vec::new() }
     }
 
-    /// The component that runs it on nodes, with the script in it: it needs the file no more, and
-    /// any host of the contract can run it.
+    /// Wraps the script in a self-contained component that runs it on nodes. Any host of the
+    /// contract can run that component.
     ///
     /// # Errors
-    /// It can't be run.
+    /// The script cannot run.
     pub fn component(&self) -> Result<Vec<u8>, ScriptError> {
         self.manifest.as_ref().map_err(Clone::clone)?;
         wrap(quorate_bundled::script(), &self.name, &self.text)
-            .map_err(|problem| ScriptError::of_head(&self.path, problem))
+            .map_err(|problem| ScriptError::from_header(&self.path, problem))
     }
 
     /// Lists the lines that look like directives and have no effect.
     pub fn warnings(&self) -> Vec<ScriptError> {
         let problems = near_misses(&self.text).into_iter();
-        problems.map(|problem| ScriptError::of_head(&self.path, problem)).collect()
+        problems.map(|problem| ScriptError::from_header(&self.path, problem)).collect()
     }
 
-    /// Whether both are the same script under the same name.
+    /// Returns `true` if both are the same script under the same name.
     pub(crate) fn is_copy_of(&self, other: &Self) -> bool {
         self.name == other.name && self.text == other.text && other.manifest.is_ok()
     }
 }
 
-/// Whether a component was made of a script.
-pub fn is_script(component: &[u8]) -> bool {
+/// Returns `true` if a component was built from a script.
+pub fn is_wrapped_script(component: &[u8]) -> bool {
     script_of(component).is_some()
 }
 
-/// The name of the file without all that looks like a suffix, as cstar has it.
+/// Returns the file's name without any suffix, as cstar does.
 pub(crate) fn command_name(path: &Path) -> String {
     let name = path.file_name().map(OsStr::to_string_lossy).unwrap_or_default();
     name.split('.').next().unwrap_or_default().to_owned()
 }
 
-/// Reads a regular file: the end of a pipe may never come.
+/// Reads a regular file; a pipe might never end.
 fn text(path: &Path, file: &Path) -> Result<Vec<u8>, ScriptError> {
     let unreadable = |error| ScriptError::unreadable(path, &error);
     let metadata = fs::metadata(file).map_err(unreadable)?;
@@ -117,6 +119,7 @@ fn manifest(name: &str, path: &Path, text: &[u8]) -> Result<Manifest, ScriptErro
         );
         return Err(ScriptError::new(path, what));
     }
-    let head = Head::parse(name, text).map_err(|problem| ScriptError::of_head(path, problem))?;
+    let head =
+        Head::parse(name, text).map_err(|problem| ScriptError::from_header(path, problem))?;
     Ok(head.manifest)
 }

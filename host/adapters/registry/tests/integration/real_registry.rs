@@ -1,6 +1,8 @@
 //! Debian's `docker-registry`, run by `.ci/run`.
 
-use quorate_registry::{Access, Digest, Reference, Source, fetch, find, push};
+use quorate_registry::{
+    ComponentSource, OciDigest, OciReference, RegistryAccess, fetch, push, resolve,
+};
 use std::{
     fs,
     io::{BufRead, BufReader},
@@ -10,7 +12,7 @@ use std::{
 };
 use tempfile::TempDir;
 
-const WHEN: &str = "2001-02-03T04:05:06Z";
+const CREATED: &str = "2001-02-03T04:05:06Z";
 
 /// Lets in ann with `secret-password`.
 const PASSWORDS: &str = "ann:$2b$04$dE.JijRSJdJCSfPqSafAdOHq2UxZUVfIwf9NaJaYR01225JR3t.nO\n";
@@ -54,12 +56,15 @@ impl Registry {
         Self { process, host, directory }
     }
 
-    fn reference(&self, end: &str) -> Reference {
+    fn reference(&self, end: &str) -> OciReference {
         format!("oci:{}/org/name{end}", self.host).parse().unwrap()
     }
 
-    fn access(&self) -> Access {
-        Access { docker: self.directory.path().to_owned(), ..Access::default() }
+    fn access(&self) -> RegistryAccess {
+        RegistryAccess {
+            docker_config_dir: self.directory.path().to_owned(),
+            ..RegistryAccess::default()
+        }
     }
 }
 
@@ -88,30 +93,33 @@ fn component(size: u32) -> Vec<u8> {
 
 #[test]
 #[ignore = "needs docker-registry; run by `.ci/run`"]
-fn what_is_pushed_is_fetched_by_tag_and_by_digest() {
+fn pushed_component_is_fetched_by_tag_and_digest() {
     let registry = Registry::start(|_| String::new());
     let (to, access) = (registry.reference(":1.0.0"), registry.access());
     let (first, second) = (component(9_000_000), component(100));
-    let pushed = push(&first, &to, WHEN, &access).unwrap();
-    let source = Source::Registry(to.clone());
+    let pushed = push(&first, &to, CREATED, &access).unwrap();
+    let source = ComponentSource::Registry(to.clone());
     let got = fetch(&source, &access).unwrap();
     assert!(got.bytes == first);
-    assert_eq!((&got.found.manifest, got.found.layer), (&pushed, Digest::of(&first)));
+    assert_eq!(
+        (&got.resolved.manifest, got.resolved.layer),
+        (&pushed, OciDigest::from_bytes(&first))
+    );
     // The same bytes have the same digests.
-    assert_eq!(push(&first, &to, WHEN, &access).unwrap(), pushed);
-    let moved = push(&second, &to, WHEN, &access).unwrap();
-    assert_eq!(find(&source, &access).unwrap().manifest, moved);
+    assert_eq!(push(&first, &to, CREATED, &access).unwrap(), pushed);
+    let moved = push(&second, &to, CREATED, &access).unwrap();
+    assert_eq!(resolve(&source, &access).unwrap().manifest, moved);
     assert!(fetch(&source, &access).unwrap().bytes == second);
     assert!(fetch(&source.pinned(&pushed), &access).unwrap().bytes == first);
-    let error = find(&Source::Registry(registry.reference(":2")), &access).unwrap_err();
-    assert!(error.what.contains("(status 404, MANIFEST_UNKNOWN)"), "{error}");
-    let error = push(&first, &to.pinned(&pushed), WHEN, &access).unwrap_err();
+    let error = resolve(&ComponentSource::Registry(registry.reference(":2")), &access).unwrap_err();
+    assert!(error.message.contains("(status 404, MANIFEST_UNKNOWN)"), "{error}");
+    let error = push(&first, &to.pinned(&pushed), CREATED, &access).unwrap_err();
     assert!(error.hint.ends_with("/org/name:1.0.0"), "{error}");
 }
 
 #[test]
 #[ignore = "needs docker-registry; run by `.ci/run`"]
-fn a_registry_with_passwords_lets_in_who_logged_in() {
+fn protected_registry_needs_valid_login() {
     let registry = Registry::start(|directory| {
         fs::write(directory.join("passwords"), PASSWORDS).unwrap();
         let path = directory.join("passwords");
@@ -122,13 +130,13 @@ fn a_registry_with_passwords_lets_in_who_logged_in() {
         let config = format!(r#"{{"auths": {{"{}": {{"auth": "{auth}"}}}}}}"#, registry.host);
         fs::write(registry.directory.path().join("config.json"), config).unwrap();
     };
-    let error = push(&component(9), &to, WHEN, &access).unwrap_err();
+    let error = push(&component(9), &to, CREATED, &access).unwrap_err();
     assert!(error.hint.contains(&format!("docker login {}", registry.host)), "{error}");
     // ann:wrong
     log_in("YW5uOndyb25n");
-    let error = push(&component(9), &to, WHEN, &access).unwrap_err();
-    assert!(error.what.contains("doesn't give access"), "{error}");
+    let error = push(&component(9), &to, CREATED, &access).unwrap_err();
+    assert!(error.message.contains("doesn't give access"), "{error}");
     log_in("YW5uOnNlY3JldC1wYXNzd29yZA==");
-    push(&component(9), &to, WHEN, &access).unwrap();
-    assert!(fetch(&Source::Registry(to), &access).unwrap().bytes == component(9));
+    push(&component(9), &to, CREATED, &access).unwrap();
+    assert!(fetch(&ComponentSource::Registry(to), &access).unwrap().bytes == component(9));
 }

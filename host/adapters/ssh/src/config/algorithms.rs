@@ -1,12 +1,12 @@
-//! `Ciphers`, `MACs`, `KexAlgorithms` and the lists of key algorithms: which of those that are
-//! spoken here a host may use.
+//! Resolves `Ciphers`, `MACs`, `KexAlgorithms` and the lists of key algorithms to the supported
+//! algorithms that a host may use.
 use super::{
-    directives::Values,
-    lines::Line,
-    names::{CIPHERS, KEX, KEYS, MACS},
+    algorithm_names::{CIPHERS, KEX, KEYS, MACS},
+    directives::EffectiveDirectives,
+    parser::ConfigLine,
     pattern::glob,
 };
-use crate::fault::Fault;
+use crate::fault::TransportFault;
 use russh::{
     Preferred, cipher, kex,
     keys::{Algorithm, HashAlg},
@@ -16,28 +16,27 @@ use russh::{
 /// The algorithms for one host, by preference.
 #[derive(Clone, Debug)]
 pub(crate) struct Algorithms {
-    /// Of the key exchange.
+    /// Key exchange algorithms.
     pub(crate) kex: Vec<kex::Name>,
-    /// Of the encryption.
+    /// Encryption algorithms.
     pub(crate) ciphers: Vec<cipher::Name>,
-    /// Of the integrity.
+    /// Message authentication algorithms.
     pub(crate) macs: Vec<mac::Name>,
-    /// Of host keys.
+    /// Host key algorithms.
     pub(crate) host_keys: Vec<Algorithm>,
     /// `HostKeyAlgorithms` was set: its order is the operator's.
-    pub(crate) host_keys_given: bool,
-    /// Of host certificates.
+    pub(crate) host_key_order_configured: bool,
+    /// Host certificate algorithms.
     pub(crate) host_certificates: Vec<Algorithm>,
     /// `PubkeyAcceptedAlgorithms`: of the user's keys and certificates; `None`: all.
     pub(crate) user_keys: Option<Vec<String>>,
     /// `CASignatureAlgorithms`: of the signatures of authorities; `None`: all that are safe.
     pub(crate) authorities: Option<Vec<String>>,
     /// `RequiredRSASize`, in bits.
-    pub(crate) rsa_bits: u32,
+    pub(crate) min_rsa_bits: u32,
 }
 
-/// What marks extensions among the names of key exchanges; no list of an operator's says anything
-/// of these.
+/// Extension markers among the names of key exchanges. The operator's lists do not affect them.
 const EXTENSIONS: [kex::Name; 4] = [
     kex::EXTENSION_SUPPORT_AS_CLIENT,
     kex::EXTENSION_SUPPORT_AS_SERVER,
@@ -68,88 +67,99 @@ pub(crate) fn host_keys() -> Vec<Algorithm> {
     all.filter(|algorithm| **algorithm != Algorithm::Rsa { hash: None }).cloned().collect()
 }
 
-impl Values<'_> {
-    /// The algorithms that the lines in effect leave; adds to `ignored` what was passed over.
+impl EffectiveDirectives<'_> {
+    /// Returns the algorithms that the effective lines allow. Adds a message about unknown names to
+    /// `ignored`.
     ///
     /// # Errors
-    /// A list that leaves none that can be used here.
-    pub(super) fn algorithms(&self, ignored: &mut Vec<String>) -> Result<Algorithms, Fault> {
+    /// A list leaves no supported algorithm.
+    pub(super) fn algorithms(
+        &self,
+        ignored: &mut Vec<String>,
+    ) -> Result<Algorithms, TransportFault> {
         let line = |keyword: &str| self.first.get(keyword).copied();
         let (mut base, extensions): (Vec<_>, Vec<_>) =
             Preferred::DEFAULT.kex.iter().copied().partition(|name| !EXTENSIONS.contains(name));
         base.extend(LARGE_GROUPS);
         let all: Vec<_> = kex::ALL_KEX_ALGORITHMS.iter().copied().copied().collect();
-        let mut kex = chosen(line("kexalgorithms"), &base, &safe(all, &kex::NONE), KEX, ignored)?;
+        let mut kex =
+            apply_list(line("kexalgorithms"), &base, &without_none(all, &kex::NONE), KEX, ignored)?;
         kex.extend(extensions);
         let all: Vec<_> = cipher::ALL_CIPHERS.iter().copied().copied().collect();
-        let all: Vec<_> =
-            safe(all, &cipher::NONE).into_iter().filter(|name| *name != cipher::CLEAR).collect();
-        let ciphers = chosen(line("ciphers"), &Preferred::DEFAULT.cipher, &all, CIPHERS, ignored)?;
+        let all: Vec<_> = without_none(all, &cipher::NONE)
+            .into_iter()
+            .filter(|name| *name != cipher::CLEAR)
+            .collect();
+        let ciphers =
+            apply_list(line("ciphers"), &Preferred::DEFAULT.cipher, &all, CIPHERS, ignored)?;
         let all: Vec<_> = mac::ALL_MAC_ALGORITHMS.iter().copied().copied().collect();
-        let all = safe(all, &mac::NONE);
-        let macs = chosen(line("macs"), &Preferred::DEFAULT.mac, &all, MACS, ignored)?;
+        let all = without_none(all, &mac::NONE);
+        let macs = apply_list(line("macs"), &Preferred::DEFAULT.mac, &all, MACS, ignored)?;
         let (host_keys, host_certificates) = self.host_keys(ignored)?;
-        let names: Vec<Name> = SIGNATURES.iter().map(|name| Name((*name).to_owned())).collect();
-        let mut of_keys = |keyword: &str, ending: &str| -> Result<Option<Vec<String>>, Fault> {
-            let Some(line) = line(keyword) else { return Ok(None) };
-            let mut all = names.clone();
-            if !ending.is_empty() {
-                all.extend(SIGNATURES.iter().map(|name| Name(certificate_of(name))));
-            }
-            let left = chosen(Some(line), &all, &all, &keys(), ignored)?;
-            Ok(Some(left.into_iter().map(|name| name.0).collect()))
-        };
+        let names: Vec<AlgorithmName> =
+            SIGNATURES.iter().map(|name| AlgorithmName((*name).to_owned())).collect();
+        let mut of_keys =
+            |keyword: &str, ending: &str| -> Result<Option<Vec<String>>, TransportFault> {
+                let Some(line) = line(keyword) else { return Ok(None) };
+                let mut all = names.clone();
+                if !ending.is_empty() {
+                    all.extend(SIGNATURES.iter().map(|name| AlgorithmName(certificate_name(name))));
+                }
+                let selected = apply_list(Some(line), &all, &all, &openssh_key_names(), ignored)?;
+                Ok(Some(selected.into_iter().map(|name| name.0).collect()))
+            };
         Ok(Algorithms {
             kex,
             ciphers,
             macs,
             host_keys,
-            host_keys_given: line("hostkeyalgorithms").is_some(),
+            host_key_order_configured: line("hostkeyalgorithms").is_some(),
             host_certificates,
             user_keys: of_keys("pubkeyacceptedalgorithms", "cert")?,
             authorities: of_keys("casignaturealgorithms", "")?,
-            rsa_bits: line("requiredrsasize").map_or(Ok(1024), Line::number)?,
+            min_rsa_bits: line("requiredrsasize").map_or(Ok(1024), ConfigLine::number)?,
         })
     }
 
-    /// Of hosts' keys, and of their certificates.
+    /// Returns the algorithms for host keys and for host certificates.
     fn host_keys(
         &self,
         ignored: &mut Vec<String>,
-    ) -> Result<(Vec<Algorithm>, Vec<Algorithm>), Fault> {
+    ) -> Result<(Vec<Algorithm>, Vec<Algorithm>), TransportFault> {
         let all = host_keys();
         let Some(line) = self.first.get("hostkeyalgorithms") else { return Ok((all.clone(), all)) };
         // One list for both, as in OpenSSH; either may be left empty by it.
-        let mut names: Vec<Name> =
-            all.iter().map(|algorithm| Name(certificate_of(algorithm.as_str()))).collect();
-        names.extend(all.iter().map(|algorithm| Name(algorithm.as_str().to_owned())));
-        let left = chosen(Some(line), &names, &names, &keys(), ignored)?;
+        let mut names: Vec<AlgorithmName> = all
+            .iter()
+            .map(|algorithm| AlgorithmName(certificate_name(algorithm.as_str())))
+            .collect();
+        names.extend(all.iter().map(|algorithm| AlgorithmName(algorithm.as_str().to_owned())));
+        let selected = apply_list(Some(line), &names, &names, &openssh_key_names(), ignored)?;
         let of = |certificates: bool| {
-            let named = |name: &Name| {
+            let named = |name: &AlgorithmName| {
                 all.iter().find(|algorithm| match certificates {
-                    true => certificate_of(algorithm.as_str()) == name.0,
+                    true => certificate_name(algorithm.as_str()) == name.0,
                     false => algorithm.as_str() == name.0,
                 })
             };
-            left.iter().filter_map(named).cloned().collect::<Vec<_>>()
+            selected.iter().filter_map(named).cloned().collect::<Vec<_>>()
         };
         Ok((of(false), of(true)))
     }
 }
 
 impl Algorithms {
-    /// Where no configuration says anything.
+    /// Returns the algorithms for an empty configuration.
     #[cfg(test)]
-    pub(crate) fn usual() -> Self {
-        Values::default().algorithms(&mut Vec::new()).unwrap()
+    pub(crate) fn defaults() -> Self {
+        EffectiveDirectives::default().algorithms(&mut Vec::new()).unwrap()
     }
 
-    /// What a signature with a user's key may be made by: the algorithm's name, as OpenSSH lists
-    /// it.
+    /// Whether `PubkeyAcceptedAlgorithms` allows this algorithm for the user's key or certificate.
     pub(crate) fn allows(&self, algorithm: &Algorithm, is_certificate: bool) -> bool {
         let Some(allowed) = &self.user_keys else { return true };
         let name = match is_certificate {
-            true => certificate_of(algorithm.as_str()),
+            true => certificate_name(algorithm.as_str()),
             false => algorithm.as_str().to_owned(),
         };
         allowed.contains(&name)
@@ -165,7 +175,7 @@ impl Algorithms {
 }
 
 /// OpenSSH's name of the certificates of an algorithm.
-fn certificate_of(name: &str) -> String {
+fn certificate_name(name: &str) -> String {
     match name.strip_suffix("@openssh.com") {
         Some(plain) => format!("{plain}-cert-v01@openssh.com"),
         None => format!("{name}-cert-v01@openssh.com"),
@@ -173,50 +183,51 @@ fn certificate_of(name: &str) -> String {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Name(String);
+struct AlgorithmName(String);
 
-impl AsRef<str> for Name {
+impl AsRef<str> for AlgorithmName {
     fn as_ref(&self) -> &str {
         &self.0
     }
 }
 
-/// Without the one that protects nothing.
-fn safe<T: PartialEq>(all: Vec<T>, none: &T) -> Vec<T> {
+/// Removes the `none` algorithm, which protects nothing.
+fn without_none<T: PartialEq>(all: Vec<T>, none: &T) -> Vec<T> {
     all.into_iter().filter(|name| name != none).collect()
 }
 
 /// The names that OpenSSH has for keys and for their certificates.
-fn keys() -> Vec<String> {
-    let certificates = KEYS.iter().map(|name| certificate_of(name));
+fn openssh_key_names() -> Vec<String> {
+    let certificates = KEYS.iter().map(|name| certificate_name(name));
     KEYS.iter().map(|name| (*name).to_owned()).chain(certificates).collect()
 }
 
-/// What a list leaves of what can be used: `+` adds to the usual ones, `-` takes away, `^` puts in
-/// front, else it is the whole list. `known` are OpenSSH's names, which may stand in it as well. A
-/// name that is on neither list may be newer than this program: it is passed over. `ignored` gets a
-/// line of such names, unless they came with the system's file.
-fn chosen<T: AsRef<str> + Clone + PartialEq>(
-    line: Option<&Line>,
-    usual: &[T],
+/// Applies an algorithm list: `+` adds to the defaults, `-` removes from them, `^` puts names
+/// first, and anything else replaces them. `all` are the supported algorithms; `known` are
+/// OpenSSH's names, which may also appear. A name in neither may be newer than this program and is
+/// ignored. Such names are reported in `ignored`, unless they come from the system's file.
+fn apply_list<T: AsRef<str> + Clone + PartialEq>(
+    line: Option<&ConfigLine>,
+    defaults: &[T],
     all: &[T],
     known: &[impl AsRef<str>],
     ignored: &mut Vec<String>,
-) -> Result<Vec<T>, Fault> {
-    let Some(line) = line else { return Ok(usual.to_vec()) };
+) -> Result<Vec<T>, TransportFault> {
+    let Some(line) = line else { return Ok(defaults.to_vec()) };
     let value = line.arguments[0].as_str();
     let (how, patterns) = match value.split_at_checked(1) {
         Some((how @ ("+" | "-" | "^"), patterns)) => (how, patterns),
         _ => ("", value),
     };
-    let meant = |pattern: &str| {
-        // What follows in a name of GSSAPI's says of which mechanism it is.
+    let is_recognised = |pattern: &str| {
+        // The suffix of a GSSAPI name identifies its mechanism.
         let is = |name: &str| {
             glob(pattern, name) || name.starts_with("gss-") && pattern.starts_with(name)
         };
         all.iter().any(|name| is(name.as_ref())) || known.iter().any(|name| is(name.as_ref()))
     };
-    let words = patterns.split(',').filter(|pattern| !pattern.is_empty() && !meant(pattern));
+    let words =
+        patterns.split(',').filter(|pattern| !pattern.is_empty() && !is_recognised(pattern));
     let unknown: Vec<String> = words.map(|word| format!("{word:?}")).collect();
     let unknown = match unknown.as_slice() {
         [] => String::new(),
@@ -227,77 +238,77 @@ fn chosen<T: AsRef<str> + Clone + PartialEq>(
         .flat_map(|pattern| all.iter().filter(move |name| glob(pattern, name.as_ref())))
         .cloned()
         .collect();
-    let others = usual.iter().filter(|name| !named.contains(name)).cloned();
-    let mut left: Vec<T> = Vec::new();
+    let others = defaults.iter().filter(|name| !named.contains(name)).cloned();
+    let mut selected: Vec<T> = Vec::new();
     let wanted: Vec<T> = match how {
-        "+" => usual.iter().cloned().chain(named).collect(),
+        "+" => defaults.iter().cloned().chain(named).collect(),
         "-" => others.collect(),
         "^" => named.iter().cloned().chain(others).collect(),
         _ => named,
     };
     for name in wanted {
-        if !left.contains(&name) {
-            left.push(name);
+        if !selected.contains(&name) {
+            selected.push(name);
         }
     }
-    if left.is_empty() {
+    if selected.is_empty() {
         let because = if unknown.is_empty() { String::new() } else { format!(": {unknown}") };
         let message =
             format!("{} {value:?} leaves no algorithm that quorate has{because}", line.keyword);
         let names: Vec<&str> = all.iter().map(AsRef::as_ref).collect();
         return Err(line.fault(message).hint(format!("it has: {}", names.join(", "))));
     }
-    if !unknown.is_empty() && !line.system {
-        let place = format!("{}:{}", line.file.display(), line.number);
-        ignored.push(format!("{place}: {}: {unknown}, and passed over", line.keyword));
+    if !unknown.is_empty() && !line.in_system_file {
+        let location = format!("{}:{}", line.file.display(), line.number);
+        ignored.push(format!("{location}: {}: {unknown}, and passed over", line.keyword));
     }
-    Ok(left)
+    Ok(selected)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Commands, ConfigFile, HostConfig, Resolver};
+    use crate::config::{ConfigFile, ConfigResolver, HostConfig, MatchExecCache};
     use crate::options::SshOptions;
 
-    fn of(text: &str) -> Result<Algorithms, Fault> {
+    fn algorithms_for(text: &str) -> Result<Algorithms, TransportFault> {
         Ok(config(text)?.algorithms)
     }
 
-    fn config(text: &str) -> Result<HostConfig, Fault> {
-        resolved(ConfigFile::of_text(text).unwrap())
+    fn config(text: &str) -> Result<HostConfig, TransportFault> {
+        resolved(ConfigFile::from_text(text).unwrap())
     }
 
-    fn resolved(file: ConfigFile) -> Result<HostConfig, Fault> {
+    fn resolved(file: ConfigFile) -> Result<HostConfig, TransportFault> {
         let options = SshOptions::new("/home/ann", "ann");
-        let commands = Commands::forbidden();
-        Resolver { files: &[file], options: &options, commands: &commands }.resolve("n1")
+        let commands = MatchExecCache::disabled();
+        ConfigResolver { files: &[file], options: &options, commands: &commands }.resolve("n1")
     }
 
     #[test]
-    fn lists_add_take_away_put_in_front_or_replace_as_in_openssh() {
+    fn lists_append_remove_prepend_or_replace() {
         let macs = |text: &str| {
-            let macs = of(text).unwrap().macs;
+            let macs = algorithms_for(text).unwrap().macs;
             macs.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(" ")
         };
-        let usual = "hmac-sha2-512-etm@openssh.com hmac-sha2-256-etm@openssh.com hmac-sha2-512 hmac-sha2-256";
-        assert_eq!(macs(""), usual);
-        assert_eq!(macs("MACs +hmac-sha1"), format!("{usual} hmac-sha1"));
+        let defaults = "hmac-sha2-512-etm@openssh.com hmac-sha2-256-etm@openssh.com hmac-sha2-512 hmac-sha2-256";
+        assert_eq!(macs(""), defaults);
+        assert_eq!(macs("MACs +hmac-sha1"), format!("{defaults} hmac-sha1"));
         assert_eq!(macs("MACs -*-etm*"), "hmac-sha2-512 hmac-sha2-256");
         assert_eq!(
             macs("MACs ^hmac-sha2-256,hmac-md5"),
             "hmac-sha2-256 hmac-sha2-512-etm@openssh.com hmac-sha2-256-etm@openssh.com hmac-sha2-512"
         );
         assert_eq!(macs("MACs hmac-sha1,hmac-sha2-256"), "hmac-sha1 hmac-sha2-256");
-        let kex = of("KexAlgorithms diffie-hellman-group1-sha1").unwrap().kex;
+        let kex = algorithms_for("KexAlgorithms diffie-hellman-group1-sha1").unwrap().kex;
         assert_eq!(kex[0], kex::DH_G1_SHA1);
         assert!(kex.contains(&kex::EXTENSION_OPENSSH_STRICT_KEX_AS_CLIENT));
-        assert_eq!(of("Ciphers ^aes128-cbc").unwrap().ciphers[0], cipher::AES_128_CBC);
+        assert_eq!(algorithms_for("Ciphers ^aes128-cbc").unwrap().ciphers[0], cipher::AES_128_CBC);
     }
 
     #[test]
-    fn what_red_hat_sets_for_all_hosts_leaves_something_of_everything() {
-        let algorithms = of("Ciphers aes256-gcm@openssh.com,chacha20-poly1305@openssh.com,aes256-ctr,aes128-gcm@openssh.com,aes128-ctr
+    fn accepts_red_hat_default_lists() {
+        let algorithms = algorithms_for("Ciphers aes256-gcm@openssh.com,chacha20-poly1305@openssh.com,aes256-ctr,aes128-gcm@openssh.com,aes128-ctr
             MACs hmac-sha2-256-etm@openssh.com,hmac-sha1-etm@openssh.com,umac-128-etm@openssh.com,hmac-sha2-512-etm@openssh.com,hmac-sha2-256
             GSSAPIKexAlgorithms gss-curve25519-sha256-,gss-nistp256-sha256-
             KexAlgorithms curve25519-sha256,curve25519-sha256@libssh.org,ecdh-sha2-nistp256,diffie-hellman-group14-sha256
@@ -306,7 +317,7 @@ mod tests {
             HostbasedAcceptedAlgorithms ssh-ed25519
             CASignatureAlgorithms ecdsa-sha2-nistp256,sk-ssh-ed25519@openssh.com,rsa-sha2-512
             RequiredRSASize 2048").unwrap();
-        assert_eq!(algorithms.rsa_bits, 2048);
+        assert_eq!(algorithms.min_rsa_bits, 2048);
         let names: Vec<_> = algorithms.host_keys.iter().map(Algorithm::as_str).collect();
         assert_eq!(names, ["ecdsa-sha2-nistp256", "ssh-ed25519", "rsa-sha2-512"]);
         assert_eq!(algorithms.host_certificates.len(), 1);
@@ -317,9 +328,9 @@ mod tests {
         assert_eq!(algorithms.authorities.unwrap().len(), 3);
     }
 
-    /// `ssh` passes over what is behind `-` without a word, and refuses the others.
+    /// `ssh` silently ignores unknown names after `-`, and refuses the others.
     #[test]
-    fn a_name_that_nobody_knows_is_passed_over_and_named_with_its_line() {
+    fn unknown_algorithm_is_ignored_and_reported() {
         for (text, names) in [
             ("Ciphers +aes128-crt", r#""aes128-crt" is no algorithm"#),
             ("Ciphers ^aes256-ctr,aes128-crt", r#""aes128-crt" is no algorithm"#),
@@ -332,17 +343,19 @@ mod tests {
             ("CASignatureAlgorithms -ssh-rsaa", r#""ssh-rsaa" is no algorithm"#),
         ] {
             let config = config(&format!("Port 7\n{text}\n")).unwrap();
-            let [told] = config.ignored.as_slice() else { panic!("{text}: {:?}", config.ignored) };
-            assert!(told.starts_with("text:2: "), "{told}");
-            assert!(told.contains(names), "{text}: {told}");
-            assert!(told.ends_with(" that OpenSSH or quorate has, and passed over"), "{told}");
+            let [notice] = config.ignored.as_slice() else {
+                panic!("{text}: {:?}", config.ignored)
+            };
+            assert!(notice.starts_with("text:2: "), "{notice}");
+            assert!(notice.contains(names), "{text}: {notice}");
+            assert!(notice.ends_with(" that OpenSSH or quorate has, and passed over"), "{notice}");
         }
-        let ciphers = of("Ciphers aes128-crt,aes256-ctr").unwrap().ciphers;
+        let ciphers = algorithms_for("Ciphers aes128-crt,aes256-ctr").unwrap().ciphers;
         assert_eq!(ciphers, [cipher::AES_256_CTR]);
-        let kex = of("KexAlgorithms ^none-such,ecdh-sha2-nistp256").unwrap().kex;
+        let kex = algorithms_for("KexAlgorithms ^none-such,ecdh-sha2-nistp256").unwrap().kex;
         assert_eq!(kex[0], kex::ECDH_SHA2_NISTP256);
-        // Known to OpenSSH, once or still, or a pattern that meets such a name: no matter that
-        // quorate hasn't got it.
+        // Names that OpenSSH knows or once knew, and patterns that match them, are not reported
+        // even if quorate lacks them.
         for text in [
             "Ciphers -arcfour*,blowfish-cbc",
             "Ciphers aes256-ctr,,3des-cbc,",
@@ -361,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_in_the_systems_file_that_nobody_knows_is_passed_over_without_a_word() {
+    fn unknown_algorithm_in_system_file_is_silent() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("50-redhat.conf");
         let read = |text: &str| {
@@ -385,7 +398,7 @@ mod tests {
 
     /// Whichever release is installed.
     #[test]
-    fn every_algorithm_of_the_ssh_that_is_installed_is_known() {
+    fn knows_all_algorithms_of_installed_ssh() {
         for (query, keyword) in [
             ("kex", "KexAlgorithms"),
             ("cipher", "Ciphers"),
@@ -403,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_leaves_nothing_is_refused_by_name() {
+    fn rejects_list_without_supported_algorithm() {
         for (text, keyword) in [
             ("MACs hmac-md5", "macs"),
             ("MACs hmac-sha,*-md6*", "macs"),
@@ -414,7 +427,7 @@ mod tests {
             ("PubkeyAcceptedKeyTypes ssh-rsa", "pubkeyacceptedkeytypes"),
             ("CASignatureAlgorithms ssh-rsa", "casignaturealgorithms"),
         ] {
-            let fault = of(text).unwrap_err();
+            let fault = algorithms_for(text).unwrap_err();
             assert!(fault.message.contains(&format!("{keyword} ")), "{}", fault.message);
             assert!(fault.message.contains(" leaves no algorithm"), "{}", fault.message);
             assert!(fault.hint.starts_with("it has: "), "{}", fault.hint);

@@ -1,4 +1,4 @@
-//! A host as it is given: what may stand before and after its name.
+//! Parses a destination as given by the operator into user, host and port.
 use std::net::Ipv6Addr;
 
 /// `[USER@]HOST`, or `ssh://[USER@]HOST[:PORT]` as ssh takes it. IPv6 addresses may stand in
@@ -11,26 +11,28 @@ pub(crate) struct Destination<'a> {
 }
 
 impl<'a> Destination<'a> {
-    /// Takes it apart.
+    /// Parses a destination.
     ///
     /// # Errors
-    /// A port that is none.
+    /// The port is invalid.
     pub(crate) fn parse(given: &'a str) -> Result<Self, String> {
         let uri = given.strip_prefix("ssh://").map(|rest| rest.strip_suffix('/').unwrap_or(rest));
         let text = uri.unwrap_or(given);
         // The last @: a user's name may hold one, a host's doesn't.
-        let (user, place) = match text.rsplit_once('@') {
+        let (user, address) = match text.rsplit_once('@') {
             Some((user, host)) => (Some(user), host),
             None => (None, text),
         };
-        let (host, port) = match (place.strip_prefix('[').and_then(|p| p.split_once(']')), uri) {
+        let (host, port) = match (address.strip_prefix('[').and_then(|p| p.split_once(']')), uri) {
             (Some((host, "")), _) => (host, None),
             (Some((host, rest)), Some(_)) => (host, rest.strip_prefix(':')),
-            (None, Some(_)) if place.parse::<Ipv6Addr>().is_err() => match place.split_once(':') {
-                Some((host, port)) => (host, Some(port)),
-                None => (place, None),
-            },
-            _ => (place, None),
+            (None, Some(_)) if address.parse::<Ipv6Addr>().is_err() => {
+                match address.split_once(':') {
+                    Some((host, port)) => (host, Some(port)),
+                    None => (address, None),
+                }
+            }
+            _ => (address, None),
         };
         let port = match port.map(str::parse) {
             None => None,
@@ -46,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_destination_has_a_user_a_host_and_a_port() {
+    fn parses_user_host_and_port() {
         for (given, user, host, port) in [
             ("n1", None, "n1", None),
             ("ann@x@n1", Some("ann@x"), "n1", None),

@@ -1,81 +1,84 @@
-//! Which lines of a configuration apply to a host, and which of them can be honoured.
+//! Selects the lines of a configuration that apply to a host, and rejects those that cannot be
+//! honoured.
 mod criteria;
 
 use super::{
-    keywords::{Fate, Keyword, keyword},
-    lines::{ConfigFile, Line},
+    keywords::{Keyword, KeywordHandling, find_keyword},
+    parser::{ConfigFile, ConfigLine},
     pattern::{list_matches, list_matches_with_case},
 };
-use crate::fault::Fault;
+use crate::fault::TransportFault;
 use criteria::matches;
 use std::collections::BTreeMap;
 
-pub(super) use criteria::Circumstances;
-pub(crate) use criteria::Commands;
+pub(super) use criteria::MatchContext;
+pub(crate) use criteria::MatchExecCache;
 
-/// The values in effect for a host.
+/// The directives in effect for a host.
 #[derive(Default)]
-pub(super) struct Values<'a> {
+pub(super) struct EffectiveDirectives<'a> {
     /// The first line of each keyword that applies, under the keyword's newest name.
-    pub(super) first: BTreeMap<&'static str, &'a Line>,
+    pub(super) first: BTreeMap<&'static str, &'a ConfigLine>,
     /// All lines that name identity files.
-    pub(super) identity_files: Vec<&'a Line>,
+    pub(super) identity_files: Vec<&'a ConfigLine>,
     /// All lines that name certificates.
-    pub(super) certificate_files: Vec<&'a Line>,
+    pub(super) certificate_files: Vec<&'a ConfigLine>,
     /// A `Match final` was met: the configuration is read once more.
-    pub(super) wants_last_pass: bool,
-    /// Lines in effect that OpenSSH acts on no more, and neither do we.
-    gone: Vec<&'a Line>,
+    pub(super) needs_final_pass: bool,
+    /// Effective lines that are obsolete in OpenSSH, and are ignored here too.
+    obsolete: Vec<&'a ConfigLine>,
 }
 
-/// Collects the values in effect: `active` tells whether the block that includes the file applies.
-pub(super) fn collect<'a>(
+/// Collects the directives in effect. `active` is whether the block that includes the file applies.
+pub(super) fn collect_directives<'a>(
     file: &'a ConfigFile,
-    at: &Circumstances<'_>,
+    context: &MatchContext<'_>,
     active: bool,
-    values: &mut Values<'a>,
-) -> Result<(), Fault> {
+    values: &mut EffectiveDirectives<'a>,
+) -> Result<(), TransportFault> {
     let mut applies = active;
     for line in &file.lines {
-        let Some(known) = keyword(&line.keyword) else {
-            // As in OpenSSH also in a block that doesn't apply: nobody knows what was meant.
+        let Some(known) = find_keyword(&line.keyword) else {
+            // As in OpenSSH, this is an error even in a block that does not apply, because the
+            // intent is unknown.
             values.refuse_unknown(line)?;
             continue;
         };
         match known.name {
             "host" => {
                 let patterns = line.arguments.iter().map(String::as_str);
-                applies = active && list_matches_with_case(patterns, at.host);
+                applies = active && list_matches_with_case(patterns, context.host);
             }
-            "match" => applies = active && matches(line, at, values)?,
+            "match" => applies = active && matches(line, context, values)?,
             "include" => {
                 for included in &line.included {
-                    collect(included, at, applies, values)?;
+                    collect_directives(included, context, applies, values)?;
                 }
             }
             // The second pass is about the host that the first one found.
-            "hostname" if at.last => {}
-            _ if applies => values.take(line, known, at)?,
+            "hostname" if context.is_final_pass => {}
+            _ if applies => values.apply(line, known, context)?,
             _ => {}
         }
     }
     Ok(())
 }
 
-impl<'a> Values<'a> {
-    /// Takes a line in that applies.
-    fn take(
+impl<'a> EffectiveDirectives<'a> {
+    /// Records a line that applies.
+    fn apply(
         &mut self,
-        line: &'a Line,
+        line: &'a ConfigLine,
         known: &'static Keyword,
-        at: &Circumstances<'_>,
-    ) -> Result<(), Fault> {
-        let matters = !matches!(known.fate, Fate::Apart(_) | Fate::Gone);
-        if matters && !line.exact {
+        context: &MatchContext<'_>,
+    ) -> Result<(), TransportFault> {
+        let matters =
+            !matches!(known.handling, KeywordHandling::Irrelevant(_) | KeywordHandling::Obsolete);
+        if matters && !line.is_utf8 {
             return Err(line
                 .fault(format!(
                     "the value of {} isn't UTF-8, and it applies to {}",
-                    line.keyword, at.original
+                    line.keyword, context.original
                 ))
                 .hint("write the file as UTF-8"));
         }
@@ -92,15 +95,15 @@ impl<'a> Values<'a> {
                 if self.first.contains_key(name) || self.first.contains_key(other) {
                     return Ok(());
                 }
-                match known.fate {
-                    Fate::Refused(passing)
-                        if !passing.contains(&line.arguments[0].to_lowercase().as_str()) =>
+                match known.handling {
+                    KeywordHandling::Unsupported(allowed)
+                        if !allowed.contains(&line.arguments[0].to_lowercase().as_str()) =>
                     {
                         return Err(line
-                            .fault(format!("{} applies to {} and is not supported", line.keyword, at.original))
+                            .fault(format!("{} applies to {} and is not supported", line.keyword, context.original))
                             .hint("give the host a block of its own without it, or name another file with -F"));
                     }
-                    Fate::Gone => self.gone.push(line),
+                    KeywordHandling::Obsolete => self.obsolete.push(line),
                     _ => {}
                 }
                 self.first.insert(name, line);
@@ -109,7 +112,7 @@ impl<'a> Values<'a> {
         Ok(())
     }
 
-    fn refuse_unknown(&self, line: &Line) -> Result<(), Fault> {
+    fn refuse_unknown(&self, line: &ConfigLine) -> Result<(), TransportFault> {
         let ignored = self.text("ignoreunknown").unwrap_or_default();
         if list_matches(ignored.split(','), &line.keyword) {
             return Ok(());
@@ -121,20 +124,21 @@ impl<'a> Values<'a> {
     }
 }
 
-impl Values<'_> {
+impl EffectiveDirectives<'_> {
     /// The first argument of a keyword's line.
     pub(super) fn text(&self, keyword: &str) -> Option<&str> {
         self.first.get(keyword).map(|line| line.arguments[0].as_str())
     }
 
-    /// Directives in effect that do nothing any more, for people. Those of the system's file aren't
-    /// told: they came with it.
-    pub(super) fn ignored(&self) -> Vec<String> {
-        let told = self.gone.iter().filter(|line| !line.system);
-        told.map(|line| {
-            let place = format!("{}:{}", line.file.display(), line.number);
-            format!("{place}: {} is ignored, as ssh ignores it", line.keyword)
-        })
-        .collect()
+    /// Returns a message for each obsolete directive in effect, except those of the system's file,
+    /// which the operator did not write.
+    pub(super) fn obsolete_notices(&self) -> Vec<String> {
+        let reported = self.obsolete.iter().filter(|line| !line.in_system_file);
+        reported
+            .map(|line| {
+                let location = format!("{}:{}", line.file.display(), line.number);
+                format!("{location}: {} is ignored, as ssh ignores it", line.keyword)
+            })
+            .collect()
     }
 }

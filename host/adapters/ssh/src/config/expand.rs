@@ -1,21 +1,21 @@
-//! `~`, `%` tokens and `${VARIABLES}` in values.
+//! Expands `~`, `%` tokens and `${VARIABLES}` in the values of directives.
 use std::{
     env,
     path::{Path, PathBuf},
 };
 
-/// What tokens stand for. Empty where a token isn't known yet.
+/// The values of `%` tokens. Empty if a token is not known yet.
 #[derive(Clone, Debug)]
-pub(crate) struct Tokens<'a> {
+pub(crate) struct ConfigTokens<'a> {
     /// `%h`: the name that is connected to.
     pub(crate) host: &'a str,
     /// `%n`: the name as given.
     pub(crate) original: &'a str,
     /// `%p`
     pub(crate) port: u16,
-    /// `%r`: the user there.
+    /// `%r`: the remote user.
     pub(crate) user: &'a str,
-    /// `%u`: the user here.
+    /// `%u`: the local user.
     pub(crate) local_user: &'a str,
     /// `%d`, and `~`.
     pub(crate) home: &'a Path,
@@ -23,14 +23,14 @@ pub(crate) struct Tokens<'a> {
     pub(crate) key_alias: &'a str,
 }
 
-impl Tokens<'_> {
-    /// A path with everything expanded.
+impl ConfigTokens<'_> {
+    /// Expands variables, tokens and `~` in a path.
     ///
     /// # Errors
-    /// What can't be expanded, in words.
-    pub(crate) fn path(&self, value: &str) -> Result<PathBuf, String> {
-        let value = variables(value)?;
-        let value = self.tokens(&value)?;
+    /// A message that names what cannot be expanded.
+    pub(crate) fn expand_path(&self, value: &str) -> Result<PathBuf, String> {
+        let value = expand_variables(value)?;
+        let value = self.expand_tokens(&value)?;
         Ok(match value.strip_prefix('~') {
             Some("") => self.home.to_owned(),
             Some(rest) if rest.starts_with('/') => self.home.join(&rest[1..]),
@@ -41,16 +41,15 @@ impl Tokens<'_> {
         })
     }
 
-    /// A command for a shell with its tokens expanded. Callers see to it that the tokens are
-    /// [`plain_words`].
+    /// Expands the tokens in a shell command. Callers must call [`check_shell_safe`] on the tokens.
     ///
     /// # Errors
-    /// What can't be expanded, in words.
-    pub(crate) fn command(&self, value: &str) -> Result<String, String> {
-        self.tokens(value)
+    /// A message that names what cannot be expanded.
+    pub(crate) fn expand_command(&self, value: &str) -> Result<String, String> {
+        self.expand_tokens(value)
     }
 
-    fn tokens(&self, value: &str) -> Result<String, String> {
+    fn expand_tokens(&self, value: &str) -> Result<String, String> {
         let mut expanded = String::with_capacity(value.len());
         let mut chars = value.chars();
         while let Some(c) = chars.next() {
@@ -75,12 +74,12 @@ impl Tokens<'_> {
     }
 }
 
-/// Refuses names that a shell would take for more than a word: those of hosts may come from a
+/// Rejects names that a shell would read as more than one word. Host names may come from a
 /// cluster's gossip.
 ///
 /// # Errors
-/// Which one, in words.
-pub(crate) fn plain_words(tokens: &Tokens<'_>) -> Result<(), String> {
+/// A message with the unsafe name.
+pub(crate) fn check_shell_safe(tokens: &ConfigTokens<'_>) -> Result<(), String> {
     for text in [tokens.host, tokens.original, tokens.user, tokens.key_alias] {
         let plain =
             |c: char| !c.is_control() && !c.is_whitespace() && !"'`\"$\\;&<>|(){}*?!#~".contains(c);
@@ -93,8 +92,8 @@ pub(crate) fn plain_words(tokens: &Tokens<'_>) -> Result<(), String> {
     Ok(())
 }
 
-/// The value of `HostName`: only `%h` and `%%` mean something there.
-pub(crate) fn host_name(value: &str, original: &str) -> Result<String, String> {
+/// Expands the value of `HostName`, where only `%h` and `%%` are allowed.
+pub(crate) fn expand_host_name(value: &str, original: &str) -> Result<String, String> {
     let mut expanded = String::with_capacity(value.len());
     let mut chars = value.chars();
     while let Some(c) = chars.next() {
@@ -110,7 +109,7 @@ pub(crate) fn host_name(value: &str, original: &str) -> Result<String, String> {
     Ok(expanded)
 }
 
-fn variables(value: &str) -> Result<String, String> {
+fn expand_variables(value: &str) -> Result<String, String> {
     let mut expanded = String::with_capacity(value.len());
     let mut rest = value;
     while let Some((before, after)) = rest.split_once("${") {
@@ -132,7 +131,7 @@ mod tests {
 
     #[test]
     fn paths_expand_home_tokens_and_variables() {
-        let tokens = Tokens {
+        let tokens = ConfigTokens {
             host: "n1.example",
             original: "n1",
             port: 2222,
@@ -148,19 +147,25 @@ mod tests {
             ("/a/~b", "/a/~b"),
             ("relative", "relative"),
         ] {
-            assert_eq!(tokens.path(value).unwrap(), PathBuf::from(path), "{value}");
+            assert_eq!(tokens.expand_path(value).unwrap(), PathBuf::from(path), "{value}");
         }
         let path = env::var("PATH").unwrap();
-        assert_eq!(tokens.path("/x/${PATH}").unwrap(), PathBuf::from(format!("/x/{path}")));
+        assert_eq!(tokens.expand_path("/x/${PATH}").unwrap(), PathBuf::from(format!("/x/{path}")));
         for bad in ["~bob/x", "%z", "x%", "${QUORATE_SURELY_NOT_SET}", "${x"] {
-            assert!(tokens.path(bad).is_err(), "{bad}");
+            assert!(tokens.expand_path(bad).is_err(), "{bad}");
         }
-        assert_eq!(tokens.command("nc %h %p # '100%%'").unwrap(), "nc n1.example 2222 # '100%'");
-        assert_eq!(plain_words(&tokens), Ok(()));
+        assert_eq!(
+            tokens.expand_command("nc %h %p # '100%%'").unwrap(),
+            "nc n1.example 2222 # '100%'"
+        );
+        assert_eq!(check_shell_safe(&tokens), Ok(()));
         for bad in ["n1;reboot", "$(x)", "-oX", "a b", "`x`", "a\nb"] {
-            assert!(plain_words(&Tokens { host: bad, ..tokens.clone() }).is_err(), "{bad}");
+            assert!(
+                check_shell_safe(&ConfigTokens { host: bad, ..tokens.clone() }).is_err(),
+                "{bad}"
+            );
         }
-        assert_eq!(host_name("%h.example.com", "n1").unwrap(), "n1.example.com");
-        assert!(host_name("%p", "n1").is_err());
+        assert_eq!(expand_host_name("%h.example.com", "n1").unwrap(), "n1.example.com");
+        assert!(expand_host_name("%p", "n1").is_err());
     }
 }

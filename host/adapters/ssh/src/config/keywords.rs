@@ -1,55 +1,55 @@
-//! Every directive of ssh_config(5), and what becomes of it: used, refused, or without a bearing on
-//! how a host is reached and proved. One table, held against OpenSSH's own list in the tests.
+//! The table of all ssh_config(5) directives and how each is handled: used, unsupported, irrelevant
+//! or obsolete. The tests compare it with OpenSSH's own list.
 
 /// A directive.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Keyword {
-    /// In lower case, as values are kept.
+    /// The name in lower case, which is also the key of its value.
     pub(crate) name: &'static str,
     /// Older spellings of it that OpenSSH still takes.
     aliases: &'static [&'static str],
-    /// What becomes of it.
-    pub(crate) fate: Fate,
+    /// How quorate handles it.
+    pub(crate) handling: KeywordHandling,
 }
 
-/// What becomes of a directive.
+/// How quorate handles a directive.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Fate {
+pub(crate) enum KeywordHandling {
     /// Its one value is used.
-    Value,
+    SingleValue,
     /// Its values are used, however many.
-    Values,
-    /// It changes how a host is reached or proved, and can't be honoured: only these values, all of
-    /// which mean its default, pass.
-    Refused(&'static [&'static str]),
-    /// It bears on neither, and why.
-    Apart(#[allow(dead_code, reason = "for those who read the table")] &'static str),
-    /// OpenSSH itself doesn't act on it any more.
-    Gone,
+    MultipleValues,
+    /// It changes how a host is reached or verified, and cannot be honoured. Only these values,
+    /// which all mean its default, are accepted.
+    Unsupported(&'static [&'static str]),
+    /// It affects neither, for this reason.
+    Irrelevant(#[allow(dead_code, reason = "for those who read the table")] &'static str),
+    /// OpenSSH itself no longer acts on it.
+    Obsolete,
 }
 
 const fn used(name: &'static str) -> Keyword {
-    Keyword { name, aliases: &[], fate: Fate::Value }
+    Keyword { name, aliases: &[], handling: KeywordHandling::SingleValue }
 }
 
-const fn used_as(name: &'static str, aliases: &'static [&'static str]) -> Keyword {
-    Keyword { name, aliases, fate: Fate::Value }
+const fn used_with_aliases(name: &'static str, aliases: &'static [&'static str]) -> Keyword {
+    Keyword { name, aliases, handling: KeywordHandling::SingleValue }
 }
 
 const fn list(name: &'static str) -> Keyword {
-    Keyword { name, aliases: &[], fate: Fate::Values }
+    Keyword { name, aliases: &[], handling: KeywordHandling::MultipleValues }
 }
 
-const fn refused(name: &'static str, passing: &'static [&'static str]) -> Keyword {
-    Keyword { name, aliases: &[], fate: Fate::Refused(passing) }
+const fn unsupported(name: &'static str, allowed: &'static [&'static str]) -> Keyword {
+    Keyword { name, aliases: &[], handling: KeywordHandling::Unsupported(allowed) }
 }
 
-const fn apart(name: &'static str, why: &'static str) -> Keyword {
-    Keyword { name, aliases: &[], fate: Fate::Apart(why) }
+const fn irrelevant(name: &'static str, why: &'static str) -> Keyword {
+    Keyword { name, aliases: &[], handling: KeywordHandling::Irrelevant(why) }
 }
 
-const fn gone(name: &'static str) -> Keyword {
-    Keyword { name, aliases: &[], fate: Fate::Gone }
+const fn obsolete(name: &'static str) -> Keyword {
+    Keyword { name, aliases: &[], handling: KeywordHandling::Obsolete }
 }
 
 const NO: &[&str] = &["no", "false"];
@@ -61,15 +61,15 @@ const CANONICAL: &str = "only says how CanonicalizeHostname, which is refused, g
 const GSSAPI: &str = "only says how GSSAPI goes on, which isn't spoken here";
 const ALIVE: &str = "how long silence is borne, which is the same for all hosts here";
 
-/// All of them.
+/// All known directives.
 pub(super) const KEYWORDS: &[Keyword] = &[
-    // What lines apply.
+    // Selecting lines.
     list("host"),
     list("match"),
     list("include"),
     used("ignoreunknown"),
     used("tag"),
-    // Where a host is.
+    // Reaching the host.
     used("hostname"),
     used("port"),
     used("addressfamily"),
@@ -78,12 +78,12 @@ pub(super) const KEYWORDS: &[Keyword] = &[
     used("connecttimeout"),
     list("proxycommand"),
     list("proxyjump"),
-    refused("bindinterface", &[]),
-    refused("canonicalizehostname", &["no", "none", "false"]),
+    unsupported("bindinterface", &[]),
+    unsupported("canonicalizehostname", &["no", "none", "false"]),
     // With a ProxyCommand only: see `resolve`.
     used("proxyusefdpass"),
-    refused("refuseconnection", &[]),
-    // Who it is.
+    unsupported("refuseconnection", &[]),
+    // Verifying the host.
     used("stricthostkeychecking"),
     list("userknownhostsfile"),
     list("globalknownhostsfile"),
@@ -94,138 +94,150 @@ pub(super) const KEYWORDS: &[Keyword] = &[
     used("hostkeyalgorithms"),
     used("casignaturealgorithms"),
     // Red Hat's name of it came first.
-    used_as("requiredrsasize", &["rsaminsize"]),
-    refused("checkhostip", NO),
-    refused("knownhostscommand", NONE),
-    refused("verifyhostkeydns", NO),
-    refused("gssapikeyexchange", NO),
+    used_with_aliases("requiredrsasize", &["rsaminsize"]),
+    unsupported("checkhostip", NO),
+    unsupported("knownhostscommand", NONE),
+    unsupported("verifyhostkeydns", NO),
+    unsupported("gssapikeyexchange", NO),
     // How the connection is protected.
     used("ciphers"),
     used("macs"),
     used("kexalgorithms"),
     // Who logs in, and with what.
     used("user"),
-    used_as("identityfile", &["identityfile2"]),
+    used_with_aliases("identityfile", &["identityfile2"]),
     used("identitiesonly"),
     used("identityagent"),
     used("certificatefile"),
     used("preferredauthentications"),
-    used_as("pubkeyauthentication", &["dsaauthentication"]),
-    used_as("pubkeyacceptedalgorithms", &["pubkeyacceptedkeytypes"]),
+    used_with_aliases("pubkeyauthentication", &["dsaauthentication"]),
+    used_with_aliases("pubkeyacceptedalgorithms", &["pubkeyacceptedkeytypes"]),
     used("passwordauthentication"),
-    used_as(
+    used_with_aliases(
         "kbdinteractiveauthentication",
         &["challengeresponseauthentication", "skeyauthentication", "tisauthentication"],
     ),
     used("kbdinteractivedevices"),
-    // Further ways to log in: those that are had are tried, and where none leads in the error names
+    // Other authentication methods. The supported ones are tried; if all fail, the error names
     // these.
     used("gssapiauthentication"),
     used("hostbasedauthentication"),
-    Keyword { name: "pkcs11provider", aliases: &["smartcarddevice"], fate: Fate::Refused(NONE) },
-    refused("securitykeyprovider", &["internal"]),
-    // What runs there.
-    refused("remotecommand", NONE),
+    Keyword {
+        name: "pkcs11provider",
+        aliases: &["smartcarddevice"],
+        handling: KeywordHandling::Unsupported(NONE),
+    },
+    unsupported("securitykeyprovider", &["internal"]),
+    // The remote command.
+    unsupported("remotecommand", NONE),
     // The rest.
-    apart("addkeystoagent", "the agent's keys are used, and not added to"),
-    apart("batchmode", "nobody is asked behind the board in any case"),
-    apart("canonicaldomains", CANONICAL),
-    apart("canonicalizefallbacklocal", CANONICAL),
-    apart("canonicalizemaxdots", CANONICAL),
-    apart("canonicalizepermittedcnames", CANONICAL),
-    apart("channeltimeout", ALIVE),
-    apart("clearallforwardings", FORWARDS),
-    apart("compression", "nothing is compressed; every server takes that"),
-    apart("controlmaster", SHARED),
-    apart("controlpath", SHARED),
-    apart("controlpersist", SHARED),
-    apart("dynamicforward", FORWARDS),
-    apart("enableescapecommandline", SCREEN),
-    apart("enablesshkeysign", "only serves HostbasedAuthentication, which isn't spoken here"),
-    apart("escapechar", SCREEN),
-    apart("exitonforwardfailure", FORWARDS),
-    apart("fingerprinthash", SCREEN),
-    apart("forkafterauthentication", SCREEN),
-    apart("forwardagent", FORWARDS),
-    apart("forwardx11", FORWARDS),
-    apart("forwardx11timeout", FORWARDS),
-    apart("forwardx11trusted", FORWARDS),
-    apart("gatewayports", FORWARDS),
-    apart("gssapiclientidentity", GSSAPI),
-    apart("gssapidelegatecredentials", GSSAPI),
-    apart("gssapikexalgorithms", GSSAPI),
-    apart("gssapirenewalforcesrekey", GSSAPI),
-    apart("gssapiserveridentity", GSSAPI),
-    apart("gssapitrustdns", GSSAPI),
+    irrelevant("addkeystoagent", "the agent's keys are used, and not added to"),
+    irrelevant("batchmode", "nobody is asked behind the board in any case"),
+    irrelevant("canonicaldomains", CANONICAL),
+    irrelevant("canonicalizefallbacklocal", CANONICAL),
+    irrelevant("canonicalizemaxdots", CANONICAL),
+    irrelevant("canonicalizepermittedcnames", CANONICAL),
+    irrelevant("channeltimeout", ALIVE),
+    irrelevant("clearallforwardings", FORWARDS),
+    irrelevant("compression", "nothing is compressed; every server takes that"),
+    irrelevant("controlmaster", SHARED),
+    irrelevant("controlpath", SHARED),
+    irrelevant("controlpersist", SHARED),
+    irrelevant("dynamicforward", FORWARDS),
+    irrelevant("enableescapecommandline", SCREEN),
+    irrelevant("enablesshkeysign", "only serves HostbasedAuthentication, which isn't spoken here"),
+    irrelevant("escapechar", SCREEN),
+    irrelevant("exitonforwardfailure", FORWARDS),
+    irrelevant("fingerprinthash", SCREEN),
+    irrelevant("forkafterauthentication", SCREEN),
+    irrelevant("forwardagent", FORWARDS),
+    irrelevant("forwardx11", FORWARDS),
+    irrelevant("forwardx11timeout", FORWARDS),
+    irrelevant("forwardx11trusted", FORWARDS),
+    irrelevant("gatewayports", FORWARDS),
+    irrelevant("gssapiclientidentity", GSSAPI),
+    irrelevant("gssapidelegatecredentials", GSSAPI),
+    irrelevant("gssapikexalgorithms", GSSAPI),
+    irrelevant("gssapirenewalforcesrekey", GSSAPI),
+    irrelevant("gssapiserveridentity", GSSAPI),
+    irrelevant("gssapitrustdns", GSSAPI),
     Keyword {
         name: "hostbasedacceptedalgorithms",
         aliases: &["hostbasedkeytypes"],
-        fate: Fate::Apart("only serves HostbasedAuthentication, which isn't spoken here"),
+        handling: KeywordHandling::Irrelevant(
+            "only serves HostbasedAuthentication, which isn't spoken here",
+        ),
     },
-    apart("ipqos", "how packets are marked"),
-    apart("localcommand", "runs here for a person's session, behind its login"),
-    apart("localforward", FORWARDS),
-    apart("loglevel", SCREEN),
-    apart("logverbose", SCREEN),
-    apart("numberofpasswordprompts", "a password is tried once: accounts get locked"),
-    apart("obscurekeystroketiming", SCREEN),
-    apart("permitlocalcommand", "runs here for a person's session, behind its login"),
-    apart("permitremoteopen", FORWARDS),
-    apart("rekeylimit", "keys are renewed as the protocol's authors advise"),
-    apart("remoteforward", FORWARDS),
-    apart("requesttty", "no session has a terminal"),
-    apart("sendenv", "the environment there is the action's own"),
-    apart("serveralivecountmax", ALIVE),
+    irrelevant("ipqos", "how packets are marked"),
+    irrelevant("localcommand", "runs here for a person's session, behind its login"),
+    irrelevant("localforward", FORWARDS),
+    irrelevant("loglevel", SCREEN),
+    irrelevant("logverbose", SCREEN),
+    irrelevant("numberofpasswordprompts", "a password is tried once: accounts get locked"),
+    irrelevant("obscurekeystroketiming", SCREEN),
+    irrelevant("permitlocalcommand", "runs here for a person's session, behind its login"),
+    irrelevant("permitremoteopen", FORWARDS),
+    irrelevant("rekeylimit", "keys are renewed as the protocol's authors advise"),
+    irrelevant("remoteforward", FORWARDS),
+    irrelevant("requesttty", "no session has a terminal"),
+    irrelevant("sendenv", "the environment there is the action's own"),
+    irrelevant("serveralivecountmax", ALIVE),
     // With Debian's older names.
     Keyword {
         name: "serveraliveinterval",
         aliases: &["protocolkeepalives", "setuptimeout"],
-        fate: Fate::Apart(ALIVE),
+        handling: KeywordHandling::Irrelevant(ALIVE),
     },
-    apart("sessiontype", "sessions run commands"),
-    apart("setenv", "the environment there is the action's own"),
-    apart("stdinnull", SCREEN),
-    apart("streamlocalbindmask", FORWARDS),
-    apart("streamlocalbindunlink", FORWARDS),
-    apart("syslogfacility", SCREEN),
-    Keyword { name: "tcpkeepalive", aliases: &["keepalive"], fate: Fate::Apart(ALIVE) },
-    apart("tunnel", FORWARDS),
-    apart("tunneldevice", FORWARDS),
-    apart("updatehostkeys", "learns further keys of a host that is proved already"),
-    apart("usekeychain", "Apple's ssh: where an agent takes passphrases from"),
-    apart("versionaddendum", "a remark in the greeting"),
-    apart("visualhostkey", SCREEN),
-    apart("warnweakcrypto", SCREEN),
-    apart("xauthlocation", FORWARDS),
+    irrelevant("sessiontype", "sessions run commands"),
+    irrelevant("setenv", "the environment there is the action's own"),
+    irrelevant("stdinnull", SCREEN),
+    irrelevant("streamlocalbindmask", FORWARDS),
+    irrelevant("streamlocalbindunlink", FORWARDS),
+    irrelevant("syslogfacility", SCREEN),
+    Keyword {
+        name: "tcpkeepalive",
+        aliases: &["keepalive"],
+        handling: KeywordHandling::Irrelevant(ALIVE),
+    },
+    irrelevant("tunnel", FORWARDS),
+    irrelevant("tunneldevice", FORWARDS),
+    irrelevant("updatehostkeys", "learns further keys of a host that is proved already"),
+    irrelevant("usekeychain", "Apple's ssh: where an agent takes passphrases from"),
+    irrelevant("versionaddendum", "a remark in the greeting"),
+    irrelevant("visualhostkey", SCREEN),
+    irrelevant("warnweakcrypto", SCREEN),
+    irrelevant("xauthlocation", FORWARDS),
     // Without effect in OpenSSH as well.
-    gone("afstokenpassing"),
-    gone("cipher"),
-    gone("compressionlevel"),
-    gone("fallbacktorsh"),
-    gone("globalknownhostsfile2"),
-    gone("kerberosauthentication"),
-    gone("kerberostgtpassing"),
-    gone("protocol"),
-    gone("rhostsauthentication"),
-    gone("rhostsrsaauthentication"),
-    gone("rsaauthentication"),
-    gone("useblacklistedkeys"),
-    gone("useprivilegedport"),
-    gone("useroaming"),
-    gone("userknownhostsfile2"),
-    gone("usersh"),
+    obsolete("afstokenpassing"),
+    obsolete("cipher"),
+    obsolete("compressionlevel"),
+    obsolete("fallbacktorsh"),
+    obsolete("globalknownhostsfile2"),
+    obsolete("kerberosauthentication"),
+    obsolete("kerberostgtpassing"),
+    obsolete("protocol"),
+    obsolete("rhostsauthentication"),
+    obsolete("rhostsrsaauthentication"),
+    obsolete("rsaauthentication"),
+    obsolete("useblacklistedkeys"),
+    obsolete("useprivilegedport"),
+    obsolete("useroaming"),
+    obsolete("userknownhostsfile2"),
+    obsolete("usersh"),
 ];
 
-/// A directive by any of its spellings, which are in lower case.
-pub(crate) fn keyword(text: &str) -> Option<&'static Keyword> {
+/// Looks up a directive by any of its spellings, in lower case.
+pub(crate) fn find_keyword(text: &str) -> Option<&'static Keyword> {
     KEYWORDS.iter().find(|known| known.name == text || known.aliases.contains(&text))
 }
 
-/// Whether a directive of an `ssh_config`, in whatever case, says how a host is reached or proved.
-/// Unknown ones may.
+/// Whether a directive of an `ssh_config`, in any case, affects how a host is reached or verified.
+/// `true` for unknown ones.
 pub fn matters(text: &str) -> bool {
-    let known = keyword(&text.to_lowercase());
-    !known.is_some_and(|known| matches!(known.fate, Fate::Apart(_) | Fate::Gone))
+    let known = find_keyword(&text.to_lowercase());
+    !known.is_some_and(|known| {
+        matches!(known.handling, KeywordHandling::Irrelevant(_) | KeywordHandling::Obsolete)
+    })
 }
 
 #[cfg(test)]

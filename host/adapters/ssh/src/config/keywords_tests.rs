@@ -37,12 +37,12 @@ const VENDORS: &str = "\
     useblacklistedkeys usekeychain";
 
 #[test]
-fn every_directive_of_openssh_has_one_fate() {
+fn table_lists_each_openssh_directive_once() {
     let mut ours: Vec<&str> = Vec::new();
     for known in KEYWORDS {
         ours.push(known.name);
         ours.extend(known.aliases);
-        if let Fate::Apart(why) = known.fate {
+        if let KeywordHandling::Irrelevant(why) = known.handling {
             assert!(why.contains(' '), "{}: no reason", known.name);
         }
     }
@@ -54,9 +54,9 @@ fn every_directive_of_openssh_has_one_fate() {
     assert!(missing.is_empty() && made_up.is_empty(), "{missing:?} {made_up:?}");
 }
 
-/// What `ssh` tells of its own configuration is in the table, whichever release is installed.
+/// Every directive that `ssh -G` prints is in the table, whichever release is installed.
 #[test]
-fn every_directive_of_the_ssh_that_is_installed_is_known() {
+fn knows_all_directives_of_installed_ssh() {
     let printed = Command::new("ssh").args(["-G", "-F", "none", "n1"]).output().unwrap();
     assert!(printed.status.success(), "{printed:?}");
     let printed = String::from_utf8(printed.stdout).unwrap();
@@ -65,12 +65,12 @@ fn every_directive_of_the_ssh_that_is_installed_is_known() {
     for name in names {
         // `ssh -G` also tells the host that it was given.
         let name = name.to_lowercase();
-        assert!(name == "host" || keyword(&name).is_some(), "{name}");
+        assert!(name == "host" || find_keyword(&name).is_some(), "{name}");
     }
 }
 
 #[test]
-fn what_says_how_a_host_is_reached_or_proved_matters() {
+fn routing_and_verification_directives_matter() {
     for name in
         ["ProxyJump", "identityfile2", "UserKnownHostsFile", "HostKeyAlgorithms", "Port", "X"]
     {

@@ -36,7 +36,7 @@ pub(crate) fn list_matches<'a>(patterns: impl IntoIterator<Item = &'a str>, text
     any_matches(patterns, |pattern| glob(&pattern.to_lowercase(), &text))
 }
 
-/// The same where case counts.
+/// As [`list_matches`], but case-sensitive.
 pub fn list_matches_with_case<'a>(patterns: impl IntoIterator<Item = &'a str>, text: &str) -> bool {
     any_matches(patterns, |pattern| glob(pattern, text))
 }
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_negated_pattern_excludes_and_alone_matches_nothing() {
+    fn negated_pattern_only_excludes() {
         assert!(list_matches(["*.dc1", "!n1.dc1"], "n2.dc1"));
         assert!(!list_matches(["*.dc1", "!n1.dc1"], "n1.dc1"));
         assert!(!list_matches(["!n1.dc1", "*.dc1"], "N1.DC1"));

@@ -1,80 +1,81 @@
-//! What the configuration says of one host. As in OpenSSH the first value wins, but for
-//! `IdentityFile`, which adds up.
+//! Resolves the configuration and the operator's options into a `HostConfig` for one host. As in
+//! OpenSSH the first value wins, except that `IdentityFile` lines add up.
 use super::{
     algorithms::Algorithms,
     destination::Destination,
-    directives::{Circumstances, Commands, Values, collect},
-    expand::{Tokens, host_name, plain_words},
-    lines::{ConfigFile, Line},
-    proxy::{Jump, Proxy, jumps},
+    directives::{EffectiveDirectives, MatchContext, MatchExecCache, collect_directives},
+    expand::{ConfigTokens, check_shell_safe, expand_host_name},
+    parser::{ConfigFile, ConfigLine},
+    proxy::{JumpHost, Proxy, parse_jump_hosts},
 };
-use crate::{fault::Fault, options::SshOptions};
-use quorate_ports::FaultKind;
+use crate::{fault::TransportFault, options::SshOptions};
+use quorate_ports::TransportErrorKind;
 use std::{
     net::IpAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-/// How a host is reached.
+/// The resolved settings for connecting to a host.
 #[derive(Clone, Debug)]
 pub(crate) struct HostConfig {
     /// Name or address to connect to.
     pub(crate) host_name: String,
     /// Its port.
     pub(crate) port: u16,
-    /// The user there.
+    /// The remote user.
     pub(crate) user: String,
     /// Key files in the order in which they are offered.
-    pub(crate) identities: Vec<Identity>,
+    pub(crate) identities: Vec<IdentityFile>,
     /// Keys of the agent that belong to none of the files are not offered.
     pub(crate) identities_only: bool,
     /// The agent.
-    pub(crate) agent: Agent,
+    pub(crate) agent: AgentSetting,
     /// What to do with host keys.
-    pub(crate) policy: HostKeyPolicy,
+    pub(crate) host_key_policy: HostKeyPolicy,
     /// `HostKeyAlias`: looked up instead of name and port.
     pub(crate) key_alias: Option<String>,
-    /// Read and, the first one, written.
+    /// Known hosts files of the user. New keys are written to the first one.
     pub(crate) user_known_hosts: Vec<PathBuf>,
-    /// Read.
+    /// Known hosts files that are only read.
     pub(crate) global_known_hosts: Vec<PathBuf>,
     /// Whether names are written hashed.
     pub(crate) hash_known_hosts: bool,
     /// For TCP, and again for the key exchange.
     pub(crate) connect_timeout: Duration,
     /// Which addresses of a name are used.
-    pub(crate) family: Option<Family>,
-    /// The way there.
+    pub(crate) family: Option<AddressFamily>,
+    /// The proxy, if any.
     pub(crate) proxy: Proxy,
-    /// `CertificateFile`: certificates of the user's keys, beside those that lie by the keys.
+    /// `CertificateFile`: certificates of the user's keys, in addition to those next to the key
+    /// files.
     pub(crate) certificates: Vec<PathBuf>,
-    /// Ways to log in, in the order in which they are tried.
-    pub(crate) methods: Vec<Method>,
-    /// The address here that connections come from.
-    pub(crate) bind: Option<IpAddr>,
-    /// `ConnectionAttempts`, where more than our own patience is wanted.
-    pub(crate) attempts: u32,
+    /// Authentication methods, in the order in which they are tried.
+    pub(crate) methods: Vec<AuthMethod>,
+    /// The local address that connections come from.
+    pub(crate) bind_address: Option<IpAddr>,
+    /// `ConnectionAttempts`, which can only raise our own retry budget.
+    pub(crate) connection_attempts: u32,
     /// `RevokedHostKeys`: lists of keys that no host may show.
-    pub(crate) revoked: Vec<PathBuf>,
-    /// What the connection may be made with.
+    pub(crate) revoked_key_files: Vec<PathBuf>,
+    /// The algorithms allowed for the connection.
     pub(crate) algorithms: Algorithms,
     /// `NoHostAuthenticationForLocalhost`: at a loopback address any key passes.
     pub(crate) trusts_loopback: bool,
-    /// `KbdInteractiveDevices`: what the server is asked to ask with.
-    pub(crate) devices: Option<String>,
-    /// Ways to log in that the configuration has, and that aren't had here.
-    pub(crate) other_ways: Vec<&'static str>,
-    /// What is in effect and does nothing: directives that are dead, algorithms that nobody knows.
-    /// For people.
+    /// `KbdInteractiveDevices`: the devices that the server is asked to use.
+    pub(crate) kbd_interactive_devices: Option<String>,
+    /// Authentication methods that the configuration enables and quorate does not support.
+    pub(crate) unsupported_methods: Vec<&'static str>,
+    /// Messages for the operator about settings without effect: obsolete directives and unknown
+    /// algorithms.
     pub(crate) ignored: Vec<String>,
-    /// Others are reached through it: the password, which is the nodes', isn't for it.
+    /// The host is a jump host. It does not get the password, which is for the nodes.
     pub(crate) is_jump: bool,
 }
 
-/// A way to log in.
+/// An authentication method.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Method {
+pub(crate) enum AuthMethod {
     /// With a key, or a certificate of one.
     PublicKey,
     /// With the password, as the answer to the server's only question.
@@ -85,19 +86,19 @@ pub(crate) enum Method {
 
 /// A key file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub(crate) struct IdentityFile {
     /// Where it is.
     pub(crate) path: PathBuf,
-    /// Named by somebody, so that its absence is worth telling.
-    pub(crate) named: bool,
+    /// It was named explicitly, so its absence is reported.
+    pub(crate) is_explicit: bool,
 }
 
-/// Where keys are held for us.
+/// The SSH agent to use.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Agent {
-    /// Nowhere.
+pub(crate) enum AgentSetting {
+    /// No agent.
     None,
-    /// Behind a socket.
+    /// The agent at this socket.
     Socket(PathBuf),
 }
 
@@ -114,126 +115,142 @@ pub(crate) enum HostKeyPolicy {
 
 /// `AddressFamily`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Family {
+pub(crate) enum AddressFamily {
     /// IPv4 only.
     V4,
     /// IPv6 only.
     V6,
 }
 
-impl Family {
+impl AddressFamily {
     /// Whether an address is of this family.
-    pub(crate) fn has(self, address: IpAddr) -> bool {
+    pub(crate) fn contains(self, address: IpAddr) -> bool {
         address.is_ipv4() == (self == Self::V4)
     }
 }
 
-/// Answers for hosts from one configuration.
+/// Resolves hosts against one configuration.
 #[derive(Debug)]
-pub(crate) struct Resolver<'a> {
+pub(crate) struct ConfigResolver<'a> {
     /// The configuration: the operator's file, then the system's.
     pub(crate) files: &'a [ConfigFile],
-    /// What wins over it.
+    /// Options that override the configuration.
     pub(crate) options: &'a SshOptions,
     /// `Match exec`
-    pub(crate) commands: &'a Commands,
+    pub(crate) commands: &'a MatchExecCache,
 }
 
-/// What wins over the files for one host.
-struct Wins<'a> {
+/// Settings that override the files for one host.
+struct HostOverrides<'a> {
     user: Option<&'a str>,
     port: Option<u16>,
     identity_files: &'a [PathBuf],
     proxy: Option<Proxy>,
 }
 
-impl Resolver<'_> {
-    /// How a node is reached that was given as `[user@]host`.
+impl ConfigResolver<'_> {
+    /// Resolves a node that was given as `[user@]host`.
     ///
     /// # Errors
-    /// A directive that applies to the host and can't be honoured or understood.
-    pub(crate) fn resolve(&self, given: &str) -> Result<HostConfig, Fault> {
-        let wrong = |message| Fault::new(FaultKind::Configuration, message);
+    /// A directive that applies to the host is invalid or unsupported.
+    pub(crate) fn resolve(&self, given: &str) -> Result<HostConfig, TransportFault> {
+        let wrong = |message| TransportFault::new(TransportErrorKind::Configuration, message);
         let Destination { user: given_user, host: original, port: given_port } =
             Destination::parse(given).map_err(wrong)?;
         let proxy = match &self.options.jump {
-            Some(text) => Some(way(jumps(text).map_err(|message| {
-                Fault::new(FaultKind::Configuration, format!("--ssh-jump: {message}"))
+            Some(text) => Some(proxy_from_jumps(parse_jump_hosts(text).map_err(|message| {
+                TransportFault::new(
+                    TransportErrorKind::Configuration,
+                    format!("--ssh-jump: {message}"),
+                )
             })?)),
             None => None,
         };
-        let wins = Wins {
+        let overrides = HostOverrides {
             user: self.options.user.as_deref().or(given_user),
             port: self.options.port.or(given_port),
             identity_files: &self.options.identity_files,
             proxy,
         };
-        self.host(original, wins)
+        self.build_config(original, overrides)
     }
 
-    /// How a jump host is reached. As with `ssh`, nothing of the command line is about it.
-    /// `reached`: the one before it in a list is the way to it, whatever the files say.
+    /// Resolves a jump host. As with `ssh`, the command line does not apply to it. With
+    /// `has_previous_hop`, it is reached through its predecessor in the list, whatever the files
+    /// say.
     ///
     /// # Errors
     /// As for a node.
-    pub(crate) fn resolve_jump(&self, jump: &Jump, reached: bool) -> Result<HostConfig, Fault> {
-        let wins = Wins {
+    pub(crate) fn resolve_jump(
+        &self,
+        jump: &JumpHost,
+        has_previous_hop: bool,
+    ) -> Result<HostConfig, TransportFault> {
+        let overrides = HostOverrides {
             user: jump.user.as_deref(),
             port: jump.port,
             identity_files: &[],
-            proxy: reached.then_some(Proxy::None),
+            proxy: has_previous_hop.then_some(Proxy::None),
         };
-        Ok(HostConfig { is_jump: true, ..self.host(&jump.host, wins)? })
+        Ok(HostConfig { is_jump: true, ..self.build_config(&jump.host, overrides)? })
     }
 
-    /// The lines that apply to a host, and the name that it is connected to.
-    fn values<'v>(
+    /// Returns the directives that apply to a host, and the name to connect to.
+    fn effective_directives<'v>(
         &'v self,
         original: &str,
-        wins: &Wins<'_>,
-    ) -> Result<(Values<'v>, String), Fault> {
-        let mut values = Values::default();
-        let at = Circumstances {
+        overrides: &HostOverrides<'_>,
+    ) -> Result<(EffectiveDirectives<'v>, String), TransportFault> {
+        let mut values = EffectiveDirectives::default();
+        let context = MatchContext {
             original,
             host: original,
-            last: false,
-            user: wins.user,
-            port: wins.port,
+            is_final_pass: false,
+            user: overrides.user,
+            port: overrides.port,
             local_user: &self.options.local_user,
             home: &self.options.home,
-            commands: self.commands,
+            exec_cache: self.commands,
         };
         for file in self.files {
-            collect(file, &at, true, &mut values)?;
+            collect_directives(file, &context, true, &mut values)?;
         }
         let host_name = match values.first.get("hostname") {
-            Some(line) => {
-                host_name(&line.arguments[0], original).map_err(|message| line.fault(message))?
-            }
+            Some(line) => expand_host_name(&line.arguments[0], original)
+                .map_err(|message| line.fault(message))?,
             None => original.to_owned(),
         };
-        if values.wants_last_pass {
+        if values.needs_final_pass {
             let host = host_name.to_lowercase();
             for file in self.files {
-                collect(file, &Circumstances { host: &host, last: true, ..at }, true, &mut values)?;
+                collect_directives(
+                    file,
+                    &MatchContext { host: &host, is_final_pass: true, ..context },
+                    true,
+                    &mut values,
+                )?;
             }
         }
         Ok((values, host_name))
     }
 
-    fn host(&self, original: &str, wins: Wins<'_>) -> Result<HostConfig, Fault> {
-        let (values, host_name) = self.values(original, &wins)?;
-        let port = match (wins.port, values.first.get("port")) {
+    fn build_config(
+        &self,
+        original: &str,
+        overrides: HostOverrides<'_>,
+    ) -> Result<HostConfig, TransportFault> {
+        let (values, host_name) = self.effective_directives(original, &overrides)?;
+        let port = match (overrides.port, values.first.get("port")) {
             (Some(port), _) => port,
             (None, Some(line)) => line.number()?,
             (None, None) => 22,
         };
-        let user = match (wins.user, values.user()?) {
+        let user = match (overrides.user, values.user()?) {
             (Some(user), _) | (None, Some(user)) => user.to_owned(),
             (None, None) => self.options.local_user.clone(),
         };
         let key_alias = values.text("hostkeyalias").map(str::to_owned);
-        let tokens = Tokens {
+        let tokens = ConfigTokens {
             host: &host_name,
             original,
             port,
@@ -243,12 +260,12 @@ impl Resolver<'_> {
             key_alias: key_alias.as_deref().unwrap_or(&host_name),
         };
         let ssh = self.options.home.join(".ssh");
-        let mut ignored = values.ignored();
+        let mut ignored = values.obsolete_notices();
         Ok(HostConfig {
-            identities: identities(&values, wins.identity_files, &tokens, &ssh)?,
+            identities: identities(&values, overrides.identity_files, &tokens, &ssh)?,
             identities_only: values.flag("identitiesonly")?.unwrap_or(false),
             agent: self.agent(&values, &tokens)?,
-            policy: values.policy()?,
+            host_key_policy: values.policy()?,
             user_known_hosts: values
                 .known_hosts("userknownhostsfile", &tokens)?
                 .unwrap_or_else(|| vec![ssh.join("known_hosts"), ssh.join("known_hosts2")]),
@@ -262,20 +279,23 @@ impl Resolver<'_> {
             hash_known_hosts: values.flag("hashknownhosts")?.unwrap_or(false),
             connect_timeout: values.connect_timeout()?,
             family: values.family()?,
-            proxy: match wins.proxy {
+            proxy: match overrides.proxy {
                 Some(proxy) => proxy,
                 None => proxy(&values, &tokens)?,
             },
             algorithms: values.algorithms(&mut ignored)?,
             trusts_loopback: key_alias.is_none()
                 && values.flag("nohostauthenticationforlocalhost")?.unwrap_or(false),
-            devices: values.text("kbdinteractivedevices").map(str::to_owned),
-            other_ways: values.other_ways()?,
+            kbd_interactive_devices: values.text("kbdinteractivedevices").map(str::to_owned),
+            unsupported_methods: values.unsupported_methods()?,
             certificates: paths(&values.certificate_files, &tokens)?,
             methods: values.methods()?,
-            bind: values.bind()?,
-            attempts: values.first.get("connectionattempts").map_or(Ok(1), |line| line.number())?,
-            revoked: values.known_hosts("revokedhostkeys", &tokens)?.unwrap_or_default(),
+            bind_address: values.bind()?,
+            connection_attempts: values
+                .first
+                .get("connectionattempts")
+                .map_or(Ok(1), |line| line.number())?,
+            revoked_key_files: values.known_hosts("revokedhostkeys", &tokens)?.unwrap_or_default(),
             ignored,
             is_jump: false,
             host_name,
@@ -285,44 +305,58 @@ impl Resolver<'_> {
         })
     }
 
-    fn agent(&self, values: &Values<'_>, tokens: &Tokens<'_>) -> Result<Agent, Fault> {
+    fn agent(
+        &self,
+        values: &EffectiveDirectives<'_>,
+        tokens: &ConfigTokens<'_>,
+    ) -> Result<AgentSetting, TransportFault> {
         let from_environment =
-            || self.options.agent_socket.clone().map_or(Agent::None, Agent::Socket);
+            || self.options.agent_socket.clone().map_or(AgentSetting::None, AgentSetting::Socket);
         let Some(line) = values.first.get("identityagent") else { return Ok(from_environment()) };
         let value = line.arguments[0].as_str();
         match value.strip_prefix('$') {
-            _ if value == "none" => Ok(Agent::None),
+            _ if value == "none" => Ok(AgentSetting::None),
             _ if value == "SSH_AUTH_SOCK" => Ok(from_environment()),
             Some(name) if !name.starts_with('{') => match std::env::var_os(name) {
-                Some(path) => Ok(Agent::Socket(path.into())),
+                Some(path) => Ok(AgentSetting::Socket(path.into())),
                 None => Err(line.fault(format!("IdentityAgent: the variable {name} is not set"))),
             },
-            _ => tokens.path(value).map(Agent::Socket).map_err(|message| line.fault(message)),
+            _ => tokens
+                .expand_path(value)
+                .map(AgentSetting::Socket)
+                .map_err(|message| line.fault(message)),
         }
     }
 }
 
-fn way(jumps: Vec<Jump>) -> Proxy {
-    if jumps.is_empty() { Proxy::None } else { Proxy::Jump(jumps) }
+fn proxy_from_jumps(jumps: Vec<JumpHost>) -> Proxy {
+    if jumps.is_empty() { Proxy::None } else { Proxy::JumpHost(jumps) }
 }
 
-fn proxy(values: &Values<'_>, tokens: &Tokens<'_>) -> Result<Proxy, Fault> {
+fn proxy(
+    values: &EffectiveDirectives<'_>,
+    tokens: &ConfigTokens<'_>,
+) -> Result<Proxy, TransportFault> {
     if let Some(line) = values.first.get("proxyjump") {
-        // As OpenSSH reads it: with whatever follows, up to a remark.
-        let given = line.rest.split('#').next().unwrap_or_default().trim_end();
-        let read = || tokens.command(&unquoted(given)).and_then(|text| jumps(&text));
-        return read().map(way).map_err(|message| line.fault(message));
+        // As OpenSSH reads it: the rest of the line, up to a comment.
+        let given = line.raw_arguments.split('#').next().unwrap_or_default().trim_end();
+        let read =
+            || tokens.expand_command(&unquoted(given)).and_then(|text| parse_jump_hosts(&text));
+        return read().map(proxy_from_jumps).map_err(|message| line.fault(message));
     }
     match values.first.get("proxycommand") {
-        Some(line) if !line.rest.eq_ignore_ascii_case("none") => {
+        Some(line) if !line.raw_arguments.eq_ignore_ascii_case("none") => {
             if values.flag("proxyusefdpass")? == Some(true) {
                 let line = values.first["proxyusefdpass"];
                 return Err(line
                     .fault("proxyusefdpass: a ProxyCommand that hands a connection over is not supported")
                     .hint("use a command that connects its own standard input and output, such as nc %h %p"));
             }
-            plain_words(tokens).map_err(|message| line.fault(message))?;
-            tokens.command(&line.rest).map(Proxy::Command).map_err(|message| line.fault(message))
+            check_shell_safe(tokens).map_err(|message| line.fault(message))?;
+            tokens
+                .expand_command(&line.raw_arguments)
+                .map(Proxy::Command)
+                .map_err(|message| line.fault(message))
         }
         _ => Ok(Proxy::None),
     }
@@ -335,10 +369,10 @@ fn unquoted(text: &str) -> String {
 }
 
 /// The files that lines name, each once: a `Match final` has all lines read twice.
-fn paths(lines: &[&Line], tokens: &Tokens<'_>) -> Result<Vec<PathBuf>, Fault> {
+fn paths(lines: &[&ConfigLine], tokens: &ConfigTokens<'_>) -> Result<Vec<PathBuf>, TransportFault> {
     let mut paths = Vec::new();
     for line in lines.iter().filter(|line| line.arguments[0] != "none") {
-        let path = tokens.path(&line.arguments[0]).map_err(|message| line.fault(message))?;
+        let path = tokens.expand_path(&line.arguments[0]).map_err(|message| line.fault(message))?;
         if !paths.contains(&path) {
             paths.push(path);
         }
@@ -347,15 +381,15 @@ fn paths(lines: &[&Line], tokens: &Tokens<'_>) -> Result<Vec<PathBuf>, Fault> {
 }
 
 fn identities(
-    values: &Values<'_>,
+    values: &EffectiveDirectives<'_>,
     given: &[PathBuf],
-    tokens: &Tokens<'_>,
+    tokens: &ConfigTokens<'_>,
     ssh: &Path,
-) -> Result<Vec<Identity>, Fault> {
-    let mut identities: Vec<Identity> = Vec::new();
-    let mut add = |path: PathBuf, named| {
+) -> Result<Vec<IdentityFile>, TransportFault> {
+    let mut identities: Vec<IdentityFile> = Vec::new();
+    let mut add = |path: PathBuf, is_explicit| {
         if !identities.iter().any(|identity| identity.path == path) {
-            identities.push(Identity { path, named });
+            identities.push(IdentityFile { path, is_explicit });
         }
     };
     given.iter().for_each(|path| add(path.clone(), true));

@@ -1,32 +1,33 @@
 use super::*;
-use quorate_ports::FaultKind;
+use quorate_ports::TransportErrorKind;
 
 fn resolve_with(
     config: &str,
     host: &str,
     change: impl FnOnce(&mut SshOptions),
-) -> Result<HostConfig, Fault> {
+) -> Result<HostConfig, TransportFault> {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("config");
     std::fs::write(&path, config).unwrap();
     let file = ConfigFile::read(&path, home.path(), true)?;
     let mut options = SshOptions::new("/home/ann", "ann");
     change(&mut options);
-    let commands = Commands::default();
-    Resolver { files: &[file], options: &options, commands: &commands }.resolve(host)
+    let commands = MatchExecCache::default();
+    ConfigResolver { files: &[file], options: &options, commands: &commands }.resolve(host)
 }
 
-/// The way to a host: the jump hosts, then the host, by name.
-fn way_to(config: &str, jump: Option<&str>, host: &str) -> Result<Vec<String>, Fault> {
-    let file = ConfigFile::of_text(config)?;
+/// Returns the names on the route to a host: the jump hosts, then the host.
+fn route_to(config: &str, jump: Option<&str>, host: &str) -> Result<Vec<String>, TransportFault> {
+    let file = ConfigFile::from_text(config)?;
     let mut options = SshOptions::new("/home/ann", "ann");
     options.jump = jump.map(str::to_owned);
-    let commands = Commands::forbidden();
-    let route = Resolver { files: &[file], options: &options, commands: &commands }.route(host)?;
-    Ok(route.hops.iter().chain([&route.end]).map(crate::config::name_of).collect())
+    let commands = MatchExecCache::disabled();
+    let route =
+        ConfigResolver { files: &[file], options: &options, commands: &commands }.route(host)?;
+    Ok(route.hops.iter().chain([&route.target]).map(crate::config::host_label).collect())
 }
 
-fn resolve(config: &str, host: &str) -> Result<HostConfig, Fault> {
+fn resolve(config: &str, host: &str) -> Result<HostConfig, TransportFault> {
     resolve_with(config, host, |_| {})
 }
 
@@ -35,22 +36,22 @@ fn paths(config: &HostConfig) -> Vec<&str> {
 }
 
 #[test]
-fn without_a_configuration_the_defaults_of_ssh_hold() {
+fn empty_config_uses_ssh_defaults() {
     let config = resolve("", "n1").unwrap();
     assert_eq!((config.host_name.as_str(), config.port, config.user.as_str()), ("n1", 22, "ann"));
     assert_eq!(
         paths(&config),
         ["/home/ann/.ssh/id_ed25519", "/home/ann/.ssh/id_ecdsa", "/home/ann/.ssh/id_rsa"]
     );
-    assert_eq!(config.policy, HostKeyPolicy::AcceptNew);
+    assert_eq!(config.host_key_policy, HostKeyPolicy::AcceptNew);
     assert_eq!(config.user_known_hosts[0], Path::new("/home/ann/.ssh/known_hosts"));
     assert_eq!(config.connect_timeout, Duration::from_secs(10));
-    assert_eq!(config.agent, Agent::None);
+    assert_eq!(config.agent, AgentSetting::None);
     assert!(!config.identities_only);
 }
 
 #[test]
-fn the_first_value_wins_and_identity_files_add_up() {
+fn first_value_wins_and_identity_files_accumulate() {
     let text = "
         Host n1 n2
           HostName %h.example.com
@@ -75,10 +76,10 @@ fn the_first_value_wins_and_identity_files_add_up() {
         ("n1.example.com", 2200, "cass")
     );
     assert_eq!(paths(&n1), ["/home/ann/one", "/home/ann/cass-n1.example.com"]);
-    assert!(n1.identities_only && n1.policy == HostKeyPolicy::Strict);
+    assert!(n1.identities_only && n1.host_key_policy == HostKeyPolicy::Strict);
     assert_eq!(n1.user_known_hosts, [Path::new("/home/ann/kh1"), Path::new("/x y/kh2")]);
     assert!(n1.global_known_hosts.is_empty());
-    assert_eq!(n1.agent, Agent::Socket("/home/ann/agent".into()));
+    assert_eq!(n1.agent, AgentSetting::Socket("/home/ann/agent".into()));
     assert_eq!(n1.connect_timeout, Duration::from_secs(3));
 
     let n2 = resolve(text, "n2").unwrap();
@@ -101,14 +102,14 @@ fn options_win_over_the_file() {
     .unwrap();
     assert_eq!((config.user.as_str(), config.port), ("root", 22022));
     assert_eq!(paths(&config), ["/option", "/file"]);
-    assert_eq!(config.agent, Agent::None);
+    assert_eq!(config.agent, AgentSetting::None);
 }
 
 #[test]
-fn a_directive_that_matters_is_an_error_only_for_hosts_that_it_applies_to() {
+fn unsupported_directive_fails_only_matching_hosts() {
     let text = "Host far\n  KnownHostsCommand /bin/x\nHost near\n  KnownHostsCommand none\nHost *\n  RemoteCommand x";
     let fault = resolve(text, "far").unwrap_err();
-    assert_eq!(fault.kind, FaultKind::Configuration);
+    assert_eq!(fault.kind, TransportErrorKind::Configuration);
     assert!(
         fault.message.ends_with("config:2: knownhostscommand applies to far and is not supported"),
         "{}",
@@ -120,7 +121,7 @@ fn a_directive_that_matters_is_an_error_only_for_hosts_that_it_applies_to() {
 }
 
 #[test]
-fn the_first_of_the_two_proxies_wins_and_none_ends_the_search() {
+fn first_proxy_directive_wins() {
     let proxy = |text| resolve(text, "n1").unwrap().proxy;
     let command = |text: &str| Proxy::Command(text.into());
     assert_eq!(
@@ -128,41 +129,45 @@ fn the_first_of_the_two_proxies_wins_and_none_ends_the_search() {
         command("nc 'n1' 22 # % ann n1")
     );
     assert!(
-        matches!(proxy("ProxyJump b\nProxyCommand nc"), Proxy::Jump(jumps) if jumps.len() == 1)
+        matches!(proxy("ProxyJump b\nProxyCommand nc"), Proxy::JumpHost(jumps) if jumps.len() == 1)
     );
     assert_eq!(proxy("ProxyJump none\nProxyCommand nc"), Proxy::None);
     assert_eq!(proxy("ProxyCommand none\nProxyJump b"), Proxy::None);
-    assert!(matches!(proxy("ProxyJump=ann@a:22, b"), Proxy::Jump(jumps) if jumps.len() == 2));
+    assert!(matches!(proxy("ProxyJump=ann@a:22, b"), Proxy::JumpHost(jumps) if jumps.len() == 2));
     for bad in ["ProxyJump a,,b", "ProxyJump -x", "ProxyCommand nc %Z"] {
-        assert_eq!(resolve(bad, "n1").unwrap_err().kind, FaultKind::Configuration, "{bad}");
+        assert_eq!(
+            resolve(bad, "n1").unwrap_err().kind,
+            TransportErrorKind::Configuration,
+            "{bad}"
+        );
     }
     // A name from gossip isn't put into a shell's words.
     assert!(resolve("ProxyCommand nc %h %p", "n1;reboot").is_err());
 }
 
 #[test]
-fn jump_hosts_have_ways_of_their_own() {
+fn jump_hosts_have_their_own_routes() {
     let text = "Host n*\n ProxyJump in@inner:2200\n User cass\nHost inner\n HostName 10.0.0.1\n ProxyJump outer\nHost outer\n User out\n Port 23\n";
     assert_eq!(
-        way_to(text, None, "n1").unwrap(),
+        route_to(text, None, "n1").unwrap(),
         ["out@outer:23", "in@10.0.0.1:2200", "cass@n1:22"]
     );
     // In a list the one before is the way, whatever the files say; the first one has its own.
     assert_eq!(
-        way_to(text, Some("x,inner"), "n1").unwrap(),
+        route_to(text, Some("x,inner"), "n1").unwrap(),
         ["ann@x:22", "ann@10.0.0.1:22", "cass@n1:22"]
     );
     assert_eq!(
-        way_to(text, Some("inner,x"), "m1").unwrap(),
+        route_to(text, Some("inner,x"), "m1").unwrap(),
         ["out@outer:23", "ann@10.0.0.1:22", "ann@x:22", "ann@m1:22"]
     );
-    assert_eq!(way_to(text, Some("none"), "n1").unwrap(), ["cass@n1:22"]);
-    let token = way_to("Host n1\n ProxyJump jump-%h\n", None, "n1").unwrap();
+    assert_eq!(route_to(text, Some("none"), "n1").unwrap(), ["cass@n1:22"]);
+    let token = route_to("Host n1\n ProxyJump jump-%h\n", None, "n1").unwrap();
     assert_eq!(token, ["ann@jump-n1:22", "ann@n1:22"]);
 }
 
 #[test]
-fn a_circle_of_jump_hosts_is_named() {
+fn reports_cycle_of_jump_hosts() {
     for (text, circle) in [
         ("ProxyJump b", "ann@n1:22 via ann@b:22 via ann@b:22"),
         (
@@ -171,33 +176,33 @@ fn a_circle_of_jump_hosts_is_named() {
         ),
         ("ProxyJump x%h", "ann@xxn1:22"),
     ] {
-        let fault = way_to(text, None, "n1").unwrap_err();
-        assert_eq!(fault.kind, FaultKind::Configuration);
+        let fault = route_to(text, None, "n1").unwrap_err();
+        assert_eq!(fault.kind, TransportErrorKind::Configuration);
         assert!(fault.message.contains(circle), "{}", fault.message);
         assert!(fault.hint.contains("ProxyJump none"), "{}", fault.hint);
     }
-    let fault = way_to("Host b\n RemoteCommand x\n", Some("b"), "n1").unwrap_err();
+    let fault = route_to("Host b\n RemoteCommand x\n", Some("b"), "n1").unwrap_err();
     assert!(fault.message.starts_with("jump host b: "), "{}", fault.message);
-    assert!(way_to("", Some("a,,b"), "n1").unwrap_err().message.contains("--ssh-jump"));
+    assert!(route_to("", Some("a,,b"), "n1").unwrap_err().message.contains("--ssh-jump"));
 }
 
 #[test]
-fn a_way_of_too_many_different_jump_hosts_is_called_that() {
+fn rejects_too_many_jump_hosts() {
     let hosts: Vec<_> = (1..=16).map(|n| format!("j{n}")).collect();
-    let fault = way_to("", Some(&hosts.join(",")), "n1").unwrap_err();
+    let fault = route_to("", Some(&hosts.join(",")), "n1").unwrap_err();
     assert!(
         fault.message.starts_with("the way has more than 15 jump hosts: ann@n1:22 via ann@j1:22"),
         "{}",
         fault.message
     );
     assert!(!fault.message.contains("circle"), "{}", fault.message);
-    assert_eq!(way_to("", Some(&hosts[..15].join(",")), "n1").unwrap().len(), 16);
+    assert_eq!(route_to("", Some(&hosts[..15].join(",")), "n1").unwrap().len(), 16);
 }
 
 #[test]
-fn a_name_of_a_jump_host_that_is_too_long_is_named_with_its_place() {
+fn overlong_jump_host_error_names_its_source() {
     let long = "x".repeat(300);
-    let fault = way_to(&format!("Port 1\nProxyJump {long}\n"), None, "n1").unwrap_err();
+    let fault = route_to(&format!("Port 1\nProxyJump {long}\n"), None, "n1").unwrap_err();
     let begin = "x".repeat(40);
     assert_eq!(
         fault.message,
@@ -205,13 +210,13 @@ fn a_name_of_a_jump_host_that_is_too_long_is_named_with_its_place() {
             "text:2: {begin:?}… has 300 bytes: the name of a jump host, or of its user, has at most 255"
         )
     );
-    let fault = way_to("", Some(&format!("{long}@b")), "n1").unwrap_err();
+    let fault = route_to("", Some(&format!("{long}@b")), "n1").unwrap_err();
     assert!(fault.message.starts_with("--ssh-jump: \"xxx"), "{}", fault.message);
 }
 
 #[test]
-fn ways_to_log_in_are_those_that_are_left_on_in_the_order_that_is_preferred() {
-    use Method::{KeyboardInteractive as Question, Password, PublicKey};
+fn enabled_auth_methods_follow_preferred_order() {
+    use AuthMethod::{KeyboardInteractive as Question, Password, PublicKey};
     for (text, methods) in [
         ("", &[PublicKey, Question, Password][..]),
         ("PubkeyAuthentication no", &[Question, Password]),
@@ -226,7 +231,7 @@ fn ways_to_log_in_are_those_that_are_left_on_in_the_order_that_is_preferred() {
 }
 
 #[test]
-fn match_is_judged_where_it_can_be() {
+fn evaluates_supported_match_criteria() {
     assert_eq!(resolve("Match host *.a,!b.a\nPort 1\nMatch all\nPort 2", "x.a").unwrap().port, 1);
     assert_eq!(resolve("Match host *.a,!b.a\nPort 1\nMatch all\nPort 2", "b.a").unwrap().port, 2);
     assert_eq!(resolve("Match !host n1\nPort 1", "n1").unwrap().port, 22);
@@ -248,7 +253,7 @@ fn match_is_judged_where_it_can_be() {
 }
 
 #[test]
-fn the_last_pass_sees_the_name_that_the_first_one_found() {
+fn final_pass_sees_resolved_host_name() {
     let text = "Match final host real\n Port 2\nHost n1\n HostName real\nHost real\n User found\n";
     let config = resolve(text, "n1").unwrap();
     assert_eq!(
@@ -265,7 +270,7 @@ fn the_last_pass_sees_the_name_that_the_first_one_found() {
 }
 
 #[test]
-fn a_certificate_that_two_passes_or_two_lines_name_counts_once() {
+fn duplicate_certificates_count_once() {
     let text = "Host n1\n CertificateFile ~/a\nCertificateFile /b\nCertificateFile %d/a\n";
     for more in ["", "Match final all\n Port 2\n", "Match final host other\n Port 2\n"] {
         let config = resolve(&format!("{text}{more}"), "n1").unwrap();
@@ -281,17 +286,17 @@ fn case_counts_in_tags() {
 }
 
 #[test]
-fn a_command_of_match_runs_once_for_all_hosts_and_not_behind_what_fails() {
+fn match_exec_is_cached_and_short_circuits() {
     let directory = tempfile::tempdir().unwrap();
     let ran = directory.path().join("ran");
     let text = format!(
         "Match host nobody exec \"touch {dir}/never\"\n Port 1\nMatch exec \"echo x >>{dir}/ran\"\n Port 2\nMatch exec \"test %n-%p = n2-2\"\n User second\n",
         dir = directory.path().display()
     );
-    let file = ConfigFile::of_text(&text).unwrap();
+    let file = ConfigFile::from_text(&text).unwrap();
     let options = SshOptions::new("/home/ann", "ann");
-    let commands = Commands::default();
-    let resolver = Resolver { files: &[file], options: &options, commands: &commands };
+    let commands = MatchExecCache::default();
+    let resolver = ConfigResolver { files: &[file], options: &options, commands: &commands };
     for (host, user) in [("n1", "ann"), ("n2", "second"), ("n1", "ann")] {
         let config = resolver.resolve(host).unwrap();
         assert_eq!((config.port, config.user.as_str()), (2, user));
@@ -301,11 +306,11 @@ fn a_command_of_match_runs_once_for_all_hosts_and_not_behind_what_fails() {
 }
 
 #[test]
-fn a_command_of_match_has_a_group_of_its_own_and_a_signal_is_no_answer() {
+fn match_exec_is_isolated_and_fails_on_signal() {
     let resolved = |text: &str| {
-        let (file, commands) = (ConfigFile::of_text(text).unwrap(), Commands::default());
+        let (file, commands) = (ConfigFile::from_text(text).unwrap(), MatchExecCache::default());
         let options = SshOptions::new("/home/ann", "ann");
-        Resolver { files: &[file], options: &options, commands: &commands }.resolve("n1")
+        ConfigResolver { files: &[file], options: &options, commands: &commands }.resolve("n1")
     };
     // The fifth word there is the process group. Ctrl-C on a terminal reaches that of this process
     // only.
@@ -316,7 +321,7 @@ fn a_command_of_match_has_a_group_of_its_own_and_a_signal_is_no_answer() {
 }
 
 #[test]
-fn the_systems_file_comes_second_includes_beside_it_and_tells_nothing() {
+fn system_file_is_read_second_and_silently() {
     let directory = tempfile::tempdir().unwrap();
     let (home, system) = (directory.path().join("home"), directory.path().join("etc"));
     for path in [home.join(".ssh"), system.join("conf.d")] {
@@ -335,24 +340,25 @@ fn the_systems_file_comes_second_includes_beside_it_and_tells_nothing() {
         ConfigFile::read_system(&system.join("ssh_config"), &home).unwrap(),
     ];
     let options = SshOptions::new(&home, "ann");
-    let commands = Commands::default();
-    let config =
-        Resolver { files: &files, options: &options, commands: &commands }.resolve("n1").unwrap();
+    let commands = MatchExecCache::default();
+    let config = ConfigResolver { files: &files, options: &options, commands: &commands }
+        .resolve("n1")
+        .unwrap();
     assert_eq!((config.user.as_str(), config.port), ("mine", 7));
     assert_eq!(config.ignored.len(), 1, "{:?}", config.ignored);
     assert!(config.ignored[0].ends_with("config:2: cipher is ignored, as ssh ignores it"));
 }
 
 #[test]
-fn an_include_counts_where_its_block_applies() {
+fn include_applies_only_within_its_block() {
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("more"), "Host n2\n Port 2\nHost *\n Port 3\n").unwrap();
     let main = home.path().join("config");
     std::fs::write(&main, "Host n*\n Include ~/more\n User inside\nHost *\n Port 9\n").unwrap();
     let file = ConfigFile::read(&main, home.path(), true).unwrap();
     let options = SshOptions::new(home.path(), "ann");
-    let commands = Commands::default();
-    let resolver = Resolver { files: &[file], options: &options, commands: &commands };
+    let commands = MatchExecCache::default();
+    let resolver = ConfigResolver { files: &[file], options: &options, commands: &commands };
     assert_eq!(resolver.resolve("n1").unwrap().port, 3);
     assert_eq!(resolver.resolve("n1").unwrap().user, "inside");
     assert_eq!(resolver.resolve("n2").unwrap().port, 2);
@@ -360,14 +366,14 @@ fn an_include_counts_where_its_block_applies() {
 }
 
 #[test]
-fn what_ssh_ignores_is_told_and_what_never_matters_is_not() {
+fn reports_obsolete_but_not_irrelevant_directives() {
     let config = resolve("Cipher 3des\nSendEnv LANG\nControlMaster auto", "n1").unwrap();
     assert_eq!(config.ignored.len(), 1, "{:?}", config.ignored);
     assert!(config.ignored[0].ends_with(":1: cipher is ignored, as ssh ignores it"));
 }
 
 #[test]
-fn an_unknown_directive_is_an_error_unless_it_is_to_be_ignored() {
+fn unknown_directive_fails_without_ignore_unknown() {
     for text in ["NoSuchThing 1", "Host other\n NoSuchThing 1", "NoSuchThing 1\nIgnoreUnknown N*"] {
         let fault = resolve(text, "n1").unwrap_err();
         assert!(fault.message.contains("nosuchthing is no directive"), "{}", fault.message);
@@ -381,9 +387,9 @@ fn an_unknown_directive_is_an_error_unless_it_is_to_be_ignored() {
     assert!(resolve("Host x\n IgnoreUnknown *\nHost *\n NoSuchThing 1", "n1").is_err());
 }
 
-/// Each of these was passed over in silence, or its older name was.
+/// Regression: each of these, or its older name, was silently ignored.
 #[test]
-fn what_says_how_a_host_is_reached_or_proved_is_honoured_or_refused_by_name() {
+fn relevant_directives_are_honoured_or_rejected() {
     for (text, name) in [
         ("CheckHostIP yes", "checkhostip"),
         ("VerifyHostKeyDNS yes", "verifyhostkeydns"),
@@ -402,7 +408,7 @@ fn what_says_how_a_host_is_reached_or_proved_is_honoured_or_refused_by_name() {
         ("Host other\n User a b", "user takes one value"),
     ] {
         let fault = resolve(text, "n1").unwrap_err();
-        assert_eq!(fault.kind, FaultKind::Configuration, "{text}");
+        assert_eq!(fault.kind, TransportErrorKind::Configuration, "{text}");
         assert!(fault.message.contains(name), "{text}: {}", fault.message);
     }
     for text in [
@@ -422,14 +428,16 @@ fn what_says_how_a_host_is_reached_or_proved_is_honoured_or_refused_by_name() {
     );
     for alias in ["SKeyAuthentication", "TISAuthentication", "ChallengeResponseAuthentication"] {
         let methods = resolve(&format!("{alias} no\nKbdInteractiveAuthentication yes"), "n1");
-        assert!(!methods.unwrap().methods.contains(&Method::KeyboardInteractive), "{alias}");
+        assert!(!methods.unwrap().methods.contains(&AuthMethod::KeyboardInteractive), "{alias}");
     }
-    assert!(!resolve("DSAAuthentication no", "n1").unwrap().methods.contains(&Method::PublicKey));
-    assert_eq!(resolve("RSAMinSize 3072", "n1").unwrap().algorithms.rsa_bits, 3072);
-    let revoked = resolve("RevokedHostKeys /one ~/two\n", "n1").unwrap().revoked;
+    assert!(
+        !resolve("DSAAuthentication no", "n1").unwrap().methods.contains(&AuthMethod::PublicKey)
+    );
+    assert_eq!(resolve("RSAMinSize 3072", "n1").unwrap().algorithms.min_rsa_bits, 3072);
+    let revoked = resolve("RevokedHostKeys /one ~/two\n", "n1").unwrap().revoked_key_files;
     assert_eq!(revoked, [Path::new("/one"), Path::new("/home/ann/two")]);
     let other = resolve("GSSAPIAuthentication yes\nHostbasedAuthentication no", "n1").unwrap();
-    assert_eq!(other.other_ways, ["gssapi-with-mic"]);
+    assert_eq!(other.unsupported_methods, ["gssapi-with-mic"]);
     assert_eq!(
         resolve("ConnectTimeout 1m5s", "n1").unwrap().connect_timeout,
         Duration::from_secs(65)
@@ -441,25 +449,25 @@ fn what_says_how_a_host_is_reached_or_proved_is_honoured_or_refused_by_name() {
             .trusts_loopback
     );
     let jumps = resolve("ProxyJump a,b # via both", "n1").unwrap().proxy;
-    assert!(matches!(jumps, Proxy::Jump(jumps) if jumps.len() == 2));
+    assert!(matches!(jumps, Proxy::JumpHost(jumps) if jumps.len() == 2));
     // As in OpenSSH: without a tag only the empty list is met.
     assert_eq!(resolve("Match tagged *\nPort 1", "n1").unwrap().port, 22);
     assert_eq!(resolve("Match tagged \"\"\nPort 1", "n1").unwrap().port, 1);
 }
 
 /// As `resolve`, of bytes.
-fn resolve_bytes(config: &[u8], host: &str) -> Result<HostConfig, Fault> {
+fn resolve_bytes(config: &[u8], host: &str) -> Result<HostConfig, TransportFault> {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("config");
     std::fs::write(&path, config).unwrap();
     let file = ConfigFile::read(&path, home.path(), true)?;
     let options = SshOptions::new("/home/ann", "ann");
-    let commands = Commands::default();
-    Resolver { files: &[file], options: &options, commands: &commands }.resolve(host)
+    let commands = MatchExecCache::default();
+    ConfigResolver { files: &[file], options: &options, commands: &commands }.resolve(host)
 }
 
 #[test]
-fn a_value_in_another_encoding_matters_only_where_it_applies_and_says_something() {
+fn non_utf8_value_fails_only_if_used() {
     for (text, port) in [
         (&b"# K\xf6ln\nPort 5\n"[..], 5),
         (b"Host K\xf6ln-*\n Port 4\nHost *\n Port 5\n", 5),
@@ -486,7 +494,7 @@ fn a_value_in_another_encoding_matters_only_where_it_applies_and_says_something(
 }
 
 #[test]
-fn values_that_make_no_sense_are_errors() {
+fn rejects_invalid_values() {
     for text in [
         "Port 99999",
         "Port x",
@@ -498,6 +506,10 @@ fn values_that_make_no_sense_are_errors() {
         "BindAddress eth0",
         "ConnectionAttempts many",
     ] {
-        assert_eq!(resolve(text, "n1").unwrap_err().kind, FaultKind::Configuration, "{text}");
+        assert_eq!(
+            resolve(text, "n1").unwrap_err().kind,
+            TransportErrorKind::Configuration,
+            "{text}"
+        );
     }
 }

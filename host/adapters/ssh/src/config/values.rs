@@ -1,24 +1,24 @@
-//! The values of directives, read.
+//! Parses the values of effective directives into typed settings.
 use super::{
-    directives::Values,
-    expand::Tokens,
-    lines::Line,
-    resolve::{Family, HostKeyPolicy, Method},
+    directives::EffectiveDirectives,
+    expand::ConfigTokens,
+    parser::ConfigLine,
+    resolve::{AddressFamily, AuthMethod, HostKeyPolicy},
 };
-use crate::fault::Fault;
+use crate::fault::TransportFault;
 use std::{net::IpAddr, path::PathBuf, time::Duration};
 
-impl Line {
+impl ConfigLine {
     /// The first argument as a number.
-    pub(super) fn number<T: std::str::FromStr>(&self) -> Result<T, Fault> {
+    pub(super) fn number<T: std::str::FromStr>(&self) -> Result<T, TransportFault> {
         self.arguments[0].parse().map_err(|_| {
             self.fault(format!("{} {:?} is not a number in range", self.keyword, self.arguments[0]))
         })
     }
 }
 
-impl Values<'_> {
-    pub(super) fn flag(&self, keyword: &str) -> Result<Option<bool>, Fault> {
+impl EffectiveDirectives<'_> {
+    pub(super) fn flag(&self, keyword: &str) -> Result<Option<bool>, TransportFault> {
         let Some(line) = self.first.get(keyword) else { return Ok(None) };
         match line.arguments[0].to_lowercase().as_str() {
             "yes" | "true" => Ok(Some(true)),
@@ -27,7 +27,7 @@ impl Values<'_> {
         }
     }
 
-    pub(super) fn policy(&self) -> Result<HostKeyPolicy, Fault> {
+    pub(super) fn policy(&self) -> Result<HostKeyPolicy, TransportFault> {
         let Some(line) = self.first.get("stricthostkeychecking") else {
             return Ok(HostKeyPolicy::AcceptNew);
         };
@@ -43,20 +43,20 @@ impl Values<'_> {
     pub(super) fn known_hosts(
         &self,
         keyword: &str,
-        tokens: &Tokens<'_>,
-    ) -> Result<Option<Vec<PathBuf>>, Fault> {
+        tokens: &ConfigTokens<'_>,
+    ) -> Result<Option<Vec<PathBuf>>, TransportFault> {
         let Some(line) = self.first.get(keyword) else { return Ok(None) };
         let paths = line.arguments.iter().filter(|argument| *argument != "none");
         paths
-            .map(|argument| tokens.path(argument).map_err(|message| line.fault(message)))
+            .map(|argument| tokens.expand_path(argument).map_err(|message| line.fault(message)))
             .collect::<Result<_, _>>()
             .map(Some)
     }
 
-    pub(super) fn connect_timeout(&self) -> Result<Duration, Fault> {
+    pub(super) fn connect_timeout(&self) -> Result<Duration, TransportFault> {
         match self.first.get("connecttimeout") {
             Some(line) if !matches!(line.arguments[0].as_str(), "none" | "0") => {
-                seconds(&line.arguments[0]).map(Duration::from_secs).ok_or_else(|| {
+                parse_seconds(&line.arguments[0]).map(Duration::from_secs).ok_or_else(|| {
                     line.fault(format!("ConnectTimeout {:?} is no time", line.arguments[0]))
                         .hint("seconds, or a sum such as 1m30s")
                 })
@@ -65,8 +65,8 @@ impl Values<'_> {
         }
     }
 
-    /// Who logs in, by the configuration.
-    pub(super) fn user(&self) -> Result<Option<&str>, Fault> {
+    /// Returns the user that the configuration names.
+    pub(super) fn user(&self) -> Result<Option<&str>, TransportFault> {
         match self.first.get("user") {
             // Newer releases of OpenSSH expand these.
             Some(line) if line.arguments[0].contains(['%', '$']) => Err(line
@@ -79,32 +79,33 @@ impl Values<'_> {
         }
     }
 
-    /// The ways to log in that are switched on and aren't had here.
-    pub(super) fn other_ways(&self) -> Result<Vec<&'static str>, Fault> {
-        let mut ways = Vec::new();
-        for (keyword, way) in
+    /// Returns the authentication methods that are enabled but not supported.
+    pub(super) fn unsupported_methods(&self) -> Result<Vec<&'static str>, TransportFault> {
+        let mut methods = Vec::new();
+        for (keyword, method) in
             [("gssapiauthentication", "gssapi-with-mic"), ("hostbasedauthentication", "hostbased")]
         {
             let preferred = self.text("preferredauthentications");
-            let tried = preferred.is_none_or(|list| list.split(',').any(|name| name.trim() == way));
+            let tried =
+                preferred.is_none_or(|list| list.split(',').any(|name| name.trim() == method));
             if tried && self.flag(keyword)? == Some(true) {
-                ways.push(way);
+                methods.push(method);
             }
         }
-        Ok(ways)
+        Ok(methods)
     }
 
-    pub(super) fn family(&self) -> Result<Option<Family>, Fault> {
+    pub(super) fn family(&self) -> Result<Option<AddressFamily>, TransportFault> {
         let Some(line) = self.first.get("addressfamily") else { return Ok(None) };
         match line.arguments[0].to_lowercase().as_str() {
             "any" => Ok(None),
-            "inet" => Ok(Some(Family::V4)),
-            "inet6" => Ok(Some(Family::V6)),
+            "inet" => Ok(Some(AddressFamily::V4)),
+            "inet6" => Ok(Some(AddressFamily::V6)),
             other => Err(line.fault(format!("AddressFamily {other:?} is not known"))),
         }
     }
 
-    pub(super) fn bind(&self) -> Result<Option<IpAddr>, Fault> {
+    pub(super) fn bind(&self) -> Result<Option<IpAddr>, TransportFault> {
         let Some(line) = self.first.get("bindaddress") else { return Ok(None) };
         match line.arguments[0].as_str() {
             "*" => Ok(None),
@@ -115,9 +116,9 @@ impl Values<'_> {
         }
     }
 
-    /// Ways to log in, in their order, less those that are switched off.
-    pub(super) fn methods(&self) -> Result<Vec<Method>, Fault> {
-        let off = |keyword: &str| Ok::<_, Fault>(self.flag(keyword)? == Some(false));
+    /// Returns the enabled authentication methods, in order of preference.
+    pub(super) fn methods(&self) -> Result<Vec<AuthMethod>, TransportFault> {
+        let off = |keyword: &str| Ok::<_, TransportFault>(self.flag(keyword)? == Some(false));
         let keys_off = match self.text("pubkeyauthentication").map(str::to_lowercase).as_deref() {
             Some("unbound" | "host-bound") => false,
             _ => off("pubkeyauthentication")?,
@@ -130,9 +131,9 @@ impl Values<'_> {
         let (mut methods, mut unknown) = (Vec::new(), Vec::new());
         for name in preferred.split(',') {
             let (method, off) = match name.trim() {
-                "publickey" => (Method::PublicKey, keys_off),
-                "keyboard-interactive" => (Method::KeyboardInteractive, questions_off),
-                "password" => (Method::Password, password_off),
+                "publickey" => (AuthMethod::PublicKey, keys_off),
+                "keyboard-interactive" => (AuthMethod::KeyboardInteractive, questions_off),
+                "password" => (AuthMethod::Password, password_off),
                 name => {
                     unknown.push(name);
                     continue;
@@ -151,9 +152,9 @@ impl Values<'_> {
     }
 }
 
-/// A time as OpenSSH writes it: seconds, or numbers with `s`, `m`, `h`, `d` or `w` behind them,
-/// added up.
-fn seconds(text: &str) -> Option<u64> {
+/// Parses a time as OpenSSH writes it: seconds, or a sum of numbers with the suffix `s`, `m`, `h`,
+/// `d` or `w`.
+fn parse_seconds(text: &str) -> Option<u64> {
     let (mut sum, mut rest) = (0u64, text);
     while !rest.is_empty() {
         let digits = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());

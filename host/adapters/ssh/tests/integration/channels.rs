@@ -1,10 +1,10 @@
-//! What is opened over a connection: a channel on which a command runs, and a stream to another
-//! host. The commands are any shell's, with nothing of quorate's in them.
+//! Command channels and tunnels over a connection. The commands are plain shell, with nothing of
+//! quorate's in them.
 
 use crate::server;
 use bytes::Bytes;
-use quorate_ports::{Exit, FaultKind};
-use quorate_ssh::{Channel, Output, Stay};
+use quorate_ports::{Exit, TransportErrorKind};
+use quorate_ssh::{ChannelLifetime, ChannelOutput, ExecChannel};
 use russh::{
     ChannelId, ChannelOpenFailure, MethodKind,
     server::{Auth, ChannelOpenHandle, Handler, Msg, Session},
@@ -17,14 +17,14 @@ use std::{
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-/// Runs each command in `sh` when its whole input has come. Says back what is sent to port 7 of any
-/// host, and connects to no other port.
+/// Runs each command in `sh` once its whole input has arrived. Echoes what is sent to port 7 of any
+/// host, and refuses other ports.
 #[derive(Default)]
-struct Plain {
+struct ShellServer {
     commands: HashMap<ChannelId, (Vec<u8>, Vec<u8>)>,
 }
 
-impl Handler for Plain {
+impl Handler for ShellServer {
     type Error = russh::Error;
 
     async fn auth_password(&mut self, _: &str, password: &str) -> Result<Auth, russh::Error> {
@@ -110,81 +110,81 @@ impl Handler for Plain {
 }
 
 /// Everything that a command prints, and its end.
-async fn all(mut channel: Channel) -> (Vec<u8>, Vec<u8>, Option<Exit>) {
+async fn read_to_end(mut channel: ExecChannel) -> (Vec<u8>, Vec<u8>, Option<Exit>) {
     let (mut out, mut err, mut exit) = (Vec::new(), Vec::new(), None);
     loop {
         match channel.next().await.unwrap() {
-            Output::Stdout(bytes) => out.extend_from_slice(&bytes),
-            Output::Stderr(bytes) => err.extend_from_slice(&bytes),
-            Output::Exit(how) => exit = Some(how),
-            Output::Closed => return (out, err, exit),
+            ChannelOutput::Stdout(bytes) => out.extend_from_slice(&bytes),
+            ChannelOutput::Stderr(bytes) => err.extend_from_slice(&bytes),
+            ChannelOutput::Exit(how) => exit = Some(how),
+            ChannelOutput::Closed => return (out, err, exit),
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_command_gets_its_input_and_tells_its_outputs_and_its_end() {
-    let port = server::start(MethodKind::Password, Plain::default).await;
+async fn command_gets_input_and_returns_output() {
+    let port = server::start(MethodKind::Password, ShellServer::default).await;
     let (connections, _home) = server::client(port);
-    let connection = connections.to("127.0.0.1").await.unwrap();
+    let connection = connections.get("127.0.0.1").await.unwrap();
     let command = "tr a-z A-Z; echo to nobody >&2; exit 3";
-    let mut channel = connection.exec(command, Stay::Brief).await.unwrap();
+    let mut channel = connection.exec(command, ChannelLifetime::Brief).await.unwrap();
     channel.write(Bytes::from_static(b"one "));
     channel.write(Bytes::from_static(b"two"));
-    channel.end();
-    channel.sent().await.unwrap();
+    channel.close_input();
+    channel.flush().await.unwrap();
     assert!(!channel.is_sending());
-    assert_eq!(channel.taken(), 7);
+    assert_eq!(channel.bytes_sent(), 7);
     let expected = (b"ONE TWO".to_vec(), b"to nobody\n".to_vec(), Some(Exit::Code(3)));
-    assert_eq!(all(channel).await, expected);
+    assert_eq!(read_to_end(channel).await, expected);
 
     // Nobody has to wait for what is sent: it goes on while output is awaited. More than a
     // channel's window takes.
     let long = Bytes::from(vec![b'x'; 5 << 20]);
-    let mut channel = connection.exec("wc -c", Stay::Long).await.unwrap();
+    let mut channel = connection.exec("wc -c", ChannelLifetime::Long).await.unwrap();
     channel.write(long);
-    channel.end();
-    let (out, _, exit) = all(channel).await;
+    channel.close_input();
+    let (out, _, exit) = read_to_end(channel).await;
     assert_eq!(String::from_utf8(out).unwrap().trim(), (5 << 20).to_string());
     assert_eq!(exit, Some(Exit::Code(0)));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn channels_wait_for_their_turn_and_those_that_stay_leave_some_to_others() {
-    let port = server::start(MethodKind::Password, Plain::default).await;
+async fn long_channels_leave_room_for_brief_ones() {
+    let port = server::start(MethodKind::Password, ShellServer::default).await;
     let (connections, _home) = server::client(port);
-    let connection = connections.to("127.0.0.1").await.unwrap();
+    let connection = connections.get("127.0.0.1").await.unwrap();
     let mut staying = Vec::new();
     for _ in 0..6 {
-        staying.push(connection.exec("cat", Stay::Long).await.unwrap());
+        staying.push(connection.exec("cat", ChannelLifetime::Long).await.unwrap());
     }
     let moment = Duration::from_millis(200);
-    let seventh = tokio::time::timeout(moment, connection.exec("cat", Stay::Long)).await;
+    let seventh = tokio::time::timeout(moment, connection.exec("cat", ChannelLifetime::Long)).await;
     assert!(seventh.is_err(), "a seventh that stays");
-    let mut brief = connection.exec("echo quick", Stay::Brief).await.unwrap();
-    brief.end();
-    assert_eq!(all(brief).await.0, b"quick\n");
+    let mut brief = connection.exec("echo quick", ChannelLifetime::Brief).await.unwrap();
+    brief.close_input();
+    assert_eq!(read_to_end(brief).await.0, b"quick\n");
     drop(staying.pop());
-    connection.exec("cat", Stay::Long).await.unwrap();
-    assert!(std::sync::Arc::ptr_eq(&connection, &connections.to("127.0.0.1").await.unwrap()));
+    connection.exec("cat", ChannelLifetime::Long).await.unwrap();
+    assert!(std::sync::Arc::ptr_eq(&connection, &connections.get("127.0.0.1").await.unwrap()));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_runs_nothing_is_told_with_its_user() {
-    let port = server::start(MethodKind::Password, Plain::default).await;
+async fn refused_exec_error_names_the_user() {
+    let port = server::start(MethodKind::Password, ShellServer::default).await;
     let (connections, _home) = server::client(port);
-    let connection = connections.to("ann@127.0.0.1").await.unwrap();
-    let mut channel = connection.exec("forbidden", Stay::Brief).await.unwrap();
+    let connection = connections.get("ann@127.0.0.1").await.unwrap();
+    let mut channel = connection.exec("forbidden", ChannelLifetime::Brief).await.unwrap();
     let fault = channel.next().await.unwrap_err();
-    assert_eq!(fault.kind, FaultKind::Node);
+    assert_eq!(fault.kind, TransportErrorKind::Node);
     assert_eq!(fault.message, "the SSH server refuses to run commands for ann");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_leads_through_a_host_to_another_one() {
-    let port = server::start(MethodKind::Password, Plain::default).await;
+async fn forwards_stream_to_another_host() {
+    let port = server::start(MethodKind::Password, ShellServer::default).await;
     let (connections, _home) = server::client(port);
-    let connection = connections.to("127.0.0.1").await.unwrap();
+    let connection = connections.get("127.0.0.1").await.unwrap();
     let within = Duration::from_secs(20);
     let mut stream = connection.forward("db1", 7, within).await.unwrap();
     stream.write_all(b"hello").await.unwrap();
@@ -192,6 +192,6 @@ async fn a_stream_leads_through_a_host_to_another_one() {
     stream.read_exact(&mut back).await.unwrap();
     assert_eq!(&back, b"hello");
     let fault = connection.forward("db1", 8, within).await.err().unwrap();
-    assert_eq!(fault.kind, FaultKind::Unreachable);
+    assert_eq!(fault.kind, TransportErrorKind::Unreachable);
     assert!(fault.message.contains("can't connect to db1:8"), "{fault:?}");
 }

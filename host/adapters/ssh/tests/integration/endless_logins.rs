@@ -1,7 +1,7 @@
-//! Servers that never come to the end of a login.
+//! Servers at which a login never succeeds.
 
 use crate::server;
-use quorate_ports::FaultKind;
+use quorate_ports::TransportErrorKind;
 use russh::{
     MethodKind, MethodSet,
     server::{Auth, Handler, Response},
@@ -17,9 +17,9 @@ use tokio::time::timeout;
 
 /// Takes the password each time and wants it again; asks one question without a prompt after the
 /// other.
-struct Endless;
+struct EndlessLoginServer;
 
-impl Handler for Endless {
+impl Handler for EndlessLoginServer {
     type Error = russh::Error;
 
     async fn auth_password(&mut self, _: &str, _: &str) -> Result<Auth, russh::Error> {
@@ -38,9 +38,9 @@ impl Handler for Endless {
 }
 
 /// Refuses each password, and counts them.
-struct Refuses(Arc<AtomicU32>);
+struct RejectingServer(Arc<AtomicU32>);
 
-impl Handler for Refuses {
+impl Handler for RejectingServer {
     type Error = russh::Error;
 
     async fn auth_password(&mut self, _: &str, _: &str) -> Result<Auth, russh::Error> {
@@ -50,25 +50,25 @@ impl Handler for Refuses {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_password_that_was_refused_is_not_offered_again_at_once() {
+async fn refused_password_is_not_retried_at_once() {
     let offered = Arc::new(AtomicU32::new(0));
     let counts = offered.clone();
-    let port = server::start(MethodKind::Password, move || Refuses(counts.clone())).await;
+    let port = server::start(MethodKind::Password, move || RejectingServer(counts.clone())).await;
     let (connections, _home) = server::client(port);
-    let first = connections.to("127.0.0.1").await.err().unwrap();
+    let first = connections.get("127.0.0.1").await.err().unwrap();
     let times = offered.load(Ordering::Relaxed);
     assert!(times > 0, "{first:?}");
-    assert_eq!(connections.to("127.0.0.1").await.err().unwrap(), first);
+    assert_eq!(connections.get("127.0.0.1").await.err().unwrap(), first);
     assert_eq!(offered.load(Ordering::Relaxed), times);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_login_ends_however_much_the_server_wants() {
+async fn login_ends_despite_endless_requests() {
     for method in [MethodKind::Password, MethodKind::KeyboardInteractive] {
-        let port = server::start(method, || Endless).await;
+        let port = server::start(method, || EndlessLoginServer).await;
         let (connections, _home) = server::client(port);
-        let asked = timeout(Duration::from_secs(60), connections.to("127.0.0.1")).await;
+        let asked = timeout(Duration::from_secs(60), connections.get("127.0.0.1")).await;
         let fault = asked.expect("it never ends").err().unwrap();
-        assert_eq!(fault.kind, FaultKind::Authentication, "{fault:?}");
+        assert_eq!(fault.kind, TransportErrorKind::Authentication, "{fault:?}");
     }
 }

@@ -1,8 +1,8 @@
-//! A network that is cut without a word to either end, and there again.
+//! A network that is cut without notice to either end, and then restored.
 
 use crate::server;
-use quorate_ports::FaultKind;
-use quorate_ssh::Stay;
+use quorate_ports::TransportErrorKind;
+use quorate_ssh::ChannelLifetime;
 use russh::{
     ChannelId, MethodKind,
     server::{Auth, ChannelOpenHandle, Handler, Msg, Session},
@@ -19,9 +19,9 @@ use tokio::{
 const LIMIT: Duration = Duration::from_secs(600);
 
 /// Lets everybody in, and runs commands that print nothing and never end.
-struct Quiet;
+struct SilentServer;
 
-impl Handler for Quiet {
+impl Handler for SilentServer {
     type Error = russh::Error;
 
     async fn auth_password(&mut self, _: &str, _: &str) -> Result<Auth, russh::Error> {
@@ -48,8 +48,8 @@ impl Handler for Quiet {
     }
 }
 
-/// A way to a port. What was connected when it was cut stays so, and nothing passes any more.
-async fn way(to: u16) -> (u16, Arc<Notify>) {
+/// Starts a proxy to a port. After a cut, existing connections stay open but pass no data.
+async fn cuttable_proxy(to: u16) -> (u16, Arc<Notify>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let cut = Arc::new(Notify::new());
@@ -70,11 +70,12 @@ async fn way(to: u16) -> (u16, Arc<Notify>) {
 }
 
 #[tokio::test]
-async fn a_connection_whose_network_was_cut_is_given_up_after_a_minute_and_made_anew() {
-    let (port, cut) = way(server::start(MethodKind::Password, || Quiet).await).await;
+async fn silent_connection_times_out_and_reconnects() {
+    let (port, cut) =
+        cuttable_proxy(server::start(MethodKind::Password, || SilentServer).await).await;
     let (connections, _home) = server::client(port);
-    let connection = connections.to("127.0.0.1").await.unwrap();
-    let mut channel = connection.exec("sleep 1000", Stay::Long).await.unwrap();
+    let connection = connections.get("127.0.0.1").await.unwrap();
+    let mut channel = connection.exec("sleep 1000", ChannelLifetime::Long).await.unwrap();
     cut.notify_waiters();
     // Nothing else will happen, and time flies.
     tokio::time::pause();
@@ -82,9 +83,9 @@ async fn a_connection_whose_network_was_cut_is_given_up_after_a_minute_and_made_
     let fault = timeout(LIMIT, channel.next()).await.expect("it is waited for").unwrap_err();
     let took = began.elapsed();
     tokio::time::resume();
-    assert_eq!(fault.kind, FaultKind::Disconnected, "{fault:?}");
+    assert_eq!(fault.kind, TransportErrorKind::Disconnected, "{fault:?}");
     assert!((Duration::from_secs(45)..=Duration::from_secs(75)).contains(&took), "{took:?}");
     // The network is there again.
-    let connection = timeout(LIMIT, connections.to("127.0.0.1")).await.unwrap().unwrap();
-    connection.exec("sleep 1000", Stay::Long).await.unwrap();
+    let connection = timeout(LIMIT, connections.get("127.0.0.1")).await.unwrap().unwrap();
+    connection.exec("sleep 1000", ChannelLifetime::Long).await.unwrap();
 }

@@ -30,8 +30,8 @@ pub(super) fn check(args: &[String]) -> Result<(), String> {
     let command = args.first().map_or("", String::as_str);
     match args.iter().find_map(|word| Some((word, danger(command, word)?))) {
         None => Ok(()),
-        Some((word, why)) => Err(format!(
-            "the grant `nodetool` doesn't cover the word {word:?}, which {why}: it needs the grant \
+        Some((word, reason)) => Err(format!(
+            "the grant `nodetool` doesn't cover the word {word:?}, which {reason}: it needs the grant \
              `script`, and a script that calls nodetool"
         )),
     }
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn words_beyond_the_grant_are_denied() {
-        for (why, lines) in [
+        for (reason, lines) in [
             (
                 "split or expand",
                 &["x|a -hB", "x|a\t-hB", "sjk ", r"x|\0055hB", "x|*", "x|?hB", "x|[-]hB", "x|["][..],
@@ -127,7 +127,7 @@ mod tests {
         ] {
             for line in lines {
                 let denied = checked(line).unwrap_err();
-                assert!(denied.contains(why) && denied.contains("grant `script`"), "{denied}");
+                assert!(denied.contains(reason) && denied.contains("grant `script`"), "{denied}");
             }
         }
     }

@@ -1,69 +1,77 @@
-//! Between the contract's shapes and the ports' types.
+//! Converts between the contract's types and the ports' types, and validates requests.
 use super::bindings::quorate::plugin::{log::Level, types};
 use quorate_contract::{ActionOptions, Claim, Condition, ErrorExtra, wishes};
-use quorate_ports::{ActionOutcome, CallError, Captured, Exit, LogLevel, Part, Work, WorkKind};
+use quorate_ports::{
+    ActionKind, ActionOutcome, ActionRequest, CallError, CapturedOutput, Exit, LogLevel,
+    ProgressCount,
+};
 
-/// Characters of the end of a stream that an error carries.
-const END_CHARS: usize = 4_000;
+/// The maximum number of characters from the end of a stream that an error carries.
+const MAX_TAIL_CHARS: usize = 4_000;
 
-/// What to wait for.
+/// Parses a condition to wait for.
 ///
 /// # Errors
 /// There is no such condition.
-pub(super) fn condition(text: &str) -> Result<Condition, CallError> {
+pub(super) fn parse_condition(text: &str) -> Result<Condition, CallError> {
     wishes::read(text).map_err(|what| invalid(format!("condition: {what}")))
 }
 
 /// A claim on replicas.
-pub(super) fn claim(text: &str) -> Result<Claim, CallError> {
+pub(super) fn parse_claim(text: &str) -> Result<Claim, CallError> {
     wishes::read(text).map_err(|what| invalid(format!("claim: {what}")))
 }
 
-/// An action of `shell`.
+/// Builds an action of `shell`.
 ///
 /// # Errors
-/// What the request asks for and can't have; so of the others here.
-pub(super) fn shell(argv: Vec<String>, stdin: Vec<u8>, options: &str) -> Result<Work, CallError> {
-    texts_without_nul("argv", &argv)?;
+/// The request is invalid. The same goes for the other builders here.
+pub(super) fn shell_work(
+    argv: Vec<String>,
+    stdin: Vec<u8>,
+    options: &str,
+) -> Result<ActionRequest, CallError> {
+    check_no_nul("argv", &argv)?;
     match argv.first() {
         None => return Err(invalid("argv is empty")),
         Some(program) if program.is_empty() => return Err(invalid("the program's name is empty")),
         Some(_) => {}
     }
     let (options, _) = read_options(options, false)?;
-    Ok(work(WorkKind::Shell(argv), stdin, options))
+    Ok(build_work(ActionKind::Shell(argv), stdin, options))
 }
 
 /// An action of `script`.
-pub(super) fn script(
+pub(super) fn script_work(
     text: Vec<u8>,
     args: Vec<String>,
     stdin: Vec<u8>,
     options: &str,
-) -> Result<Work, CallError> {
+) -> Result<ActionRequest, CallError> {
     if text.trim_ascii().is_empty() {
         return Err(invalid("the script is empty"));
     }
-    texts_without_nul("args", &args)?;
+    check_no_nul("args", &args)?;
     let (options, interpreter) = read_options(options, true)?;
-    Ok(work(WorkKind::Script { text, interpreter, args }, stdin, options))
+    Ok(build_work(ActionKind::Script { text, interpreter, args }, stdin, options))
 }
 
 /// An action of `nodetool`.
-pub(super) fn nodetool(args: Vec<String>, options: &str) -> Result<Work, CallError> {
+pub(super) fn nodetool_work(args: Vec<String>, options: &str) -> Result<ActionRequest, CallError> {
     check_nodetool(&args)?;
     let (options, _) = read_options(options, false)?;
     if !options.env.is_empty() {
         return Err(invalid("nodetool takes no variables: they could have it run anything"));
     }
-    Ok(work(WorkKind::Nodetool(args), Vec::new(), options))
+    Ok(build_work(ActionKind::Nodetool(args), Vec::new(), options))
 }
 
-/// nodetool's own options stand before its command: they would lead it, and the password that it
-/// is given, to another host. Its start script takes `-D…` anywhere, for its JVM, and splits at
-/// blanks. This holds for bundled commands too; `permissions` has the stricter rules for plugins.
+/// Rejects options that would send nodetool, and its password, to another host; nodetool's own
+/// options precede its command. Its start script takes `-D…` for its JVM at any position, and
+/// splits at blanks. This applies to bundled commands too; `permissions` has the stricter rules for
+/// plugins.
 fn check_nodetool(args: &[String]) -> Result<(), CallError> {
-    texts_without_nul("args", args)?;
+    check_no_nul("args", args)?;
     match args.first() {
         None => return Err(invalid("nodetool needs a command")),
         Some(command) if !command.starts_with(|c: char| c.is_ascii_alphabetic()) => {
@@ -81,9 +89,9 @@ fn check_nodetool(args: &[String]) -> Result<(), CallError> {
     }
 }
 
-fn work(kind: WorkKind, stdin: Vec<u8>, options: ActionOptions) -> Work {
+fn build_work(kind: ActionKind, stdin: Vec<u8>, options: ActionOptions) -> ActionRequest {
     let ActionOptions { env, timeout_ms, on_lost, interpreter: _, internal } = options;
-    Work { kind, stdin, env: env.into_iter().collect(), timeout_ms, on_lost, internal }
+    ActionRequest { kind, stdin, env: env.into_iter().collect(), timeout_ms, on_lost, internal }
 }
 
 /// The options, and the interpreter of a script, empty where none is named.
@@ -96,10 +104,10 @@ fn read_options(text: &str, is_script: bool) -> Result<(ActionOptions, String), 
         if !is_variable_name(name) {
             return Err(invalid(format!("env: '{name}' can't be the name of a variable")));
         }
-        texts_without_nul("env", std::slice::from_ref(value))?;
+        check_no_nul("env", std::slice::from_ref(value))?;
     }
     let interpreter = options.interpreter.clone().unwrap_or_default();
-    texts_without_nul("interpreter", std::slice::from_ref(&interpreter))?;
+    check_no_nul("interpreter", std::slice::from_ref(&interpreter))?;
     if options.timeout_ms == Some(0) {
         return Err(invalid("with a timeout-ms of 0 the action would be over before it begins"));
     }
@@ -109,8 +117,8 @@ fn read_options(text: &str, is_script: bool) -> Result<(ActionOptions, String), 
     Ok((options, interpreter))
 }
 
-/// Bytes of texts.
-pub(super) fn size(texts: &[String]) -> usize {
+/// Returns the total length of the texts.
+pub(super) fn total_bytes(texts: &[String]) -> usize {
     texts.iter().map(String::len).sum()
 }
 
@@ -137,9 +145,9 @@ pub(super) fn level(level: Level) -> LogLevel {
     }
 }
 
-/// How far a node is; none where the guest doesn't know what there is to do.
-pub(super) fn part(done: u64, total: u64) -> Option<Part> {
-    (total > 0).then_some(Part { done: done.min(total), total })
+/// Converts a progress report. Returns `None` if the guest does not know the total.
+pub(super) fn part(done: u64, total: u64) -> Option<ProgressCount> {
+    (total > 0).then_some(ProgressCount { done: done.min(total), total })
 }
 
 /// A request that makes no sense.
@@ -147,12 +155,12 @@ fn invalid(why: impl Into<String>) -> CallError {
     CallError::Invalid(why.into())
 }
 
-/// Why there is no result, as a component is told. The same words come again where its run is
-/// repeated, and it may pass them on to a program: they stay as they are, or `STUBS` goes up.
-pub(super) fn call_error(given: CallError) -> types::Error {
-    let (code, message, mut extra) = told(&given);
-    if let CallError::Printed { stdout, stderr, .. } = &given {
-        (extra.stdout, extra.stderr) = (end_of(stdout), end_of(stderr));
+/// Converts an error for a component. A replay must get the same text, and the component may pass
+/// it to a program. So do not change these texts without raising `STUBS_VERSION`.
+pub(super) fn call_error(error: CallError) -> types::Error {
+    let (code, message, mut extra) = error_parts(&error);
+    if let CallError::WithOutput { stdout, stderr, .. } = &error {
+        (extra.stdout, extra.stderr) = (tail_text(stdout), tail_text(stderr));
     }
     let extra = match extra == ErrorExtra::default() {
         true => String::new(),
@@ -162,7 +170,7 @@ pub(super) fn call_error(given: CallError) -> types::Error {
     types::Error { code, message, extra }
 }
 
-fn told(given: &CallError) -> (String, String, ErrorExtra) {
+fn error_parts(given: &CallError) -> (String, String, ErrorExtra) {
     let (code, message) = match given {
         CallError::Denied(why) => ("denied", why.clone()),
         CallError::Invalid(why) => ("invalid", why.clone()),
@@ -175,7 +183,7 @@ fn told(given: &CallError) -> (String, String, ErrorExtra) {
             return ("timed-out".into(), format!("timed out after {time}"), extra);
         }
         CallError::NotHealthy { limit_ms, gate, why } => {
-            let (code, message, extra) = told(&CallError::TimedOut(*limit_ms));
+            let (code, message, extra) = error_parts(&CallError::TimedOut(*limit_ms));
             let extra = ErrorExtra { gate: Some(gate.as_str().into()), ..extra };
             return (code, format!("{message}: {why}"), extra);
         }
@@ -183,25 +191,25 @@ fn told(given: &CallError) -> (String, String, ErrorExtra) {
             ("lost", format!("lost, it can't be known whether it ended: {why}"))
         }
         CallError::Other { code, message } => (code.as_str(), message.clone()),
-        CallError::Printed { error, .. } => return told(error),
+        CallError::WithOutput { error, .. } => return error_parts(error),
     };
     (code.into(), message, ErrorExtra::default())
 }
 
 /// The end of a stream, as text.
-fn end_of(stream: &Captured) -> String {
-    let kept = [stream.head.as_slice(), &stream.tail].concat();
-    let text = String::from_utf8_lossy(&kept);
-    let skipped = text.chars().count().saturating_sub(END_CHARS);
+fn tail_text(stream: &CapturedOutput) -> String {
+    let bytes = [stream.head.as_slice(), &stream.tail].concat();
+    let text = String::from_utf8_lossy(&bytes);
+    let skipped = text.chars().count().saturating_sub(MAX_TAIL_CHARS);
     text.chars().skip(skipped).collect()
 }
 
-fn output(captured: Captured) -> types::Output {
-    let Captured { head, tail, total_bytes } = captured;
+fn output(captured: CapturedOutput) -> types::Output {
+    let CapturedOutput { head, tail, total_bytes } = captured;
     types::Output { head, tail, total_bytes }
 }
 
-fn texts_without_nul(what: &str, texts: &[String]) -> Result<(), CallError> {
+fn check_no_nul(what: &str, texts: &[String]) -> Result<(), CallError> {
     match texts.iter().any(|text| text.contains('\0')) {
         true => Err(invalid(format!("{what}: a NUL byte can't be passed to a program"))),
         false => Ok(()),
@@ -224,27 +232,30 @@ mod tests {
     }
 
     #[test]
-    fn a_request_keeps_everything_it_says() {
+    fn request_keeps_all_options() {
         let options = r#"{"env": {"LANG": "C"}, "timeout-ms": 5, "on-lost": "expected",
             "internal": true}"#;
-        let asked = shell(words(&["a", "b c"]), b"in".to_vec(), options).unwrap();
-        assert_eq!(asked.kind, WorkKind::Shell(words(&["a", "b c"])));
-        assert_eq!(asked.stdin, b"in");
-        assert_eq!(asked.env, [("LANG".to_owned(), "C".to_owned())]);
-        assert_eq!((asked.timeout_ms, asked.on_lost), (Some(5), OnLost::Expected));
-        assert!(asked.internal);
-        let asked = nodetool(words(&["cleanup"]), r#"{"on-lost": "again"}"#).unwrap();
-        assert_eq!(asked.on_lost, OnLost::Again);
-        let asked = script(vec![0xe9], words(&["x"]), Vec::new(), "").unwrap();
-        let kind =
-            WorkKind::Script { text: vec![0xe9], interpreter: String::new(), args: words(&["x"]) };
-        assert_eq!(asked.kind, kind);
+        let request = shell_work(words(&["a", "b c"]), b"in".to_vec(), options).unwrap();
+        assert_eq!(request.kind, ActionKind::Shell(words(&["a", "b c"])));
+        assert_eq!(request.stdin, b"in");
+        assert_eq!(request.env, [("LANG".to_owned(), "C".to_owned())]);
+        assert_eq!((request.timeout_ms, request.on_lost), (Some(5), OnLost::Expected));
+        assert!(request.internal);
+        let request = nodetool_work(words(&["cleanup"]), r#"{"on-lost": "again"}"#).unwrap();
+        assert_eq!(request.on_lost, OnLost::Again);
+        let request = script_work(vec![0xe9], words(&["x"]), Vec::new(), "").unwrap();
+        let kind = ActionKind::Script {
+            text: vec![0xe9],
+            interpreter: String::new(),
+            args: words(&["x"]),
+        };
+        assert_eq!(request.kind, kind);
     }
 
     #[test]
-    fn what_makes_no_sense_is_invalid() {
-        let of_shell = |argv: &[&str], options| shell(words(argv), Vec::new(), options);
-        for (asked, what) in [
+    fn invalid_requests_are_rejected() {
+        let of_shell = |argv: &[&str], options| shell_work(words(argv), Vec::new(), options);
+        for (request, what) in [
             (of_shell(&["a"], r#"{"nice": 5}"#), "nice"),
             (of_shell(&["a"], "x"), "options"),
             (of_shell(&["a"], r#"{"env": {"A=B": "c"}}"#), "'A=B'"),
@@ -254,27 +265,27 @@ mod tests {
             (of_shell(&[], ""), "argv is empty"),
             (of_shell(&[""], ""), "name is empty"),
             (of_shell(&["a", "b\0"], ""), "NUL"),
-            (script(b" \n".to_vec(), Vec::new(), Vec::new(), ""), "script is empty"),
-            (nodetool(Vec::new(), ""), "needs a command"),
-            (nodetool(words(&["-h", "elsewhere", "drain"]), ""), "'-h' is no command"),
-            (nodetool(words(&["drain", "-h", "elsewhere"]), ""), "no -h"),
-            (nodetool(words(&["status", "-Dx=y"]), ""), "-Dx=y"),
-            (nodetool(words(&["status", "a -Dx=y"]), ""), "-Dx=y"),
-            (nodetool(words(&["status"]), r#"{"env": {"A": "b"}}"#), "no variables"),
+            (script_work(b" \n".to_vec(), Vec::new(), Vec::new(), ""), "script is empty"),
+            (nodetool_work(Vec::new(), ""), "needs a command"),
+            (nodetool_work(words(&["-h", "elsewhere", "drain"]), ""), "'-h' is no command"),
+            (nodetool_work(words(&["drain", "-h", "elsewhere"]), ""), "no -h"),
+            (nodetool_work(words(&["status", "-Dx=y"]), ""), "-Dx=y"),
+            (nodetool_work(words(&["status", "a -Dx=y"]), ""), "-Dx=y"),
+            (nodetool_work(words(&["status"]), r#"{"env": {"A": "b"}}"#), "no variables"),
         ] {
-            let CallError::Invalid(why) = asked.unwrap_err() else { panic!("{what}") };
+            let CallError::Invalid(why) = request.unwrap_err() else { panic!("{what}") };
             assert!(why.contains(what), "{why}");
         }
     }
 
     #[test]
-    fn an_error_carries_what_was_printed_until_then() {
-        let captured = |text: &str| Captured {
+    fn error_carries_output_so_far() {
+        let captured = |text: &str| CapturedOutput {
             head: text.into(),
             tail: Vec::new(),
             total_bytes: text.len() as u64,
         };
-        let printed = CallError::TimedOut(60_000).after(captured("half\n"), captured(""));
+        let printed = CallError::TimedOut(60_000).with_output(captured("half\n"), captured(""));
         let error = call_error(printed);
         assert_eq!(
             (error.code.as_str(), error.message.as_str()),

@@ -1,23 +1,24 @@
-//! The interface `files`: each call is checked, counted, and passed on.
+//! Implements the interface `files`: each call is checked, counted and forwarded.
 use super::{
     bindings::quorate::plugin::files,
     convert,
-    imports::{Answer, json, understood},
+    imports::{ImportResult, accept_or_refuse, to_json},
 };
-use crate::state::State;
+use crate::guest_state::GuestState;
 use quorate_contract::{WriteOptions, wishes};
-use quorate_ports::{CallError, FileAnswer, FileCall, FileOperation, Secret};
+use quorate_ports::{CallError, FileCall, FileOperation, FileResponse, Secret};
 
-impl files::Host for State {
-    async fn stat(&mut self, path: String) -> Answer<String> {
-        facts(self.file("files.stat", path, 0, Ok(FileOperation::Stat)).await)
+impl files::Host for GuestState {
+    async fn stat(&mut self, path: String) -> ImportResult<String> {
+        facts_json(self.file_call("files.stat", path, 0, Ok(FileOperation::Stat)).await)
     }
 
-    async fn read(&mut self, path: String, max_bytes: u64) -> Answer<files::Content> {
-        let answer = self.file("files.read", path, 0, Ok(FileOperation::Read(max_bytes))).await?;
-        Ok(answer.and_then(|FileAnswer { facts, content }| {
+    async fn read(&mut self, path: String, max_bytes: u64) -> ImportResult<files::Content> {
+        let answer =
+            self.file_call("files.read", path, 0, Ok(FileOperation::Read(max_bytes))).await?;
+        Ok(answer.and_then(|FileResponse { facts, content }| {
             let bytes = content.map(|content| content.expose().to_vec()).unwrap_or_default();
-            Ok(files::Content { bytes, facts: json(&facts)? })
+            Ok(files::Content { bytes, facts: to_json(&facts)? })
         }))
     }
 
@@ -26,55 +27,60 @@ impl files::Host for State {
         path: String,
         bytes: Vec<u8>,
         options: String,
-    ) -> Answer<String> {
+    ) -> ImportResult<String> {
         // The content takes no room in the journal.
-        self.fits(bytes.len())?;
+        self.check_size(bytes.len())?;
         let write = read_options(&options).map(|how| FileOperation::Write(Secret::new(bytes), how));
-        facts(self.file("files.write-atomic", path, options.len(), write).await)
+        facts_json(self.file_call("files.write-atomic", path, options.len(), write).await)
     }
 
-    async fn put(&mut self, sha256: String, path: String, options: String) -> Answer<String> {
+    async fn put(&mut self, sha256: String, path: String, options: String) -> ImportResult<String> {
         let size = sha256.len() + options.len();
         let put = read_options(&options).map(|how| FileOperation::Put(sha256, how));
-        facts(self.file("files.put", path, size, put).await)
+        facts_json(self.file_call("files.put", path, size, put).await)
     }
 
-    async fn copy(&mut self, source: String, path: String, options: String) -> Answer<String> {
+    async fn copy(
+        &mut self,
+        source: String,
+        path: String,
+        options: String,
+    ) -> ImportResult<String> {
         let size = source.len() + options.len();
         let copy = read_options(&options).map(|how| FileOperation::Copy(source, how));
-        facts(self.file("files.copy", path, size, copy).await)
+        facts_json(self.file_call("files.copy", path, size, copy).await)
     }
 
-    async fn remove(&mut self, path: String, sha256: String) -> Answer<()> {
+    async fn remove(&mut self, path: String, sha256: String) -> ImportResult<()> {
         let (size, remove) = (sha256.len(), FileOperation::Remove(sha256));
-        Ok(self.file("files.remove", path, size, Ok(remove)).await?.map(drop))
+        Ok(self.file_call("files.remove", path, size, Ok(remove)).await?.map(drop))
     }
 }
 
-impl State {
-    /// Makes a call of which the journal keeps the path and `size` bytes more.
-    async fn file(
+impl GuestState {
+    /// Makes a file call. The journal stores its path and `size` more bytes.
+    async fn file_call(
         &mut self,
         name: &'static str,
         path: String,
         size: usize,
         operation: Result<FileOperation, CallError>,
-    ) -> Answer<FileAnswer> {
-        let calls = self.journalled(name)?;
-        self.request(path.len() + size)?;
+    ) -> ImportResult<FileResponse> {
+        let calls = self.begin_journalled_call(name)?;
+        self.count_request(path.len() + size)?;
         let checked = || {
             let call = FileCall { path, operation: operation? };
-            call.check().map(|()| call)
+            call.validate().map(|()| call)
         };
-        Ok(match understood(&*calls, name, checked).await {
+        Ok(match accept_or_refuse(&*calls, name, checked).await {
             Ok(call) => calls.files(call).await.map_err(convert::call_error),
             Err(refused) => Err(refused),
         })
     }
 }
 
-fn facts(answer: Answer<FileAnswer>) -> Answer<String> {
-    Ok(answer?.and_then(|answer| json(&answer.facts)))
+fn facts_json(answer: ImportResult<FileResponse>) -> ImportResult<String> {
+    Ok(answer?.and_then(|answer| to_json(&answer.facts)))
 }
 
 fn read_options(text: &str) -> Result<WriteOptions, CallError> {

@@ -1,15 +1,15 @@
-//! Version 0.1 of the contract, `wit/0.1`, as the host serves it. A later version that breaks with
-//! it gets a module of its own beside this one, and components of 0.1 go on as they are.
+//! The host side of version 0.1 of the contract, `wit/0.1`. An incompatible later version gets its
+//! own module next to this one, so that 0.1 components keep working.
 pub(crate) mod convert;
 mod exports;
 mod files;
 mod imports;
 
-pub(crate) use exports::{CommandPlugin, Exports, Refused, StrategyPlugin};
+pub(crate) use exports::{CommandPlugin, Exports, GuestRefusal, StrategyPlugin};
 
 use crate::{
-    capability::{Capability, Imports, Interface},
-    state::State,
+    capability::{Capability, CheckedImports, ContractInterface},
+    guest_state::GuestState,
     wasi_imports,
 };
 use bindings::quorate::plugin::{
@@ -59,33 +59,50 @@ mod bindings {
 }
 
 /// A linker that holds WASI's stubs and what a component imports, and nothing else.
-pub(crate) fn linker(engine: &Engine, imports: &Imports) -> wasmtime::Result<Linker<State>> {
+pub(crate) fn linker(
+    engine: &Engine,
+    imports: &CheckedImports,
+) -> wasmtime::Result<Linker<GuestState>> {
     let mut linker = Linker::new(engine);
     wasi_imports::add_to_linker(&mut linker)?;
     imports.interfaces().iter().try_for_each(|interface| link(&mut linker, *interface))?;
     Ok(linker)
 }
 
-fn link(linker: &mut Linker<State>, interface: Interface) -> wasmtime::Result<()> {
+fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmtime::Result<()> {
     match interface {
-        Interface::Types => types::add_to_linker::<_, HasSelf<State>>(linker, |state| state),
-        Interface::Log => log::add_to_linker::<_, HasSelf<State>>(linker, |state| state),
-        Interface::Flow => flow::add_to_linker::<_, HasSelf<State>>(linker, |state| state),
-        Interface::Replicas => replicas::add_to_linker::<_, HasSelf<State>>(linker, |state| state),
-        Interface::Tunables => tunables::add_to_linker::<_, HasSelf<State>>(linker, |state| state),
-        Interface::Cluster => cluster::add_to_linker::<_, HasSelf<State>>(linker, |state| state),
-        Interface::Granted(Capability::Nodetool) => {
-            nodetool::add_to_linker::<_, HasSelf<State>>(linker, |state| state)
+        ContractInterface::Types => {
+            types::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
-        Interface::Granted(Capability::Shell) => {
-            shell::add_to_linker::<_, HasSelf<State>>(linker, |state| state)
+        ContractInterface::Log => {
+            log::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
-        Interface::Granted(Capability::Files) => bindings::quorate::plugin::files::add_to_linker::<
-            _,
-            HasSelf<State>,
-        >(linker, |state| state),
-        Interface::Granted(Capability::Script) => {
-            script::add_to_linker::<_, HasSelf<State>>(linker, |state| state)
+        ContractInterface::Flow => {
+            flow::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Replicas => {
+            replicas::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Tunables => {
+            tunables::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Cluster => {
+            cluster::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::Nodetool) => {
+            nodetool::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::Shell) => {
+            shell::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::Files) => {
+            bindings::quorate::plugin::files::add_to_linker::<_, HasSelf<GuestState>>(
+                linker,
+                |state| state,
+            )
+        }
+        ContractInterface::Granted(Capability::Script) => {
+            script::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
     }
 }

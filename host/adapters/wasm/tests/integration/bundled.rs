@@ -1,15 +1,15 @@
-//! The bundled commands, as components, against calls that only write down.
+//! Tests of the bundled commands as components, against host calls that only record.
 
 use crate::support;
-use crate::support::{Fake, bundled, engine, exited, input, run};
+use crate::support::{FakeCalls, bundled, engine, exited, input, run};
 use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument};
 use quorate_ports::{CallError, CommandHost, ComponentKind, Outcome};
-use quorate_wasm::{Capability, Command, Limits, inspect};
+use quorate_wasm::{Capability, GuestLimits, WasmCommand, inspect};
 use serde_json::json;
 use std::sync::{Arc, atomic::Ordering};
 
-async fn command(name: &str) -> Arc<Command> {
-    engine(Limits::default()).load(name, bundled(name)).await.unwrap()
+async fn command(name: &str) -> Arc<WasmCommand> {
+    engine(GuestLimits::default()).load(name, bundled(name)).await.unwrap()
 }
 
 fn failed(code: &str, message: &str) -> Outcome {
@@ -17,14 +17,15 @@ fn failed(code: &str, message: &str) -> Outcome {
 }
 
 #[tokio::test]
-async fn commands_may_do_what_their_code_calls_and_no_more() {
+async fn capabilities_match_imports() {
     assert_eq!(command("run").await.capabilities(), [Capability::Shell, Capability::Script]);
     assert_eq!(command("restart").await.capabilities(), [Capability::Nodetool, Capability::Shell]);
     assert_eq!(
         command("reboot").await.capabilities(),
         [Capability::Nodetool, Capability::Shell, Capability::Script]
     );
-    let behaves = engine(Limits::default()).load("waits", support::hostile("waits")).await.unwrap();
+    let behaves =
+        engine(GuestLimits::default()).load("waits", support::hostile("waits")).await.unwrap();
     assert_eq!(behaves.capabilities(), []);
 }
 
@@ -46,7 +47,7 @@ async fn stored_manifests_match_the_components() {
 }
 
 #[tokio::test]
-async fn what_a_component_is_and_may_do_shows_before_its_code_is_compiled() {
+async fn inspect_matches_compiled_component() {
     let manifests: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
     assert_eq!(manifests.len(), quorate_bundled::commands().len());
     for (component, manifest) in quorate_bundled::commands().iter().zip(&manifests) {
@@ -90,7 +91,7 @@ async fn manifests_say_how_commands_are_guarded() {
 
 #[tokio::test]
 async fn restart_drains_stops_starts_and_waits() {
-    let calls = Fake::new();
+    let calls = FakeCalls::new();
     let arguments = json!({"service": "service cassandra {verb}", "wait-timeout": 90_000});
     let end = run(&command("restart").await, input("UN", arguments), &calls).await;
     assert_eq!(end, Outcome::Done("restarted, healthy after 62 s, 5.0.4".into()));
@@ -117,7 +118,7 @@ async fn restart_drains_stops_starts_and_waits() {
 async fn restart_stops_at_the_step_that_fails() {
     let restart = command("restart").await;
     let done = || exited(0, "", "");
-    let calls = Fake::answering([done(), done(), exited(1, "", "one\nstill running\n")]);
+    let calls = FakeCalls::answering([done(), done(), exited(1, "", "one\nstill running\n")]);
     calls.never_stops.store(true, Ordering::Relaxed);
     let end = run(&restart, input("UN", json!({})), &calls).await;
     let message = "Cassandra is drained on this node and serves nobody until it is restarted: \
@@ -125,7 +126,7 @@ async fn restart_stops_at_the_step_that_fails() {
     assert_eq!(end, failed("exit", message));
     assert_eq!(calls.calls().last().unwrap(), "wait Stopped Some(0)");
 
-    let calls = Fake::answering([done(), Err(CallError::TimedOut(30_000)), done()]);
+    let calls = FakeCalls::answering([done(), Err(CallError::TimedOut(30_000)), done()]);
     let end = run(&restart, input("UN", json!({})), &calls).await;
     assert_eq!(end, failed("timed-out", "nodetool drain: timed out after 30 s"));
     assert_eq!(calls.calls().last().unwrap(), r#"nodetool ["enablebinary"] lost=Fail"#);
@@ -133,7 +134,7 @@ async fn restart_stops_at_the_step_that_fails() {
 
 #[tokio::test]
 async fn restart_starts_a_node_that_is_down() {
-    let calls = Fake::answering([exited(3, "", "not running")]);
+    let calls = FakeCalls::answering([exited(3, "", "not running")]);
     let end = run(&command("restart").await, input("DN", json!({})), &calls).await;
     assert!(matches!(end, Outcome::Done(_)), "{end:?}");
     assert_eq!(
@@ -149,7 +150,7 @@ async fn restart_starts_a_node_that_is_down() {
 }
 
 #[tokio::test]
-async fn run_runs_a_command_line_a_program_or_a_script() {
+async fn run_accepts_command_program_or_script() {
     let run_command = command("run").await;
     for (arguments, effect) in [
         (json!({"command": "uptime; id"}), r#"shell ["sh", "-c", "uptime; id"] lost=Fail"#),
@@ -159,7 +160,7 @@ async fn run_runs_a_command_line_a_program_or_a_script() {
             r#"script "print(1)" "python3" ["x"] lost=Fail"#,
         ),
     ] {
-        let calls = Fake::new();
+        let calls = FakeCalls::new();
         let end = run(&run_command, input("UN", arguments), &calls).await;
         assert_eq!(end, Outcome::Done("exit status 0".into()));
         assert_eq!(calls.calls(), [effect]);
@@ -167,7 +168,7 @@ async fn run_runs_a_command_line_a_program_or_a_script() {
 }
 
 #[tokio::test]
-async fn run_fails_as_what_it_runs_does() {
+async fn run_reports_failure_of_its_program() {
     let run_command = command("run").await;
     for (answer, end) in [
         (exited(3, "out", "one\nno such host\n"), failed("exit", "exit status 3: no such host")),
@@ -177,7 +178,7 @@ async fn run_fails_as_what_it_runs_does() {
             failed("unreachable", "run: no route"),
         ),
     ] {
-        let calls = Fake::answering([answer]);
+        let calls = FakeCalls::answering([answer]);
         assert_eq!(run(&run_command, input("UN", json!({"command": "x"})), &calls).await, end);
     }
 }

@@ -1,17 +1,18 @@
 //! The cache of compiled components.
 
-use crate::support::{Fake, bundled, hostile, plain, run};
+use crate::support::{FakeCalls, bundled, default_input, hostile, run};
 use quorate_ports::CommandHost;
-use quorate_wasm::{CacheUse, Engine, EngineError, EngineOptions};
+use quorate_wasm::{CacheUse, WasmEngine, WasmEngineError, WasmEngineOptions};
 use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 
-fn engine(path: &Path) -> Engine {
-    let options = EngineOptions { cache_dir: Some(path.to_owned()), ..EngineOptions::default() };
-    Engine::new(options).unwrap()
+fn engine(path: &Path) -> WasmEngine {
+    let options =
+        WasmEngineOptions { cache_dir: Some(path.to_owned()), ..WasmEngineOptions::default() };
+    WasmEngine::new(options).unwrap()
 }
 
 fn files(path: &Path, suffix: &str) -> Vec<PathBuf> {
@@ -22,11 +23,11 @@ fn files(path: &Path, suffix: &str) -> Vec<PathBuf> {
 async fn cache_use(path: &Path) -> CacheUse {
     let command = engine(path).load("restart", bundled("restart")).await.unwrap();
     assert_eq!(command.manifest().name, "restart");
-    command.cache().clone()
+    command.cache_use().clone()
 }
 
 #[tokio::test]
-async fn a_component_is_compiled_once_and_asked_for_its_manifest_once() {
+async fn component_is_compiled_and_described_once() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("a/cache");
     assert_eq!(cache_use(&path).await, CacheUse::Stored);
@@ -45,14 +46,14 @@ async fn a_component_from_the_cache_runs() {
     let path = home.path().join("cache");
     for _ in 0..2 {
         let command = engine(&path).load("behaves", hostile("behaves")).await.unwrap();
-        let calls = Fake::new();
-        run(&command, plain(), &calls).await;
+        let calls = FakeCalls::new();
+        run(&command, default_input(), &calls).await;
         assert_eq!(calls.lines()[0], "log Info begin");
     }
 }
 
 #[tokio::test]
-async fn an_entry_that_was_changed_is_not_loaded_but_compiled_again() {
+async fn modified_entry_is_recompiled() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("cache");
     cache_use(&path).await;
@@ -114,22 +115,22 @@ async fn an_entry_of_another_component_is_not_loaded() {
 }
 
 #[test]
-fn a_directory_that_others_may_enter_is_refused() {
+fn rejects_directory_open_to_others() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("cache");
     fs::create_dir(&path).unwrap();
     fs::set_permissions(&path, Permissions::from_mode(0o755)).unwrap();
-    let options = EngineOptions { cache_dir: Some(path), ..EngineOptions::default() };
-    let Err(EngineError::Cache(why)) = Engine::new(options) else { panic!("accepted") };
+    let options = WasmEngineOptions { cache_dir: Some(path), ..WasmEngineOptions::default() };
+    let Err(WasmEngineError::Cache(why)) = WasmEngine::new(options) else { panic!("accepted") };
     assert!(why.contains("mode 755") && why.contains("chmod 700"), "{why}");
 }
 
 #[tokio::test]
-async fn a_cache_that_can_not_be_written_is_told_and_hinders_nobody() {
+async fn unwritable_cache_is_reported_but_not_fatal() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("cache");
     let engine = engine(&path);
     fs::remove_dir(&path).unwrap();
     let command = engine.load("run", bundled("run")).await.unwrap();
-    assert!(matches!(command.cache(), CacheUse::NotStored(_)), "{:?}", command.cache());
+    assert!(matches!(command.cache_use(), CacheUse::NotStored(_)), "{:?}", command.cache_use());
 }

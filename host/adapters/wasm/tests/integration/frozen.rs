@@ -2,10 +2,10 @@
 //! running, whatever is added to it. A test that fails here says that somebody's plugin would
 //! break: the host is what has to change, never `tests/frozen-plugins`.
 
-use crate::support::{Fake, engine, exited, frozen, input, run};
+use crate::support::{FakeCalls, engine, exited, frozen, input, run};
 use quorate_contract::{NodeState, StrategyNode, StrategyView};
 use quorate_ports::{CommandHost, Outcome, StrategyHost};
-use quorate_wasm::Limits;
+use quorate_wasm::GuestLimits;
 use serde_json::json;
 use std::{fs, path::Path};
 use wasmtime::{
@@ -15,11 +15,12 @@ use wasmtime::{
 use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
 
 #[tokio::test]
-async fn a_command_of_that_day_runs_as_it_did() {
-    let engine = engine(Limits::default());
+async fn frozen_command_still_runs() {
+    let engine = engine(GuestLimits::default());
     let command = engine.load("file.wasm", frozen("command_0_1")).await.unwrap();
     assert_eq!(command.manifest().name, "frozen");
-    let calls = Fake::answering([exited(0, "", ""), exited(0, "a b\n", ""), exited(0, "x\n", "")]);
+    let calls =
+        FakeCalls::answering([exited(0, "", ""), exited(0, "a b\n", ""), exited(0, "x\n", "")]);
     let end = run(&command, input("UN", json!({"text": "go"})), &calls).await;
     let told = r#""UN" 0 "a b\n" 4 denied 61500"#;
     assert_eq!(end, Outcome::Done(told.into()), "{:?}", calls.lines());
@@ -38,7 +39,7 @@ async fn a_command_of_that_day_runs_as_it_did() {
             "wait Healthy Some(60000)",
         ]
     );
-    let end = run(&command, input("UN", json!({"text": "skip"})), &Fake::new()).await;
+    let end = run(&command, input("UN", json!({"text": "skip"})), &FakeCalls::new()).await;
     assert!(matches!(end, Outcome::Skipped(_)), "{end:?}");
     let context = |text: &str| quorate_contract::PlanContext {
         cluster: "test".into(),
@@ -51,8 +52,8 @@ async fn a_command_of_that_day_runs_as_it_did() {
 }
 
 #[tokio::test]
-async fn a_strategy_of_that_day_proposes_as_it_did() {
-    let engine = engine(Limits::default());
+async fn frozen_strategy_still_proposes() {
+    let engine = engine(GuestLimits::default());
     let strategy = engine.load_strategy("file.wasm", frozen("strategy_0_1")).await.unwrap();
     let node = |id: u32, phase: &str| StrategyNode {
         id,
@@ -77,10 +78,10 @@ async fn a_strategy_of_that_day_proposes_as_it_did() {
 }
 
 #[tokio::test]
-async fn a_command_of_a_later_0_1_runs_unless_it_uses_what_is_new() {
-    let engine = engine(Limits::default());
+async fn later_command_runs_unless_it_imports_new_interfaces() {
+    let engine = engine(GuestLimits::default());
     let command = engine.load("file.wasm", frozen("command_0_1_later")).await.unwrap();
-    let end = run(&command, input("UN", json!({})), &Fake::new()).await;
+    let end = run(&command, input("UN", json!({})), &FakeCalls::new()).await;
     assert_eq!(end, Outcome::Done("of a later day".into()));
     let refused = engine.load("file.wasm", frozen("command_0_1_newer")).await.err().unwrap();
     let message = refused.message;
@@ -89,41 +90,41 @@ async fn a_command_of_a_later_0_1_runs_unless_it_uses_what_is_new() {
 }
 
 #[test]
-fn what_stands_in_the_contract_never_changes() {
+fn frozen_contract_is_unchanged() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
     for entry in fs::read_dir(root.join("tests/frozen-plugins/0.1")).unwrap() {
         let then = entry.unwrap().path();
         let name = then.file_name().unwrap().to_str().unwrap();
         let now = fs::read_to_string(root.join("wit/0.1").join(name)).unwrap_or_default();
         assert_eq!(
-            code(&now),
-            code(&fs::read_to_string(&then).unwrap()),
+            without_comments(&now),
+            without_comments(&fs::read_to_string(&then).unwrap()),
             "wit/0.1/{name} has changed, which breaks every component that uses it: a new ability \
              is an interface in a file of its own, or a member of a document (docs/contract.md)"
         );
     }
 }
 
-/// What counts of a file: remarks may get better, and the package's version grows.
-fn code(text: &str) -> Vec<&str> {
+/// Returns the lines of a WIT file that must not change. Comments and the package's version may.
+fn without_comments(text: &str) -> Vec<&str> {
     let lines = text.lines().map(str::trim);
     lines.filter(|line| !line.starts_with("//") && !line.starts_with("package ")).collect()
 }
 
 /// A host to which somebody has added an interface, and with that the version 0.1.9.
-struct Later(WasiCtx, ResourceTable);
+struct NewerHost(WasiCtx, ResourceTable);
 
-impl WasiView for Later {
+impl WasiView for NewerHost {
     fn ctx(&mut self) -> WasiCtxView<'_> {
         WasiCtxView { ctx: &mut self.0, table: &mut self.1 }
     }
 }
 
 #[tokio::test]
-async fn a_host_with_one_more_interface_runs_components_of_that_day() {
+async fn newer_host_runs_frozen_components() {
     let engine = wasmtime::Engine::default();
     let component = Component::from_binary(&engine, &frozen("strategy_0_1")).unwrap();
-    let mut linker = Linker::<Later>::new(&engine);
+    let mut linker = Linker::<NewerHost>::new(&engine);
     wasmtime_wasi::p2::add_to_linker_async(&mut linker).unwrap();
     linker
         .instance("quorate:plugin/moon@0.1.9")
@@ -147,7 +148,7 @@ async fn a_host_with_one_more_interface_runs_components_of_that_day() {
     let mut log = linker.instance("quorate:plugin/log@0.1.9").unwrap();
     log.func_wrap("line", |_, (_, _): (Level, String)| Ok(())).unwrap();
     log.func_wrap("progress", |_, (_, _, _): (String, u64, u64)| Ok(())).unwrap();
-    let mut store = Store::new(&engine, Later(WasiCtx::default(), ResourceTable::new()));
+    let mut store = Store::new(&engine, NewerHost(WasiCtx::default(), ResourceTable::new()));
     let instance = linker.instantiate_async(&mut store, &component).await.unwrap();
     let exported = "quorate:plugin/strategy-plugin@0.1.9";
     let exported = instance.get_export_index(&mut store, None, exported).unwrap();

@@ -1,24 +1,30 @@
 //! Guests that misbehave end with the right code, and harm nobody else.
 
-use crate::support::{Fake, engine, hostile, input, load, made, plain, run};
+use crate::support::{FakeCalls, default_input, engine, hostile, input, load, made, run};
 use quorate_contract::PlanContext;
 use quorate_ports::{CommandHost, Outcome};
-use quorate_wasm::{Engine, Limits, Permissions, inspect};
+use quorate_wasm::{GuestLimits, Permissions, WasmEngine, inspect};
 use serde_json::json;
 use std::sync::atomic::Ordering;
 
-fn limits() -> Limits {
-    Limits { cpu_ms: 300, actions: 50, log_lines: 100, log_bytes: 10_000, ..Limits::default() }
+fn limits() -> GuestLimits {
+    GuestLimits {
+        cpu_ms: 300,
+        actions: 50,
+        log_lines: 100,
+        log_bytes: 10_000,
+        ..GuestLimits::default()
+    }
 }
 
-/// Runs a hostile component beside one that behaves, on one thread, and gives the hostile one's
-/// end.
-async fn beside_a_good_one(name: &str) -> (String, String) {
+/// Runs a hostile component and a well-behaved one on one thread. Returns the hostile one's failure
+/// code and message.
+async fn run_with_good_guest(name: &str) -> (String, String) {
     let engine = engine(limits());
     let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
-    let (for_bad, for_good) = (Fake::new(), Fake::new());
+    let (for_bad, for_good) = (FakeCalls::new(), FakeCalls::new());
     let (bad_end, good_end) =
-        tokio::join!(run(&bad, plain(), &for_bad), run(&good, plain(), &for_good));
+        tokio::join!(run(&bad, default_input(), &for_bad), run(&good, default_input(), &for_good));
     let Outcome::Done(done) = good_end else { panic!("the good one: {good_end:?}") };
     assert!(done.starts_with("asked at "), "{done}");
     let Outcome::Failed { code, message } = bad_end else { panic!("{name}: {bad_end:?}") };
@@ -28,7 +34,7 @@ async fn beside_a_good_one(name: &str) -> (String, String) {
 }
 
 async fn assert_limit(name: &str, code: &str, limit: &str) {
-    let (got, message) = beside_a_good_one(name).await;
+    let (got, message) = run_with_good_guest(name).await;
     assert_eq!(got, code, "{message}");
     assert!(message.contains(limit), "{message}");
     let field = limit.split(' ').next().unwrap();
@@ -36,67 +42,67 @@ async fn assert_limit(name: &str, code: &str, limit: &str) {
 }
 
 #[tokio::test]
-async fn a_guest_that_loops_is_ended_by_the_cpu_limit() {
+async fn looping_guest_hits_cpu_limit() {
     assert_limit("loops", "cpu-limit", "cpu-ms is 300 ms").await;
 }
 
 #[tokio::test]
-async fn calls_that_are_not_journalled_do_not_prolong_a_loop() {
+async fn unjournalled_calls_do_not_reset_cpu_limit() {
     assert_limit("random", "cpu-limit", "cpu-ms is 300 ms").await;
 }
 
 #[tokio::test]
-async fn a_guest_that_allocates_is_ended_by_the_memory_limit() {
+async fn allocating_guest_hits_memory_limit() {
     assert_limit("allocates", "memory-limit", "memory-bytes is 67108864 bytes").await;
 }
 
 #[tokio::test]
-async fn a_guest_that_logs_is_ended_by_the_log_limit() {
+async fn logging_guest_hits_log_limit() {
     assert_limit("logs", "log-limit", "log-lines is 100 lines").await;
     assert_limit("progresses", "log-limit", "log-lines is 100 lines").await;
 }
 
 #[tokio::test]
-async fn a_guest_that_prints_is_ended_by_the_log_limit() {
+async fn printing_guest_hits_log_limit() {
     assert_limit("prints", "log-limit", "log-bytes is 10000 bytes").await;
 }
 
 #[tokio::test]
-async fn a_guest_that_acts_without_end_is_ended_by_the_action_limit() {
+async fn endless_actions_hit_action_limit() {
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "acts").await, Fake::new());
-    let end = run(&command, plain(), &calls).await;
+    let (command, calls) = (load(&engine, "acts").await, FakeCalls::new());
+    let end = run(&command, default_input(), &calls).await;
     assert!(matches!(&end, Outcome::Failed { code, .. } if code == "action-limit"), "{end:?}");
     assert_eq!(calls.calls().len(), 50, "no more actions than the limit came about");
     assert_limit("acts", "action-limit", "actions is 50 actions").await;
 }
 
 #[tokio::test]
-async fn the_requests_of_a_run_are_bounded_together() {
-    let engine = engine(Limits { journal_bytes: 60, ..limits() });
-    let (command, calls) = (load(&engine, "acts").await, Fake::new());
-    let end = run(&command, plain(), &calls).await;
+async fn total_request_size_is_limited() {
+    let engine = engine(GuestLimits { journal_bytes: 60, ..limits() });
+    let (command, calls) = (load(&engine, "acts").await, FakeCalls::new());
+    let end = run(&command, default_input(), &calls).await;
     let Outcome::Failed { code, message } = &end else { panic!("{end:?}") };
     assert!(code == "action-limit" && message.contains("journal-bytes is 60 bytes"), "{message}");
     assert!((1..50).contains(&calls.calls().len()), "{:?}", calls.calls());
 }
 
 #[tokio::test]
-async fn a_request_that_is_too_large_never_comes_about() {
+async fn oversized_request_is_never_made() {
     assert_limit("requests", "action-limit", "request-bytes is 8388608 bytes").await;
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "requests").await, Fake::new());
-    run(&command, plain(), &calls).await;
+    let (command, calls) = (load(&engine, "requests").await, FakeCalls::new());
+    run(&command, default_input(), &calls).await;
     assert_eq!(calls.calls(), [""; 0]);
 }
 
 #[tokio::test]
 async fn a_trap_names_its_reason_and_its_function() {
-    let (code, message) = beside_a_good_one("traps").await;
+    let (code, message) = run_with_good_guest("traps").await;
     assert_eq!(code, "trap");
     assert!(message.contains("divide_the_ring"), "{message}");
     assert!(message.contains("unreachable"), "{message}");
-    let (code, message) = beside_a_good_one("overflows").await;
+    let (code, message) = run_with_good_guest("overflows").await;
     assert_eq!(code, "trap");
     assert!(message.contains("trapped in overflows::deeper: "), "{message}");
 }
@@ -104,50 +110,50 @@ async fn a_trap_names_its_reason_and_its_function() {
 #[tokio::test]
 async fn the_words_of_a_panic_are_logged() {
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "traps").await, Fake::new());
-    run(&command, plain(), &calls).await;
+    let (command, calls) = (load(&engine, "traps").await, FakeCalls::new());
+    run(&command, default_input(), &calls).await;
     let lines = calls.lines().join("\n");
     assert!(lines.contains("log Warn there is nothing to divide by"), "{lines}");
 }
 
 #[tokio::test]
-async fn a_guest_can_not_leave_by_exit_nor_sleep_unseen() {
-    let (code, message) = beside_a_good_one("exits").await;
+async fn exit_and_wasi_sleep_end_the_guest() {
+    let (code, message) = run_with_good_guest("exits").await;
     assert_eq!(code, "plugin", "{message}");
-    let (code, message) = beside_a_good_one("sleeps_by_wasi").await;
+    let (code, message) = run_with_good_guest("sleeps_by_wasi").await;
     assert_eq!(code, "plugin");
     assert!(message.contains("the `sleep` of quorate's library waits"), "{message}");
 }
 
 #[tokio::test]
-async fn time_between_calls_counts_and_time_over_all_does_not() {
-    let engine = engine(Limits { cpu_ms: 400, actions: u64::MAX, ..Limits::default() });
-    let (command, calls) = (load(&engine, "computes").await, Fake::new());
-    assert_eq!(run(&command, plain(), &calls).await, Outcome::Done("computed".into()));
+async fn cpu_limit_applies_between_calls() {
+    let engine = engine(GuestLimits { cpu_ms: 400, actions: u64::MAX, ..GuestLimits::default() });
+    let (command, calls) = (load(&engine, "computes").await, FakeCalls::new());
+    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Done("computed".into()));
 }
 
 #[tokio::test]
-async fn time_in_which_a_guest_waits_does_not_count() {
-    let engine = engine(Limits { cpu_ms: 200, ..Limits::default() });
+async fn waiting_does_not_count_as_cpu_time() {
+    let engine = engine(GuestLimits { cpu_ms: 200, ..GuestLimits::default() });
     let (waits, loops) = (load(&engine, "waits").await, load(&engine, "loops").await);
-    let calls = Fake::sleeping();
+    let calls = FakeCalls::sleeping();
     let looping = async {
         calls.until_asleep(1).await;
         // Ticks for longer than the limit of the one that waits, and wakes it then.
         for _ in 0..2 {
-            run(&loops, plain(), &Fake::new()).await;
+            run(&loops, default_input(), &FakeCalls::new()).await;
         }
         calls.wake.add_permits(1);
     };
-    let (end, ()) = tokio::join!(run(&waits, plain(), &calls), looping);
+    let (end, ()) = tokio::join!(run(&waits, default_input(), &calls), looping);
     assert_eq!(end, Outcome::Done("woken".into()));
 }
 
 #[tokio::test]
-async fn requests_that_make_no_sense_are_answered() {
+async fn invalid_requests_return_errors() {
     let engine = engine(limits());
-    let (command, calls) = (load(&engine, "asks_wrongly").await, Fake::new());
-    assert_eq!(run(&command, plain(), &calls).await, Outcome::Skipped("asked".into()));
+    let (command, calls) = (load(&engine, "asks_wrongly").await, FakeCalls::new());
+    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Skipped("asked".into()));
     let lines = calls.lines();
     for (line, what) in lines.iter().zip([
         "condition",
@@ -162,15 +168,15 @@ async fn requests_that_make_no_sense_are_answered() {
 }
 
 /// The arguments of `widens`: its own default, a word of the operator's, and a tuned value.
-fn widening() -> quorate_ports::RunInput {
+fn widening_input() -> quorate_ports::RunInput {
     input("UN", json!({"list": ["sh"], "mode": "bash", "speed": "dash"}))
 }
 
 #[tokio::test]
 async fn arguments_variables_and_nodetool_words_widen_no_grant() {
-    let engine = engine(Limits::default());
-    let (command, calls) = (load(&engine, "widens").await, Fake::new());
-    assert_eq!(run(&command, widening(), &calls).await, Outcome::Done("tried".into()));
+    let engine = engine(GuestLimits::default());
+    let (command, calls) = (load(&engine, "widens").await, FakeCalls::new());
+    assert_eq!(run(&command, widening_input(), &calls).await, Outcome::Done("tried".into()));
     let granted = [r#"shell ["ldd", "--version"] lost=Fail"#, r#"nodetool ["status"] lost=Fail"#];
     assert_eq!(calls.calls(), granted);
     let denials = Vec::from_iter(calls.lines().into_iter().filter(|line| line.contains("denied")));
@@ -183,19 +189,20 @@ async fn arguments_variables_and_nodetool_words_widen_no_grant() {
     }
 
     // A replay repeats what an earlier release allowed; the journal decides whether it fits.
-    let replay = Fake::new();
-    replay.repeats.store(true, Ordering::SeqCst);
-    run(&command, widening(), &replay).await;
+    let replay = FakeCalls::new();
+    replay.is_replay.store(true, Ordering::SeqCst);
+    run(&command, widening_input(), &replay).await;
     assert_eq!(replay.calls().len(), denials.len() + granted.len());
 }
 
 #[tokio::test]
 async fn operator_may_grant_more_than_the_manifest() {
     let (programs, variables) = (["bash".into()].into(), ["PATH".into()].into());
-    let (engine, calls) = (engine(Limits::default()), Fake::new());
+    let (engine, calls) = (engine(GuestLimits::default()), FakeCalls::new());
     let permissions = Permissions::Plugin { programs, variables };
-    let command = engine.load_with("widens", hostile("widens"), permissions).await.unwrap();
-    run(&command, widening(), &calls).await;
+    let command =
+        engine.load_with_permissions("widens", hostile("widens"), permissions).await.unwrap();
+    run(&command, widening_input(), &calls).await;
     let calls = calls.calls();
     assert!(
         calls[0].contains("bash") && calls[1].contains("PATH") && calls.len() == 4,
@@ -211,7 +218,7 @@ async fn default_of_a_program_argument_must_be_declared() {
 }
 
 #[tokio::test]
-async fn a_component_that_describes_itself_wrongly_is_refused() {
+async fn rejects_invalid_describe() {
     let engine = engine(limits());
     for (name, what) in [
         ("describes_garbage", "answers no manifest"),
@@ -226,7 +233,7 @@ async fn a_component_that_describes_itself_wrongly_is_refused() {
 }
 
 #[tokio::test]
-async fn what_this_host_does_not_offer_is_refused_by_its_name() {
+async fn unsupported_imports_are_rejected_by_name() {
     let engine = engine(limits());
     for (name, what) in [
         ("unknown_import", "quorate:plugin/oracle@0.1.0"),
@@ -244,17 +251,18 @@ async fn what_this_host_does_not_offer_is_refused_by_its_name() {
 
 #[tokio::test]
 async fn a_hundred_thousand_arguments_are_one_request() {
-    let engine = engine(Limits { actions: 1, ..Limits::default() });
-    let (command, calls) = (load(&engine, "many_arguments").await, Fake::new());
-    assert_eq!(run(&command, plain(), &calls).await, Outcome::Done("asked".into()));
+    let engine = engine(GuestLimits { actions: 1, ..GuestLimits::default() });
+    let (command, calls) = (load(&engine, "many_arguments").await, FakeCalls::new());
+    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Done("asked".into()));
     let [asked] = &calls.calls()[..] else { panic!("one request") };
     assert!(asked.contains("\"00000000000000099999\"]"));
 }
 
-/// Loads what can't be loaded while one that behaves runs on the same thread. Gives the message.
-async fn refused(engine: &Engine, name: &str, bytes: Vec<u8>) -> String {
-    let (good, calls) = (load(engine, "behaves").await, Fake::new());
-    let (bad, end) = tokio::join!(engine.load(name, bytes), run(&good, plain(), &calls));
+/// Loads an invalid component while a well-behaved one runs on the same thread. Returns the error
+/// message.
+async fn load_error(engine: &WasmEngine, name: &str, bytes: Vec<u8>) -> String {
+    let (good, calls) = (load(engine, "behaves").await, FakeCalls::new());
+    let (bad, end) = tokio::join!(engine.load(name, bytes), run(&good, default_input(), &calls));
     assert!(matches!(end, Outcome::Done(_)), "the good one: {end:?}");
     let text = bad.err().unwrap_or_else(|| panic!("{name} is loaded")).to_string();
     assert!(text.starts_with(&format!("command {name}: ")), "{text}");
@@ -263,7 +271,7 @@ async fn refused(engine: &Engine, name: &str, bytes: Vec<u8>) -> String {
 }
 
 #[tokio::test]
-async fn what_a_small_file_makes_the_host_keep_is_bounded() {
+async fn host_memory_of_small_file_is_limited() {
     let engine = engine(limits());
     let behaves = hostile("behaves");
     let memory = "it wanted too much memory: its limit memory-bytes is 67108864 bytes \
@@ -277,7 +285,7 @@ async fn what_a_small_file_makes_the_host_keep_is_bounded() {
         ("starts", made::loops_at_its_start(), 1, "its limit cpu-ms is 300 ms"),
     ] {
         let bytes = made::with_module(&behaves, &module, instances);
-        let text = refused(&engine, name, bytes).await;
+        let text = load_error(&engine, name, bytes).await;
         assert!(text.contains(limit), "{text}");
     }
     // As many as real components have do no harm.
@@ -286,30 +294,30 @@ async fn what_a_small_file_makes_the_host_keep_is_bounded() {
 }
 
 #[tokio::test]
-async fn a_component_that_traps_or_lies_when_it_describes_itself_is_refused() {
-    let engine = engine(Limits::default());
+async fn rejects_trapping_or_oversized_describe() {
+    let engine = engine(GuestLimits::default());
     for (name, what) in [
         ("describes_and_traps", "; it said last: no manifest today"),
         ("describes_in_latin1", "utf-8"),
         ("describes_a_book", "bytes, and 262144 are the most"),
     ] {
-        let text = refused(&engine, name, hostile(name)).await;
+        let text = load_error(&engine, name, hostile(name)).await;
         assert!(text.contains(what), "{text}");
     }
 }
 
 #[tokio::test]
-async fn a_component_can_not_describe_itself_otherwise_the_next_time() {
-    let mut told = Vec::new();
+async fn describe_is_deterministic() {
+    let mut manifests = Vec::new();
     for _ in 0..2 {
-        let command = load(&engine(Limits::default()), "describes_by_chance").await;
-        told.push(command.manifest().clone());
+        let command = load(&engine(GuestLimits::default()), "describes_by_chance").await;
+        manifests.push(command.manifest().clone());
     }
-    assert_eq!(told[0], told[1]);
+    assert_eq!(manifests[0], manifests[1]);
 }
 
 #[tokio::test]
-async fn a_plan_or_an_end_that_makes_no_sense_is_an_error_of_its_component() {
+async fn invalid_plan_or_outcome_is_component_error() {
     let engine = engine(limits());
     let command = load(&engine, "answers_badly").await;
     for (how, of_plan, of_run) in [
@@ -330,7 +338,8 @@ async fn a_plan_or_an_end_that_makes_no_sense_is_an_error_of_its_component() {
             ..Default::default()
         };
         let planned = command.plan(context).await.unwrap_err().to_string();
-        let Outcome::Failed { message: ran, .. } = run(&command, input, &Fake::new()).await else {
+        let Outcome::Failed { message: ran, .. } = run(&command, input, &FakeCalls::new()).await
+        else {
             panic!("{how}: it ended well");
         };
         for (text, what) in [(planned, of_plan), (ran, of_run)] {
@@ -341,8 +350,8 @@ async fn a_plan_or_an_end_that_makes_no_sense_is_an_error_of_its_component() {
 }
 
 #[tokio::test]
-async fn limits_hold_while_a_run_repeats_what_it_did() {
-    let engine = engine(Limits { cpu_ms: 100, ..limits() });
+async fn limits_apply_during_replay() {
+    let engine = engine(GuestLimits { cpu_ms: 100, ..limits() });
     for (name, expected) in [
         ("loops", "cpu-limit"),
         ("allocates", "memory-limit"),
@@ -356,17 +365,19 @@ async fn limits_hold_while_a_run_repeats_what_it_did() {
         ("sleeps_by_wasi", "plugin"),
     ] {
         let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
-        let (for_bad, for_good) = (Fake::new(), Fake::new());
-        for_bad.repeats.store(true, Ordering::SeqCst);
-        let (end, good_end) =
-            tokio::join!(run(&bad, plain(), &for_bad), run(&good, plain(), &for_good));
+        let (for_bad, for_good) = (FakeCalls::new(), FakeCalls::new());
+        for_bad.is_replay.store(true, Ordering::SeqCst);
+        let (end, good_end) = tokio::join!(
+            run(&bad, default_input(), &for_bad),
+            run(&good, default_input(), &for_good)
+        );
         assert!(matches!(&end, Outcome::Failed { code, .. } if code == expected), "{end:?}");
         assert!(matches!(good_end, Outcome::Done(_)), "beside {name}: {good_end:?}");
     }
 }
 
 #[test]
-fn what_a_component_is_and_wants_is_read_without_harm() {
+fn inspect_rejects_hostile_components_safely() {
     let behaves = hostile("behaves");
     let both = made::exporting(&behaves, "quorate:plugin/strategy-plugin@0.1.0");
     let drives = made::importing(&behaves, "quorate:\u{1b}[2J\n/x@0.1.0", 1);

@@ -6,17 +6,17 @@ use quorate_contract::{Manifest, PlanContext, PlanDocument};
 use quorate_journal::JobView;
 use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, FailureBudget, Phase, Policy, Strategy};
-use quorate_wasm::Limits;
+use quorate_schedule::{FailureBudget, JobEnd, NodePhase, Policy, Strategy};
+use quorate_wasm::GuestLimits;
 use std::sync::Arc;
 
 /// One component on the first node, another on the rest.
-struct Split {
-    first: Arc<quorate_wasm::Command>,
-    rest: Arc<quorate_wasm::Command>,
+struct SplitCommand {
+    first: Arc<quorate_wasm::WasmCommand>,
+    rest: Arc<quorate_wasm::WasmCommand>,
 }
 
-impl CommandHost for Split {
+impl CommandHost for SplitCommand {
     fn manifest(&self) -> &Manifest {
         self.rest.manifest()
     }
@@ -35,8 +35,9 @@ impl CommandHost for Split {
     }
 }
 
-async fn play(hostile: &str, code: &str) {
-    let limits = Limits { cpu_ms: 300, log_lines: 100, log_bytes: 10_000, ..Limits::default() };
+async fn assert_fails_first_node_only(hostile: &str, code: &str) {
+    let limits =
+        GuestLimits { cpu_ms: 300, log_lines: 100, log_bytes: 10_000, ..GuestLimits::default() };
     let engine = support::engine(limits);
     let first = support::load(&engine, hostile).await;
     let rest = support::load(&engine, "behaves").await;
@@ -50,10 +51,10 @@ async fn play(hostile: &str, code: &str) {
     };
     let in_turn = Policy { strategy: Strategy::One, unguarded: false, ..together.clone() };
     for policy in [together, in_turn] {
-        let command = Arc::new(Split { first: first.clone(), rest: rest.clone() });
-        let play = fake::Play::new(3, policy, command);
-        assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 0 }));
-        let records = play.store.records.lock().unwrap();
+        let command = Arc::new(SplitCommand { first: first.clone(), rest: rest.clone() });
+        let env = fake::RunnerEnv::new(3, policy, command);
+        assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+        let records = env.store.records.lock().unwrap();
         let view = JobView::fold(records.iter()).unwrap();
         let nodes = view.job.nodes();
         let Some(Outcome::Failed { code: got, message }) = &nodes[&NodeId(0)].outcome else {
@@ -62,27 +63,27 @@ async fn play(hostile: &str, code: &str) {
         assert_eq!(got, code, "{message}");
         assert!(!message.is_empty() && !message.contains('\n'), "{message}");
         for other in [1, 2] {
-            assert_eq!(nodes[&NodeId(other)].phase, Phase::Done, "{hostile}");
+            assert_eq!(nodes[&NodeId(other)].phase, NodePhase::Done, "{hostile}");
         }
     }
 }
 
 #[tokio::test]
 async fn a_guest_that_loops_fails_its_node_only() {
-    play("loops", "cpu-limit").await;
+    assert_fails_first_node_only("loops", "cpu-limit").await;
 }
 
 #[tokio::test]
 async fn a_guest_that_allocates_fails_its_node_only() {
-    play("allocates", "memory-limit").await;
+    assert_fails_first_node_only("allocates", "memory-limit").await;
 }
 
 #[tokio::test]
 async fn a_guest_that_traps_fails_its_node_only() {
-    play("traps", "trap").await;
+    assert_fails_first_node_only("traps", "trap").await;
 }
 
 #[tokio::test]
 async fn a_guest_that_prints_fails_its_node_only() {
-    play("prints", "log-limit").await;
+    assert_fails_first_node_only("prints", "log-limit").await;
 }

@@ -1,16 +1,16 @@
-//! The templates of every language, made, tested and built as a stranger does it, outside of this
-//! repository: one table of cases holds for all. Installs what each language needs.
+//! Creates, tests and builds each language's templates outside this repository, as a user would.
+//! One table of cases applies to all. Installs what each language needs.
 
-use crate::support::{as_if_alone, engine, exited, facts, input, resident_bytes};
+use crate::support::{clear_build_env, engine, exited, facts, input, resident_bytes};
 use quorate_contract::{
     Condition, Group, Manifest, NodeFacts, NodeState, StrategyManifest, StrategyNode, StrategyView,
     Topology, WaitResult,
 };
 use quorate_ports::{
-    ActionOutcome, BoxFuture, CallError, Captured, CommandHost, HostCalls, LogLevel, Outcome, Part,
-    StrategyHost, Work, WorkKind,
+    ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
+    HostCalls, LogLevel, Outcome, ProgressCount, StrategyHost,
 };
-use quorate_wasm::{Command, Engine, EngineOptions, Limits, Strategy};
+use quorate_wasm::{GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions, WasmStrategy};
 use serde_json::{Value, json};
 use std::{
     collections::VecDeque,
@@ -30,15 +30,15 @@ fn templates() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../sdk/templates")
 }
 
-fn table() -> Value {
+fn case_table() -> Value {
     serde_json::from_slice(&fs::read(templates().join("cases.json")).unwrap()).unwrap()
 }
 
 /// Runs a program to its end, which must be a good one.
-fn succeed(directory: &Path, argv: &[&str]) {
+fn run_successfully(directory: &Path, argv: &[&str]) {
     let mut program = process::Command::new(argv[0]);
     program.args(&argv[1..]).current_dir(directory);
-    as_if_alone(&mut program);
+    clear_build_env(&mut program);
     program.env_remove("CARGO_TARGET_DIR");
     let output = program.output().unwrap_or_else(|error| panic!("{}: {error}", argv[0]));
     let [out, err] = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
@@ -51,12 +51,12 @@ fn odd_plugins() -> PathBuf {
 }
 
 /// Puts the files of a directory over those of a project.
-fn put_over(project: &Path, directory: &Path) {
+fn copy_over(project: &Path, directory: &Path) {
     for entry in fs::read_dir(directory).unwrap() {
         let from = entry.unwrap().path();
         let to = project.join(from.file_name().unwrap());
         if from.is_dir() {
-            put_over(&to, &from);
+            copy_over(&to, &from);
         } else {
             fs::copy(&from, &to).unwrap();
         }
@@ -65,50 +65,50 @@ fn put_over(project: &Path, directory: &Path) {
 
 /// A project's component, after its own tests. `tools` is the directory in which its build keeps
 /// what it installs; the second project takes that of the first.
-fn built(home: &Path, language: &str, kind: &str, tools: &str, tests: &[&str]) -> Vec<u8> {
+fn build_project(home: &Path, language: &str, kind: &str, tools: &str, tests: &[&str]) -> Vec<u8> {
     let project = home.join(kind);
     let (template, name) = match kind {
         "strategy" => (kind, "biggest-rack-first"),
         _ => ("command", "hello-restart"),
     };
-    for file in quorate_templates::project(language, template, name) {
+    for file in quorate_templates::project_files(language, template, name) {
         let path = project.join(&file.path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&path, &file.bytes).unwrap();
-        let mode = if file.is_program { 0o755 } else { 0o644 };
+        let mode = if file.is_executable { 0o755 } else { 0o644 };
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
     }
     if kind != "command" {
         std::os::unix::fs::symlink(home.join("command").join(tools), project.join(tools)).unwrap();
     }
     match kind {
-        "odd" => put_over(&project, &odd_plugins().join(language)),
-        _ => succeed(&project, tests),
+        "odd" => copy_over(&project, &odd_plugins().join(language)),
+        _ => run_successfully(&project, tests),
     }
-    let begun = Instant::now();
-    succeed(&project, &["./build.sh"]);
+    let started = Instant::now();
+    run_successfully(&project, &["./build.sh"]);
     let bytes = fs::read(project.join("plugin.wasm")).unwrap();
-    println!("{language}-{kind}: {} kB, built in {:.1?}", bytes.len() / 1000, begun.elapsed());
+    println!("{language}-{kind}: {} kB, built in {:.1?}", bytes.len() / 1000, started.elapsed());
     bytes
 }
 
-/// Answers each call as the case says, and writes down what was asked.
-struct Case {
+/// Host calls that answer as the case says, and record the requests.
+struct CaseHost {
     answers: Mutex<VecDeque<Value>>,
     calls: Mutex<Vec<String>>,
-    shown: Mutex<Vec<String>>,
+    logged: Mutex<Vec<String>>,
     /// Waits never end.
     forever: bool,
     waiting: AtomicUsize,
 }
 
-impl Case {
+impl CaseHost {
     fn new(case: &Value) -> Self {
         let answers = case["calls"].as_array().unwrap().clone().into();
         Self {
             answers: Mutex::new(answers),
             calls: Mutex::default(),
-            shown: Mutex::default(),
+            logged: Mutex::default(),
             forever: false,
             waiting: AtomicUsize::new(0),
         }
@@ -125,14 +125,14 @@ fn unexpected<T>(call: &str) -> BoxFuture<'_, T> {
     panic!("{call} isn't in any case")
 }
 
-impl HostCalls for Case {
-    fn act(&self, work: Work) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+impl HostCalls for CaseHost {
+    fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
         let limit = work.timeout_ms.map(|limit| format!(" within {limit}")).unwrap_or_default();
         let call = match work.kind {
-            WorkKind::Nodetool(args) => format!("nodetool {}", args.join(" ")),
-            WorkKind::Shell(argv) => format!("shell {}", argv.join(" ")),
-            WorkKind::Files(words) => format!("files {}", words.join(" ")),
-            WorkKind::Script { args, .. } => format!("script {}", args.join(" ")),
+            ActionKind::Nodetool(args) => format!("nodetool {}", args.join(" ")),
+            ActionKind::Shell(argv) => format!("shell {}", argv.join(" ")),
+            ActionKind::Files(words) => format!("files {}", words.join(" ")),
+            ActionKind::Script { args, .. } => format!("script {}", args.join(" ")),
         };
         let answer = self.answer(call + &limit);
         let bytes = |name: &str| answer[name].as_str().unwrap_or_default().as_bytes();
@@ -144,13 +144,13 @@ impl HostCalls for Case {
                 None => (all, [].as_slice()),
             };
             let total_bytes = number("total").unwrap_or(all.len() as u64);
-            Captured { head: head.into(), tail: tail.into(), total_bytes }
+            CapturedOutput { head: head.into(), tail: tail.into(), total_bytes }
         };
         let [stdout, stderr] = ["stdout", "stderr"].map(captured);
         let code = answer["exit"].as_i64().unwrap_or(0);
         let outcome = match (answer["lost"].as_str(), number("timed-out")) {
-            (Some(why), _) => Err(CallError::Lost(why.into()).after(stdout, stderr)),
-            (None, Some(ms)) => Err(CallError::TimedOut(ms).after(stdout, stderr)),
+            (Some(why), _) => Err(CallError::Lost(why.into()).with_output(stdout, stderr)),
+            (None, Some(ms)) => Err(CallError::TimedOut(ms).with_output(stdout, stderr)),
             (None, None) => exited(code.try_into().unwrap(), "", "").map(|end| ActionOutcome {
                 stdout,
                 stderr,
@@ -172,7 +172,7 @@ impl HostCalls for Case {
             self.waiting.fetch_add(1, Ordering::SeqCst);
             return Box::pin(std::future::pending());
         }
-        let node = of_version(&answer);
+        let node = facts_with_version(&answer);
         Box::pin(std::future::ready(Ok(WaitResult { waited_ms: 42_000, node })))
     }
 
@@ -184,7 +184,7 @@ impl HostCalls for Case {
         unexpected("topology")
     }
 
-    fn ask_job(
+    fn job_call(
         &self,
         call: quorate_ports::JobCall,
     ) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
@@ -200,33 +200,35 @@ impl HostCalls for Case {
         unexpected("now")
     }
 
-    fn refused(&self, _: &str) -> Option<CallError> {
+    fn recorded_refusal(&self, _: &str) -> Option<CallError> {
         None
     }
 
-    fn refuse(&self, _: &str, _: CallError) -> BoxFuture<'_, Result<(), CallError>> {
+    fn record_refusal(&self, _: &str, _: CallError) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 
     fn log(&self, level: LogLevel, text: String) {
-        self.shown.lock().unwrap().push(format!("{level:?}: {text}"));
+        self.logged.lock().unwrap().push(format!("{level:?}: {text}"));
     }
 
-    fn progress(&self, text: String, part: Option<Part>) {
-        let part = part.map(|Part { done, total }| format!(" {done}/{total}")).unwrap_or_default();
-        self.shown.lock().unwrap().push(format!("> {text}{part}"));
+    fn progress(&self, text: String, part: Option<ProgressCount>) {
+        let part = part
+            .map(|ProgressCount { done, total }| format!(" {done}/{total}"))
+            .unwrap_or_default();
+        self.logged.lock().unwrap().push(format!("> {text}{part}"));
     }
 
-    fn is_repeating(&self) -> bool {
+    fn is_replaying(&self) -> bool {
         false
     }
 }
 
-fn of_version(told: &Value) -> NodeFacts {
-    NodeFacts { version: told["version"].as_str().map(str::to_owned), ..facts("UN") }
+fn facts_with_version(value: &Value) -> NodeFacts {
+    NodeFacts { version: value["version"].as_str().map(str::to_owned), ..facts("UN") }
 }
 
-async fn check_command(language: &str, command: &Arc<Command>, table: &Value) {
+async fn check_command(language: &str, command: &Arc<WasmCommand>, table: &Value) {
     let manifest: Manifest = serde_json::from_value(table["manifests"]["command"].clone()).unwrap();
     assert_eq!(*command.manifest(), manifest);
     let granted: Vec<String> =
@@ -235,12 +237,12 @@ async fn check_command(language: &str, command: &Arc<Command>, table: &Value) {
     check_runs(language, command, &table["command"]).await;
 }
 
-async fn check_runs(language: &str, command: &Arc<Command>, cases: &Value) {
+async fn check_runs(language: &str, command: &Arc<WasmCommand>, cases: &Value) {
     for case in cases.as_array().unwrap() {
-        let host = Arc::new(Case::new(case));
+        let host = Arc::new(CaseHost::new(case));
         let mut input = input("UN", case["arguments"].clone());
-        input.node = of_version(case);
-        let end = match command.run(input, Arc::<Case>::clone(&host)).await {
+        input.node = facts_with_version(case);
+        let end = match command.run(input, Arc::<CaseHost>::clone(&host)).await {
             Outcome::Done(what) => json!({"status": "done", "summary": what}),
             Outcome::Skipped(why) => json!({"status": "skipped", "summary": why}),
             Outcome::Failed { code, message } => json!({"code": code, "message": message}),
@@ -255,15 +257,15 @@ async fn check_runs(language: &str, command: &Arc<Command>, cases: &Value) {
         // What to type has another name in some.
         let answer = case.get(format!("answer in {language}")).unwrap_or(&case["answer"]);
         assert_eq!(end, *answer, "{}", case["case"]);
-        assert_eq!(json!(*host.shown.lock().unwrap()), case["shown"], "{}", case["case"]);
+        assert_eq!(json!(*host.logged.lock().unwrap()), case["shown"], "{}", case["case"]);
     }
 }
 
-fn target(told: &Value) -> StrategyNode {
-    let text = |at: usize| told[at].as_str().unwrap().to_owned();
+fn target(value: &Value) -> StrategyNode {
+    let text = |at: usize| value[at].as_str().unwrap().to_owned();
     StrategyNode {
-        id: told[0].as_u64().unwrap().try_into().unwrap(),
-        key: format!("n{}", told[0]),
+        id: value[0].as_u64().unwrap().try_into().unwrap(),
+        key: format!("n{}", value[0]),
         data_center: text(1),
         rack: text(2),
         state: NodeState("UN".into()),
@@ -273,7 +275,7 @@ fn target(told: &Value) -> StrategyNode {
     }
 }
 
-async fn check_strategy(strategy: &Strategy, table: &Value) {
+async fn check_strategy(strategy: &WasmStrategy, table: &Value) {
     let manifest = table["manifests"]["strategy"].clone();
     assert_eq!(*strategy.manifest(), serde_json::from_value::<StrategyManifest>(manifest).unwrap());
     for case in table["strategy"].as_array().unwrap() {
@@ -305,9 +307,9 @@ const LANGUAGES: [(&str, &str, &[&str]); 4] = [
 async fn check(language: &str) {
     let (_, tools, tests) = LANGUAGES.into_iter().find(|one| one.0 == language).unwrap();
     let home = tempfile::tempdir().unwrap();
-    let [command, strategy, odd] =
-        ["command", "strategy", "odd"].map(|kind| built(home.path(), language, kind, tools, tests));
-    let (engine, table): (Engine, Value) = (engine(Limits::default()), table());
+    let [command, strategy, odd] = ["command", "strategy", "odd"]
+        .map(|kind| build_project(home.path(), language, kind, tools, tests));
+    let (engine, table): (WasmEngine, Value) = (engine(GuestLimits::default()), case_table());
     check_command(language, &engine.load(language, command).await.unwrap(), &table).await;
     check_strategy(&engine.load_strategy(language, strategy).await.unwrap(), &table).await;
     check_runs(language, &engine.load(language, odd).await.unwrap(), &table["odd"]).await;
@@ -337,7 +339,7 @@ async fn go() {
     check("go").await;
 }
 
-/// Runs of which the median is told, and instances that wait at the same time.
+/// The number of runs for the median, and of instances that wait at the same time.
 const COUNT: usize = 101;
 
 /// Whether a run goes on after it was polled once.
@@ -348,36 +350,36 @@ async fn polled_once(run: &mut BoxFuture<'_, Outcome>) -> bool {
 /// The figures of `docs/languages.md`.
 #[tokio::test]
 #[ignore = "tells times and memory, which nothing can be expected of"]
-async fn what_each_language_costs() {
-    let case = &table()["command"][0];
+async fn measure_cost_per_language() {
+    let case = &case_table()["command"][0];
     for (language, tools, tests) in LANGUAGES {
         let home = tempfile::tempdir().unwrap();
-        let bytes = built(home.path(), language, "command", tools, tests);
-        let options = EngineOptions {
+        let bytes = build_project(home.path(), language, "command", tools, tests);
+        let options = WasmEngineOptions {
             cache_dir: Some(home.path().join("cache")),
-            ..EngineOptions::default()
+            ..WasmEngineOptions::default()
         };
         let load = async || {
-            let (engine, begun) = (Engine::new(options.clone()).unwrap(), Instant::now());
-            (engine.load(language, bytes.clone()).await.unwrap(), begun.elapsed())
+            let (engine, started) = (WasmEngine::new(options.clone()).unwrap(), Instant::now());
+            (engine.load(language, bytes.clone()).await.unwrap(), started.elapsed())
         };
         let (_, compiled) = load().await;
         let (command, loaded) = load().await;
-        let run = |host: &Arc<Case>| {
-            command.run(input("UN", case["arguments"].clone()), Arc::<Case>::clone(host))
+        let run = |host: &Arc<CaseHost>| {
+            command.run(input("UN", case["arguments"].clone()), Arc::<CaseHost>::clone(host))
         };
         let mut times: Vec<Duration> = Vec::new();
         for _ in 0..COUNT {
-            let begun = Instant::now();
-            run(&Arc::new(Case::new(case))).await;
-            times.push(begun.elapsed());
+            let started = Instant::now();
+            run(&Arc::new(CaseHost::new(case))).await;
+            times.push(started.elapsed());
         }
         times.sort();
 
         let mut waiting = Vec::new();
         let mut before = 0;
         for _ in 0..=COUNT {
-            let host = Arc::new(Case { forever: true, ..Case::new(case) });
+            let host = Arc::new(CaseHost { forever: true, ..CaseHost::new(case) });
             let mut guest = run(&host);
             while host.waiting.load(Ordering::SeqCst) == 0 {
                 assert!(polled_once(&mut guest).await, "{language} ended");

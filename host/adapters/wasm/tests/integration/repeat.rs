@@ -1,18 +1,18 @@
 //! Two runs with the same seed are the same run.
 
-use crate::support::{Fake, engine, exited, load, plain, run};
+use crate::support::{FakeCalls, default_input, engine, exited, load, run};
 use quorate_ports::{CommandHost, Outcome};
-use quorate_wasm::Limits;
+use quorate_wasm::GuestLimits;
 use std::sync::Arc;
 
 #[tokio::test]
-async fn everything_by_which_runs_could_differ_repeats_with_the_seed() {
-    let engine = engine(Limits::default());
+async fn same_seed_gives_same_run() {
+    let engine = engine(GuestLimits::default());
     let command = load(&engine, "peeks").await;
     let mut seen = Vec::new();
     for seed in [42, 42, 43] {
-        let calls = Fake::new();
-        let mut input = plain();
+        let calls = FakeCalls::new();
+        let mut input = default_input();
         input.seed = seed;
         assert_eq!(run(&command, input, &calls).await, Outcome::Done("looked".into()));
         seen.push(calls.lines());
@@ -25,9 +25,9 @@ async fn everything_by_which_runs_could_differ_repeats_with_the_seed() {
 
 #[tokio::test]
 async fn a_guest_sees_nothing_of_this_machine() {
-    let engine = engine(Limits::default());
-    let (command, calls) = (load(&engine, "peeks").await, Fake::new());
-    run(&command, plain(), &calls).await;
+    let engine = engine(GuestLimits::default());
+    let (command, calls) = (load(&engine, "peeks").await, FakeCalls::new());
+    run(&command, default_input(), &calls).await;
     let lines = calls.lines();
     assert!(lines[2].contains("1700000000"), "{}", lines[2]);
     assert_eq!(
@@ -43,11 +43,11 @@ async fn a_guest_sees_nothing_of_this_machine() {
 }
 
 #[tokio::test]
-async fn a_run_asks_in_order_and_what_it_prints_is_logged_by_the_line() {
-    let engine = engine(Limits::default());
+async fn calls_are_ordered_and_output_is_logged() {
+    let engine = engine(GuestLimits::default());
     let command = load(&engine, "behaves").await;
-    let calls = Fake::answering([exited(0, "noon\nor later\n", "")]);
-    assert!(matches!(run(&command, plain(), &calls).await, Outcome::Done(_)));
+    let calls = FakeCalls::answering([exited(0, "noon\nor later\n", "")]);
+    assert!(matches!(run(&command, default_input(), &calls).await, Outcome::Done(_)));
     assert_eq!(
         calls.lines(),
         [
@@ -64,11 +64,11 @@ async fn a_run_asks_in_order_and_what_it_prints_is_logged_by_the_line() {
 
 #[tokio::test]
 async fn a_dropped_run_ends_its_guest() {
-    let engine = engine(Limits::default());
-    let (command, calls) = (load(&engine, "waits").await, Fake::sleeping());
+    let engine = engine(GuestLimits::default());
+    let (command, calls) = (load(&engine, "waits").await, FakeCalls::sleeping());
     let task = {
-        let (command, calls) = (Arc::clone(&command), Arc::<Fake>::clone(&calls));
-        tokio::spawn(async move { command.run(plain(), calls).await })
+        let (command, calls) = (Arc::clone(&command), Arc::<FakeCalls>::clone(&calls));
+        tokio::spawn(async move { command.run(default_input(), calls).await })
     };
     calls.until_asleep(1).await;
     assert!(Arc::strong_count(&calls) > 1, "a waiting guest holds its calls");
@@ -78,5 +78,5 @@ async fn a_dropped_run_ends_its_guest() {
     assert_eq!(calls.asleep.load(std::sync::atomic::Ordering::SeqCst), 0);
     // The command serves the next run.
     calls.wake.add_permits(1);
-    assert_eq!(run(&command, plain(), &calls).await, Outcome::Done("woken".into()));
+    assert_eq!(run(&command, default_input(), &calls).await, Outcome::Done("woken".into()));
 }

@@ -1,13 +1,13 @@
-//! A component whose run was cut off is repeated elsewhere, and days later.
+//! Tests that an interrupted run is replayed identically in another process, days later.
 
-use crate::fake::Play;
+use crate::fake::RunnerEnv;
 use crate::support;
-use quorate_journal::{History, JobView, Record, Request, Stamped, decode, encode};
+use quorate_journal::{CallRequest, JobView, JournalEntry, Record, RunHistory, decode, encode};
 use quorate_ports::Outcome;
 use quorate_ring::NodeId;
-use quorate_runner::Retry;
-use quorate_schedule::{End, FailureBudget, Phase, Policy, Strategy};
-use quorate_wasm::Limits;
+use quorate_runner::RetryOptions;
+use quorate_schedule::{FailureBudget, JobEnd, NodePhase, Policy, Strategy};
+use quorate_wasm::GuestLimits;
 use std::{fs, path::Path, time::Duration};
 
 fn policy() -> Policy {
@@ -21,21 +21,22 @@ fn policy() -> Policy {
     }
 }
 
-async fn play(component: &str) -> Play {
-    let engine = support::engine(Limits::default());
-    Play::new(3, policy(), support::load(&engine, component).await)
+async fn runner_env(component: &str) -> RunnerEnv {
+    let engine = support::engine(GuestLimits::default());
+    RunnerEnv::new(3, policy(), support::load(&engine, component).await)
 }
 
-/// What the first node's component asked for.
-fn asked(records: &[Stamped]) -> Vec<Request> {
+/// Returns the requests of the first node's component.
+fn first_node_requests(records: &[JournalEntry]) -> Vec<CallRequest> {
     let node = NodeId(0);
-    let calls = History::of(records, &[node].into()).unwrap().remove(&node).unwrap().calls;
+    let calls =
+        RunHistory::from_journal(records, &[node].into()).unwrap().remove(&node).unwrap().calls;
     calls.into_iter().map(|call| call.request).collect()
 }
 
-/// As far as a job has come when its process is gone: three answers of the first node.
-fn cut_off(records: &[Stamped]) -> Vec<Stamped> {
-    let is_answer = |record: &Stamped| encode(record).unwrap().contains("\"answered\"");
+/// Returns the journal as it is when the process dies after three answers of the first node.
+fn interrupted_journal(records: &[JournalEntry]) -> Vec<JournalEntry> {
+    let is_answer = |record: &JournalEntry| encode(record).unwrap().contains("\"answered\"");
     let third =
         records.iter().enumerate().filter(|(_, record)| is_answer(record)).nth(5).unwrap().0;
     records[..=third].to_vec()
@@ -44,59 +45,59 @@ fn cut_off(records: &[Stamped]) -> Vec<Stamped> {
 const JOURNAL: &str = "QUORATE_CUT_OFF_JOURNAL";
 
 #[tokio::test(start_paused = true)]
-async fn a_run_asks_the_same_days_later_in_another_place() {
+async fn replay_is_independent_of_time_and_environment() {
     if let Some(path) = std::env::var_os(JOURNAL) {
-        return goes_on(Path::new(&path)).await;
+        return continue_in_child(Path::new(&path)).await;
     }
-    let play = play("draws").await;
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    let records = play.store.records.lock().unwrap().clone();
+    let env = runner_env("draws").await;
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    let records = env.store.records.lock().unwrap().clone();
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("journal");
     let lines: Vec<String> =
-        cut_off(&records).iter().map(|record| encode(record).unwrap()).collect();
+        interrupted_journal(&records).iter().map(|record| encode(record).unwrap()).collect();
     fs::write(&path, lines.join("\n")).unwrap();
     // The same test in a process that sees other things.
-    let told = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "replayed::a_run_asks_the_same_days_later_in_another_place"])
+    let output = std::process::Command::new(std::env::current_exe().unwrap())
+        .args(["--exact", "replayed::replay_is_independent_of_time_and_environment"])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env(JOURNAL, &path)
         .envs([("TZ", "Asia/Tokyo"), ("HOME", "/nowhere"), ("LANG", "C")])
         .output()
         .unwrap();
-    assert!(told.status.success(), "{}", String::from_utf8_lossy(&told.stdout));
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
     let later = fs::read_to_string(&path).unwrap();
-    let later: Vec<Stamped> = later.lines().map(|line| decode(line).unwrap()).collect();
+    let later: Vec<JournalEntry> = later.lines().map(|line| decode(line).unwrap()).collect();
     assert!(later.last().unwrap().at > records.last().unwrap().at + 250_000_000);
-    let (before, after) = (asked(&records), asked(&later));
+    let (before, after) = (first_node_requests(&records), first_node_requests(&later));
     assert_eq!(before.len(), 15, "the time, and seven programs with a sleep behind each");
     assert_eq!(before, after);
 }
 
-async fn goes_on(path: &Path) {
+async fn continue_in_child(path: &Path) {
     let records = fs::read_to_string(path).unwrap();
     let records = records.lines().map(|line| decode(line).unwrap()).collect();
-    let mut play = play("draws").await;
-    play.clock.sleep(Duration::from_secs(3 * 86_400));
-    play.goes_on(records, Retry::default());
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
-    let records = play.store.records.lock().unwrap();
+    let mut env = runner_env("draws").await;
+    env.clock.suspend(Duration::from_secs(3 * 86_400));
+    env.recover_from(records, RetryOptions::default());
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    let records = env.store.records.lock().unwrap();
     let lines: Vec<String> = records.iter().map(|record| encode(record).unwrap()).collect();
     fs::write(path, lines.join("\n")).unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_run_of_another_component_diverges_and_keeps_its_node_out() {
-    let before = play("draws").await;
+async fn other_component_diverges_and_keeps_node_out() {
+    let before = runner_env("draws").await;
     before.drive().await.unwrap();
-    let mut records = cut_off(&before.store.records.lock().unwrap());
+    let mut records = interrupted_journal(&before.store.records.lock().unwrap());
     // A node that stays out holds nobody.
     let Record::Created(created) = &mut records[0].record else { panic!() };
     created.policy.strategy = Strategy::All;
-    let mut play = play("draws_backwards").await;
-    play.goes_on(records, Retry::default());
-    assert_eq!(play.drive().await.unwrap(), Some(End::Failed { failed: 1, left: 0 }));
-    let view = JobView::fold(play.store.records.lock().unwrap().iter()).unwrap();
+    let mut env = runner_env("draws_backwards").await;
+    env.recover_from(records, RetryOptions::default());
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let first = &view.job.nodes()[&NodeId(0)];
     let Some(Outcome::Failed { code, message }) = &first.outcome else { panic!("{first:?}") };
     assert_eq!(code, "diverged");
@@ -107,27 +108,27 @@ async fn a_run_of_another_component_diverges_and_keeps_its_node_out() {
     assert!(first.out && first.stays_out);
     assert_eq!(view.lost_nodes(), [NodeId(0)].into());
     for other in [1, 2] {
-        assert_eq!(view.job.nodes()[&NodeId(other)].phase, Phase::Done, "the others go on");
+        assert_eq!(view.job.nodes()[&NodeId(other)].phase, NodePhase::Done, "the others go on");
     }
     // From its beginning it can run.
-    let records = play.store.records.lock().unwrap().clone();
-    play.goes_on(records, Retry { failed: false, lost: true });
-    assert_eq!(play.drive().await.unwrap(), Some(End::Completed));
+    let records = env.store.records.lock().unwrap().clone();
+    env.recover_from(records, RetryOptions { failed: false, lost: true });
+    assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
 }
 
 #[tokio::test(start_paused = true)]
-async fn actions_of_a_run_that_was_cut_off_count_once_and_for_all() {
-    let limits = Limits { actions: 20, ..Limits::default() };
+async fn replayed_actions_count_towards_limit() {
+    let limits = GuestLimits { actions: 20, ..GuestLimits::default() };
     let acts = support::load(&support::engine(limits), "acts").await;
-    let mut play = Play::new(3, policy(), acts);
-    let failed = Some(End::Failed { failed: 3, left: 0 });
-    assert_eq!(play.drive().await.unwrap(), failed);
-    let before = play.store.records.lock().unwrap().clone();
-    play.goes_on(cut_off(&before), Retry::default());
-    assert_eq!(play.drive().await.unwrap(), failed);
-    let after = play.store.records.lock().unwrap().clone();
-    assert_eq!(asked(&before).len(), 20);
-    assert_eq!(asked(&before), asked(&after));
+    let mut env = RunnerEnv::new(3, policy(), acts);
+    let failed = Some(JobEnd::Failed { failed: 3, left: 0 });
+    assert_eq!(env.drive().await.unwrap(), failed);
+    let before = env.store.records.lock().unwrap().clone();
+    env.recover_from(interrupted_journal(&before), RetryOptions::default());
+    assert_eq!(env.drive().await.unwrap(), failed);
+    let after = env.store.records.lock().unwrap().clone();
+    assert_eq!(first_node_requests(&before).len(), 20);
+    assert_eq!(first_node_requests(&before), first_node_requests(&after));
     let view = JobView::fold(after.iter()).unwrap();
     let first = &view.job.nodes()[&NodeId(0)].outcome;
     let Some(Outcome::Failed { code, .. }) = first else { panic!("{first:?}") };

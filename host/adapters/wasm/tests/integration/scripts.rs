@@ -1,9 +1,9 @@
 //! The component that runs scripts, filled with one.
 
-use crate::support::{Fake, engine, exited, input, run};
+use crate::support::{FakeCalls, engine, exited, input, run};
 use quorate_ports::{CommandHost, Outcome};
 use quorate_script_header::{Head, wrap};
-use quorate_wasm::{Capability, Limits};
+use quorate_wasm::{Capability, GuestLimits};
 use serde_json::json;
 
 const TEXT: &str = r#"#!/bin/sh
@@ -13,16 +13,16 @@ echo "$DAYS"
 "#;
 
 #[tokio::test]
-async fn a_filled_component_is_the_command_of_its_script() {
+async fn wrapped_script_runs_as_command() {
     let filled = wrap(quorate_bundled::script(), "Echo_1", TEXT.as_bytes()).unwrap();
     let other = wrap(quorate_bundled::script(), "Echo_2", TEXT.as_bytes()).unwrap();
-    let engine = engine(Limits::default());
+    let engine = engine(GuestLimits::default());
     let command = engine.load("Echo_1", filled).await.unwrap();
     assert_eq!(command.capabilities(), [Capability::Script]);
     // What is read here without running it is what it says.
     assert_eq!(*command.manifest(), Head::parse("Echo_1", TEXT.as_bytes()).unwrap().manifest);
     assert_ne!(engine.load("Echo_2", other).await.unwrap().digest(), command.digest());
-    let calls = Fake::answering([exited(0, "3\n", "")]);
+    let calls = FakeCalls::answering([exited(0, "3\n", "")]);
     let end = run(&command, input("UN", json!({"Days_old": "3; id"})), &calls).await;
     assert_eq!(end, Outcome::Done("exit status 0".into()));
     let lines = calls.lines();
@@ -33,6 +33,6 @@ async fn a_filled_component_is_the_command_of_its_script() {
 
 #[tokio::test]
 async fn a_component_without_a_script_is_no_command() {
-    let empty = engine(Limits::default()).load("script", quorate_bundled::script()).await;
+    let empty = engine(GuestLimits::default()).load("script", quorate_bundled::script()).await;
     assert!(empty.is_err());
 }

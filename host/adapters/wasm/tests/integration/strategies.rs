@@ -1,9 +1,9 @@
 //! Strategies: the bundled ones as components, and one that misbehaves.
 
-use crate::support::{Fake, bundled, engine, hostile, plain, run};
+use crate::support::{FakeCalls, bundled, default_input, engine, hostile, run};
 use quorate_contract::{Group, NodeState, Proposal, StrategyNode, StrategyView};
 use quorate_ports::{CommandError, ComponentKind, LogLevel, StrategyHost};
-use quorate_wasm::{CacheUse, Engine, EngineOptions, Limits, Strategy};
+use quorate_wasm::{CacheUse, GuestLimits, WasmEngine, WasmEngineOptions, WasmStrategy};
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, path::Path, sync::Arc};
 
@@ -12,8 +12,8 @@ fn bundled_strategy(name: &str) -> &'static [u8] {
     strategies.iter().find(|strategy| strategy.name == name).unwrap().bytes
 }
 
-async fn strategy(name: &str) -> Arc<Strategy> {
-    let engine = engine(Limits::default());
+async fn strategy(name: &str) -> Arc<WasmStrategy> {
+    let engine = engine(GuestLimits::default());
     engine.load_strategy(name, bundled_strategy(name)).await.unwrap()
 }
 
@@ -40,15 +40,16 @@ fn nodes(proposal: &Proposal) -> Vec<&[u32]> {
     proposal.groups.iter().map(|group| group.nodes.as_slice()).collect()
 }
 
-async fn misbehaving(limits: Limits) -> Arc<Strategy> {
+async fn misbehaving(limits: GuestLimits) -> Arc<WasmStrategy> {
     engine(limits).load_strategy("file.wasm", hostile("strategy")).await.unwrap()
 }
 
 /// Why the strategy that misbehaves in this manner proposed nothing.
-async fn misbehaves(how: &str) -> String {
+async fn misbehaviour_error(how: &str) -> String {
     // On a busy machine anything else may take its time.
     let cpu_ms = if how == "loop" { 300 } else { 60_000 };
-    let limits = Limits { cpu_ms, log_lines: 100, log_bytes: 10_000, ..Limits::default() };
+    let limits =
+        GuestLimits { cpu_ms, log_lines: 100, log_bytes: 10_000, ..GuestLimits::default() };
     let strategy = misbehaving(limits).await;
     let error = strategy.propose(view(3, json!({"how": how}))).await.proposal.unwrap_err();
     let CommandError { kind, command, .. } = &error;
@@ -60,7 +61,7 @@ async fn misbehaves(how: &str) -> String {
 }
 
 #[tokio::test]
-async fn bundled_strategies_say_who_they_are() {
+async fn bundled_strategies_have_manifests() {
     for bundled in quorate_bundled::strategies() {
         let strategy = strategy(bundled.name).await;
         assert_eq!(strategy.manifest().name, bundled.name);
@@ -112,8 +113,8 @@ async fn a_thousand_nodes_are_proposed_each_once() {
 }
 
 #[tokio::test]
-async fn an_answer_is_taken_as_it_is() {
-    let strategy = misbehaving(Limits::default()).await;
+async fn proposal_is_passed_on_unchecked() {
+    let strategy = misbehaving(GuestLimits::default()).await;
     // Nodes that don't exist, or are named twice, are for the job to judge.
     let answer = r#"{"groups": [{"nodes": [9, 9]}, {"nodes": [], "max-out": 3}]}"#;
     let proposal = strategy.propose(view(1, json!({"how": answer}))).await.proposal.unwrap();
@@ -122,8 +123,9 @@ async fn an_answer_is_taken_as_it_is() {
 }
 
 #[tokio::test]
-async fn what_a_strategy_logs_comes_with_its_answer() {
-    let limits = Limits { cpu_ms: 60_000, log_lines: 100, log_bytes: 10_000, ..Limits::default() };
+async fn log_lines_come_with_the_response() {
+    let limits =
+        GuestLimits { cpu_ms: 60_000, log_lines: 100, log_bytes: 10_000, ..GuestLimits::default() };
     for how in ["log", "print"] {
         let answer = misbehaving(limits).await.propose(view(3, json!({"how": how}))).await;
         // The hundred and first line ends it.
@@ -136,7 +138,7 @@ async fn what_a_strategy_logs_comes_with_its_answer() {
 }
 
 #[tokio::test]
-async fn an_answer_that_can_not_be_used_is_an_error() {
+async fn unusable_proposal_is_an_error() {
     // A job tells of each node that it can't use.
     let flood = json!({"groups": [{"nodes": vec![9; 1_000]}]}).to_string();
     for (answer, what) in [
@@ -154,7 +156,7 @@ async fn an_answer_that_can_not_be_used_is_an_error() {
         ("refuse", "not today"),
         (&flood, "its proposal names 1000 nodes, and the job has 3"),
     ] {
-        let why = misbehaves(answer).await;
+        let why = misbehaviour_error(answer).await;
         assert!(why.contains(what), "{answer}: {why}");
     }
 }
@@ -169,7 +171,7 @@ async fn limits_end_a_strategy_and_say_which() {
         ("large", "request-bytes is 8388608 bytes"),
         ("large-refusal", "request-bytes is 8388608 bytes"),
     ] {
-        let why = misbehaves(how).await;
+        let why = misbehaviour_error(how).await;
         assert!(why.contains(limit), "{how}: {why}");
         let field = limit.split(' ').next().unwrap();
         assert!(why.contains(&format!("--plugin-limit {field}=VALUE")), "{how}: {why}");
@@ -177,18 +179,18 @@ async fn limits_end_a_strategy_and_say_which() {
 }
 
 #[tokio::test]
-async fn a_strategy_that_does_not_return_is_an_error() {
-    let why = misbehaves("trap").await;
+async fn trap_exit_and_sleep_are_errors() {
+    let why = misbehaviour_error("trap").await;
     assert!(why.contains("trapped in strategy::divide_the_ring"), "{why}");
-    let why = misbehaves("exit").await;
+    let why = misbehaviour_error("exit").await;
     assert!(why.contains("called exit(0) where it should have returned"), "{why}");
-    let why = misbehaves("sleep").await;
+    let why = misbehaviour_error("sleep").await;
     assert!(why.contains("sleeps by a clock that stands still"), "{why}");
 }
 
 #[tokio::test]
-async fn a_strategy_is_not_spoilt_by_what_it_did_before() {
-    let limits = Limits { cpu_ms: 300, ..Limits::default() };
+async fn earlier_failures_do_not_affect_proposals() {
+    let limits = GuestLimits { cpu_ms: 300, ..GuestLimits::default() };
     let strategy = misbehaving(limits).await;
     for how in ["trap", "loop", "allocate"] {
         strategy.propose(view(1, json!({"how": how}))).await.proposal.unwrap_err();
@@ -198,9 +200,9 @@ async fn a_strategy_is_not_spoilt_by_what_it_did_before() {
 }
 
 #[tokio::test]
-async fn equal_views_get_equal_answers_and_show_nothing_of_this_machine() {
-    let first = misbehaving(Limits::default()).await;
-    let other = misbehaving(Limits::default()).await;
+async fn proposals_are_deterministic_and_sandboxed() {
+    let first = misbehaving(GuestLimits::default()).await;
+    let other = misbehaving(GuestLimits::default()).await;
     let mut seen = BTreeSet::new();
     for strategy in [&first, &first, &other] {
         let peeked = strategy.propose(view(1, json!({"how": "peek"}))).await.proposal.unwrap_err();
@@ -213,8 +215,8 @@ async fn equal_views_get_equal_answers_and_show_nothing_of_this_machine() {
 }
 
 #[tokio::test]
-async fn what_a_strategy_may_not_import_is_named() {
-    let engine = engine(Limits::default());
+async fn forbidden_imports_are_named() {
+    let engine = engine(GuestLimits::default());
     for (name, import) in [
         ("strategy_acts", "it imports quorate:plugin/shell"),
         ("strategy_waits", "it imports quorate:plugin/flow"),
@@ -229,15 +231,15 @@ async fn what_a_strategy_may_not_import_is_named() {
 #[tokio::test]
 async fn a_strategy_reaches_no_network() {
     let name = "strategy_connects";
-    let strategy = engine(Limits::default()).load_strategy(name, hostile(name)).await.unwrap();
+    let strategy = engine(GuestLimits::default()).load_strategy(name, hostile(name)).await.unwrap();
     let answer = strategy.propose(view(3, json!({}))).await;
     let error = answer.proposal.unwrap_err();
     assert!(error.message.contains("failed to lookup"), "{error}");
 }
 
 #[tokio::test]
-async fn what_is_no_strategy_is_refused() {
-    let engine = engine(Limits::default());
+async fn rejects_non_strategy_components() {
+    let engine = engine(GuestLimits::default());
     let name = "strategy_describes_a_command";
     let error = engine.load_strategy(name, hostile(name)).await.err().unwrap();
     assert!(error.to_string().contains("answers no manifest"), "{error}");
@@ -245,9 +247,10 @@ async fn what_is_no_strategy_is_refused() {
     assert!(error.to_string().starts_with("strategy x: it is no strategy"), "{error}");
 }
 
-fn cached(path: &Path) -> Engine {
-    let options = EngineOptions { cache_dir: Some(path.to_owned()), ..EngineOptions::default() };
-    Engine::new(options).unwrap()
+fn cached(path: &Path) -> WasmEngine {
+    let options =
+        WasmEngineOptions { cache_dir: Some(path.to_owned()), ..WasmEngineOptions::default() };
+    WasmEngine::new(options).unwrap()
 }
 
 #[tokio::test]
@@ -256,7 +259,7 @@ async fn strategies_are_compiled_and_asked_once() {
     let path = home.path().join("cache");
     for expected in [CacheUse::Stored, CacheUse::Hit] {
         let rack = cached(&path).load_strategy("rack", bundled_strategy("rack")).await.unwrap();
-        assert_eq!(*rack.cache(), expected);
+        assert_eq!(*rack.cache_use(), expected);
         assert_eq!(rack.manifest().name, "rack");
         assert_eq!(rack.propose(view(10, json!({}))).await.proposal.unwrap().groups.len(), 10);
     }
@@ -264,7 +267,7 @@ async fn strategies_are_compiled_and_asked_once() {
 
 /// Commands and strategies don't pass for each other, whatever of them is in the cache.
 #[tokio::test]
-async fn a_command_is_no_strategy_and_a_strategy_no_command() {
+async fn commands_and_strategies_are_not_interchangeable() {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("cache");
     let (command, strategy) = (hostile("behaves"), bundled_strategy("rack"));
@@ -287,9 +290,9 @@ async fn a_command_is_no_strategy_and_a_strategy_no_command() {
             engine.load_strategy("rack", strategy).await.unwrap(),
         );
         let expected = if round == 0 { CacheUse::Stored } else { CacheUse::Hit };
-        assert_eq!((behaves.cache(), rack.cache()), (&expected, &expected));
-        let calls = Fake::new();
-        run(&behaves, plain(), &calls).await;
+        assert_eq!((behaves.cache_use(), rack.cache_use()), (&expected, &expected));
+        let calls = FakeCalls::new();
+        run(&behaves, default_input(), &calls).await;
         assert_eq!(calls.lines()[0], "log Info begin");
     }
     // The bundled commands as well: none of them imports only what a strategy may.

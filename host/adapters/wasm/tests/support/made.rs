@@ -1,12 +1,12 @@
-//! Components that no toolchain makes: sections behind those of one that behaves. What a number
-//! stands for is in the specification of the binary format.
+//! Builds components that no toolchain would produce, by appending sections to a well-behaved one.
+//! The byte values are defined in the specification of the binary format.
 #![allow(dead_code, missing_docs, unreachable_pub)]
 
 const HEADER: usize = 8;
 const COMPONENT: &[u8; HEADER] = b"\0asm\x0d\0\x01\0";
 
-/// A number as the format has it.
-pub fn number(mut n: usize) -> Vec<u8> {
+/// Encodes a number as unsigned LEB128.
+pub fn leb128(mut n: usize) -> Vec<u8> {
     let mut bytes = Vec::new();
     while n >= 0x80 {
         bytes.push((n & 0x7f) as u8 | 0x80);
@@ -18,12 +18,12 @@ pub fn number(mut n: usize) -> Vec<u8> {
 
 /// A section with so many equal items.
 pub fn section(id: u8, item: &[u8], count: usize) -> Vec<u8> {
-    let content = [number(count), item.repeat(count)].concat();
-    [vec![id], number(content.len()), content].concat()
+    let content = [leb128(count), item.repeat(count)].concat();
+    [vec![id], leb128(content.len()), content].concat()
 }
 
-fn whole(id: u8, content: &[u8]) -> Vec<u8> {
-    [&[id], &number(content.len())[..], content].concat()
+fn raw_section(id: u8, content: &[u8]) -> Vec<u8> {
+    [&[id], &leb128(content.len())[..], content].concat()
 }
 
 fn module(sections: &[Vec<u8>]) -> Vec<u8> {
@@ -32,10 +32,10 @@ fn module(sections: &[Vec<u8>]) -> Vec<u8> {
 
 /// A module with a function of this type, begun where it says so.
 fn program(parameters: usize, body: &[u8], count: usize, starts: bool) -> Vec<u8> {
-    let ty = [&[0x60][..], &number(parameters), &vec![0x7f; parameters], &[0]].concat();
-    let body = [number(body.len()), body.to_vec()].concat();
+    let ty = [&[0x60][..], &leb128(parameters), &vec![0x7f; parameters], &[0]].concat();
+    let body = [leb128(body.len()), body.to_vec()].concat();
     let table = section(4, &[0x70, 0, 0], 1);
-    let start = if starts { whole(8, &[0]) } else { Vec::new() };
+    let start = if starts { raw_section(8, &[0]) } else { Vec::new() };
     module(&[section(1, &ty, 1), section(3, &[0], count), table, start, section(10, &body, count)])
 }
 
@@ -74,11 +74,11 @@ pub fn memories(count: usize) -> Vec<u8> {
 
 /// So many tables, each with so many places.
 pub fn tables(count: usize, places: usize) -> Vec<u8> {
-    module(&[section(4, &[&[0x70, 0][..], &number(places)].concat(), count)])
+    module(&[section(4, &[&[0x70, 0][..], &leb128(places)].concat(), count)])
 }
 
 /// Top-level sections of this kind.
-fn sections(component: &[u8], kind: u8) -> usize {
+fn count_sections(component: &[u8], kind: u8) -> usize {
     let (mut at, mut found) = (HEADER, 0);
     while at < component.len() {
         found += usize::from(component[at] == kind);
@@ -100,30 +100,31 @@ fn sections(component: &[u8], kind: u8) -> usize {
 
 /// A component that has this module as well, and so many instances of it.
 pub fn with_module(component: &[u8], module: &[u8], instances: usize) -> Vec<u8> {
-    let place = number(sections(component, 1));
+    let place = leb128(count_sections(component, 1));
     let instance = [&[0][..], &place, &[0]].concat();
-    [component, &whole(1, module), &section(2, &instance, instances)].concat()
+    [component, &raw_section(1, module), &section(2, &instance, instances)].concat()
 }
 
 /// A component that has a memory 2^`depth` times, in 20 bytes for each time that it doubles: each
 /// part has the one before it twice.
 pub fn doubling(component: &[u8], depth: usize) -> Vec<u8> {
-    let mut part = [&COMPONENT[..], &whole(1, &memories(1)), &section(2, &[0, 0, 0], 1)].concat();
+    let mut part =
+        [&COMPONENT[..], &raw_section(1, &memories(1)), &section(2, &[0, 0, 0], 1)].concat();
     for _ in 0..depth {
-        part = [&COMPONENT[..], &whole(4, &part), &section(5, &[0, 0, 0], 2)].concat();
+        part = [&COMPONENT[..], &raw_section(4, &part), &section(5, &[0, 0, 0], 2)].concat();
     }
-    let instance = [&[0][..], &number(sections(component, 4)), &[0]].concat();
-    [component, &whole(4, &part), &section(5, &instance, 1)].concat()
+    let instance = [&[0][..], &leb128(count_sections(component, 4)), &[0]].concat();
+    [component, &raw_section(4, &part), &section(5, &instance, 1)].concat()
 }
 
 /// A component that imports an instance of this name as well, so many times.
 pub fn importing(component: &[u8], name: &str, count: usize) -> Vec<u8> {
-    let import = [&[0][..], &number(name.len()), name.as_bytes(), &[5, 0]].concat();
+    let import = [&[0][..], &leb128(name.len()), name.as_bytes(), &[5, 0]].concat();
     [component, &section(10, &import, count)].concat()
 }
 
 /// A component that exports its first instance under this name as well.
 pub fn exporting(component: &[u8], name: &str) -> Vec<u8> {
-    let export = [&[0][..], &number(name.len()), name.as_bytes(), &[5, 0, 0]].concat();
+    let export = [&[0][..], &leb128(name.len()), name.as_bytes(), &[5, 0, 0]].concat();
     [component, &section(11, &export, 1)].concat()
 }

@@ -1,14 +1,14 @@
-//! What the tests here share: the hostile components, and calls that only write down.
+//! Shared test support: the hostile components, and host calls that only record.
 #![allow(dead_code, missing_docs, unreachable_pub, clippy::unwrap_used)]
 
 pub mod made;
 
 use quorate_contract::{Condition, NodeFacts, NodeState, RunContext, Topology, WaitResult};
 use quorate_ports::{
-    ActionOutcome, BoxFuture, CallError, Captured, CommandHost, Exit, HostCalls, LogLevel, Part,
-    RunInput, Work, WorkKind,
+    ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
+    Exit, HostCalls, LogLevel, ProgressCount, RunInput,
 };
-use quorate_wasm::{Command, Engine, EngineOptions, Limits};
+use quorate_wasm::{GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions};
 use std::{
     collections::{BTreeMap, VecDeque},
     path::PathBuf,
@@ -20,9 +20,9 @@ use std::{
 };
 use tokio::sync::{Notify, Semaphore};
 
-/// Flags and wrappers of the build that runs these tests are for the host, not for what a program
-/// builds.
-pub fn as_if_alone(program: &mut std::process::Command) {
+/// Removes the flags and wrappers of the test build from a program's environment. They are meant
+/// for the host, not for what the program builds.
+pub fn clear_build_env(program: &mut std::process::Command) {
     for name in [
         "CARGO_BUILD_TARGET",
         "CARGO_ENCODED_RUSTFLAGS",
@@ -56,7 +56,7 @@ fn guest(folder: &str, built: &OnceLock<PathBuf>, name: &str) -> Vec<u8> {
             .arg(root.join("Cargo.toml"))
             .arg("--target-dir")
             .arg(root.join("target"));
-        as_if_alone(&mut cargo);
+        clear_build_env(&mut cargo);
         let output = cargo.output().unwrap();
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "tests/{folder} can't be built:\n{text}");
@@ -72,11 +72,11 @@ pub fn bundled(name: &str) -> &'static [u8] {
     commands.iter().find(|command| command.name == name).unwrap().bytes
 }
 
-pub fn engine(limits: Limits) -> Engine {
-    Engine::new(EngineOptions { limits, ..EngineOptions::default() }).unwrap()
+pub fn engine(limits: GuestLimits) -> WasmEngine {
+    WasmEngine::new(WasmEngineOptions { limits, ..WasmEngineOptions::default() }).unwrap()
 }
 
-pub async fn load(engine: &Engine, name: &str) -> Arc<Command> {
+pub async fn load(engine: &WasmEngine, name: &str) -> Arc<WasmCommand> {
     engine.load(name, hostile(name)).await.unwrap()
 }
 
@@ -110,52 +110,52 @@ pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
     }
 }
 
-pub fn plain() -> RunInput {
+pub fn default_input() -> RunInput {
     input("UN", serde_json::json!({}))
 }
 
 /// How the calls' sleep ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Sleep {
+pub enum SleepMode {
     /// At once.
     Short,
     /// When the test says so.
     UntilWoken,
 }
 
-/// Writes down what was asked, and answers actions in order: with status 0 where no answer is left.
-pub struct Fake {
+/// Records all requests and answers actions in order, with exit status 0 once no answer is left.
+pub struct FakeCalls {
     pub answers: Mutex<VecDeque<Result<ActionOutcome, CallError>>>,
-    pub sleep: Sleep,
+    pub sleep: SleepMode,
     /// Guests that sleep now.
     pub asleep: AtomicUsize,
     pub fell_asleep: Notify,
     pub wake: Semaphore,
-    /// Whether the run repeats what it did before its process was gone.
-    pub repeats: AtomicBool,
+    /// Whether the run is a replay of an interrupted one.
+    pub is_replay: AtomicBool,
     /// A wait for Cassandra to stop times out.
     pub never_stops: AtomicBool,
     lines: Mutex<Vec<String>>,
     began: Instant,
 }
 
-impl Fake {
+impl FakeCalls {
     pub fn new() -> Arc<Self> {
-        Self::with(Sleep::Short, [])
+        Self::with(SleepMode::Short, [])
     }
 
     pub fn sleeping() -> Arc<Self> {
-        Self::with(Sleep::UntilWoken, [])
+        Self::with(SleepMode::UntilWoken, [])
     }
 
     pub fn answering(
         answers: impl IntoIterator<Item = Result<ActionOutcome, CallError>>,
     ) -> Arc<Self> {
-        Self::with(Sleep::Short, answers)
+        Self::with(SleepMode::Short, answers)
     }
 
     fn with(
-        sleep: Sleep,
+        sleep: SleepMode,
         answers: impl IntoIterator<Item = Result<ActionOutcome, CallError>>,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -164,7 +164,7 @@ impl Fake {
             asleep: AtomicUsize::new(0),
             fell_asleep: Notify::new(),
             wake: Semaphore::new(0),
-            repeats: AtomicBool::new(false),
+            is_replay: AtomicBool::new(false),
             never_stops: AtomicBool::new(false),
             lines: Mutex::default(),
             began: Instant::now(),
@@ -193,22 +193,22 @@ impl Fake {
         }
     }
 
-    fn note(&self, line: String) {
+    fn record(&self, line: String) {
         self.lines.lock().unwrap().push(line);
     }
 }
 
 /// Counts down also where the sleeping future is dropped.
-struct Asleep<'a>(&'a Fake);
+struct SleepGuard<'a>(&'a FakeCalls);
 
-impl Drop for Asleep<'_> {
+impl Drop for SleepGuard<'_> {
     fn drop(&mut self) {
         self.0.asleep.fetch_sub(1, Ordering::SeqCst);
     }
 }
 
 pub fn exited(code: i32, stdout: &str, stderr: &str) -> Result<ActionOutcome, CallError> {
-    let captured = |text: &str| Captured {
+    let captured = |text: &str| CapturedOutput {
         head: text.as_bytes().to_vec(),
         tail: Vec::new(),
         total_bytes: text.len() as u64,
@@ -216,14 +216,14 @@ pub fn exited(code: i32, stdout: &str, stderr: &str) -> Result<ActionOutcome, Ca
     Ok(ActionOutcome { exit: Exit::Code(code), stdout: captured(stdout), stderr: captured(stderr) })
 }
 
-impl HostCalls for Fake {
-    fn act(&self, work: Work) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
-        let Work { kind, stdin, env, timeout_ms, on_lost, internal: _ } = work;
+impl HostCalls for FakeCalls {
+    fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>> {
+        let ActionRequest { kind, stdin, env, timeout_ms, on_lost, internal: _ } = work;
         let mut line = match kind {
-            WorkKind::Shell(argv) => format!("shell {argv:?}"),
-            WorkKind::Nodetool(args) => format!("nodetool {args:?}"),
-            WorkKind::Files(words) => format!("files {words:?}"),
-            WorkKind::Script { text, interpreter, args } => {
+            ActionKind::Shell(argv) => format!("shell {argv:?}"),
+            ActionKind::Nodetool(args) => format!("nodetool {args:?}"),
+            ActionKind::Files(words) => format!("files {words:?}"),
+            ActionKind::Script { text, interpreter, args } => {
                 let text = String::from_utf8_lossy(&text);
                 format!("script {text:?} {interpreter:?} {args:?}")
             }
@@ -237,7 +237,7 @@ impl HostCalls for Fake {
         if let Some(timeout_ms) = timeout_ms {
             line += &format!(" timeout={timeout_ms}");
         }
-        self.note(format!("{line} lost={on_lost:?}"));
+        self.record(format!("{line} lost={on_lost:?}"));
         let answer = self.answers.lock().unwrap().pop_front();
         Box::pin(std::future::ready(answer.unwrap_or_else(|| exited(0, "", ""))))
     }
@@ -247,7 +247,7 @@ impl HostCalls for Fake {
         condition: Condition,
         timeout_ms: Option<u64>,
     ) -> BoxFuture<'_, Result<WaitResult, CallError>> {
-        self.note(format!("wait {condition:?} {timeout_ms:?}"));
+        self.record(format!("wait {condition:?} {timeout_ms:?}"));
         if matches!(condition, Condition::Stopped {}) && self.never_stops.load(Ordering::Relaxed) {
             return Box::pin(std::future::ready(Err(CallError::TimedOut(timeout_ms.unwrap_or(0)))));
         }
@@ -255,17 +255,17 @@ impl HostCalls for Fake {
     }
 
     fn refresh(&self, node: String) -> BoxFuture<'_, Result<NodeFacts, CallError>> {
-        self.note(format!("refresh {node}"));
+        self.record(format!("refresh {node}"));
         Box::pin(std::future::ready(Ok(facts("UN"))))
     }
 
     fn topology(&self) -> BoxFuture<'_, Result<Topology, CallError>> {
-        self.note("topology".into());
+        self.record("topology".into());
         let topology = Topology { cluster: "test".into(), nodes: vec![facts("UN")] };
         Box::pin(std::future::ready(Ok(topology)))
     }
 
-    fn ask_job(
+    fn job_call(
         &self,
         call: quorate_ports::JobCall,
     ) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
@@ -273,11 +273,11 @@ impl HostCalls for Fake {
     }
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {
-        self.note(format!("sleep {duration_ms}"));
+        self.record(format!("sleep {duration_ms}"));
         Box::pin(async move {
-            if self.sleep == Sleep::UntilWoken {
+            if self.sleep == SleepMode::UntilWoken {
                 self.asleep.fetch_add(1, Ordering::SeqCst);
-                let _asleep = Asleep(self);
+                let _asleep = SleepGuard(self);
                 self.fell_asleep.notify_one();
                 self.wake.acquire().await.unwrap().forget();
             }
@@ -289,34 +289,34 @@ impl HostCalls for Fake {
         Box::pin(std::future::ready(self.began.elapsed().as_millis() as u64 + 1))
     }
 
-    fn refused(&self, _: &str) -> Option<CallError> {
+    fn recorded_refusal(&self, _: &str) -> Option<CallError> {
         None
     }
 
-    fn refuse(&self, _: &str, _: CallError) -> BoxFuture<'_, Result<(), CallError>> {
+    fn record_refusal(&self, _: &str, _: CallError) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 
     fn log(&self, level: LogLevel, text: String) {
-        self.note(format!("log {level:?} {text}"));
+        self.record(format!("log {level:?} {text}"));
     }
 
-    fn progress(&self, text: String, _: Option<Part>) {
-        self.note(format!("> {text}"));
+    fn progress(&self, text: String, _: Option<ProgressCount>) {
+        self.record(format!("> {text}"));
     }
 
-    fn is_repeating(&self) -> bool {
-        self.repeats.load(Ordering::SeqCst)
+    fn is_replaying(&self) -> bool {
+        self.is_replay.load(Ordering::SeqCst)
     }
 }
 
 /// Runs a command to its end.
 pub async fn run(
-    command: &Arc<Command>,
+    command: &Arc<WasmCommand>,
     input: RunInput,
-    calls: &Arc<Fake>,
+    calls: &Arc<FakeCalls>,
 ) -> quorate_ports::Outcome {
-    command.run(input, Arc::<Fake>::clone(calls)).await
+    command.run(input, Arc::<FakeCalls>::clone(calls)).await
 }
 
 /// Memory of this process, as Linux tells it.

@@ -1,50 +1,54 @@
-//! `plugin add`: installs a component that somebody agreed to.
+//! `plugin add`: installs a component after the operator's consent.
 use super::{
-    build::warn_of_changes,
-    compiled,
-    consent::{Beside, Consent},
-    shown,
+    build::warn_if_stale,
+    consent::{ConsentRequest, ConsentSubject},
+    describe, with_compile_message,
 };
-use crate::{args::AddArgs, commands::verbs, plugin_args, printing::say};
-use quorate_engine::{Described, Error, Name, Plugins, bundled_manifests};
+use crate::{args::AddArgs, commands::verb_names, plugin_args, ui::printing::print_line};
+use quorate_engine::{EngineError, PluginManager, PluginManifest, PluginName, bundled_manifests};
 use quorate_ports::ComponentKind;
 use std::path::Path;
 
-/// Installs a plugin. Gives the exit code.
-pub(crate) async fn add(plugins: &Plugins, args: &AddArgs) -> Result<u8, Error> {
-    let plugins = &plugins.within(&args.limits.plugin_limit)?;
-    let offer = plugins.look(&args.source, args.consent.signature.as_deref())?;
-    warn_of_changes(Path::new(&args.source));
-    say(&shown::outside(&offer));
-    let described = compiled(plugins.describe(&offer)).await?;
-    let (name, entry) = plugins.entry(&offer, &described, args.name.as_deref())?;
-    is_free(plugins, &name, entry.kind)?;
-    if let Described::Command(manifest) = &described
-        && let Some(why) = plugin_args::clash(manifest)
+/// Installs a plugin. Returns the exit code.
+pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, EngineError> {
+    let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
+    let offer = plugins.fetch(&args.source, args.consent.signature.as_deref())?;
+    warn_if_stale(Path::new(&args.source));
+    print_line(&describe::offer_text(&offer));
+    let described = with_compile_message(plugins.read_manifest(&offer)).await?;
+    let (name, entry) = plugins.build_lock_entry(&offer, &described, args.name.as_deref())?;
+    check_name_is_free(plugins, &name, entry.kind)?;
+    if let PluginManifest::Command(manifest) = &described
+        && let Some(why) = plugin_args::argument_conflict(manifest)
     {
-        return Err(Error::unreadable(format!("it can't be used: {why}")).at(&offer.source));
+        return Err(EngineError::unreadable(format!("it can't be used: {why}")).at(&offer.source));
     }
-    say(&shown::inside(&name, &entry, &described));
+    print_line(&describe::manifest_text(&name, &entry, &described));
     if entry.kind == ComponentKind::Command
         && bundled_manifests()?.iter().any(|it| *it.name == *name)
     {
-        say(&format!("  hides quorate's own `{name}`; --as NAME keeps both"));
+        print_line(&format!("  hides quorate's own `{name}`; --as NAME keeps both"));
     }
     let wanted = offer.capabilities.iter().map(|capability| capability.name()).collect();
-    let (runs, question) = (&shown::runs(&entry), format!("install {name}"));
-    Consent { wanted, runs, beside: Beside::Installed, question }.get(&args.consent)?;
+    let (runs, question) = (&describe::shell_scope_text(&entry), format!("install {name}"));
+    ConsentRequest { wanted, runs, subject: ConsentSubject::Install, question }
+        .obtain(&args.consent)?;
     plugins.add((&name, &entry), &offer, &described)?;
-    say(&match entry.kind {
+    print_line(&match entry.kind {
         ComponentKind::Command => format!("{name} is installed: quorate {name} --help"),
         ComponentKind::Strategy => format!("{name} is installed: --strategy {name}"),
     });
     Ok(0)
 }
 
-fn is_free(plugins: &Plugins, name: &Name, kind: ComponentKind) -> Result<(), Error> {
-    let free = match kind == ComponentKind::Command && verbs().contains(&**name) {
-        true => Err(Error::usage(format!("{name} is the name of a verb of quorate"))),
-        false => plugins.is_free(name, kind),
+fn check_name_is_free(
+    plugins: &PluginManager,
+    name: &PluginName,
+    kind: ComponentKind,
+) -> Result<(), EngineError> {
+    let free = match kind == ComponentKind::Command && verb_names().contains(&**name) {
+        true => Err(EngineError::usage(format!("{name} is the name of a verb of quorate"))),
+        false => plugins.check_name_is_free(name, kind),
     };
     free.map_err(|error| {
         let error = error.hint("--as NAME calls it otherwise");

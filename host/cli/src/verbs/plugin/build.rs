@@ -1,55 +1,57 @@
-//! `plugin build`: makes the component of a project, as the project itself says.
-use super::shown;
+//! `plugin build`: builds a project's component with the project's `build.sh`.
+use super::describe;
 use crate::{
     args::BuildArgs,
-    printing::{complain, say},
+    ui::printing::{eprint_line, print_line},
 };
-use quorate_engine::{Error, Plugins};
+use quorate_engine::{EngineError, PluginManager};
 use std::{
     path::{self, Path, PathBuf},
     process::Stdio,
 };
 use tokio::process::Command;
 
-/// The project that a file is a part of: its directory, or the one above, has what builds it.
-pub(super) fn project_of(file: &Path) -> Option<PathBuf> {
+/// Returns the project that a file belongs to: its directory or the parent, whichever has a
+/// `build.sh`.
+pub(super) fn find_project(file: &Path) -> Option<PathBuf> {
     let file = path::absolute(file).ok()?;
     let mut above = file.ancestors().skip(1).take(2);
     above.find(|directory| directory.join("build.sh").is_file()).map(Path::to_owned)
 }
 
-/// Says so where a project was changed after its component was made.
-pub(super) fn warn_of_changes(component: &Path) {
+/// Warns if a project's source is newer than its component.
+pub(super) fn warn_if_stale(component: &Path) {
     let changed = |path: &Path| path.metadata().and_then(|file| file.modified()).ok();
-    let Some((project, made)) = project_of(component).zip(changed(component)) else { return };
+    let Some((project, made)) = find_project(component).zip(changed(component)) else { return };
     let sources = ["plugin.py", "plugin.js", "plugin.ts", "plugin.go", "src/lib.rs"];
     if let Some(source) = sources.iter().find(|s| changed(&project.join(s)) > Some(made)) {
-        complain(&format!("warning: {source} was changed since: `quorate plugin build` builds it"));
+        eprint_line(&format!(
+            "warning: {source} was changed since: `quorate plugin build` builds it"
+        ));
     }
 }
 
-/// Builds a project. Gives the exit code.
-pub(crate) async fn build(plugins: &Plugins, args: &BuildArgs) -> Result<u8, Error> {
-    let place = Path::new(&args.directory);
-    if !place.join("build.sh").is_file() {
-        return Err(Error::usage("no build.sh is there")
-            .at(place.display())
+/// Builds a project. Returns the exit code.
+pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u8, EngineError> {
+    let directory = Path::new(&args.directory);
+    if !directory.join("build.sh").is_file() {
+        return Err(EngineError::usage("no build.sh is there")
+            .at(directory.display())
             .hint("`quorate plugin new` makes a project that has one"));
     }
-    // What it says is for who waits for it; standard output is ours.
+    // The build's output goes straight to the operator.
     let status = Command::new("sh")
         .arg("./build.sh")
-        .current_dir(place)
+        .current_dir(directory)
         .stdin(Stdio::null())
         .status()
         .await
-        .map_err(|error| Error::not_started(error).at(place.display()))?;
+        .map_err(|error| EngineError::not_started(error).at(directory.display()))?;
     if !status.success() {
-        return Err(
-            Error::not_started(format!("its build.sh ended with {status}")).at(place.display())
-        );
+        return Err(EngineError::not_started(format!("its build.sh ended with {status}"))
+            .at(directory.display()));
     }
-    let component = place.join("plugin.wasm").display().to_string();
-    say(&shown::outside(&plugins.look(&component, None)?));
+    let component = directory.join("plugin.wasm").display().to_string();
+    print_line(&describe::offer_text(&plugins.fetch(&component, None)?));
     Ok(0)
 }

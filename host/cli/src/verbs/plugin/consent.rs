@@ -1,94 +1,100 @@
-//! Whether somebody agrees to what a plugin may do.
-use super::shown;
-use crate::{args::ConsentArgs, prompt};
-use quorate_engine::{Capability, Error};
+//! Obtains the operator's consent to what a plugin may do, from flags or a prompt.
+use super::describe;
+use crate::{args::ConsentArgs, ui::prompt};
+use quorate_engine::{Capability, EngineError};
 
-/// What there is to agree to.
-pub(super) struct Consent<'a> {
-    /// Capabilities that it wants and wasn't granted, by name.
+/// Everything that the operator is asked to agree to.
+pub(super) struct ConsentRequest<'a> {
+    /// The names of requested capabilities that are not granted yet.
     pub(super) wanted: Vec<&'a str>,
-    /// What `shell` may do for it, from [`shown::runs`].
+    /// A description of what `shell` may do for the plugin.
     pub(super) runs: &'a str,
-    /// What else there is.
-    pub(super) beside: Beside<'a>,
-    /// What is about to be done, for the question: `install NAME`.
+    /// The installation or the changes to agree to.
+    pub(super) subject: ConsentSubject<'a>,
+    /// The pending operation, for the question: `install NAME`.
     pub(super) question: String,
 }
 
-/// What there is to agree to beside what is granted.
-pub(super) enum Beside<'a> {
-    /// That it is installed.
-    Installed,
-    /// That it isn't as it was, in a phrase each: that is for somebody who reads it, and no flag
-    /// agrees to it. Where there is none, nobody has to.
-    Changed(&'a [String]),
+/// The subject of the consent, in addition to the capabilities.
+pub(super) enum ConsentSubject<'a> {
+    /// A new installation.
+    Install,
+    /// The changes of an update, one phrase each. The operator has to read them, so no flag can
+    /// agree to them. An empty list needs no consent.
+    Changes(&'a [String]),
 }
 
-/// What follows from the command line.
+/// The consent that the command line's flags give.
 #[derive(Debug, PartialEq, Eq)]
-enum Told {
+enum FlagConsent {
     Agreed,
-    /// Somebody has to be asked.
-    Nothing,
+    /// The operator has to be asked.
+    NeedsPrompt,
 }
 
-impl Consent<'_> {
-    /// Asks, unless the command line says it.
+impl ConsentRequest<'_> {
+    /// Prompts for consent, unless the flags already give it.
     ///
     /// # Errors
-    /// Somebody doesn't agree, nobody can be asked, or it wants more than the command line grants.
-    pub(super) fn get(&self, args: &ConsentArgs) -> Result<(), Error> {
-        if self.told(args)? == Told::Agreed {
+    /// The operator declines, there is no terminal, or the plugin wants more than the flags grant.
+    pub(super) fn obtain(&self, args: &ConsentArgs) -> Result<(), EngineError> {
+        if self.consent_from_flags(args)? == FlagConsent::Agreed {
             return Ok(());
         }
-        if !prompt::somebody() {
+        if !prompt::is_interactive() {
             let what = "nobody is there to be asked whether it may do that";
-            return Err(Error::not_started(what).hint(self.to_type()));
+            return Err(EngineError::not_started(what).hint(self.non_interactive_hint()));
         }
-        match prompt::agrees(&self.asked()) {
+        match prompt::confirm(&self.prompt_text()) {
             true => Ok(()),
-            false => Err(Error::not_started("nobody agreed to it")),
+            false => Err(EngineError::not_started("nobody agreed to it")),
         }
     }
 
-    /// The question, with all that an answer agrees to: what is above may have scrolled away.
-    fn asked(&self) -> String {
-        let mut asked = self.question.clone();
-        if let Beside::Changed(changes @ [_, ..]) = self.beside {
-            asked = format!("{asked}, although {}", changes.join(", and "));
+    /// Returns the question. It repeats everything that the answer agrees to, because earlier
+    /// output may have scrolled away.
+    fn prompt_text(&self) -> String {
+        let mut text = self.question.clone();
+        if let ConsentSubject::Changes(changes @ [_, ..]) = self.subject {
+            text = format!("{text}, although {}", changes.join(", and "));
         }
         if !self.wanted.is_empty() {
-            asked = format!("{asked}, and grant {}", shown::granting(&self.wanted, self.runs));
+            text = format!(
+                "{text}, and grant {}",
+                describe::capabilities_text(&self.wanted, self.runs)
+            );
         }
-        format!("{asked}? [y/N] ")
+        format!("{text}? [y/N] ")
     }
 
-    fn told(&self, args: &ConsentArgs) -> Result<Told, Error> {
+    fn consent_from_flags(&self, args: &ConsentArgs) -> Result<FlagConsent, EngineError> {
         let known: Vec<&str> = Capability::ALL.iter().map(|known| known.name()).collect();
         let grant = args.grant.as_deref().unwrap_or_default();
         if let Some(unknown) = grant.iter().find(|grant| !known.contains(&grant.as_str())) {
-            return Err(Error::usage(format!("--grant: there is no capability '{unknown}'"))
+            return Err(EngineError::usage(format!("--grant: there is no capability '{unknown}'"))
                 .hint(format!("there are: {}", known.join(", "))));
         }
         let is_granted = |wanted: &&&str| grant.iter().any(|grant| grant == **wanted);
         let missing: Vec<&str> =
             self.wanted.iter().filter(|wanted| !is_granted(wanted)).copied().collect();
-        let says = args.grant.is_some() || args.yes;
-        match (&self.beside, missing.as_slice()) {
-            (Beside::Changed([]), []) => Ok(Told::Agreed),
-            (_, missing @ [_, ..]) if says => {
+        let has_flag = args.grant.is_some() || args.yes;
+        match (&self.subject, missing.as_slice()) {
+            (ConsentSubject::Changes([]), []) => Ok(FlagConsent::Agreed),
+            (_, missing @ [_, ..]) if has_flag => {
                 let what = format!("it wants {}, which isn't granted", missing.join(", "));
-                Err(Error::not_started(what).hint(self.to_type()))
+                Err(EngineError::not_started(what).hint(self.non_interactive_hint()))
             }
-            (Beside::Installed, []) if says => Ok(Told::Agreed),
-            (Beside::Installed | Beside::Changed(_), _) => Ok(Told::Nothing),
+            (ConsentSubject::Install, []) if has_flag => Ok(FlagConsent::Agreed),
+            (ConsentSubject::Install | ConsentSubject::Changes(_), _) => {
+                Ok(FlagConsent::NeedsPrompt)
+            }
         }
     }
 
-    /// How it is agreed to where nobody can be asked.
-    fn to_type(&self) -> String {
-        match (&self.beside, self.wanted.as_slice()) {
-            (Beside::Changed([_, ..]), _) => {
+    /// Returns a hint on how to agree without a terminal.
+    fn non_interactive_hint(&self) -> String {
+        match (&self.subject, self.wanted.as_slice()) {
+            (ConsentSubject::Changes([_, ..]), _) => {
                 "answer at a terminal: no flag agrees to what changed; or `quorate plugin remove`, \
                  then `add`"
                     .into()
@@ -103,27 +109,30 @@ impl Consent<'_> {
 mod tests {
     use super::*;
 
-    fn told(
+    fn consent_from_flags(
         wanted: &[&str],
-        beside: Beside,
+        subject: ConsentSubject,
         grant: Option<&str>,
         yes: bool,
-    ) -> Result<Told, String> {
+    ) -> Result<FlagConsent, String> {
         let grant = grant.map(|text| text.split(',').map(str::to_owned).collect());
         let args = ConsentArgs { grant, yes, signature: None };
-        let consent = Consent { wanted: wanted.to_vec(), runs: "", beside, question: "x".into() };
-        consent.told(&args).map_err(|error| error.to_string())
+        let consent =
+            ConsentRequest { wanted: wanted.to_vec(), runs: "", subject, question: "x".into() };
+        consent.consent_from_flags(&args).map_err(|error| error.to_string())
     }
 
     #[test]
-    fn the_command_line_agrees_to_what_it_names_and_no_more() {
-        let told = |wanted: &[&str], grant, yes| told(wanted, Beside::Installed, grant, yes);
+    fn flags_grant_only_what_they_name() {
+        let told = |wanted: &[&str], grant, yes| {
+            consent_from_flags(wanted, ConsentSubject::Install, grant, yes)
+        };
         let both = ["nodetool", "shell"];
-        assert_eq!(told(&both, Some("shell,nodetool"), false), Ok(Told::Agreed));
-        assert_eq!(told(&both, Some("script,shell,nodetool"), true), Ok(Told::Agreed));
-        assert_eq!(told(&both, None, false), Ok(Told::Nothing));
-        assert_eq!(told(&[], None, false), Ok(Told::Nothing));
-        assert_eq!(told(&[], None, true), Ok(Told::Agreed));
+        assert_eq!(told(&both, Some("shell,nodetool"), false), Ok(FlagConsent::Agreed));
+        assert_eq!(told(&both, Some("script,shell,nodetool"), true), Ok(FlagConsent::Agreed));
+        assert_eq!(told(&both, None, false), Ok(FlagConsent::NeedsPrompt));
+        assert_eq!(told(&[], None, false), Ok(FlagConsent::NeedsPrompt));
+        assert_eq!(told(&[], None, true), Ok(FlagConsent::Agreed));
         let why = told(&both, Some("shell"), true).unwrap_err();
         assert!(
             why.contains("it wants nodetool,") && why.contains("--grant nodetool,shell"),
@@ -139,31 +148,47 @@ mod tests {
     }
 
     #[test]
-    fn no_flag_agrees_to_what_changed() {
+    fn flags_cannot_agree_to_changes() {
         let changes = ["bob signed it".to_owned()];
-        let changed = || Beside::Changed(&changes);
-        let nothing = || Beside::Changed(&[]);
-        assert_eq!(told(&[], nothing(), None, false), Ok(Told::Agreed));
-        assert_eq!(told(&["shell"], nothing(), Some("shell"), false), Ok(Told::Agreed));
-        assert_eq!(told(&["shell"], nothing(), None, false), Ok(Told::Nothing));
-        assert!(told(&["shell"], nothing(), None, true).is_err());
+        let changed = || ConsentSubject::Changes(&changes);
+        let nothing = || ConsentSubject::Changes(&[]);
+        assert_eq!(consent_from_flags(&[], nothing(), None, false), Ok(FlagConsent::Agreed));
+        assert_eq!(
+            consent_from_flags(&["shell"], nothing(), Some("shell"), false),
+            Ok(FlagConsent::Agreed)
+        );
+        assert_eq!(
+            consent_from_flags(&["shell"], nothing(), None, false),
+            Ok(FlagConsent::NeedsPrompt)
+        );
+        assert!(consent_from_flags(&["shell"], nothing(), None, true).is_err());
         for (grant, yes) in [(None, false), (None, true), (Some("shell"), true)] {
-            assert_eq!(told(&[], changed(), grant, yes), Ok(Told::Nothing));
+            assert_eq!(
+                consent_from_flags(&[], changed(), grant, yes),
+                Ok(FlagConsent::NeedsPrompt)
+            );
         }
-        assert_eq!(told(&["shell"], changed(), Some("shell"), true), Ok(Told::Nothing));
+        assert_eq!(
+            consent_from_flags(&["shell"], changed(), Some("shell"), true),
+            Ok(FlagConsent::NeedsPrompt)
+        );
     }
 
     #[test]
-    fn the_question_repeats_what_is_agreed_to() {
+    fn question_repeats_changes_and_capabilities() {
         let changes = ["bob signed it".to_owned()];
-        let beside = Beside::Changed(&changes);
+        let subject = ConsentSubject::Changes(&changes);
         let wanted = vec!["nodetool", "shell"];
-        let mut consent = Consent { wanted, runs: "rm", beside, question: "update x".into() };
+        let mut consent =
+            ConsentRequest { wanted, runs: "rm", subject, question: "update x".into() };
         assert_eq!(
-            consent.asked(),
+            consent.prompt_text(),
             "update x, although bob signed it, and grant nodetool, shell (rm)? [y/N] "
         );
-        (consent.runs, consent.beside) = ("any program", Beside::Installed);
-        assert_eq!(consent.asked(), "update x, and grant nodetool, shell (any program)? [y/N] ");
+        (consent.runs, consent.subject) = ("any program", ConsentSubject::Install);
+        assert_eq!(
+            consent.prompt_text(),
+            "update x, and grant nodetool, shell (any program)? [y/N] "
+        );
     }
 }

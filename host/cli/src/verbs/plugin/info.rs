@@ -1,19 +1,19 @@
-//! `plugin info`: what one plugin is, installed or not.
-use super::{list::plugin_json, shown};
+//! `plugin info`: describes one plugin, installed or not.
+use super::{describe, list::plugin_json};
 use crate::{
-    args::{InfoArgs, Output},
-    printing::say,
+    args::{InfoArgs, OutputFormat},
+    ui::printing::print_line,
 };
-use quorate_engine::{Error, Offer, Plugin, Plugins};
+use quorate_engine::{EngineError, InstalledPlugin, PluginCandidate, PluginManager};
 use serde_json::{Value, json};
 use std::path::Path;
 
-/// Shows a plugin. Gives the exit code.
-pub(crate) async fn info(plugins: &Plugins, args: &InfoArgs) -> Result<u8, Error> {
+/// Describes a plugin. Returns the exit code.
+pub(crate) async fn info(plugins: &PluginManager, args: &InfoArgs) -> Result<u8, EngineError> {
     let installed = plugins.list()?.into_iter().find(|plugin| *plugin.name == *args.plugin);
     match installed {
         Some(plugin) => show(plugins, &plugin, args.output),
-        // What looks like a name is one.
+        // Text that looks like a name is treated as a name.
         None if !args.plugin.contains(['/', '.', ':']) && !Path::new(&args.plugin).exists() => {
             plugins.get(&args.plugin).map(|_| 0)
         }
@@ -21,51 +21,55 @@ pub(crate) async fn info(plugins: &Plugins, args: &InfoArgs) -> Result<u8, Error
     }
 }
 
-fn show(plugins: &Plugins, plugin: &Plugin, output: Output) -> Result<u8, Error> {
-    let Plugin { name, entry, described } = plugin;
-    let refused = plugins.usable(name, entry.kind).err();
-    if output == Output::Json {
+fn show(
+    plugins: &PluginManager,
+    plugin: &InstalledPlugin,
+    output: OutputFormat,
+) -> Result<u8, EngineError> {
+    let InstalledPlugin { name, entry, manifest } = plugin;
+    let refused = plugins.load_allowed(name, entry.kind).err();
+    if output == OutputFormat::Json {
         let mut all = plugin_json(plugin);
         all["format"] = 1.into();
         all["refused"] = refused.map(|error| error.to_string()).into();
-        say(&all.to_string());
+        print_line(&all.to_string());
         return Ok(0);
     }
-    if let Ok(described) = described {
-        say(&shown::inside(name, entry, described));
+    if let Ok(manifest) = manifest {
+        print_line(&describe::manifest_text(name, entry, manifest));
     }
-    say(&format!("  a {} from {}, SHA-256 {}", entry.kind, entry.source, entry.sha256));
-    say(&match &entry.signer {
+    print_line(&format!("  a {} from {}, SHA-256 {}", entry.kind, entry.source, entry.sha256));
+    print_line(&match &entry.signer {
         Some(signer) => format!("  signed by {signer}"),
         None => "  signed by nobody who is known".into(),
     });
-    say(&format!("  {}", shown::granted(&entry.by, &entry.capabilities, entry.at)));
+    print_line(&format!("  {}", describe::grant_text(&entry.by, &entry.capabilities, entry.at)));
     match refused {
         Some(error) => Err(error),
         None => Ok(0),
     }
 }
 
-async fn show_offer(plugins: &Plugins, args: &InfoArgs) -> Result<u8, Error> {
-    let plugins = &plugins.within(&args.limits.plugin_limit)?;
-    let offer = plugins.look(&args.plugin, None)?;
-    if args.output == Output::Text {
-        say(&shown::outside(&offer));
+async fn show_offer(plugins: &PluginManager, args: &InfoArgs) -> Result<u8, EngineError> {
+    let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
+    let offer = plugins.fetch(&args.plugin, None)?;
+    if args.output == OutputFormat::Text {
+        print_line(&describe::offer_text(&offer));
     }
-    let described = plugins.describe(&offer).await?;
-    let (name, entry) = plugins.entry(&offer, &described, None)?;
+    let described = plugins.read_manifest(&offer).await?;
+    let (name, entry) = plugins.build_lock_entry(&offer, &described, None)?;
     match args.output {
-        Output::Text => say(&shown::inside(&name, &entry, &described)),
-        Output::Json => {
-            let plugin = Plugin { name, entry, described: Ok(described) };
-            say(&offer_json(&offer, &plugin).to_string());
+        OutputFormat::Text => print_line(&describe::manifest_text(&name, &entry, &described)),
+        OutputFormat::Json => {
+            let plugin = InstalledPlugin { name, entry, manifest: Ok(described) };
+            print_line(&offer_json(&offer, &plugin).to_string());
         }
     }
     Ok(0)
 }
 
-/// Nobody installed it, and nobody granted it anything.
-fn offer_json(offer: &Offer, plugin: &Plugin) -> Value {
+/// Renders a plugin that is not installed, and so has no grant, as JSON.
+fn offer_json(offer: &PluginCandidate, plugin: &InstalledPlugin) -> Value {
     let mut all = plugin_json(plugin);
     all["format"] = 1.into();
     all["key"] = json!(offer.signature.as_ref().map(ToString::to_string));

@@ -1,54 +1,54 @@
-//! `plugin list`: what is installed.
-use super::shown::joined;
+//! `plugin list`: lists the installed plugins.
+use super::describe::join_names;
 use crate::{
-    args::Output,
-    commands::{is_hidden, verbs},
+    args::OutputFormat,
+    commands::{shadowed_error, verb_names},
     error,
-    printing::{complain, say},
+    ui::printing::{eprint_line, print_line},
 };
-use quorate_engine::{Error, Plugin, Plugins, is_reserved};
+use quorate_engine::{EngineError, InstalledPlugin, PluginManager, is_reserved};
 use quorate_ports::ComponentKind;
 use quorate_views::timestamp;
 use serde_json::{Value, json};
 
-/// Prints what is installed. Gives the exit code.
-pub(crate) fn list(plugins: &Plugins, output: Output) -> Result<u8, Error> {
+/// Prints the installed plugins. Returns the exit code.
+pub(crate) fn list(plugins: &PluginManager, output: OutputFormat) -> Result<u8, EngineError> {
     let all = plugins.list()?;
-    if output == Output::Json {
+    if output == OutputFormat::Json {
         let all: Vec<Value> = all.iter().map(plugin_json).collect();
-        say(&json!({ "format": 1, "plugins": all }).to_string());
+        print_line(&json!({ "format": 1, "plugins": all }).to_string());
         return Ok(0);
     }
     if all.is_empty() {
-        say("no plugin is installed: quorate plugin add FILE");
+        print_line("no plugin is installed: quorate plugin add FILE");
         return Ok(0);
     }
-    say("NAME                 VERSION    KIND      GRANTED");
+    print_line("NAME                 VERSION    KIND      GRANTED");
     for plugin in &all {
         let entry = &plugin.entry;
         let granted =
-            if entry.capabilities.is_empty() { "-" } else { &joined(&entry.capabilities) };
+            if entry.capabilities.is_empty() { "-" } else { &join_names(&entry.capabilities) };
         let version = entry.version.to_string();
         let kind = entry.kind.to_string();
-        say(&format!("{:<20} {version:<10} {kind:<9} {granted}", &*plugin.name));
+        print_line(&format!("{:<20} {version:<10} {kind:<9} {granted}", &*plugin.name));
     }
-    for why in all.iter().filter_map(|plugin| plugin.described.as_ref().err()) {
-        complain(&error::text(why));
+    for why in all.iter().filter_map(|plugin| plugin.manifest.as_ref().err()) {
+        eprint_line(&error::text(why));
     }
-    let verbs = verbs();
-    for Plugin { name, entry, .. } in &all {
+    let verbs = verb_names();
+    for InstalledPlugin { name, entry, .. } in &all {
         let is_own = is_reserved(name, entry.kind);
         if is_own || entry.kind == ComponentKind::Command && verbs.contains(&**name) {
-            complain(&error::text(&is_hidden(name, entry)));
+            eprint_line(&error::text(&shadowed_error(name, entry)));
         }
     }
     Ok(0)
 }
 
-/// An installed plugin for programs.
-pub(super) fn plugin_json(plugin: &Plugin) -> Value {
+/// Renders an installed plugin as JSON.
+pub(super) fn plugin_json(plugin: &InstalledPlugin) -> Value {
     let entry = &plugin.entry;
-    let described = plugin.described.as_ref();
+    let described = plugin.manifest.as_ref();
     json!({
         "name": &*plugin.name,
         "own_name": described.map(|described| described.name()).ok(),
@@ -64,6 +64,6 @@ pub(super) fn plugin_json(plugin: &Plugin) -> Value {
         "signer": entry.signer,
         "by": entry.by,
         "at": timestamp(entry.at),
-        "unusable": described.err().map(|error| error.what.as_str()),
+        "unusable": described.err().map(|error| error.message.as_str()),
     })
 }

@@ -1,13 +1,13 @@
-//! `plugin`: commands and strategies that don't come with quorate. One file for each thing that can
-//! be done with them.
+//! `plugin`: manages commands and strategies that are not bundled with quorate. One file for each
+//! subcommand.
 mod add;
 mod build;
 mod consent;
+mod describe;
 mod info;
 mod list;
 mod new;
 mod remove;
-mod shown;
 mod test;
 mod transcript;
 mod update;
@@ -16,17 +16,17 @@ mod wrap;
 
 use crate::{
     args::{PluginArgs, PluginVerb, PushArgs},
+    client::home,
     clock::clock,
-    printing::{complain, say},
-    terminal::home,
+    ui::printing::{eprint_line, print_line},
     verbs::compile::compiler,
 };
-use quorate_engine::{Error, Plugins};
+use quorate_engine::{EngineError, PluginManager};
 use std::{sync::Arc, time::Duration};
 
-/// Does what is asked for. Gives the exit code.
-pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, Error> {
-    let plugins = Plugins::new(&home()?, Arc::new(clock()), compiler()?);
+/// Runs the subcommand. Returns the exit code.
+pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, EngineError> {
+    let plugins = PluginManager::new(&home()?, Arc::new(clock()), compiler()?);
     match args.verb {
         PluginVerb::Add(args) => add::add(&plugins, &args).await,
         PluginVerb::List { output } => list::list(&plugins, output),
@@ -42,20 +42,20 @@ pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, Error> {
     }
 }
 
-/// Waits for a component that has to be compiled first, and says so where that takes its time.
-async fn compiled<T>(loaded: impl Future<Output = T>) -> T {
-    let told = tokio::spawn(async {
+/// Waits for a component to load, and prints a message if compiling it takes long.
+async fn with_compile_message<T>(loaded: impl Future<Output = T>) -> T {
+    let message = tokio::spawn(async {
         tokio::time::sleep(Duration::from_secs(2)).await;
-        complain("compiling the component, which happens once for each build");
+        eprint_line("compiling the component, which happens once for each build");
     });
     let loaded = loaded.await;
-    told.abort();
+    message.abort();
     loaded
 }
 
-/// Puts a component into a registry, for others to install. Gives the exit code.
-fn push(plugins: &Plugins, args: &PushArgs) -> Result<u8, Error> {
+/// Pushes a component to a registry, for others to install. Returns the exit code.
+fn push(plugins: &PluginManager, args: &PushArgs) -> Result<u8, EngineError> {
     let pushed = plugins.push(&args.file, &args.to)?;
-    say(&format!("pushed: quorate plugin add {pushed}"));
+    print_line(&format!("pushed: quorate plugin add {pushed}"));
     Ok(0)
 }

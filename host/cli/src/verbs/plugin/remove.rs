@@ -1,10 +1,10 @@
-//! `plugin remove`: forgets a plugin.
-use crate::printing::say;
-use quorate_engine::{Error, Plugins};
+//! `plugin remove`: uninstalls a plugin.
+use crate::ui::printing::print_line;
+use quorate_engine::{EngineError, PluginManager};
 
-/// Removes a plugin. Gives the exit code.
-pub(crate) fn remove(plugins: &Plugins, name: &str) -> Result<u8, Error> {
+/// Removes a plugin. Returns the exit code.
+pub(crate) fn remove(plugins: &PluginManager, name: &str) -> Result<u8, EngineError> {
     let entry = plugins.remove(name)?;
-    say(&format!("{name} {} is removed; jobs that began with it go on", entry.version));
+    print_line(&format!("{name} {} is removed; jobs that began with it go on", entry.version));
     Ok(0)
 }

@@ -1,44 +1,45 @@
-//! What a component asked for, as text that is the same each time.
+//! Renders the requests of a dry run as deterministic text.
 use quorate_contract::{Group, NodeFacts, Proposal};
-use quorate_engine::Said;
-use quorate_journal::{Answer, Exit, LogLevel, Request, Work, WorkKind};
+use quorate_engine::DryRunEvent;
+use quorate_journal::{ActionKind, ActionRequest, CallAnswer, CallRequest, Exit, LogLevel};
 use quorate_ports::{OnLost, Outcome};
-use quorate_spec::quoted;
+use quorate_spec::shell_quote;
 
-/// Nodes of which the same was asked.
-pub(super) struct Alike {
+/// Nodes whose transcripts are identical.
+pub(super) struct TranscriptGroup {
     pub(super) nodes: Vec<String>,
     pub(super) lines: Vec<String>,
 }
 
-/// The runs with what each was asked, those together of which it is the same.
-pub(super) fn of_runs(runs: &[(NodeFacts, Vec<Said>, Outcome)]) -> Vec<Alike> {
-    let mut all: Vec<Alike> = Vec::new();
-    for (node, said, outcome) in runs {
-        let mut lines: Vec<String> = said.iter().flat_map(line).collect();
-        lines.push(end_of(outcome));
+/// Renders the runs and groups those with identical transcripts.
+pub(super) fn group_runs(runs: &[(NodeFacts, Vec<DryRunEvent>, Outcome)]) -> Vec<TranscriptGroup> {
+    let mut all: Vec<TranscriptGroup> = Vec::new();
+    for (node, entry, outcome) in runs {
+        let mut lines: Vec<String> = entry.iter().flat_map(entry_lines).collect();
+        lines.push(outcome_line(outcome));
         let own =
             |line: &String| line.replace(&node.key, "{node}").replace(&node.address, "{address}");
         let lines: Vec<String> = lines.iter().map(own).collect();
-        match all.iter_mut().find(|alike| alike.lines == lines) {
-            Some(alike) => alike.nodes.push(node.key.clone()),
-            None => all.push(Alike { nodes: vec![node.key.clone()], lines }),
+        match all.iter_mut().find(|group| group.lines == lines) {
+            Some(group) => group.nodes.push(node.key.clone()),
+            None => all.push(TranscriptGroup { nodes: vec![node.key.clone()], lines }),
         }
     }
     all
 }
 
-/// What a strategy proposes, a line for each group.
-pub(super) fn groups(nodes: &[NodeFacts], proposal: &Proposal) -> Vec<String> {
+/// Renders a strategy's proposal, one line for each group.
+pub(super) fn proposal_lines(nodes: &[NodeFacts], proposal: &Proposal) -> Vec<String> {
     let name = |id: &u32| match nodes.get(*id as usize) {
         Some(node) => node.key.clone(),
         None => format!("{id}, which isn't a node"),
     };
     let group = |(place, group): (usize, &Group)| {
         let names: Vec<String> = group.nodes.iter().map(name).collect();
-        let most = group.max_out.map(|most| format!(", {most} out at most")).unwrap_or_default();
+        let max_out =
+            group.max_out.map(|max_out| format!(", {max_out} out at most")).unwrap_or_default();
         let pause = if group.pause_after { ", then the job stops" } else { "" };
-        format!("{}. {}{most}{pause}", place + 1, names.join(" "))
+        format!("{}. {}{max_out}{pause}", place + 1, names.join(" "))
     };
     match proposal.groups.as_slice() {
         [] => vec!["it proposes no node".into()],
@@ -46,23 +47,23 @@ pub(super) fn groups(nodes: &[NodeFacts], proposal: &Proposal) -> Vec<String> {
     }
 }
 
-/// A line that a component logged.
-pub(super) fn logged(level: LogLevel, text: &str) -> String {
+/// Renders a line that a component logged.
+pub(super) fn log_line(level: LogLevel, text: &str) -> String {
     format!("{}: {text}", format!("{level:?}").to_lowercase())
 }
 
-fn line(said: &Said) -> Vec<String> {
-    match said {
-        Said::Call(asked) => call(&asked.0, &asked.1),
-        Said::Line(level, text) => vec![logged(*level, text)],
-        Said::Progress(text, part) => {
+fn entry_lines(entry: &DryRunEvent) -> Vec<String> {
+    match entry {
+        DryRunEvent::Call(request) => call_lines(&request.0, &request.1),
+        DryRunEvent::Log(level, text) => vec![log_line(*level, text)],
+        DryRunEvent::Progress(text, part) => {
             let part = part.map(|part| format!(" {part}")).unwrap_or_default();
             vec![format!("> {text}{part}")]
         }
     }
 }
 
-fn end_of(outcome: &Outcome) -> String {
+fn outcome_line(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Done(what) => format!("done: {what}"),
         Outcome::Skipped(why) => format!("skipped: {why}"),
@@ -70,70 +71,70 @@ fn end_of(outcome: &Outcome) -> String {
     }
 }
 
-fn call(request: &Request, answer: &Answer) -> Vec<String> {
+fn call_lines(request: &CallRequest, answer: &CallAnswer) -> Vec<String> {
     let (mut lines, mut line) = match request {
-        Request::Act(work) => action(work),
-        Request::Wait { timeout_ms, .. } => {
-            (Vec::new(), format!("{request}{}", limit(*timeout_ms)))
+        CallRequest::Act(work) => action_lines(work),
+        CallRequest::Wait { timeout_ms, .. } => {
+            (Vec::new(), format!("{request}{}", timeout_suffix(*timeout_ms)))
         }
-        Request::Job(_) => (Vec::new(), request.to_string()),
-        Request::Refresh(node) => (Vec::new(), format!("refresh {node}")),
-        Request::Topology => (Vec::new(), "topology".into()),
-        Request::Sleep(ms) => (Vec::new(), format!("sleep {ms} ms")),
-        Request::Now => (Vec::new(), "now".into()),
-        Request::Refused(name) => (Vec::new(), name.clone()),
+        CallRequest::Job(_) => (Vec::new(), request.to_string()),
+        CallRequest::Refresh(node) => (Vec::new(), format!("refresh {node}")),
+        CallRequest::Topology => (Vec::new(), "topology".into()),
+        CallRequest::Sleep(ms) => (Vec::new(), format!("sleep {ms} ms")),
+        CallRequest::Now => (Vec::new(), "now".into()),
+        CallRequest::Refused(name) => (Vec::new(), name.clone()),
     };
-    line.push_str(&end(answer));
+    line.push_str(&answer_suffix(answer));
     lines.insert(0, line);
     lines
 }
 
-/// What the answer says, where it isn't what is usual.
-fn end(answer: &Answer) -> String {
+/// Describes an answer if it is not the usual success.
+fn answer_suffix(answer: &CallAnswer) -> String {
     match answer {
-        Answer::Act(Ok(outcome)) if outcome.exit == Exit::Code(0) => String::new(),
-        Answer::Act(Ok(outcome)) => format!(" -> {}", outcome.exit),
-        Answer::Act(Err(error))
-        | Answer::Job(Err(error))
-        | Answer::Wait(Err(error))
-        | Answer::Refresh(Err(error))
-        | Answer::Topology(Err(error))
-        | Answer::Refused(error) => format!(" -> {error}"),
-        Answer::Wait(Ok(_))
-        | Answer::Job(Ok(_))
-        | Answer::Refresh(Ok(_))
-        | Answer::Topology(Ok(_))
-        | Answer::Sleep(_)
-        | Answer::Now(_) => String::new(),
+        CallAnswer::Act(Ok(outcome)) if outcome.exit == Exit::Code(0) => String::new(),
+        CallAnswer::Act(Ok(outcome)) => format!(" -> {}", outcome.exit),
+        CallAnswer::Act(Err(error))
+        | CallAnswer::Job(Err(error))
+        | CallAnswer::Wait(Err(error))
+        | CallAnswer::Refresh(Err(error))
+        | CallAnswer::Topology(Err(error))
+        | CallAnswer::Refused(error) => format!(" -> {error}"),
+        CallAnswer::Wait(Ok(_))
+        | CallAnswer::Job(Ok(_))
+        | CallAnswer::Refresh(Ok(_))
+        | CallAnswer::Topology(Ok(_))
+        | CallAnswer::Sleep(_)
+        | CallAnswer::Now(_) => String::new(),
     }
 }
 
-/// An action: its line, and behind it those of a script's text.
-fn action(work: &Work) -> (Vec<String>, String) {
-    let Work { kind, stdin, env, timeout_ms, on_lost, internal } = work;
+/// Renders an action. Returns the lines of its script, if any, and its own line.
+fn action_lines(work: &ActionRequest) -> (Vec<String>, String) {
+    let ActionRequest { kind, stdin, env, timeout_ms, on_lost, internal } = work;
     let words =
-        |words: &[String]| words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
+        |words: &[String]| words.iter().map(|word| shell_quote(word)).collect::<Vec<_>>().join(" ");
     let (text, mut line) = match kind {
-        WorkKind::Shell(argv) => (Vec::new(), format!("shell {}", words(argv))),
-        WorkKind::Nodetool(args) => (Vec::new(), format!("nodetool {}", words(args))),
+        ActionKind::Shell(argv) => (Vec::new(), format!("shell {}", words(argv))),
+        ActionKind::Nodetool(args) => (Vec::new(), format!("nodetool {}", words(args))),
         // The component chooses none of the options of such an action.
-        WorkKind::Files(asked) => return (Vec::new(), format!("files {}", words(asked))),
-        WorkKind::Script { text, interpreter, args } => {
+        ActionKind::Files(request) => return (Vec::new(), format!("files {}", words(request))),
+        ActionKind::Script { text, interpreter, args } => {
             let text = String::from_utf8_lossy(text);
             let text = text.lines().map(|line| format!("| {line}").trim_end().to_owned());
             let interpreter = Some(interpreter).filter(|name| !name.is_empty());
-            let head = interpreter.into_iter().chain(args).map(|word| quoted(word));
+            let head = interpreter.into_iter().chain(args).map(|word| shell_quote(word));
             let head: Vec<String> = ["script".to_owned()].into_iter().chain(head).collect();
             (text.collect(), head.join(" "))
         }
     };
     for (name, value) in env {
-        line.push_str(&format!(", {name}={}", quoted(value)));
+        line.push_str(&format!(", {name}={}", shell_quote(value)));
     }
     if !stdin.is_empty() {
         line.push_str(&format!(", {} bytes of input", stdin.len()));
     }
-    line.push_str(&limit(*timeout_ms));
+    line.push_str(&timeout_suffix(*timeout_ms));
     line.push_str(match on_lost {
         OnLost::Fail => "",
         OnLost::Again => ", again where lost",
@@ -145,19 +146,19 @@ fn action(work: &Work) -> (Vec<String>, String) {
     (text, line)
 }
 
-fn limit(ms: Option<u64>) -> String {
+fn timeout_suffix(ms: Option<u64>) -> String {
     ms.map(|ms| format!(", within {ms} ms")).unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_journal::{ActionOutcome, Captured};
+    use quorate_journal::{ActionOutcome, CapturedOutput};
 
     #[test]
-    fn an_action_is_told_whole() {
-        let work = Work {
-            kind: WorkKind::Script {
+    fn action_line_includes_all_options() {
+        let work = ActionRequest {
+            kind: ActionKind::Script {
                 text: b"#!/bin/sh\n\necho $1".to_vec(),
                 interpreter: "bash".into(),
                 args: vec!["a b".into()],
@@ -170,10 +171,10 @@ mod tests {
         };
         let ended = ActionOutcome {
             exit: Exit::Code(3),
-            stdout: Captured::default(),
-            stderr: Captured::default(),
+            stdout: CapturedOutput::default(),
+            stderr: CapturedOutput::default(),
         };
-        let lines = call(&Request::Act(work), &Answer::Act(Ok(ended)));
+        let lines = call_lines(&CallRequest::Act(work), &CallAnswer::Act(Ok(ended)));
         let head = "script bash 'a b', DAYS=7, 2 bytes of input, within 500 ms, again where lost \
                     -> exit status 3";
         assert_eq!(lines, [head, "| #!/bin/sh", "|", "| echo $1"]);

@@ -1,60 +1,65 @@
-//! `plugin why`: what a job had its nodes do, by which capability, and who granted that.
-use super::shown;
+//! `plugin why`: lists a job's actions, the capability of each, and who granted it.
+use super::describe;
 use crate::{
-    args::{Output, ShowArgs},
-    printing::say,
-    terminal::{Passwords, components, session},
+    args::{DisplayArgs, OutputFormat},
+    client::{Passwords, open_components, open_session},
+    ui::printing::print_line,
 };
-use quorate_engine::Error;
-use quorate_journal::{Command, Granted, JobView, Used, used};
+use quorate_engine::EngineError;
+use quorate_journal::{ActionUsage, GrantRecord, JobCommand, JobView, action_usage};
 use quorate_ports::ComponentKind;
-use quorate_spec::quoted;
+use quorate_spec::shell_quote;
 use quorate_views::{counted, timestamp};
 use serde_json::{Value, json};
 
-/// Nodes that are named one by one; of more, how many they are.
-const NAMED: usize = 3;
+/// The maximum number of nodes that are named. More are only counted.
+const MAX_NAMED_NODES: usize = 3;
 
-/// Shows what a job used. Gives the exit code.
-pub(crate) fn why(job: &str, output: Output) -> Result<u8, Error> {
-    let session = session(ShowArgs::default(), Passwords::default())?;
+/// Prints the capabilities that a job used. Returns the exit code.
+pub(crate) fn why(job: &str, output: OutputFormat) -> Result<u8, EngineError> {
+    let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(job)?;
     let view = session.view(&job)?;
     let records = session.store.read(&job)?;
-    let all = used(&records).map_err(|error| Error::unreadable(error).at(&job))?;
-    let Command { name, version, digest, .. } = &view.created.command;
-    let granted = view.granted.iter().find(|granted| granted.digest == *digest);
-    if output == Output::Json {
-        let actions: Vec<Value> = all.iter().map(|used| used_json(&view, used)).collect();
-        say(&json!({
-            "format": 1,
-            "job": job.0,
-            "command": { "name": name, "version": version, "sha256": digest },
-            "plugin": granted.map(|granted| granted_json(&view.created.command, granted)),
-            "actions": actions,
-        })
-        .to_string());
+    let all = action_usage(&records).map_err(|error| EngineError::unreadable(error).at(&job))?;
+    let JobCommand { name, version, digest, .. } = &view.definition.command;
+    let granted = view.grants.iter().find(|granted| granted.digest == *digest);
+    if output == OutputFormat::Json {
+        let actions: Vec<Value> = all.iter().map(|used| usage_json(&view, used)).collect();
+        print_line(
+            &json!({
+                "format": 1,
+                "job": job.0,
+                "command": { "name": name, "version": version, "sha256": digest },
+                "plugin": granted.map(|granted| granted_json(&view.definition.command, granted)),
+                "actions": actions,
+            })
+            .to_string(),
+        );
         return Ok(0);
     }
-    say(&format!("job {job}: {name} {version}, SHA-256 {digest}"));
-    say(&match granted {
-        Some(Granted { capabilities, by, at, .. }) => {
-            format!("the plugin {name}: {}", shown::granted(by, capabilities, *at))
+    print_line(&format!("job {job}: {name} {version}, SHA-256 {digest}"));
+    print_line(&match granted {
+        Some(GrantRecord { capabilities, installed_by, installed_at, .. }) => {
+            format!(
+                "the plugin {name}: {}",
+                describe::grant_text(installed_by, capabilities, *installed_at)
+            )
         }
-        None if components()?.came_with_quorate(name, ComponentKind::Command, digest) => {
+        None if open_components()?.is_bundled(name, ComponentKind::Command, digest) => {
             "it comes with quorate, and needs no grant".into()
         }
         None => "it was made of a script, and nobody had to grant it anything".into(),
     });
     if all.is_empty() {
-        say("nothing ran on any node");
+        print_line("nothing ran on any node");
     }
-    all.iter().for_each(|used| say(&line(&view, used)));
+    all.iter().for_each(|used| print_line(&usage_line(&view, used)));
     Ok(0)
 }
 
-/// What the job's plugin was when the job began, for programs.
-fn granted_json(command: &Command, granted: &Granted) -> Value {
+/// Renders the job's plugin, as it was when the job started, as JSON.
+fn granted_json(command: &JobCommand, granted: &GrantRecord) -> Value {
     json!({
         "name": command.name,
         "own_name": granted.own_name,
@@ -67,24 +72,24 @@ fn granted_json(command: &Command, granted: &Granted) -> Value {
         "variables": granted.variables,
         "program_arguments": granted.program_arguments,
         "signer": granted.signer,
-        "by": granted.by,
-        "at": timestamp(granted.at),
+        "by": granted.installed_by,
+        "at": timestamp(granted.installed_at),
     })
 }
 
-fn line(view: &JobView, used: &Used) -> String {
-    let words: Vec<String> = used.argv.iter().map(|word| quoted(word)).collect();
+fn usage_line(view: &JobView, used: &ActionUsage) -> String {
+    let words: Vec<String> = used.argv.iter().map(|word| shell_quote(word)).collect();
     let script = used.script.as_ref().map(|text| {
         let first = text.lines().find(|line| !line.trim().is_empty() && !line.starts_with("#!"));
         format!(
             "{} of {}",
-            quoted(first.unwrap_or_default()),
+            shell_quote(first.unwrap_or_default()),
             counted(text.lines().count(), "line")
         )
     });
     let what: Vec<String> = script.into_iter().chain(words).collect();
     let nodes = match used.nodes.len() {
-        0..=NAMED => {
+        0..=MAX_NAMED_NODES => {
             let names: Vec<String> =
                 used.nodes.iter().map(|node| view.key(*node).to_string()).collect();
             names.join(", ")
@@ -98,7 +103,7 @@ fn line(view: &JobView, used: &Used) -> String {
     format!("{:<9} {}  on {nodes}{times}", used.capability.unwrap_or("?"), what.join(" "))
 }
 
-fn used_json(view: &JobView, used: &Used) -> Value {
+fn usage_json(view: &JobView, used: &ActionUsage) -> Value {
     let nodes: Vec<String> = used.nodes.iter().map(|node| view.key(*node).to_string()).collect();
     json!({
         "capability": used.capability,

@@ -1,31 +1,34 @@
-//! Later maps of a cluster in a journal: what they cost, and that nothing of them is lost.
+//! Topology changes in a journal: their records are small and lose nothing.
 
-use quorate_fixtures::Cluster;
-use quorate_journal::{JobView, Record, Stamped, decode, encode};
-use quorate_ring::{Mode, Topology};
-use quorate_schedule::{Effect, Event, Impact, Job, Policy, Transition};
+use quorate_fixtures::ClusterFixture;
+use quorate_journal::{JobView, JournalEntry, Record, decode, encode};
+use quorate_ring::{NodeMode, Topology};
+use quorate_schedule::{Effect, Impact, Job, JobEvent, Policy, Transition};
 
-fn created(cluster: &Cluster) -> Stamped {
+fn created(cluster: &ClusterFixture) -> JournalEntry {
     let policy = Policy { impact: Impact::None, ..Policy::default() };
-    let created = quorate_fixtures::created(cluster.topology(), policy);
-    Stamped { at: 0, record: Record::Created(Box::new(created)) }
+    let created = quorate_fixtures::created_record(cluster.topology(), policy);
+    JournalEntry { at: 0, record: Record::Created(Box::new(created)) }
 }
 
-/// The transitions of a job that reads this map, as lines of a journal.
-fn read_map(job: &mut Job, at: u64, map: Topology) -> Vec<String> {
-    job.handle(Event::Mapped(map.into()), at);
+/// Gives the job a new topology, and returns the resulting journal lines.
+fn topology_records(job: &mut Job, at: u64, map: Topology) -> Vec<String> {
+    job.handle(JobEvent::TopologyRead(map.into()), at);
     let effects = std::iter::from_fn(|| job.poll());
     let records = effects.filter_map(|effect| match effect {
-        Effect::Record(step) => Some(encode(&Stamped { at, record: Record::Step(step) }).unwrap()),
+        Effect::Record(step) => {
+            Some(encode(&JournalEntry { at, record: Record::Step(step) }).unwrap())
+        }
         _ => None,
     });
     records.filter(|line| line.contains("mapped")).collect()
 }
 
 #[test]
-fn a_change_of_the_schema_costs_little_however_large_the_ring_is() {
-    let mut cluster =
-        Cluster::new("dc1 r1 334, dc1 r2 333, dc1 r3 333").vnodes(256).keyspace("shop", "dc1=3");
+fn schema_change_record_is_small_on_large_ring() {
+    let mut cluster = ClusterFixture::new("dc1 r1 334, dc1 r2 333, dc1 r3 333")
+        .vnodes(256)
+        .keyspace("shop", "dc1=3");
     let first = created(&cluster);
     let whole = encode(&first).unwrap().len();
     assert!(whole > 5_000_000, "{whole} bytes: too little to show anything");
@@ -38,28 +41,29 @@ fn a_change_of_the_schema_costs_little_however_large_the_ring_is() {
             // It restarts meanwhile.
             cluster.nodes[7].status = quorate_ring::NodeStatus::DOWN_NORMAL;
         }
-        let lines = read_map(&mut job, at, cluster.topology());
+        let lines = topology_records(&mut job, at, cluster.topology());
         let bytes: usize = lines.iter().map(String::len).sum();
         assert_eq!(lines.len(), 1);
         assert!(bytes < 16 << 10, "change {at} takes {bytes} bytes of the journal");
         view.apply(&decode(&lines[0]).unwrap()).unwrap();
         assert_eq!(view.job.topology(), job.topology());
     }
-    let told: Vec<_> = view.messages.iter().map(|message| message.text.as_str()).collect();
+    let messages: Vec<_> = view.messages.iter().map(|message| message.text.as_str()).collect();
     let same = "a new map: the schema has another version, its keyspaces are the same";
-    assert_eq!(told, [same, "a new map: keyspace carts is new", same]);
+    assert_eq!(messages, [same, "a new map: keyspace carts is new", same]);
 }
 
 #[test]
-fn whatever_changes_comes_back_from_the_journal() {
-    let mut cluster = Cluster::new("dc1 r1 2, dc1 r2 2, dc1 r3 2").vnodes(4).keyspace("a", "dc1=3");
+fn every_topology_change_survives_the_journal() {
+    let mut cluster =
+        ClusterFixture::new("dc1 r1 2, dc1 r2 2, dc1 r3 2").vnodes(4).keyspace("a", "dc1=3");
     let first = created(&cluster);
     let mut job = JobView::new(&first).unwrap().job;
-    let mut story = vec![first];
-    let changes: [fn(Cluster) -> Cluster; 7] = [
+    let mut entries = vec![first];
+    let changes: [fn(ClusterFixture) -> ClusterFixture; 7] = [
         |cluster| cluster.joining("dc1", "r1", 4),
         |mut cluster| {
-            cluster.nodes[6].status.mode = Mode::Normal;
+            cluster.nodes[6].status.mode = NodeMode::Normal;
             cluster
         },
         |mut cluster| {
@@ -80,26 +84,26 @@ fn whatever_changes_comes_back_from_the_journal() {
     ];
     for (at, change) in (1..).zip(changes) {
         cluster = change(cluster);
-        let lines = read_map(&mut job, at, cluster.topology());
-        story.extend(lines.iter().map(|line| decode(line).unwrap()));
-        let view = JobView::fold(&story).unwrap();
+        let lines = topology_records(&mut job, at, cluster.topology());
+        entries.extend(lines.iter().map(|line| decode(line).unwrap()));
+        let view = JobView::fold(&entries).unwrap();
         assert_eq!(view.job.topology(), job.topology(), "after change {at}");
         assert_eq!(view.roster.hosts.len(), job.topology().nodes.len());
     }
 }
 
 #[test]
-fn a_journal_of_an_earlier_version_tells_the_same() {
-    let cluster = Cluster::new("dc1 r1 2, dc1 r2 2").vnodes(4).keyspace("shop", "dc1=2");
+fn full_topology_record_folds_like_a_diff() {
+    let cluster = ClusterFixture::new("dc1 r1 2, dc1 r2 2").vnodes(4).keyspace("shop", "dc1=2");
     let first = created(&cluster);
     let mut later = cluster.joining("dc1", "r1", 4).keyspace("carts", "dc1=2");
     later.nodes[1].address = quorate_ring::Address([10, 9, 0, 1].into());
     let mut job = JobView::new(&first).unwrap().job;
-    let lines = read_map(&mut job, 5, later.topology());
+    let lines = topology_records(&mut job, 5, later.topology());
     let now = decode(&lines[0]).unwrap();
-    // The whole map, as it was written then.
-    let record = Record::Step(Transition::Mapped((**job.topology()).clone().into()));
-    let before = decode(&encode(&Stamped { at: 5, record }).unwrap()).unwrap();
+    // Earlier versions journalled the whole topology.
+    let record = Record::Step(Transition::TopologyRead((**job.topology()).clone().into()));
+    let before = decode(&encode(&JournalEntry { at: 5, record }).unwrap()).unwrap();
     let [now, before] = [now, before].map(|second| JobView::fold([&first, &second]).unwrap());
     assert_eq!(now.job.topology(), before.job.topology());
     assert_eq!(now.roster.hosts, before.roster.hosts);

@@ -1,274 +1,292 @@
-//! What those are told who don't watch, and when: in the times of the records.
-use quorate_fixtures::{Cluster, created, view_of};
+//! Which notices become due and when, measured by the times of the records.
+use quorate_fixtures::{ClusterFixture, created_record, view_of};
 use quorate_journal::{
-    ActionClose, ActionId, Asked, Boot, Due, HeldBy, JobView, News, Noted, Notice, Notify, Record,
-    Request, Sent, Stamped,
+    ActionClose, ActionDetails, ActionId, BootId, CallRequest, DueNotice, HoldCause, JobView,
+    JournalEntry, Notice, NoticeKind, NotifySettings, Record, RecordValue, StoredSpec,
 };
 use quorate_ring::{DataCenter, NodeId};
 use quorate_schedule::{
-    End, GateFailure, Instructed, Instruction, Outcome, Policy, Reason, StopCause, Transition,
+    GateFailure, HoldReason, Instruction, IssuedInstruction, JobEnd, Outcome, Policy, StopCause,
+    Transition,
 };
 use quorate_spec::{Spec, Targets};
 
-const BEGAN: u64 = 1_000_000;
-const AFTER: u64 = 600_000;
+const START_MS: u64 = 1_000_000;
+const HOLD_DELAY_MS: u64 = 600_000;
 
-/// A job on so many nodes that tells two receivers.
+/// Returns a job on this many nodes, with two receivers.
 fn job(nodes: usize) -> JobView {
-    let topology = Cluster::new(&format!("dc1 r1 {nodes}")).keyspace("shop", "dc1=1").topology();
-    let mut created = created(topology, Policy::default());
+    let topology =
+        ClusterFixture::new(&format!("dc1 r1 {nodes}")).keyspace("shop", "dc1=1").topology();
+    let mut created = created_record(topology, Policy::default());
     let mut spec = Spec::new("run", Targets::default());
-    spec.notify = Notify { commands: vec!["a".into(), "b".into()], ..Notify::default() };
-    created.spec = Some(Asked::Known(Box::new(spec)));
-    let mut view = view_of(created, BEGAN);
-    step(&mut view, BEGAN, Transition::TakenUp { stop_after: None, same_run: false });
+    spec.notify =
+        NotifySettings { commands: vec!["a".into(), "b".into()], ..NotifySettings::default() };
+    created.spec = Some(StoredSpec::Known(Box::new(spec)));
+    let mut view = view_of(created, START_MS);
+    step(&mut view, START_MS, Transition::RunnerStarted { stop_after: None, same_run: false });
     view
 }
 
-fn tell(view: &mut JobView, at: u64, record: Record) {
-    view.apply(&Stamped { at, record }).unwrap();
+fn apply(view: &mut JobView, at: u64, record: Record) {
+    view.apply(&JournalEntry { at, record }).unwrap();
 }
 
 fn step(view: &mut JobView, at: u64, step: Transition) {
-    tell(view, at, Record::Step(step));
+    apply(view, at, Record::Step(step));
 }
 
-fn fails(view: &mut JobView, at: u64, node: u32) {
+fn fail_node(view: &mut JobView, at: u64, node: u32) {
     let node = NodeId(node);
     step(view, at, Transition::Started { node, attempt: 1, generation: None });
     let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
     step(view, at, Transition::Ended { node, outcome });
 }
 
-/// Makes the notice that is due, as whoever tells it does.
-fn make(view: &mut JobView, at: u64) -> Notice {
-    let Due { news, nodes } = view.notices.due(at).unwrap();
-    let notice = Notice { id: at.to_string(), news, nodes, text: "x".into() };
-    tell(view, at, Record::Notice(Box::new(notice.clone())));
+/// Creates the notice that is due, as the notifier does.
+fn create_due_notice(view: &mut JobView, at: u64) -> Notice {
+    let DueNotice { kind, nodes } = view.notices.due(at).unwrap();
+    let notice = Notice { id: at.to_string(), kind, nodes, text: "x".into() };
+    apply(view, at, Record::Notice(Box::new(notice.clone())));
     notice
 }
 
-fn told(view: &mut JobView, notice: &Notice, receiver: u32) {
-    tell(view, BEGAN, Record::Told { notice: notice.id.clone(), receiver });
+fn mark_delivered(view: &mut JobView, notice: &Notice, receiver: u32) {
+    apply(view, START_MS, Record::Delivered { notice: notice.id.clone(), receiver });
 }
 
-fn down() -> Reason {
-    Reason::RoundFailed("nobody answers".into())
+fn down() -> HoldReason {
+    HoldReason::RoundFailed("nobody answers".into())
 }
 
 #[test]
-fn a_burst_of_failures_is_one_notice() {
+fn burst_of_failures_is_one_notice() {
     let mut view = job(60);
-    assert_eq!(view.notices.next(), None);
-    (0..50).for_each(|node| fails(&mut view, BEGAN + u64::from(node) * 100, node));
-    assert_eq!(view.notices.next(), Some(BEGAN + 10_000));
-    assert_eq!(view.notices.due(BEGAN + 9_999), None);
-    let first = make(&mut view, BEGAN + 10_000);
-    assert_eq!((first.news, first.nodes.len()), (News::Failed, 50));
-    assert_eq!(view.notices.next(), None);
-    // What fails then is told a minute after the first notice, all in one.
-    fails(&mut view, BEGAN + 11_000, 50);
-    fails(&mut view, BEGAN + 40_000, 51);
-    assert_eq!(view.notices.next(), Some(BEGAN + 70_000));
-    assert_eq!(make(&mut view, BEGAN + 70_000).nodes, [NodeId(50), NodeId(51)]);
+    assert_eq!(view.notices.next_due_at(), None);
+    (0..50).for_each(|node| fail_node(&mut view, START_MS + u64::from(node) * 100, node));
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 10_000));
+    assert_eq!(view.notices.due(START_MS + 9_999), None);
+    let first = create_due_notice(&mut view, START_MS + 10_000);
+    assert_eq!((first.kind, first.nodes.len()), (NoticeKind::Failed, 50));
+    assert_eq!(view.notices.next_due_at(), None);
+    // Later failures go into one notice, a minute after the first.
+    fail_node(&mut view, START_MS + 11_000, 50);
+    fail_node(&mut view, START_MS + 40_000, 51);
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 70_000));
+    assert_eq!(create_due_notice(&mut view, START_MS + 70_000).nodes, [NodeId(50), NodeId(51)]);
 }
 
 #[test]
-fn the_end_is_told_at_once_with_what_failed_just_before() {
+fn end_is_due_at_once_with_recent_failures() {
     let mut view = job(2);
-    fails(&mut view, BEGAN + 1, 1);
-    let end = End::Failed { failed: 1, left: 1 };
-    step(&mut view, BEGAN + 2, Transition::Finished { end: end.clone() });
-    let notice = make(&mut view, BEGAN + 2);
-    assert_eq!((notice.news, notice.nodes), (News::Ended(end), vec![NodeId(1)]));
-    assert_eq!(view.notices.next(), None);
+    fail_node(&mut view, START_MS + 1, 1);
+    let end = JobEnd::Failed { failed: 1, left: 1 };
+    step(&mut view, START_MS + 2, Transition::Finished { end: end.clone() });
+    let notice = create_due_notice(&mut view, START_MS + 2);
+    assert_eq!((notice.kind, notice.nodes), (NoticeKind::Ended(end), vec![NodeId(1)]));
+    assert_eq!(view.notices.next_due_at(), None);
 }
 
 #[test]
-fn what_no_node_of_the_job_ends_is_told_once_it_has_held_for_long() {
+fn lasting_hold_is_reported_once_after_delay() {
     let (node, other) = (NodeId(0), NodeId(1));
     let held = |reason| Transition::Held { node, reason };
     let mut view = job(2);
-    step(&mut view, BEGAN, held(down()));
-    // Neither another such reason nor a look that is under way begins the time anew.
-    step(&mut view, BEGAN + 5_000, held(Reason::Unsettled(None)));
-    step(&mut view, BEGAN + 6_000, held(Reason::Pause { after: other, until: BEGAN }));
-    assert_eq!(view.notices.next(), Some(BEGAN + AFTER));
-    let notice = make(&mut view, BEGAN + AFTER);
-    assert_eq!((notice.news, notice.nodes), (News::Held, vec![node]));
-    assert_eq!(view.notices.next(), None, "once");
+    step(&mut view, START_MS, held(down()));
+    // Neither another lasting reason nor a timed pause restarts the delay.
+    step(&mut view, START_MS + 5_000, held(HoldReason::Unsettled(None)));
+    step(&mut view, START_MS + 6_000, held(HoldReason::Pause { after: other, until: START_MS }));
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + HOLD_DELAY_MS));
+    let notice = create_due_notice(&mut view, START_MS + HOLD_DELAY_MS);
+    assert_eq!((notice.kind, notice.nodes), (NoticeKind::Held, vec![node]));
+    assert_eq!(view.notices.next_due_at(), None, "once");
     // It is free, and held again.
-    step(&mut view, BEGAN + AFTER, held(Reason::OneAtATime(other)));
-    step(&mut view, BEGAN + AFTER + 1, held(down()));
-    assert_eq!(view.notices.next(), Some(BEGAN + 2 * AFTER + 1));
+    step(&mut view, START_MS + HOLD_DELAY_MS, held(HoldReason::OneAtATime(other)));
+    step(&mut view, START_MS + HOLD_DELAY_MS + 1, held(down()));
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 2 * HOLD_DELAY_MS + 1));
 }
 
 #[test]
-fn whose_turn_it_is_not_and_what_a_person_asked_for_is_no_hold() {
+fn ordinary_waits_and_requested_stops_are_not_holds() {
     let node = NodeId(0);
     for reason in [
-        Reason::OneAtATime(NodeId(1)),
-        Reason::DataCenterFirst(DataCenter::new("dc2")),
-        Reason::Concurrency(4),
-        Reason::Stopping(StopCause::Requested),
-        Reason::NoFreshRound,
+        HoldReason::OneAtATime(NodeId(1)),
+        HoldReason::DataCenterFirst(DataCenter::new("dc2")),
+        HoldReason::Concurrency(4),
+        HoldReason::Stopping(StopCause::Requested),
+        HoldReason::NoFreshRound,
     ] {
         let mut view = job(2);
-        step(&mut view, BEGAN, Transition::Held { node, reason: reason.clone() });
-        assert_eq!(view.notices.next(), None, "{reason:?}");
+        step(&mut view, START_MS, Transition::Held { node, reason: reason.clone() });
+        assert_eq!(view.notices.next_due_at(), None, "{reason:?}");
     }
 }
 
 #[test]
-fn a_node_that_does_not_come_back_is_told() {
+fn unconfirmed_node_is_reported() {
     let node = NodeId(0);
     let mut view = job(2);
-    step(&mut view, BEGAN, Transition::Started { node, attempt: 1, generation: None });
-    step(&mut view, BEGAN, Transition::Ended { node, outcome: Outcome::Done("ok".into()) });
+    step(&mut view, START_MS, Transition::Started { node, attempt: 1, generation: None });
+    step(&mut view, START_MS, Transition::Ended { node, outcome: Outcome::Done("ok".into()) });
     let gate = GateFailure::NotUp { observer: NodeId(1), status: None };
-    step(&mut view, BEGAN + 1, Transition::Unconfirmed { node, gate: gate.clone() });
-    step(&mut view, BEGAN + 2, Transition::Healthy { node });
-    assert_eq!(view.notices.next(), None);
-    step(&mut view, BEGAN + 3, Transition::Unconfirmed { node, gate });
-    assert_eq!(view.notices.next(), Some(BEGAN + 3 + AFTER));
-    // A job that is over holds nobody.
-    step(&mut view, BEGAN + 4, Transition::Finished { end: End::Stopped { left: 1 } });
-    make(&mut view, BEGAN + 4);
-    assert_eq!(view.notices.next(), None);
-    // Whoever takes it up sees it, and may go away again.
-    step(&mut view, BEGAN + 9, Transition::TakenUp { stop_after: None, same_run: false });
-    assert_eq!(view.notices.next(), Some(BEGAN + 9 + AFTER));
+    step(&mut view, START_MS + 1, Transition::Unconfirmed { node, gate: gate.clone() });
+    step(&mut view, START_MS + 2, Transition::Healthy { node });
+    assert_eq!(view.notices.next_due_at(), None);
+    step(&mut view, START_MS + 3, Transition::Unconfirmed { node, gate });
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 3 + HOLD_DELAY_MS));
+    // A finished job has no holds.
+    step(&mut view, START_MS + 4, Transition::Finished { end: JobEnd::Stopped { left: 1 } });
+    create_due_notice(&mut view, START_MS + 4);
+    assert_eq!(view.notices.next_due_at(), None);
+    // The operator who continues the job sees the hold, so the delay restarts.
+    step(&mut view, START_MS + 9, Transition::RunnerStarted { stop_after: None, same_run: false });
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 9 + HOLD_DELAY_MS));
 }
 
 #[test]
-fn what_was_not_told_before_a_crash_is_told_after_it() {
+fn undelivered_notices_survive_a_crash() {
     let mut view = job(3);
-    fails(&mut view, BEGAN, 0);
-    let first = make(&mut view, BEGAN + 10_000);
-    told(&mut view, &first, 1);
-    fails(&mut view, BEGAN + 20_000, 1);
-    step(&mut view, BEGAN + 20_000, Transition::Finished { end: End::Stopped { left: 1 } });
-    // The process is gone; another takes the job up.
-    step(&mut view, BEGAN + AFTER, Transition::TakenUp { stop_after: None, same_run: false });
-    assert_eq!(view.notices.missing(0).unwrap().0, &first);
-    assert_eq!(view.notices.missing(1), None);
-    let second = make(&mut view, BEGAN + AFTER);
-    assert_eq!(second.news, News::Ended(End::Stopped { left: 1 }));
+    fail_node(&mut view, START_MS, 0);
+    let first = create_due_notice(&mut view, START_MS + 10_000);
+    mark_delivered(&mut view, &first, 1);
+    fail_node(&mut view, START_MS + 20_000, 1);
+    step(&mut view, START_MS + 20_000, Transition::Finished { end: JobEnd::Stopped { left: 1 } });
+    // The process crashes, and another continues the job.
+    step(
+        &mut view,
+        START_MS + HOLD_DELAY_MS,
+        Transition::RunnerStarted { stop_after: None, same_run: false },
+    );
+    assert_eq!(view.notices.next_undelivered(0).unwrap().0, &first);
+    assert_eq!(view.notices.next_undelivered(1), None);
+    let second = create_due_notice(&mut view, START_MS + HOLD_DELAY_MS);
+    assert_eq!(second.kind, NoticeKind::Ended(JobEnd::Stopped { left: 1 }));
     assert_eq!(second.nodes, [NodeId(1)]);
-    told(&mut view, &first, 0);
-    assert_eq!(view.notices.missing(0).unwrap().0, &second);
-    assert_eq!((view.notices.missing_count(0), view.notices.missing_count(1)), (1, 1));
-    // The same are told, after another time.
-    told(&mut view, &second, 0);
-    let to = Notify { after_ms: 1, ..view.notices.to().clone() };
-    tell(&mut view, BEGAN + AFTER, Record::Notify(Box::new(to)));
-    assert_eq!(view.notices.missing(0), None);
-    // Others are told from now on: they have none of it.
-    let to = Notify { commands: vec!["c".into()], ..Notify::default() };
-    tell(&mut view, BEGAN + AFTER, Record::Notify(Box::new(to)));
-    assert_eq!(view.notices.missing(0).unwrap().0, &second);
-    told(&mut view, &second, 0);
-    assert_eq!(view.notices.missing(0), None);
+    mark_delivered(&mut view, &first, 0);
+    assert_eq!(view.notices.next_undelivered(0).unwrap().0, &second);
+    assert_eq!((view.notices.undelivered_count(0), view.notices.undelivered_count(1)), (1, 1));
+    // Only the delay changes, so the deliveries still count.
+    mark_delivered(&mut view, &second, 0);
+    let to = NotifySettings { after_ms: 1, ..view.notices.settings().clone() };
+    apply(&mut view, START_MS + HOLD_DELAY_MS, Record::ReceiversChanged(Box::new(to)));
+    assert_eq!(view.notices.next_undelivered(0), None);
+    // New receivers have none of the pending notices.
+    let to = NotifySettings { commands: vec!["c".into()], ..NotifySettings::default() };
+    apply(&mut view, START_MS + HOLD_DELAY_MS, Record::ReceiversChanged(Box::new(to)));
+    assert_eq!(view.notices.next_undelivered(0).unwrap().0, &second);
+    mark_delivered(&mut view, &second, 0);
+    assert_eq!(view.notices.next_undelivered(0), None);
 }
 
 #[test]
-fn nobody_is_told_where_nobody_is_named() {
+fn no_notices_without_receivers() {
     let mut view = job(1);
-    tell(&mut view, BEGAN, Record::Notify(Box::default()));
-    fails(&mut view, BEGAN, 0);
-    assert_eq!(view.notices.next(), None);
+    apply(&mut view, START_MS, Record::ReceiversChanged(Box::default()));
+    fail_node(&mut view, START_MS, 0);
+    assert_eq!(view.notices.next_due_at(), None);
     assert_eq!(view.notices.due(u64::MAX), None);
 }
 
 fn action(view: &JobView) -> ActionId {
-    let (job, node) = (view.created.job.clone(), view.created.hosts[0].key.clone());
+    let (job, node) = (view.definition.job.clone(), view.definition.hosts[0].key.clone());
     ActionId { job, node, stage: "main".into(), attempt: 1, seq: 1, nonce: None }
 }
 
 /// Begins an action on the first node.
-fn acts(view: &mut JobView, at: u64, goes_down: bool) {
-    let (call, boot, outputs) = (1, Boot::default(), [0, 0]);
-    let sent = Sent { call, request: Noted::Here(Request::Now), boot, outputs, goes_down };
-    let (action, node, sent) = (action(view), NodeId(0), Some(Box::new(sent)));
+fn start_action(view: &mut JobView, at: u64, takes_node_down: bool) {
+    let (call, boot, output_lengths) = (1, BootId::default(), [0, 0]);
+    let details = ActionDetails {
+        call,
+        request: RecordValue::Inline(CallRequest::Now),
+        boot,
+        output_lengths,
+        takes_node_down,
+    };
+    let (action, node, details) = (action(view), NodeId(0), Some(Box::new(details)));
     let (digest, summary) = ("00".into(), "x".into());
-    tell(view, at, Record::Intended { action, node, digest, summary, first_try: None, sent });
+    apply(view, at, Record::Intended { action, node, digest, summary, first_try: None, details });
 }
 
 fn connection(view: &mut JobView, at: u64, broken: bool) {
-    tell(view, at, Record::Connection { node: NodeId(0), text: "no route".into(), broken });
+    apply(view, at, Record::Connection { node: NodeId(0), text: "no route".into(), broken });
 }
 
 #[test]
-fn a_node_that_is_gone_in_the_middle_of_its_command_is_told() {
+fn node_unreachable_during_command_is_reported() {
     let node = NodeId(0);
     for goes_down in [false, true] {
         let mut view = job(1);
-        step(&mut view, BEGAN, Transition::Started { node, attempt: 1, generation: None });
-        acts(&mut view, BEGAN, goes_down);
-        let reboots = goes_down.then_some(BEGAN + AFTER);
-        assert_eq!(view.notices.next(), reboots, "a command may take long, a reboot may not");
-        connection(&mut view, BEGAN + 1, true);
-        assert_eq!(view.notices.next(), reboots.or(Some(BEGAN + 1 + AFTER)));
-        let by = if goes_down { HeldBy::Reboot } else { HeldBy::Connection("no route".into()) };
-        assert_eq!(view.notices.held_by(node), Some(&by));
-        connection(&mut view, BEGAN + 2, false);
-        assert_eq!(view.notices.next(), reboots);
-        connection(&mut view, BEGAN + 3, true);
-        // Whoever takes the job up finds out by itself whether it reaches the node.
-        let at = BEGAN + 4;
-        step(&mut view, at, Transition::TakenUp { stop_after: None, same_run: false });
-        assert_eq!(view.notices.next(), goes_down.then_some(at + AFTER));
+        step(&mut view, START_MS, Transition::Started { node, attempt: 1, generation: None });
+        start_action(&mut view, START_MS, goes_down);
+        let reboots = goes_down.then_some(START_MS + HOLD_DELAY_MS);
+        assert_eq!(
+            view.notices.next_due_at(),
+            reboots,
+            "a command may take long, a reboot may not"
+        );
+        connection(&mut view, START_MS + 1, true);
+        assert_eq!(view.notices.next_due_at(), reboots.or(Some(START_MS + 1 + HOLD_DELAY_MS)));
+        let by =
+            if goes_down { HoldCause::Reboot } else { HoldCause::Connection("no route".into()) };
+        assert_eq!(view.notices.hold_cause(node), Some(&by));
+        connection(&mut view, START_MS + 2, false);
+        assert_eq!(view.notices.next_due_at(), reboots);
+        connection(&mut view, START_MS + 3, true);
+        // A new process finds out by itself whether it reaches the node.
+        let at = START_MS + 4;
+        step(&mut view, at, Transition::RunnerStarted { stop_after: None, same_run: false });
+        assert_eq!(view.notices.next_due_at(), goes_down.then_some(at + HOLD_DELAY_MS));
         connection(&mut view, at, true);
-        assert_eq!(make(&mut view, at + AFTER).nodes, [node]);
-        let (action, close) = (action(&view), ActionClose::TookDown);
-        tell(&mut view, at + AFTER, Record::Finished { action, node, close });
-        assert_eq!(view.notices.held_by(node), None);
+        assert_eq!(create_due_notice(&mut view, at + HOLD_DELAY_MS).nodes, [node]);
+        let (action, close) = (action(&view), ActionClose::TookNodeDown);
+        apply(&mut view, at + HOLD_DELAY_MS, Record::Finished { action, node, close });
+        assert_eq!(view.notices.hold_cause(node), None);
     }
 }
 
-fn asks(view: &mut JobView, at: u64, what: Instruction) {
-    let instructed = Instructed { id: 0, at, by: "ann@ops".into(), what };
-    step(view, at, Transition::Instructed { instructed, refused: None });
+fn instruct(view: &mut JobView, at: u64, instruction: Instruction) {
+    let issued = IssuedInstruction { id: 0, at, by: "ann@ops".into(), instruction };
+    step(view, at, Transition::Instructed { issued, refused: None });
 }
 
 #[test]
-fn what_a_person_has_stopped_or_skipped_is_held_by_nothing_that_he_does_not_know() {
+fn pause_stop_and_skip_suppress_hold_notices() {
     let (waits, runs) = (NodeId(0), NodeId(1));
     let mut view = job(3);
-    step(&mut view, BEGAN, Transition::Held { node: waits, reason: down() });
-    asks(&mut view, BEGAN + 1, Instruction::Pause);
-    assert_eq!(view.notices.next(), None);
-    // Who is in the middle of it is to come back all the same.
-    step(&mut view, BEGAN + 1, Transition::Started { node: runs, attempt: 1, generation: None });
+    step(&mut view, START_MS, Transition::Held { node: waits, reason: down() });
+    instruct(&mut view, START_MS + 1, Instruction::Pause);
+    assert_eq!(view.notices.next_due_at(), None);
+    // A node that has started must still come back.
+    step(&mut view, START_MS + 1, Transition::Started { node: runs, attempt: 1, generation: None });
     let gate = GateFailure::NotUp { observer: waits, status: None };
-    step(&mut view, BEGAN + 2, Transition::Unconfirmed { node: runs, gate });
-    assert_eq!(view.notices.next(), Some(BEGAN + 2 + AFTER));
-    asks(&mut view, BEGAN + 3, Instruction::Skip(runs));
-    assert_eq!(view.notices.next(), None);
-    // The reason is the same, and isn't written down again.
-    asks(&mut view, BEGAN + AFTER, Instruction::Resume);
-    assert_eq!(view.notices.next(), Some(BEGAN + 2 * AFTER));
-    step(&mut view, BEGAN + AFTER, Transition::Stopping { cause: StopCause::Requested });
-    assert_eq!(view.notices.next(), None);
+    step(&mut view, START_MS + 2, Transition::Unconfirmed { node: runs, gate });
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 2 + HOLD_DELAY_MS));
+    instruct(&mut view, START_MS + 3, Instruction::Skip(runs));
+    assert_eq!(view.notices.next_due_at(), None);
+    // The reason is unchanged, and is not journalled again.
+    instruct(&mut view, START_MS + HOLD_DELAY_MS, Instruction::Resume);
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 2 * HOLD_DELAY_MS));
+    step(&mut view, START_MS + HOLD_DELAY_MS, Transition::Stopping { cause: StopCause::Requested });
+    assert_eq!(view.notices.next_due_at(), None);
 }
 
 #[test]
-fn who_is_named_later_is_not_told_of_what_was_over_before() {
+fn new_receiver_gets_no_earlier_events() {
     let mut view = job(2);
-    tell(&mut view, BEGAN, Record::Notify(Box::default()));
-    fails(&mut view, BEGAN, 0);
-    step(&mut view, BEGAN, Transition::Finished { end: End::Failed { failed: 1, left: 1 } });
-    let to = Notify { commands: vec!["c".into()], ..Notify::default() };
-    tell(&mut view, BEGAN + AFTER, Record::Notify(Box::new(to)));
-    assert_eq!(view.notices.next(), None);
+    apply(&mut view, START_MS, Record::ReceiversChanged(Box::default()));
+    fail_node(&mut view, START_MS, 0);
+    step(&mut view, START_MS, Transition::Finished { end: JobEnd::Failed { failed: 1, left: 1 } });
+    let to = NotifySettings { commands: vec!["c".into()], ..NotifySettings::default() };
+    apply(&mut view, START_MS + HOLD_DELAY_MS, Record::ReceiversChanged(Box::new(to)));
+    assert_eq!(view.notices.next_due_at(), None);
 }
 
 #[test]
-fn a_clock_that_was_set_back_delays_no_notice() {
+fn clock_set_back_delays_no_notice() {
     let mut view = job(3);
-    fails(&mut view, BEGAN + AFTER, 0);
-    make(&mut view, BEGAN + AFTER + 10_000);
-    fails(&mut view, BEGAN + AFTER + 20_000, 1);
-    step(&mut view, BEGAN, Transition::TakenUp { stop_after: None, same_run: true });
-    assert_eq!(view.notices.next(), Some(BEGAN + 60_000));
+    fail_node(&mut view, START_MS + HOLD_DELAY_MS, 0);
+    create_due_notice(&mut view, START_MS + HOLD_DELAY_MS + 10_000);
+    fail_node(&mut view, START_MS + HOLD_DELAY_MS + 20_000, 1);
+    step(&mut view, START_MS, Transition::RunnerStarted { stop_after: None, same_run: true });
+    assert_eq!(view.notices.next_due_at(), Some(START_MS + 60_000));
 }

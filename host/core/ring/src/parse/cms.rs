@@ -18,7 +18,7 @@
 //! not held against a real node. They have known two forms: one has no identifier and lists the
 //! members as `/10.0.0.1:7000,/10.0.0.2:7000`. A nodetool that is newer than its server prints
 //! `null` for what the server doesn't tell.
-use super::{ParseError, address, lines::Lines};
+use super::{ParseError, address, lines::LineReader};
 use crate::{Address, Replication};
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 use core::str::FromStr;
@@ -69,7 +69,7 @@ pub enum CmsState {
 /// On a line that is missing, in another place or not known, a value that can't be read, a member
 /// that is listed twice.
 pub fn cms(text: &str) -> Result<CmsDescription, ParseError> {
-    let mut lines = Lines::new("nodetool cms describe", text);
+    let mut lines = LineReader::new("nodetool cms describe", text);
     lines.literal("Cluster Metadata Service:")?;
     let identifier = identifier(&mut lines)?;
     let (line, listed) = lines.field("Members: ")?;
@@ -99,9 +99,9 @@ const FLAG: &str = "true or false";
 const NUMBER: &str = "a number";
 
 /// The identifier's line, where there is one.
-fn identifier(lines: &mut Lines<'_>) -> Result<Option<i32>, ParseError> {
+fn identifier(lines: &mut LineReader<'_>) -> Result<Option<i32>, ParseError> {
     let line = lines.require("`Members: …`")?;
-    lines.put_back(line);
+    lines.push_back(line);
     if !line.text.starts_with("CMS Identifier: ") {
         return Ok(None);
     }
@@ -109,7 +109,7 @@ fn identifier(lines: &mut Lines<'_>) -> Result<Option<i32>, ParseError> {
 }
 
 fn value<T>(
-    lines: &mut Lines<'_>,
+    lines: &mut LineReader<'_>,
     name: &str,
     what: &str,
     read: impl Fn(&str) -> Option<T>,
@@ -122,7 +122,7 @@ fn parsed<T: FromStr>(text: &str) -> Option<T> {
     text.parse().ok()
 }
 
-/// A value that the server may not have told.
+/// Parses a value that an older server may print as `null`.
 fn optional<T: FromStr>(text: &str) -> Option<Option<T>> {
     if text == "null" { Some(None) } else { parsed(text).map(Some) }
 }
@@ -150,7 +150,7 @@ fn members(text: &str) -> Result<Vec<Address>, String> {
     let members = if text.is_empty() {
         Vec::new()
     } else if let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) {
-        inner.split("),(").map(numbered).collect::<Result<_, _>>()?
+        inner.split("),(").map(member_with_id).collect::<Result<_, _>>()?
     } else {
         text.split(',').map(endpoint).collect::<Result<Vec<_>, _>>()?
     };
@@ -162,7 +162,7 @@ fn members(text: &str) -> Result<Vec<Address>, String> {
 }
 
 /// `nodeid=1,address=/10.0.0.1:7000`.
-fn numbered(text: &str) -> Result<Address, String> {
+fn member_with_id(text: &str) -> Result<Address, String> {
     text.strip_prefix("nodeid=")
         .and_then(|text| text.split_once(",address="))
         .filter(|(id, _)| id.parse::<u32>().is_ok())
@@ -196,21 +196,21 @@ Replication factor: ReplicationParams{class=org.apache.cassandra.locator.MetaStr
 ";
 
     /// The text with one line replaced by another, or dropped.
-    fn with(name: &str, line: &str) -> String {
+    fn with_line(name: &str, line: &str) -> String {
         assert!(TEXT.contains(name));
         TEXT.split_inclusive('\n')
             .map(|l| if l.starts_with(name) { line.to_string() } else { l.to_string() })
             .collect()
     }
 
-    fn listed(cms: &CmsDescription) -> Vec<String> {
+    fn member_addresses(cms: &CmsDescription) -> Vec<String> {
         cms.members.iter().map(ToString::to_string).collect()
     }
 
     #[test]
     fn every_line_is_read() {
         let cms = cms(TEXT).unwrap();
-        assert_eq!(listed(&cms), ["10.0.0.1", "10.0.0.2"]);
+        assert_eq!(member_addresses(&cms), ["10.0.0.1", "10.0.0.2"]);
         assert_eq!(cms.identifier, Some(-1523947128));
         assert_eq!((cms.needs_reconfiguration, cms.is_member), (Some(false), true));
         assert_eq!((cms.state, cms.is_migrating, cms.epoch), (CmsState::Local, false, 31));
@@ -219,19 +219,19 @@ Replication factor: ReplicationParams{class=org.apache.cassandra.locator.MetaStr
     }
 
     #[test]
-    fn the_form_without_node_ids_is_read_and_ipv6_too() {
-        let text = with("Members", "Members: /[2001:db8:0:0:0:0:0:1]:7000,/10.0.0.9:7001\n");
+    fn reads_members_without_ids_and_ipv6() {
+        let text = with_line("Members", "Members: /[2001:db8:0:0:0:0:0:1]:7000,/10.0.0.9:7001\n");
         let text = text.replace("CMS Identifier: -1523947128\n", "");
         let cms = cms(&text).unwrap();
-        assert_eq!(listed(&cms), ["2001:db8::1", "10.0.0.9"]);
+        assert_eq!(member_addresses(&cms), ["2001:db8::1", "10.0.0.9"]);
         assert_eq!(cms.identifier, None);
-        let text = with("Members", "Members: (nodeid=3,address=/[0:0:0:0:0:0:0:1]:7000)\n");
-        assert_eq!(listed(&super::cms(&text).unwrap()), ["::1"]);
+        let text = with_line("Members", "Members: (nodeid=3,address=/[0:0:0:0:0:0:0:1]:7000)\n");
+        assert_eq!(member_addresses(&super::cms(&text).unwrap()), ["::1"]);
     }
 
     #[test]
-    fn what_an_older_server_does_not_tell_is_null() {
-        let text = with("CMS Identifier", "CMS Identifier: null\n")
+    fn accepts_null_from_older_server() {
+        let text = with_line("CMS Identifier", "CMS Identifier: null\n")
             .replace("reconfiguration: false", "reconfiguration: null");
         let cms = cms(&text).unwrap();
         assert_eq!((cms.identifier, cms.needs_reconfiguration), (None, None));
@@ -240,25 +240,25 @@ Replication factor: ReplicationParams{class=org.apache.cassandra.locator.MetaStr
     }
 
     #[test]
-    fn before_the_service_is_initialized_there_are_no_members() {
-        let text = with("Members", "Members: \n")
+    fn uninitialized_service_has_no_members() {
+        let text = with_line("Members", "Members: \n")
             .replace("LOCAL", "GOSSIP")
             .replace("Epoch: 31", "Epoch: -9223372036854775807");
         let whole = text.replace(text.lines().last().unwrap(), "Replication factor: ");
         let cms = cms(&whole).unwrap();
         assert_eq!((cms.members.len(), cms.state), (0, CmsState::Gossip));
         assert_eq!((cms.epoch, cms.replication), (i64::MIN + 1, None));
-        let contradicts = with("Replication factor", "Replication factor: \n");
+        let contradicts = with_line("Replication factor", "Replication factor: \n");
         assert!(super::cms(&contradicts).unwrap_err().expected.contains("MetaStrategy"));
     }
 
     #[test]
-    fn a_cut_output_or_one_without_a_line_is_an_error() {
+    fn rejects_truncated_output_and_missing_lines() {
         for end in 0..TEXT.len() {
             assert!(cms(&TEXT[..end]).is_err(), "cut at {end}");
         }
         for dropped in TEXT.lines().filter(|line| !line.starts_with("CMS Identifier")) {
-            let error = cms(&with(dropped, "")).unwrap_err();
+            let error = cms(&with_line(dropped, "")).unwrap_err();
             assert!(!error.expected.is_empty(), "{dropped}");
         }
     }
@@ -266,7 +266,7 @@ Replication factor: ReplicationParams{class=org.apache.cassandra.locator.MetaStr
     #[test]
     fn foreign_text_is_refused() {
         let refused = |name: &str, line: &str, part: &str| {
-            let error = cms(&with(name, line)).unwrap_err().to_string();
+            let error = cms(&with_line(name, line)).unwrap_err().to_string();
             assert!(error.contains(part), "{line} {error}");
         };
         refused("Service State", "Service State: PAXOS\n", "LOCAL, REMOTE, GOSSIP or RESET");

@@ -1,4 +1,4 @@
-//! How keyspaces are replicated, as `cqlsh` prints the answer to [`CQL_KEYSPACES`].
+//! How keyspaces are replicated, as `cqlsh` prints the answer to [`KEYSPACES_QUERY`].
 //!
 //! ```text
 //!  host_id                              | schema_version
@@ -17,7 +17,7 @@
 //! The first table says which node answered: `cqlsh` may be set up to ask another one, even of
 //! another cluster.
 use super::{
-    ParseError, address, error::shorten, lines::Line, lines::Lines, noise,
+    ParseError, address, error::shorten, lines::LineReader, lines::NumberedLine, noise,
     replication::from_options,
 };
 use crate::{HostId, Keyspace, KeyspaceName, Replication};
@@ -28,11 +28,11 @@ use alloc::{
     vec::Vec,
 };
 
-/// What is asked. Without paging, which would print the header again and again.
-pub const CQL_KEYSPACES: &str = "PAGING OFF; SELECT host_id, schema_version FROM system.local; \
+/// The statements that cqlsh runs. Paging is off, because it would repeat the header.
+pub const KEYSPACES_QUERY: &str = "PAGING OFF; SELECT host_id, schema_version FROM system.local; \
                                  SELECT keyspace_name, replication FROM system_schema.keyspaces";
 
-/// The answer.
+/// The parsed response to [`KEYSPACES_QUERY`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CqlKeyspaces {
     /// The node that answered.
@@ -43,15 +43,15 @@ pub struct CqlKeyspaces {
     pub keyspaces: Vec<Keyspace>,
 }
 
-/// Reads the answer. Lines before the first table are passed over where they begin with `WARNING`
-/// or speak of paging.
+/// Parses the response. Lines before the first table are ignored if they begin with `WARNING` or
+/// mention paging.
 ///
 /// # Errors
-/// On anything else, a number of rows that isn't the one that is told, a replication class whose
-/// placement isn't known, and where `system` and `system_schema` are missing, which every node has.
+/// Any other text, a wrong row count, a replication class with unknown placement, or a missing
+/// `system` or `system_schema`, which every node has.
 pub fn cql_keyspaces(text: &str) -> Result<CqlKeyspaces, ParseError> {
-    let mut lines = Lines::new("cqlsh", text);
-    preamble(&mut lines)?;
+    let mut lines = LineReader::new("cqlsh", text);
+    skip_preamble(&mut lines)?;
     let local = table(&mut lines, ["host_id", "schema_version"])?;
     let [(line, [host, schema])] = local[..] else {
         return Err(lines.at_end("one row of system.local"));
@@ -83,12 +83,12 @@ pub fn cql_keyspaces(text: &str) -> Result<CqlKeyspaces, ParseError> {
     Ok(CqlKeyspaces { host_id, schema_version, keyspaces })
 }
 
-/// Passes over what stands before the first table.
-fn preamble(lines: &mut Lines<'_>) -> Result<(), ParseError> {
+/// Skips the lines before the first table.
+fn skip_preamble(lines: &mut LineReader<'_>) -> Result<(), ParseError> {
     while let Some(line) = lines.next()? {
         let text = line.text.trim();
         if !text.is_empty() && !is_preamble(text) && !noise::is_noise(line.text) {
-            lines.put_back(line);
+            lines.push_back(line);
             break;
         }
     }
@@ -103,10 +103,10 @@ pub(super) fn is_preamble(line: &str) -> bool {
     is_warning || text.to_ascii_lowercase().contains("paging")
 }
 
-type Row<'a> = (Line<'a>, [&'a str; 2]);
+type Row<'a> = (NumberedLine<'a>, [&'a str; 2]);
 
 /// Reads a table of two columns with the number of its rows.
-fn table<'a>(lines: &mut Lines<'a>, columns: [&str; 2]) -> Result<Vec<Row<'a>>, ParseError> {
+fn table<'a>(lines: &mut LineReader<'a>, columns: [&str; 2]) -> Result<Vec<Row<'a>>, ParseError> {
     lines.skip_empty()?;
     let expected = format!("the columns `{} | {}`", columns[0], columns[1]);
     let line = lines.require(&expected)?;
@@ -146,9 +146,9 @@ fn replication(text: &str) -> Result<Replication, String> {
     let mut rest = text.strip_prefix('{').ok_or_else(wrong)?;
     let (mut class, mut options) = (None, Vec::new());
     loop {
-        let name = quoted(&mut rest).ok_or_else(wrong)?;
+        let name = take_quoted(&mut rest).ok_or_else(wrong)?;
         rest = rest.strip_prefix(": ").ok_or_else(wrong)?;
-        let value = quoted(&mut rest).ok_or_else(wrong)?;
+        let value = take_quoted(&mut rest).ok_or_else(wrong)?;
         if name != "class" {
             options.push((name, value));
         } else if class.replace(value).is_some() {
@@ -163,7 +163,7 @@ fn replication(text: &str) -> Result<Replication, String> {
 }
 
 /// Takes a text in quotes away: a quote in it is doubled, and so is a backslash.
-fn quoted(rest: &mut &str) -> Option<String> {
+fn take_quoted(rest: &mut &str) -> Option<String> {
     let mut chars = rest.strip_prefix('\'')?.chars();
     let mut text = String::new();
     loop {
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn keyspaces_are_read_with_who_told_them() {
+    fn reads_keyspaces_and_responding_node() {
         let text = answer(&[
             (
                 "shop",
@@ -217,7 +217,7 @@ mod tests {
         ]);
         let read = cql_keyspaces(&text).unwrap();
         assert_eq!(read.host_id.as_str(), "0fe4e9c3-402f-43fb-a833-dec6c89ffc11");
-        let factor = |all| ReplicationFactor { all, transient: 0 };
+        let factor = |total| ReplicationFactor { total, transient: 0 };
         assert_eq!(
             read.keyspaces[2].replication,
             Replication::NetworkTopology(BTreeMap::from([(
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_and_cut_answers_are_refused() {
+    fn rejects_unrelated_and_truncated_output() {
         let whole = answer(&[("shop", "{'class': 'SimpleStrategy', 'replication_factor': '2'}")]);
         assert!(cql_keyspaces(&whole).is_ok());
         for end in 0..whole.len() {
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn maps_that_are_none_are_refused() {
+    fn rejects_malformed_replication_map() {
         for map in [
             "",
             "{",

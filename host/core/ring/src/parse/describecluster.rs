@@ -26,7 +26,9 @@
 //!
 //! Where keyspaces differ in their replication, 4.1 prints a line `Error: …` before the data
 //! centers and 5.0 a line `Note: …` at the end; both mean nothing but that ownership can't be told.
-use super::{ParseError, address, lines::Line, lines::Lines, replication::replication};
+use super::{
+    ParseError, address, lines::LineReader, lines::NumberedLine, replication::replication,
+};
 use crate::{
     Address, ClusterDescription, ClusterName, DataCenter, Keyspace, KeyspaceName, Replication,
 };
@@ -41,7 +43,7 @@ const SCHEMA_VERSION: &str = "a schema version `UUID: [addresses]`, or `UNREACHA
 const KEYSPACES: &str = "the section `Keyspaces:` (the output is cut, or of a version before 4.0, \
                          which doesn't print how keyspaces are replicated)";
 
-/// What `describecluster` tells before 4.0: neither keyspaces nor release versions.
+/// The output of `describecluster` before 4.0, which has neither keyspaces nor release versions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaDescription {
     /// The cluster's name.
@@ -50,17 +52,17 @@ pub struct SchemaDescription {
     pub partitioner: String,
     /// Schema versions and who has them.
     pub schema_versions: BTreeMap<String, Vec<Address>>,
-    /// Nodes that didn't tell their schema version.
+    /// Nodes that didn't report their schema version.
     pub unreachable: Vec<Address>,
 }
 
-/// What `describecluster` tells, by the version of the node that was asked.
+/// The output of `describecluster`, which depends on the node's version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ClusterAnswer {
+pub enum DescribeClusterOutput {
     /// As from 4.0 on.
-    Whole(ClusterDescription),
-    /// As before 4.0. An output of a later version that was cut behind its schema versions looks
-    /// the same: ask for the node's version before you take it for what it seems.
+    Full(ClusterDescription),
+    /// As before 4.0. Output of a later version that is truncated after its schema versions looks
+    /// the same, so check the node's version before relying on it.
     SchemaOnly(SchemaDescription),
 }
 
@@ -70,9 +72,9 @@ pub enum ClusterAnswer {
 /// On anything else. A replication class whose placement isn't known is named. Versions before 4.0
 /// don't print keyspaces: that is an error too.
 pub fn describecluster(text: &str) -> Result<ClusterDescription, ParseError> {
-    let mut lines = Lines::new("nodetool describecluster", text);
+    let mut lines = LineReader::new("nodetool describecluster", text);
     let schema = schema(&mut lines)?;
-    if schema.is_all {
+    if schema.ends_output {
         return Err(lines.at_end(KEYSPACES));
     }
     details(lines, schema.description)
@@ -82,30 +84,30 @@ pub fn describecluster(text: &str) -> Result<ClusterDescription, ParseError> {
 ///
 /// # Errors
 /// On anything else; see [`describecluster`].
-pub fn describecluster_of_any_version(text: &str) -> Result<ClusterAnswer, ParseError> {
-    let mut lines = Lines::new("nodetool describecluster", text);
+pub fn describecluster_of_any_version(text: &str) -> Result<DescribeClusterOutput, ParseError> {
+    let mut lines = LineReader::new("nodetool describecluster", text);
     let schema = schema(&mut lines)?;
-    Ok(match schema.is_all {
-        true => ClusterAnswer::SchemaOnly(schema.description),
-        false => ClusterAnswer::Whole(details(lines, schema.description)?),
+    Ok(match schema.ends_output {
+        true => DescribeClusterOutput::SchemaOnly(schema.description),
+        false => DescribeClusterOutput::Full(details(lines, schema.description)?),
     })
 }
 
-struct Schema {
+struct SchemaSection {
     description: SchemaDescription,
     /// Whether nothing follows.
-    is_all: bool,
+    ends_output: bool,
 }
 
 /// Reads what all versions print, up to the header of the next section where there is one.
-fn schema(lines: &mut Lines<'_>) -> Result<Schema, ParseError> {
+fn schema(lines: &mut LineReader<'_>) -> Result<SchemaSection, ParseError> {
     lines.literal("Cluster Information:")?;
     let (_, name) = lines.field("\tName: ")?;
     lines.field("\tSnitch: ")?;
     // Not in 3.0, nor in the first of 3.11.
     let line = lines.require("`Partitioner: …`")?;
     if !line.text.starts_with("\tDynamicEndPointSnitch: ") {
-        lines.put_back(line);
+        lines.push_back(line);
     }
     let (line, class) = lines.field("\tPartitioner: ")?;
     let partitioner = class.rsplit('.').next().unwrap_or(class);
@@ -126,12 +128,12 @@ fn schema(lines: &mut Lines<'_>) -> Result<Schema, ParseError> {
         schema_versions,
         unreachable,
     };
-    Ok(Schema { description, is_all: !found })
+    Ok(SchemaSection { description, ends_output: !found })
 }
 
 /// Reads what follows the schema versions from 4.0 on.
 fn details(
-    mut lines: Lines<'_>,
+    mut lines: LineReader<'_>,
     schema: SchemaDescription,
 ) -> Result<ClusterDescription, ParseError> {
     let data_centers = stats(&mut lines)?;
@@ -165,7 +167,7 @@ fn details(
 /// Reads versions with their nodes, an empty line after each, up to the header of the next section.
 /// False where the output ends instead, behind the empty line after a version.
 fn versions(
-    lines: &mut Lines<'_>,
+    lines: &mut LineReader<'_>,
     end: &str,
     indent: &str,
     expected: &str,
@@ -206,7 +208,7 @@ fn versions(
 }
 
 /// Reads the counts over all nodes and those of each data center.
-fn stats(lines: &mut Lines<'_>) -> Result<BTreeMap<DataCenter, u32>, ParseError> {
+fn stats(lines: &mut LineReader<'_>) -> Result<BTreeMap<DataCenter, u32>, ParseError> {
     for prefix in ["\tLive: ", "\tJoining: ", "\tMoving: ", "\tLeaving: ", "\tUnreachable: "] {
         let (line, count) = lines.field(prefix)?;
         if count.parse::<u32>().is_err() {
@@ -215,7 +217,7 @@ fn stats(lines: &mut Lines<'_>) -> Result<BTreeMap<DataCenter, u32>, ParseError>
     }
     let line = lines.require("`Data Centers:`")?;
     if !is_ownership_note(line.text) {
-        lines.put_back(line);
+        lines.push_back(line);
     }
     lines.skip_empty()?;
     lines.literal("Data Centers:")?;
@@ -243,7 +245,7 @@ fn data_center(text: &str) -> Option<(DataCenter, u32)> {
 }
 
 /// Reads the keyspaces up to an empty line or the end.
-fn keyspaces(lines: &mut Lines<'_>) -> Result<Vec<Keyspace>, ParseError> {
+fn keyspaces(lines: &mut LineReader<'_>) -> Result<Vec<Keyspace>, ParseError> {
     let mut keyspaces = Vec::new();
     let mut names = BTreeSet::new();
     while let Some(line) = lines.next()? {
@@ -270,7 +272,7 @@ fn keyspaces(lines: &mut Lines<'_>) -> Result<Vec<Keyspace>, ParseError> {
     }
 }
 
-fn keyspace(lines: &Lines<'_>, line: Line<'_>) -> Result<Keyspace, ParseError> {
+fn keyspace(lines: &LineReader<'_>, line: NumberedLine<'_>) -> Result<Keyspace, ParseError> {
     let read = line
         .text
         .strip_prefix('\t')
@@ -330,7 +332,7 @@ Keyspaces:
 ";
 
     #[test]
-    fn a_cluster_of_both_address_families_is_read() {
+    fn reads_mixed_ipv4_and_ipv6_cluster() {
         let cluster = describecluster(TEXT).unwrap();
         assert_eq!(cluster.name.as_str(), "My: Cluster");
         assert_eq!(cluster.partitioner, "Murmur3Partitioner");
@@ -343,7 +345,7 @@ Keyspaces:
     }
 
     #[test]
-    fn the_remark_about_ownership_is_taken_in_both_places_and_no_other_is() {
+    fn accepts_only_the_ownership_note() {
         let note = "Non-system keyspaces don't have the same replication settings, effective ownership information is meaningless";
         let early = TEXT.replace("\n\nData C", &format!("\nError: {note}\n\nData C"));
         assert_eq!(describecluster(&early), describecluster(TEXT));
@@ -356,14 +358,14 @@ Keyspaces:
     }
 
     #[test]
-    fn an_unknown_replication_class_is_named_with_its_keyspace() {
+    fn unknown_replication_class_names_keyspace() {
         let error = describecluster(&TEXT.replace("NetworkTopologyS", "MyS")).unwrap_err();
         let text = error.to_string();
         assert!(text.contains("`MyStrategy`") && text.contains("for keyspace app"), "{text}");
     }
 
     #[test]
-    fn a_version_without_the_keyspaces_says_so() {
+    fn missing_keyspaces_error_mentions_old_version() {
         let old = &TEXT[..TEXT.find("Stats for all").unwrap()];
         let error = describecluster(old).unwrap_err();
         assert!(error.expected.contains("before 4.0"), "{error}");
@@ -371,14 +373,14 @@ Keyspaces:
     }
 
     #[test]
-    fn every_cut_is_noticed() {
+    fn detects_every_truncation() {
         for end in 0..TEXT.len() {
             assert!(describecluster(&TEXT[..end]).is_err(), "cut at {end}");
         }
     }
 
     #[test]
-    fn what_does_not_belong_is_refused() {
+    fn rejects_malformed_lines() {
         for (from, to) in [
             ("\tName:", "Name:"),
             ("4631f8b1-", "4631f8b1"),

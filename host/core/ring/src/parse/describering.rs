@@ -9,8 +9,8 @@
 //!
 //! Names of data centers and racks are printed as they are and may hold any of the punctuation, so
 //! that the line is read from its front, by the words between which the addresses stand.
-use super::{ParseError, address, lines::Line, lines::Lines};
-use crate::{Address, DataCenter, Described, KeyspaceName, Rack, RangeReplicas};
+use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
+use crate::{Address, DataCenter, DescribedRing, KeyspaceName, Rack, RangeReplicas};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     format,
@@ -25,38 +25,38 @@ use alloc::{
 ///
 /// # Errors
 /// On anything else, an output without ranges (a keyspace that doesn't exist) or with a gap.
-pub fn describering(keyspace: &KeyspaceName, text: &str) -> Result<Described, ParseError> {
-    let mut lines = Lines::new(format!("nodetool describering {keyspace}"), text);
+pub fn describering(keyspace: &KeyspaceName, text: &str) -> Result<DescribedRing, ParseError> {
+    let mut lines = LineReader::new(format!("nodetool describering {keyspace}"), text);
     let (line, version) = lines.field("Schema Version:")?;
     if !address::is_uuid(version.trim()) {
         return Err(lines.unexpected(line, "`Schema Version:UUID`"));
     }
     lines.literal("TokenRange:")?;
     let mut ranges = Vec::new();
-    let mut places = BTreeMap::new();
+    let mut locations = BTreeMap::new();
     while let Some(line) = lines.next()? {
         if line.text.is_empty() {
-            lines.put_back(line);
+            lines.push_back(line);
             break;
         }
-        ranges.push(range(&lines, line, &mut places)?);
+        ranges.push(range(&lines, line, &mut locations)?);
     }
     lines.skip_empty()?;
     if let Some(line) = lines.next()? {
         return Err(lines.unexpected(line, "the end of the output"));
     }
-    match gap(&ranges) {
-        None => Ok(Described { ranges, places }),
+    match find_gap(&ranges) {
+        None => Ok(DescribedRing { ranges, locations }),
         Some(expected) => Err(lines.at_end(expected)),
     }
 }
 
 fn range(
-    lines: &Lines<'_>,
-    line: Line<'_>,
-    places: &mut BTreeMap<Address, (DataCenter, Rack)>,
+    lines: &LineReader<'_>,
+    line: NumberedLine<'_>,
+    locations: &mut BTreeMap<Address, (DataCenter, Rack)>,
 ) -> Result<RangeReplicas, ParseError> {
-    let parts = Parts::split(line.text).ok_or_else(|| {
+    let parts = RangeFields::split(line.text).ok_or_else(|| {
         lines.unexpected(
             line,
             "`TokenRange(start_token:…, end_token:…, endpoints:[…], rpc_endpoints:[…], \
@@ -68,8 +68,8 @@ fn range(
     let details = details(parts.endpoints, parts.details)
         .ok_or_else(|| lines.unexpected(line, "details of the same endpoints in the same order"))?;
     for (endpoint, detail) in endpoints.iter().zip(details) {
-        if !places.contains_key(endpoint) {
-            places.extend(place(detail).map(|place| (*endpoint, place)));
+        if !locations.contains_key(endpoint) {
+            locations.extend(parse_location(detail).map(|location| (*endpoint, location)));
         }
     }
     if endpoints.iter().collect::<BTreeSet<_>>().len() != endpoints.len() {
@@ -79,14 +79,14 @@ fn range(
 }
 
 /// The pieces of a line that matter.
-struct Parts<'a> {
+struct RangeFields<'a> {
     start: &'a str,
     end: &'a str,
     endpoints: &'a str,
     details: &'a str,
 }
 
-impl<'a> Parts<'a> {
+impl<'a> RangeFields<'a> {
     fn split(line: &'a str) -> Option<Self> {
         let rest = line.strip_prefix("\tTokenRange(start_token:")?;
         let (start, rest) = rest.split_once(", end_token:")?;
@@ -123,22 +123,22 @@ fn details<'a>(endpoints: &str, details: &'a str) -> Option<Vec<&'a str>> {
 }
 
 /// `, datacenter:NAME, rack:NAME`. Names that hold the words between can't be told apart.
-fn place(details: &str) -> Option<(DataCenter, Rack)> {
+fn parse_location(details: &str) -> Option<(DataCenter, Rack)> {
     let names = details.strip_prefix(", datacenter:")?;
     let (center, rack) = names.split_once(", rack:")?;
     let clear = !center.is_empty() && !rack.is_empty() && !rack.contains(", rack:");
     clear.then(|| (DataCenter::new(center), Rack::new(rack)))
 }
 
-/// What is missing for the ranges to be one ring.
-fn gap(ranges: &[RangeReplicas]) -> Option<String> {
+/// Returns what is missing for the ranges to form one ring, or `None` if they do.
+fn find_gap(ranges: &[RangeReplicas]) -> Option<String> {
     let Some(first) = ranges.first() else {
         return Some("a token range (does the keyspace exist?)".into());
     };
     let mut next = BTreeMap::new();
     for range in ranges {
         if next.insert(range.start.as_str(), range.end.as_str()).is_some() {
-            return Some(format!("one range only that begins at {}", shown(&range.start)));
+            return Some(format!("one range only that begins at {}", short_token(&range.start)));
         }
     }
     let mut token = first.start.as_str();
@@ -151,10 +151,10 @@ fn gap(ranges: &[RangeReplicas]) -> Option<String> {
     if next.is_empty() && token == first.start {
         return None;
     }
-    Some(format!("a range that begins at {} (is the output cut?)", shown(token)))
+    Some(format!("a range that begins at {} (is the output cut?)", short_token(token)))
 }
 
-fn shown(token: &str) -> String {
+fn short_token(token: &str) -> String {
     super::error::shorten(token)
 }
 
@@ -181,7 +181,7 @@ mod tests {
         let described = describering(&KeyspaceName::new("app"), &format!("{HEAD}{rows}"))?;
         if !rows.contains("9.9.9.9") {
             let mut ends = described.ranges.iter().flat_map(|range| &range.endpoints);
-            assert!(ends.all(|endpoint| described.places.contains_key(endpoint)));
+            assert!(ends.all(|endpoint| described.locations.contains_key(endpoint)));
         }
         Ok(described.ranges)
     }
@@ -200,13 +200,13 @@ mod tests {
     }
 
     #[test]
-    fn one_token_makes_a_whole_ring_and_a_range_may_have_no_replica() {
+    fn accepts_single_token_and_empty_replicas() {
         assert_eq!(read(&row("0", "0", &["::1"])).unwrap().len(), 1);
         assert_eq!(read(&row("0", "0", &[])).unwrap()[0].endpoints, []);
     }
 
     #[test]
-    fn names_full_of_punctuation_do_no_harm() {
+    fn accepts_punctuation_in_names() {
         let odd = row("0", "0", &["10.0.0.1", "10.0.0.2"])
             .replace("datacenter:d", "datacenter:], rpc_endpoints:[9.9.9.9], rack:x)")
             .replace("rack:r", "rack:a, b: (c]) endpoints:[8.8.8.8");
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lacking_doubled_or_foreign_range_is_noticed() {
+    fn detects_missing_duplicate_and_stray_ranges() {
         let rows = [row("0", "5", &["::1"]), row("5", "9", &["::1"]), row("9", "0", &["::1"])];
         for lacking in 0..3 {
             let some: String = rows
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_are_not_whole_are_refused() {
+    fn rejects_malformed_lines() {
         let good = row("0", "0", &["10.0.0.1", "10.0.0.2"]);
         for (from, to) in [
             ("])\n", "]\n"),

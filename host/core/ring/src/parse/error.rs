@@ -1,11 +1,11 @@
-//! A text that isn't what a command prints.
+//! The error for output that cannot be parsed.
 use alloc::string::String;
 use core::fmt::Write as _;
 
 /// Characters of a refused line that an error shows.
-const SHOWN_CHARS: usize = 120;
+const MAX_LINE_CHARS: usize = 120;
 
-/// A text that isn't what the command prints: where, what was expected there and what was found.
+/// Unexpected output of a command: its position, what was expected and what was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
     /// The command with its arguments: `nodetool describering app`.
@@ -53,7 +53,7 @@ impl core::error::Error for ParseError {}
 pub(super) fn shorten(text: &str) -> String {
     let mut shown = String::new();
     let mut chars = text.chars();
-    for c in chars.by_ref().take(SHOWN_CHARS) {
+    for c in chars.by_ref().take(MAX_LINE_CHARS) {
         if is_unprintable(c) {
             // Writing to a String can't fail.
             let _ = write!(shown, "{}", c.escape_default());
@@ -79,7 +79,7 @@ mod tests {
     use alloc::string::ToString;
 
     #[test]
-    fn an_error_says_where_what_and_instead_of_what() {
+    fn error_shows_position_expected_and_found() {
         let error = ParseError::new("nodetool status", 7, Some("Note:"), "a row of 8 columns");
         assert_eq!(
             error.to_string(),
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_is_shortened_and_can_not_drive_the_terminal() {
+    fn long_line_is_shortened_and_escaped() {
         let line = "\u{1b}[2J\u{202e}é".to_string() + &"x".repeat(1000);
         let shown = shorten(&line);
         assert!(shown.starts_with("\\u{1b}[2J\\u{202e}é"), "{shown}");

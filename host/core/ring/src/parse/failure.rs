@@ -1,45 +1,44 @@
-//! What a nodetool, or a cqlsh, that failed says it failed for.
+//! Finds out from its output why nodetool or cqlsh failed.
 //!
-//! A message is found by what it is, wherever it stands: banners come before it, stack traces
-//! behind it. The texts are those of Cassandra's `NodeTool` and its scripts, 3.0 to 5.0, of Java's
-//! launcher and JMX, and of what people put before nodetool: `sudo`, `docker`, `podman`, `kubectl`.
+//! A message is recognized by its text at any position: banners may precede it and stack traces may
+//! follow. The texts come from Cassandra's `NodeTool` and its scripts, 3.0 to 5.0, from Java's
+//! launcher and JMX, and from common wrappers: `sudo`, `docker`, `podman`, `kubectl`.
 //!
-//! Where several lines say something, as those of a wrapper that tries one port and then another,
-//! "nothing runs there" counts only where no line says otherwise: whoever restarts a node relies on
-//! it.
+//! Several lines may give a cause, for example from a wrapper that tries two ports. "Nothing runs
+//! there" then counts only if no line contradicts it, because a restart relies on it.
 use super::{error::is_unprintable, noise};
 use alloc::{string::String, vec::Vec};
 
-/// Characters of a message that are kept.
-const LONGEST: usize = 300;
-/// Lines of a stream that are looked at, and characters of each.
-const LINES: usize = 1000;
-const CHARS: usize = 4096;
+/// Maximum length of a reported message.
+const MAX_MESSAGE_CHARS: usize = 300;
+/// Limits on the lines examined in each stream, and on the length of each line.
+const MAX_LINES: usize = 1000;
+const MAX_LINE_BYTES: usize = 4096;
 
-/// What is known of why it failed.
+/// A known cause of a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Cause {
+pub enum FailureCause {
     /// JMX refuses the login, or wants one.
     Login,
-    /// The role may not do this.
-    Rights,
+    /// The role lacks the permission.
+    AccessDenied,
     /// Nothing listens for JMX there.
-    Refused,
+    ConnectionRefused,
     /// JMX listens and Cassandra isn't ready.
     Starting,
     /// A Java that reads `rmi://[127.0.0.1]:7199` strictly, and a Cassandra that writes it so
     /// (CASSANDRA-17581).
     RmiUrl,
     /// The connection to JMX was cut, or not answered.
-    Broken,
+    ConnectionBroken,
     /// JMX speaks TLS and nodetool doesn't, or one doesn't trust the other.
     Tls,
-    /// A name that nobody knows there.
+    /// A host name cannot be resolved.
     UnknownHost,
     /// No Java.
     NoJava,
     /// A Java that isn't made for this Cassandra.
-    OtherJava,
+    WrongJava,
     /// An option that this Java doesn't know, or can't follow.
     JvmOption,
     /// The machine has no memory left for it.
@@ -48,16 +47,16 @@ pub enum Cause {
     SmallHeap,
     /// Cassandra's classes, or its configuration, aren't found.
     NoClasses,
-    /// A file that it was told to read isn't there, or not for it.
+    /// A file named in the arguments is missing or unreadable.
     UnreadableFile,
-    /// A word that it doesn't know.
+    /// An unknown argument.
     Usage,
     /// It wants to be run by root.
     NeedsRoot,
     /// `sudo` wants a password, or refuses.
     Sudo,
     /// It wants a terminal.
-    Terminal,
+    NeedsTerminal,
     /// There is no such container, or pod.
     NoContainer,
     /// The container doesn't run.
@@ -68,112 +67,118 @@ pub enum Cause {
     NoDaemon,
 }
 
-impl Cause {
-    /// Whether it says that no Cassandra runs there: whatever runs there later is another process.
+impl FailureCause {
+    /// Returns whether no Cassandra runs there, so that any later one is a new process.
     pub fn is_stopped(self) -> bool {
-        matches!(self, Self::Refused | Self::ContainerStopped)
+        matches!(self, Self::ConnectionRefused | Self::ContainerStopped)
     }
 
-    /// Whether it is what a node says that is down or still starting.
-    pub fn may_pass(self) -> bool {
+    /// Returns whether the node is down or still starting.
+    pub fn is_transient(self) -> bool {
         self.is_stopped() || self == Self::Starting
     }
 }
 
-/// A cause, and texts that a line about it holds, all of them.
-type Known = (Cause, &'static [&'static str]);
+/// A cause, and the texts that a line must all contain to match it.
+type CausePattern = (FailureCause, &'static [&'static str]);
 
-/// What nodetool itself says. The first row that fits a line counts.
-const NODETOOL: [Known; 28] = [
-    (Cause::Rights, &["Access denied!"]),
-    (Cause::RmiUrl, &["URISyntaxException", "rmi://"]),
-    (Cause::RmiUrl, &["Malformed IPv6 address", "rmi://"]),
-    (Cause::Tls, &["SSLHandshakeException"]),
-    (Cause::Tls, &["SSLException"]),
-    (Cause::Tls, &["SSLPeerUnverifiedException"]),
-    (Cause::Tls, &["unable to find valid certification path"]),
-    (Cause::Tls, &["non-JRMP server at remote endpoint"]),
+/// Patterns for nodetool's own messages. The first match wins.
+const NODETOOL_PATTERNS: [CausePattern; 28] = [
+    (FailureCause::AccessDenied, &["Access denied!"]),
+    (FailureCause::RmiUrl, &["URISyntaxException", "rmi://"]),
+    (FailureCause::RmiUrl, &["Malformed IPv6 address", "rmi://"]),
+    (FailureCause::Tls, &["SSLHandshakeException"]),
+    (FailureCause::Tls, &["SSLException"]),
+    (FailureCause::Tls, &["SSLPeerUnverifiedException"]),
+    (FailureCause::Tls, &["unable to find valid certification path"]),
+    (FailureCause::Tls, &["non-JRMP server at remote endpoint"]),
     // `Authentication failed! Credentials required`, `… Invalid username or password`;
     // `Authentication error` and the login module's own exceptions where Cassandra's roles are
     // asked.
-    (Cause::Login, &["SecurityException"]),
-    (Cause::Login, &["LoginException"]),
-    (Cause::Login, &["Authentication failed"]),
-    (Cause::Login, &["Authentication error"]),
-    (Cause::Login, &["AuthenticationException"]),
-    (Cause::Starting, &["Server is not initialized yet"]),
-    (Cause::Starting, &["Failed to connect to '", "NotBoundException"]),
-    (Cause::Starting, &["Failed to connect to '", "NoSuchObjectException"]),
-    (Cause::Starting, &["InstanceNotFoundException", "StorageService"]),
-    (Cause::Refused, &["Failed to connect to '", "ConnectException", "Connection refused"]),
-    (Cause::UnknownHost, &["UnknownHostException"]),
-    (Cause::Broken, &["Failed to connect to '", "timed out"]),
-    (Cause::Broken, &["Failed to connect to '", "Timeout"]),
-    (Cause::Broken, &["Failed to connect to '", "Connection reset"]),
-    (Cause::Broken, &["Failed to connect to '", "EOFException"]),
-    (Cause::Broken, &["Failed to connect to '", "NoRouteToHost"]),
-    (Cause::Broken, &["Failed to connect to '", "unreachable"]),
-    (Cause::UnreadableFile, &["error: ", " (No such file or directory)"]),
-    (Cause::UnreadableFile, &["error: ", " (Permission denied)"]),
-    (Cause::Usage, &["nodetool: Found unexpected parameters: "]),
+    (FailureCause::Login, &["SecurityException"]),
+    (FailureCause::Login, &["LoginException"]),
+    (FailureCause::Login, &["Authentication failed"]),
+    (FailureCause::Login, &["Authentication error"]),
+    (FailureCause::Login, &["AuthenticationException"]),
+    (FailureCause::Starting, &["Server is not initialized yet"]),
+    (FailureCause::Starting, &["Failed to connect to '", "NotBoundException"]),
+    (FailureCause::Starting, &["Failed to connect to '", "NoSuchObjectException"]),
+    (FailureCause::Starting, &["InstanceNotFoundException", "StorageService"]),
+    (
+        FailureCause::ConnectionRefused,
+        &["Failed to connect to '", "ConnectException", "Connection refused"],
+    ),
+    (FailureCause::UnknownHost, &["UnknownHostException"]),
+    (FailureCause::ConnectionBroken, &["Failed to connect to '", "timed out"]),
+    (FailureCause::ConnectionBroken, &["Failed to connect to '", "Timeout"]),
+    (FailureCause::ConnectionBroken, &["Failed to connect to '", "Connection reset"]),
+    (FailureCause::ConnectionBroken, &["Failed to connect to '", "EOFException"]),
+    (FailureCause::ConnectionBroken, &["Failed to connect to '", "NoRouteToHost"]),
+    (FailureCause::ConnectionBroken, &["Failed to connect to '", "unreachable"]),
+    (FailureCause::UnreadableFile, &["error: ", " (No such file or directory)"]),
+    (FailureCause::UnreadableFile, &["error: ", " (Permission denied)"]),
+    (FailureCause::Usage, &["nodetool: Found unexpected parameters: "]),
 ];
 
-/// What Java's launcher, Cassandra's scripts, and programs before nodetool or cqlsh say.
-const LAUNCHERS: [Known; 50] = [
-    (Cause::NoJava, &["Unable to find java executable"]),
-    (Cause::NoJava, &["java: command not found"]),
-    (Cause::NoJava, &["java: not found"]),
-    (Cause::NoJava, &["/bin/java: No such file or directory"]),
-    (Cause::NoJava, &["JAVA_HOME is not "]),
-    (Cause::NoJava, &["JAVA_HOME is set to an invalid directory"]),
-    (Cause::OtherJava, &["UnsupportedClassVersionError"]),
-    (Cause::OtherJava, &["Unsupported major.minor version"]),
-    (Cause::OtherJava, &["Cassandra ", " requires ", "Java "]),
-    (Cause::OtherJava, &["Unsupported Java "]),
-    (Cause::JvmOption, &["Unrecognized VM option"]),
-    (Cause::JvmOption, &["Unrecognized option: "]),
-    (Cause::JvmOption, &["Improperly specified VM option"]),
-    (Cause::JvmOption, &["Invalid maximum heap size"]),
-    (Cause::JvmOption, &["Invalid initial heap size"]),
-    (Cause::JvmOption, &["Conflicting collector combinations"]),
-    (Cause::JvmOption, &["Error opening zip file or JAR manifest missing"]),
-    (Cause::NoMemory, &["There is insufficient memory for the Java Runtime"]),
-    (Cause::NoMemory, &["Could not reserve enough space"]),
-    (Cause::NoMemory, &["unable to create new native thread"]),
-    (Cause::NoMemory, &["unable to create native thread"]),
-    (Cause::NoMemory, &["Cannot allocate memory"]),
-    (Cause::SmallHeap, &["OutOfMemoryError"]),
-    (Cause::NoClasses, &["Could not find or load main class"]),
-    (Cause::NoClasses, &["NoClassDefFoundError"]),
-    (Cause::NoClasses, &["ClassNotFoundException"]),
-    (Cause::NoClasses, &["You must set the CASSANDRA_CONF and CLASSPATH vars"]),
-    (Cause::NeedsRoot, &["must be root"]),
-    (Cause::NeedsRoot, &["must be run as root"]),
-    (Cause::NeedsRoot, &["must run as root"]),
-    (Cause::NeedsRoot, &["only be run as root"]),
-    (Cause::NeedsRoot, &["run this as root"]),
-    (Cause::Sudo, &["sudo: ", "a password is required"]),
-    (Cause::Sudo, &["sudo: ", "a terminal is required"]),
-    (Cause::Sudo, &["sudo: ", "no tty present"]),
-    (Cause::Sudo, &["sudo: ", "you must have a tty"]),
-    (Cause::Sudo, &["is not in the sudoers file"]),
-    (Cause::Sudo, &["Sorry, user ", " is not allowed to execute "]),
-    (Cause::Terminal, &["the input device is not a TTY"]),
-    (Cause::NoContainer, &["No such container"]),
-    (Cause::NoContainer, &["no container with name or ID"]),
-    (Cause::NoContainer, &["Error from server (NotFound): "]),
-    (Cause::NoContainer, &["container ", " is not valid for pod "]),
-    (Cause::ContainerStopped, &["Error response from daemon: ", "ontainer ", " is not running"]),
-    (Cause::ContainerStopped, &["can only create exec sessions on running containers"]),
-    (Cause::ContainerStopped, &["unable to upgrade connection: container not found"]),
-    (Cause::DaemonDenied, &["permission denied while trying to connect to the "]),
-    (Cause::DaemonDenied, &["docker.sock", "permission denied"]),
-    (Cause::DaemonDenied, &["Error from server (Forbidden): "]),
-    (Cause::NoDaemon, &["Cannot connect to the Docker daemon"]),
+/// Patterns for Java's launcher, Cassandra's scripts, and wrappers of nodetool or cqlsh.
+const LAUNCHER_PATTERNS: [CausePattern; 50] = [
+    (FailureCause::NoJava, &["Unable to find java executable"]),
+    (FailureCause::NoJava, &["java: command not found"]),
+    (FailureCause::NoJava, &["java: not found"]),
+    (FailureCause::NoJava, &["/bin/java: No such file or directory"]),
+    (FailureCause::NoJava, &["JAVA_HOME is not "]),
+    (FailureCause::NoJava, &["JAVA_HOME is set to an invalid directory"]),
+    (FailureCause::WrongJava, &["UnsupportedClassVersionError"]),
+    (FailureCause::WrongJava, &["Unsupported major.minor version"]),
+    (FailureCause::WrongJava, &["Cassandra ", " requires ", "Java "]),
+    (FailureCause::WrongJava, &["Unsupported Java "]),
+    (FailureCause::JvmOption, &["Unrecognized VM option"]),
+    (FailureCause::JvmOption, &["Unrecognized option: "]),
+    (FailureCause::JvmOption, &["Improperly specified VM option"]),
+    (FailureCause::JvmOption, &["Invalid maximum heap size"]),
+    (FailureCause::JvmOption, &["Invalid initial heap size"]),
+    (FailureCause::JvmOption, &["Conflicting collector combinations"]),
+    (FailureCause::JvmOption, &["Error opening zip file or JAR manifest missing"]),
+    (FailureCause::NoMemory, &["There is insufficient memory for the Java Runtime"]),
+    (FailureCause::NoMemory, &["Could not reserve enough space"]),
+    (FailureCause::NoMemory, &["unable to create new native thread"]),
+    (FailureCause::NoMemory, &["unable to create native thread"]),
+    (FailureCause::NoMemory, &["Cannot allocate memory"]),
+    (FailureCause::SmallHeap, &["OutOfMemoryError"]),
+    (FailureCause::NoClasses, &["Could not find or load main class"]),
+    (FailureCause::NoClasses, &["NoClassDefFoundError"]),
+    (FailureCause::NoClasses, &["ClassNotFoundException"]),
+    (FailureCause::NoClasses, &["You must set the CASSANDRA_CONF and CLASSPATH vars"]),
+    (FailureCause::NeedsRoot, &["must be root"]),
+    (FailureCause::NeedsRoot, &["must be run as root"]),
+    (FailureCause::NeedsRoot, &["must run as root"]),
+    (FailureCause::NeedsRoot, &["only be run as root"]),
+    (FailureCause::NeedsRoot, &["run this as root"]),
+    (FailureCause::Sudo, &["sudo: ", "a password is required"]),
+    (FailureCause::Sudo, &["sudo: ", "a terminal is required"]),
+    (FailureCause::Sudo, &["sudo: ", "no tty present"]),
+    (FailureCause::Sudo, &["sudo: ", "you must have a tty"]),
+    (FailureCause::Sudo, &["is not in the sudoers file"]),
+    (FailureCause::Sudo, &["Sorry, user ", " is not allowed to execute "]),
+    (FailureCause::NeedsTerminal, &["the input device is not a TTY"]),
+    (FailureCause::NoContainer, &["No such container"]),
+    (FailureCause::NoContainer, &["no container with name or ID"]),
+    (FailureCause::NoContainer, &["Error from server (NotFound): "]),
+    (FailureCause::NoContainer, &["container ", " is not valid for pod "]),
+    (
+        FailureCause::ContainerStopped,
+        &["Error response from daemon: ", "ontainer ", " is not running"],
+    ),
+    (FailureCause::ContainerStopped, &["can only create exec sessions on running containers"]),
+    (FailureCause::ContainerStopped, &["unable to upgrade connection: container not found"]),
+    (FailureCause::DaemonDenied, &["permission denied while trying to connect to the "]),
+    (FailureCause::DaemonDenied, &["docker.sock", "permission denied"]),
+    (FailureCause::DaemonDenied, &["Error from server (Forbidden): "]),
+    (FailureCause::NoDaemon, &["Cannot connect to the Docker daemon"]),
 ];
 
-/// How the lines begin that are messages, the more telling first.
-const MESSAGES: [&str; 8] = [
+/// Prefixes of error messages, the most informative first.
+const MESSAGE_PREFIXES: [&str; 8] = [
     "nodetool: ",
     "error: ",
     "Connection error: ",
@@ -184,69 +189,78 @@ const MESSAGES: [&str; 8] = [
     "Error: ",
 ];
 
-/// How the messages begin that are nodetool's own.
-const OWN: [&str; 2] = ["nodetool: ", "error: "];
+/// Prefixes of nodetool's own messages.
+const NODETOOL_PREFIXES: [&str; 2] = ["nodetool: ", "error: "];
 
-/// What stands before nodetool's stack traces.
-const TRACE: &str = "-- StackTrace --";
+/// The line before nodetool's stack traces.
+const TRACE_MARKER: &str = "-- StackTrace --";
 
-/// What a program that failed says.
+/// The message and cause of a failed nodetool or cqlsh.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failure {
-    /// The line that says most, fit for a terminal.
+pub struct ToolFailure {
+    /// The most informative line, safe for a terminal.
     pub message: String,
-    /// What is known of it.
-    pub cause: Option<Cause>,
-    /// Whether the line is one of the forms that messages have, and not just the best there is.
+    /// The cause, if it is known.
+    pub cause: Option<FailureCause>,
+    /// Whether the line has the form of an error message. If not, it is only the best line
+    /// available.
     pub is_message: bool,
 }
 
-/// What a nodetool that failed says, or where `command` is `cqlsh`, that.
-pub fn failure(command: &str, stderr: &str, stdout: &str) -> Failure {
-    let telling = |line: &&str| {
+/// Extracts the message and cause from the output of a failed nodetool, or of cqlsh if `command` is
+/// `cqlsh`.
+pub fn classify_failure(command: &str, stderr: &str, stdout: &str) -> ToolFailure {
+    let is_relevant = |line: &&str| {
         !line.trim().is_empty() && !noise::is_noise(line) && !line.trim_start().starts_with("at ")
     };
-    let lines = || stderr.lines().take(LINES).chain(stdout.lines().take(LINES));
-    let told = || lines().map(cut).filter(telling);
-    let of = |line: &str, cause, is_message| Failure { message: shown(line), cause, is_message };
-    if let Some((line, cause)) = reason(command, stderr, stdout) {
-        return of(line, cause, true);
+    let lines = || stderr.lines().take(MAX_LINES).chain(stdout.lines().take(MAX_LINES));
+    let relevant_lines = || lines().map(truncate).filter(is_relevant);
+    let make_failure =
+        |line: &str, cause, is_message| ToolFailure { message: sanitize(line), cause, is_message };
+    if let Some((line, cause)) = decisive_line(command, stderr, stdout) {
+        return make_failure(line, cause, true);
     }
-    let form = |form: &&str| told().find(|line| line.starts_with(*form));
-    if let Some(line) = MESSAGES.iter().find_map(form) {
-        return of(line, None, true);
+    let form = |form: &&str| relevant_lines().find(|line| line.starts_with(*form));
+    if let Some(line) = MESSAGE_PREFIXES.iter().find_map(form) {
+        return make_failure(line, None, true);
     }
-    let first = stderr.lines().take(LINES).map(cut).find(telling);
-    let last = || stdout.lines().rev().take(LINES).map(cut).find(telling);
-    // Where there is nothing else, what would be passed over says more than nothing.
-    let any = || lines().map(cut).find(|line| !line.trim().is_empty());
+    let first = stderr.lines().take(MAX_LINES).map(truncate).find(is_relevant);
+    let last = || stdout.lines().rev().take(MAX_LINES).map(truncate).find(is_relevant);
+    // As a last resort, even a line of noise is better than nothing.
+    let any = || lines().map(truncate).find(|line| !line.trim().is_empty());
     match first.or_else(last).or_else(any) {
-        Some(line) => of(line, None, false),
-        None => of("it printed nothing", None, false),
+        Some(line) => make_failure(line, None, false),
+        None => make_failure("it printed nothing", None, false),
     }
 }
 
-/// The line that says why it failed, and what is known of that; nothing where nothing is known of
-/// any line.
-fn reason<'a>(command: &str, stderr: &'a str, stdout: &'a str) -> Option<(&'a str, Option<Cause>)> {
-    let said = [said(command, stdout), said(command, stderr)].concat();
-    if said.iter().all(|(_, cause)| cause.is_none()) {
+/// Returns the line that explains the failure, with its cause. `None` if no line has a known cause.
+fn decisive_line<'a>(
+    command: &str,
+    stderr: &'a str,
+    stdout: &'a str,
+) -> Option<(&'a str, Option<FailureCause>)> {
+    let classified = [classify_lines(command, stdout), classify_lines(command, stderr)].concat();
+    if classified.iter().all(|(_, cause)| cause.is_none()) {
         return None;
     }
-    // The last of those that weigh most.
-    let (line, cause) = said.into_iter().max_by_key(|(line, cause)| weight(line, *cause))?;
-    // What isn't looked at may say otherwise.
-    let whole = [stderr, stdout].iter().all(|text| text.lines().nth(LINES).is_none());
-    Some((line, cause.filter(|cause| whole || !cause.may_pass())))
+    // Of the heaviest lines, take the last.
+    let (line, cause) = classified.into_iter().max_by_key(|(line, cause)| weight(line, *cause))?;
+    // Lines beyond the limit might contradict it.
+    let whole = [stderr, stdout].iter().all(|text| text.lines().nth(MAX_LINES).is_none());
+    Some((line, cause.filter(|cause| whole || !cause.is_transient())))
 }
 
-/// How much a line counts beside others: what says that a Cassandra starts more than what says that
-/// none runs, a nodetool that failed for an unknown reason more than both, and any other known
-/// reason most.
-fn weight(line: &str, cause: Option<Cause>) -> u8 {
+/// Ranks a line. From lowest to highest: no Cassandra runs, Cassandra is starting, nodetool failed
+/// for an unknown reason, any other known cause.
+fn weight(line: &str, cause: Option<FailureCause>) -> u8 {
     match cause {
-        Some(cause) if !cause.may_pass() => 4,
-        None if OWN.iter().any(|form| line.starts_with(form)) && !is_shell_remark(line) => 3,
+        Some(cause) if !cause.is_transient() => 4,
+        None if NODETOOL_PREFIXES.iter().any(|form| line.starts_with(form))
+            && !is_shell_remark(line) =>
+        {
+            3
+        }
         Some(cause) if !cause.is_stopped() => 2,
         Some(_) => 1,
         None => 0,
@@ -256,22 +270,23 @@ fn weight(line: &str, cause: Option<Cause>) -> u8 {
 /// Returns whether the line comes from the shell that runs the start script, and not from nodetool:
 /// `nodetool: line 41: …` from bash, `nodetool: 41: …` from dash.
 fn is_shell_remark(line: &str) -> bool {
-    let place = line.strip_prefix("nodetool: ").and_then(|rest| rest.split_once(": "));
-    place.is_some_and(|(place, _)| place.trim_start_matches("line ").parse::<u32>().is_ok())
+    let location = line.strip_prefix("nodetool: ").and_then(|rest| rest.split_once(": "));
+    location
+        .is_some_and(|(location, _)| location.trim_start_matches("line ").parse::<u32>().is_ok())
 }
 
-/// What each line of a stream says. A stack trace belongs to the line before it, and speaks where
-/// that says nothing.
-fn said<'a>(command: &str, text: &'a str) -> Vec<(&'a str, Option<Cause>)> {
-    let mut said: Vec<(&str, Option<Cause>)> = Vec::new();
+/// Returns each line of a stream with its cause. A stack trace belongs to the line before it, and
+/// replaces that line if only the trace has a known cause.
+fn classify_lines<'a>(command: &str, text: &'a str) -> Vec<(&'a str, Option<FailureCause>)> {
+    let mut classified: Vec<(&str, Option<FailureCause>)> = Vec::new();
     // Within what follows `-- StackTrace --`, up to its last frame.
     let (mut traced, mut framed) = (false, false);
-    for line in text.lines().take(LINES).map(cut) {
+    for line in text.lines().take(MAX_LINES).map(truncate) {
         let start = line.trim_start();
         if start.is_empty() || noise::is_noise(line) {
             continue;
         }
-        if start.starts_with(TRACE) {
+        if start.starts_with(TRACE_MARKER) {
             (traced, framed) = (true, false);
             continue;
         }
@@ -280,43 +295,44 @@ fn said<'a>(command: &str, text: &'a str) -> Vec<(&'a str, Option<Cause>)> {
             continue;
         }
         let nested = ["Caused by: ", "Suppressed: "].iter().any(|word| start.starts_with(word));
-        traced &= !framed && !MESSAGES.iter().any(|form| line.starts_with(form)) || nested;
+        traced &= !framed && !MESSAGE_PREFIXES.iter().any(|form| line.starts_with(form)) || nested;
         let found = (line, cause(command, line));
-        match said.last_mut() {
+        match classified.last_mut() {
             Some(before) if traced || nested => {
                 if before.1.is_none() && found.1.is_some() {
                     *before = found;
                 }
             }
-            _ => said.push(found),
+            _ => classified.push(found),
         }
     }
-    said
+    classified
 }
 
-fn cause(command: &str, line: &str) -> Option<Cause> {
-    let fits = |(_, texts): &&Known| texts.iter().all(|text| line.contains(text));
-    let own = if command == "cqlsh" { &[] } else { &NODETOOL[..] };
-    own.iter().chain(&LAUNCHERS).find(fits).map(|(cause, _)| *cause)
+fn cause(command: &str, line: &str) -> Option<FailureCause> {
+    let fits = |(_, texts): &&CausePattern| texts.iter().all(|text| line.contains(text));
+    let own = if command == "cqlsh" { &[] } else { &NODETOOL_PATTERNS[..] };
+    own.iter().chain(&LAUNCHER_PATTERNS).find(fits).map(|(cause, _)| *cause)
 }
 
-fn cut(line: &str) -> &str {
-    &line[..line.floor_char_boundary(CHARS)]
+fn truncate(line: &str) -> &str {
+    &line[..line.floor_char_boundary(MAX_LINE_BYTES)]
 }
 
-fn shown(line: &str) -> String {
-    line.trim().chars().filter(|c| !is_unprintable(*c)).take(LONGEST).collect()
+fn sanitize(line: &str) -> String {
+    line.trim().chars().filter(|c| !is_unprintable(*c)).take(MAX_MESSAGE_CHARS).collect()
 }
 
-/// The program that wasn't found, or couldn't be run, as a shell tells it, `env`, `setsid`, `sudo`
-/// or a container's runtime: `docker` of `sh: 1: docker: not found`.
-pub fn not_found(stderr: &str, stdout: &str) -> Option<String> {
-    let lines = || stderr.lines().take(LINES).chain(stdout.lines().take(LINES)).map(cut);
-    let word = lines().filter(|line| !noise::is_noise(line)).find_map(missing)?;
-    Some(shown(word)).filter(|word| !word.is_empty())
+/// Returns the program that a shell, `env`, `setsid`, `sudo` or a container runtime could not find
+/// or run: `docker` for `sh: 1: docker: not found`.
+pub fn missing_program(stderr: &str, stdout: &str) -> Option<String> {
+    let lines =
+        || stderr.lines().take(MAX_LINES).chain(stdout.lines().take(MAX_LINES)).map(truncate);
+    let word = lines().filter(|line| !noise::is_noise(line)).find_map(missing_program_in_line)?;
+    Some(sanitize(word)).filter(|word| !word.is_empty())
 }
 
-fn missing(line: &str) -> Option<&str> {
+fn missing_program_in_line(line: &str) -> Option<&str> {
     // `exec: "nodetool": executable file not found in $PATH`,
     // `exec: "/x": stat /x: no such file or directory`.
     if let Some((before, after)) = line.split_once("\": ") {

@@ -1,4 +1,4 @@
-//! Messages where they stand in real outputs: behind banners, before stack traces, on either
+//! Tests with messages placed as in real output: after banners, before stack traces, on either
 //! stream.
 use super::*;
 use alloc::{format, string::ToString};
@@ -15,12 +15,14 @@ const REFUSED: &str = "nodetool: Failed to connect to '127.0.0.1:7199' - Connect
 const TRACE: &str = "-- StackTrace --\njavax.security.auth.login.FailedLoginException: x\n\tat java.lang.SecurityException.x(X.java:1)\n";
 
 #[test]
-fn a_message_is_found_behind_banners_and_before_a_stack_trace() {
+fn finds_message_between_banner_and_stack_trace() {
     let login = "nodetool: Failed to connect to '127.0.0.1:7199' - SecurityException: 'Authentication failed! Credentials required'.";
     let rights = "error: Access denied! Invalid access level for requested MBeanServer operation.";
-    for (message, cause) in
-        [(REFUSED, Cause::Refused), (login, Cause::Login), (rights, Cause::Rights)]
-    {
+    for (message, cause) in [
+        (REFUSED, FailureCause::ConnectionRefused),
+        (login, FailureCause::Login),
+        (rights, FailureCause::AccessDenied),
+    ] {
         for (stderr, stdout) in [
             (format!("{message}\n"), String::new()),
             (format!("{BANNERS}{message}\n"), String::new()),
@@ -29,32 +31,33 @@ fn a_message_is_found_behind_banners_and_before_a_stack_trace() {
             (String::new(), format!("{BANNERS}Welcome to db1\n{message}\n")),
             ("Welcome to db1\n".into(), format!("{message}\n{TRACE}")),
         ] {
-            let found = failure("status", &stderr, &stdout);
+            let found = classify_failure("status", &stderr, &stdout);
             assert_eq!((found.message.as_str(), found.cause), (message, Some(cause)), "{stderr}");
         }
     }
 }
 
 #[test]
-fn a_line_that_is_nodetools_is_a_message_without_a_known_cause_as_well() {
+fn reports_message_without_known_cause() {
     let null = "error: null";
-    let found = failure("status", &format!("{BANNERS}who knows\n{null}\n{TRACE}"), "");
+    let found = classify_failure("status", &format!("{BANNERS}who knows\n{null}\n{TRACE}"), "");
     // The trace's own exception isn't hidden behind `null`.
-    assert_eq!(found.cause, Some(Cause::Login));
-    let found = failure("status", &format!("{BANNERS}who knows\n{null}\n-- StackTrace --\n"), "");
+    assert_eq!(found.cause, Some(FailureCause::Login));
+    let found =
+        classify_failure("status", &format!("{BANNERS}who knows\n{null}\n-- StackTrace --\n"), "");
     assert_eq!((found.message.as_str(), found.cause, found.is_message), (null, None, true));
-    let found = failure("status", &format!("{BANNERS}who knows\n"), "x\nmore\n");
+    let found = classify_failure("status", &format!("{BANNERS}who knows\n"), "x\nmore\n");
     assert_eq!((found.message.as_str(), found.is_message), ("who knows", false));
-    let found = failure("status", BANNERS, "x\nmore\n\n");
+    let found = classify_failure("status", BANNERS, "x\nmore\n\n");
     assert_eq!(found.message, "more");
     // Nothing but a banner: that is what came.
-    let found = failure("status", "Picked up JAVA_TOOL_OPTIONS: x\n", "");
+    let found = classify_failure("status", "Picked up JAVA_TOOL_OPTIONS: x\n", "");
     assert_eq!(found.message, "Picked up JAVA_TOOL_OPTIONS: x");
-    assert_eq!(failure("status", "\n", " \n").message, "it printed nothing");
+    assert_eq!(classify_failure("status", "\n", " \n").message, "it printed nothing");
 }
 
 #[test]
-fn another_programs_refused_connection_is_no_stopped_cassandra() {
+fn unrelated_refusal_does_not_mean_stopped() {
     for text in [
         "ssh: connect to host db1 port 22: Connection refused",
         "Cannot connect to the Docker daemon at tcp://10.0.0.1:2375. Is the docker daemon running?",
@@ -62,8 +65,8 @@ fn another_programs_refused_connection_is_no_stopped_cassandra() {
         "error: dial tcp 10.0.0.1:10250: connect: Connection refused",
         "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection timed out'.",
     ] {
-        let cause = failure("info", text, "").cause;
-        assert!(!cause.is_some_and(Cause::is_stopped), "{text}: {cause:?}");
+        let cause = classify_failure("info", text, "").cause;
+        assert!(!cause.is_some_and(FailureCause::is_stopped), "{text}: {cause:?}");
     }
     for text in [
         REFUSED,
@@ -72,32 +75,35 @@ fn another_programs_refused_connection_is_no_stopped_cassandra() {
         "Error: can only create exec sessions on running containers: container state improper",
         "error: unable to upgrade connection: container not found (\"cassandra\")",
     ] {
-        assert!(failure("info", text, "").cause.is_some_and(Cause::is_stopped), "{text}");
+        assert!(
+            classify_failure("info", text, "").cause.is_some_and(FailureCause::is_stopped),
+            "{text}"
+        );
     }
 }
 
 #[test]
-fn nothing_runs_there_only_where_no_line_says_otherwise() {
+fn stopped_only_if_no_line_contradicts() {
     let starting = "nodetool: Failed to connect to '127.0.0.1:7299' - NotBoundException: 'jmxrmi'.";
     let login = "nodetool: Failed to connect to '127.0.0.1:7299' - SecurityException: 'Authentication failed! Credentials required'.";
     let stopped = "Error response from daemon: Container 3f2aef9d7466 is not running";
     let rights = "error: Access denied! Invalid access level for requested MBeanServer operation.";
     let unknown = "nodetool: Failed to connect to '127.0.0.1:7299' - Oddity: 'x'.";
     for (first, second, message, cause) in [
-        (REFUSED, login, login, Some(Cause::Login)),
-        (login, REFUSED, login, Some(Cause::Login)),
-        (stopped, "java: command not found", "java: command not found", Some(Cause::NoJava)),
-        (starting, rights, rights, Some(Cause::Rights)),
-        (login, rights, rights, Some(Cause::Rights)),
-        (rights, login, login, Some(Cause::Login)),
-        (REFUSED, starting, starting, Some(Cause::Starting)),
-        (starting, stopped, starting, Some(Cause::Starting)),
-        (REFUSED, stopped, stopped, Some(Cause::ContainerStopped)),
+        (REFUSED, login, login, Some(FailureCause::Login)),
+        (login, REFUSED, login, Some(FailureCause::Login)),
+        (stopped, "java: command not found", "java: command not found", Some(FailureCause::NoJava)),
+        (starting, rights, rights, Some(FailureCause::AccessDenied)),
+        (login, rights, rights, Some(FailureCause::AccessDenied)),
+        (rights, login, login, Some(FailureCause::Login)),
+        (REFUSED, starting, starting, Some(FailureCause::Starting)),
+        (starting, stopped, starting, Some(FailureCause::Starting)),
+        (REFUSED, stopped, stopped, Some(FailureCause::ContainerStopped)),
         (REFUSED, unknown, unknown, None),
         (unknown, stopped, unknown, None),
-        (unknown, login, login, Some(Cause::Login)),
-        ("who knows", REFUSED, REFUSED, Some(Cause::Refused)),
-        (REFUSED, "trying again", REFUSED, Some(Cause::Refused)),
+        (unknown, login, login, Some(FailureCause::Login)),
+        ("who knows", REFUSED, REFUSED, Some(FailureCause::ConnectionRefused)),
+        (REFUSED, "trying again", REFUSED, Some(FailureCause::ConnectionRefused)),
     ] {
         for (stderr, stdout) in [
             (format!("{first}\n{second}\n"), String::new()),
@@ -105,48 +111,51 @@ fn nothing_runs_there_only_where_no_line_says_otherwise() {
             (String::new(), format!("{first}\n{second}\n")),
             (format!("{second}\n"), format!("{first}\n")),
         ] {
-            let found = failure("info", &stderr, &stdout);
+            let found = classify_failure("info", &stderr, &stdout);
             assert_eq!((found.message.as_str(), found.cause), (message, cause), "{stderr}{stdout}");
             assert!(found.is_message);
         }
     }
     // What comes behind the last line that is looked at is unknown.
     let many = format!("{REFUSED}\n{}{login}\n", "x\n".repeat(2000));
-    let found = failure("info", &many, "");
+    let found = classify_failure("info", &many, "");
     assert_eq!((found.message.as_str(), found.cause), (REFUSED, None));
 }
 
 #[test]
-fn a_stack_trace_speaks_for_the_message_before_it_and_for_no_other() {
+fn stack_trace_belongs_to_preceding_message() {
     let trace = "-- StackTrace --\njava.io.IOException: x\n\tat y.Z(Z.java:1)\nCaused by: javax.security.auth.login.LoginException: no\n\t... 12 more\n";
     let alone = format!("{REFUSED}\n{trace}");
-    assert_eq!(failure("info", &alone, "").cause, Some(Cause::Refused));
+    assert_eq!(classify_failure("info", &alone, "").cause, Some(FailureCause::ConnectionRefused));
     for text in [
         format!("{REFUSED}\nerror: null\n{trace}"),
         format!("error: null\n{trace}{REFUSED}\n"),
         format!("{REFUSED}\n{trace}error: null\n{trace}"),
     ] {
-        let found = failure("info", &text, "");
-        assert_eq!(found.cause, Some(Cause::Login), "{text}");
+        let found = classify_failure("info", &text, "");
+        assert_eq!(found.cause, Some(FailureCause::Login), "{text}");
         assert!(found.message.starts_with("Caused by: javax"), "{text}: {found:?}");
     }
     let starting = "error: org.apache.cassandra.db:type=StorageService\n-- StackTrace --\njavax.management.InstanceNotFoundException: org.apache.cassandra.db:type=StorageService\n\tat y\n";
-    assert_eq!(failure("info", starting, "").cause, Some(Cause::Starting));
+    assert_eq!(classify_failure("info", starting, "").cause, Some(FailureCause::Starting));
     let thread = "Exception in thread \"main\" java.lang.Error: x\n\tat y\nCaused by: java.lang.OutOfMemoryError: Java heap space\n";
-    assert_eq!(failure("info", thread, "").cause, Some(Cause::SmallHeap));
+    assert_eq!(classify_failure("info", thread, "").cause, Some(FailureCause::SmallHeap));
 }
 
 #[test]
-fn what_nodetool_says_means_nothing_where_cqlsh_says_it() {
+fn nodetool_patterns_do_not_apply_to_cqlsh() {
     let text = "Connection error: ('Unable to connect to any servers', {'10.0.0.1': Authentication failed})";
-    assert_eq!(failure("status", text, "").cause, Some(Cause::Login));
-    let found = failure("cqlsh", &format!("Traceback\n  File \"x\"\n{text}\n"), "");
+    assert_eq!(classify_failure("status", text, "").cause, Some(FailureCause::Login));
+    let found = classify_failure("cqlsh", &format!("Traceback\n  File \"x\"\n{text}\n"), "");
     assert_eq!((found.message.as_str(), found.cause), (text, None));
-    assert_eq!(failure("cqlsh", "sudo: a password is required", "").cause, Some(Cause::Sudo));
+    assert_eq!(
+        classify_failure("cqlsh", "sudo: a password is required", "").cause,
+        Some(FailureCause::Sudo)
+    );
 }
 
 #[test]
-fn the_program_that_was_not_found_is_named() {
+fn names_missing_program() {
     for (text, word) in [
         ("sh: 1: docker: not found", "docker"),
         ("bash: line 1: docker: command not found", "docker"),
@@ -166,22 +175,26 @@ fn the_program_that_was_not_found_is_named() {
         ),
         ("/usr/bin/nodetool: line 12: exec: java: not found", "java"),
     ] {
-        assert_eq!(not_found(&format!("{BANNERS}{text}\n"), "").as_deref(), Some(word), "{text}");
-        assert_eq!(not_found("", &format!("{text}\r\n")).as_deref(), Some(word), "{text}");
+        assert_eq!(
+            missing_program(&format!("{BANNERS}{text}\n"), "").as_deref(),
+            Some(word),
+            "{text}"
+        );
+        assert_eq!(missing_program("", &format!("{text}\r\n")).as_deref(), Some(word), "{text}");
     }
     for text in
         ["", "command terminated with exit code 127", "setsid: nodetool: Datei nicht gefunden"]
     {
-        assert_eq!(not_found(text, ""), None, "{text}");
+        assert_eq!(missing_program(text, ""), None, "{text}");
     }
 }
 
 #[test]
-fn whatever_comes_is_fit_for_a_terminal_and_short() {
+fn message_is_short_and_printable() {
     let text = format!("nodetool: \u{1b}[2J\u{202e}{}\n", "x".repeat(1 << 20));
-    let found = failure("status", &text, "");
+    let found = classify_failure("status", &text, "");
     assert_eq!(found.message.chars().count(), 300);
     assert!(!found.message.contains(is_unprintable), "{found:?}");
     let many = "x\n".repeat(2000) + "nodetool: far below\n";
-    assert_eq!(failure("status", &many, "").message.to_string(), "x");
+    assert_eq!(classify_failure("status", &many, "").message.to_string(), "x");
 }

@@ -11,12 +11,12 @@
 //!
 //! Before the slash stands the node's name, where Java knows it. A value may hold any punctuation.
 //! More states come with every version: those that aren't needed are passed over.
-use super::{ParseError, address, lines::Line, lines::Lines};
+use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
 use crate::{Address, HostId};
 use alloc::{collections::BTreeMap, string::String};
 
-/// What gossip holds of a node, as far as it is read here. States that the node hasn't told are
-/// absent.
+/// The gossip states of a node that quorate needs. States that the node has not published are
+/// `None`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GossipEndpoint {
     /// It grows with every start of the process.
@@ -40,7 +40,7 @@ const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (Scylla
 /// On anything else, an endpoint that is listed twice or without its generation, an output without
 /// one or without the empty line that ends it.
 pub fn gossipinfo(text: &str) -> Result<BTreeMap<Address, GossipEndpoint>, ParseError> {
-    let mut lines = Lines::new("nodetool gossipinfo", text);
+    let mut lines = LineReader::new("nodetool gossipinfo", text);
     let mut endpoints = BTreeMap::new();
     loop {
         let line =
@@ -57,7 +57,7 @@ pub fn gossipinfo(text: &str) -> Result<BTreeMap<Address, GossipEndpoint>, Parse
     }
 }
 
-fn endpoint(lines: &Lines<'_>, line: Line<'_>) -> Result<Address, ParseError> {
+fn endpoint(lines: &LineReader<'_>, line: NumberedLine<'_>) -> Result<Address, ParseError> {
     match line.text.rsplit_once('/') {
         Some((name, address)) if !name.contains(char::is_whitespace) => {
             address::address(address).map_err(|what| lines.unexpected(line, what))
@@ -68,7 +68,7 @@ fn endpoint(lines: &Lines<'_>, line: Line<'_>) -> Result<Address, ParseError> {
 
 /// Reads the states of an endpoint. Its tokens, which are never shown, come last: without them it
 /// was cut.
-fn states(lines: &mut Lines<'_>) -> Result<GossipEndpoint, ParseError> {
+fn states(lines: &mut LineReader<'_>) -> Result<GossipEndpoint, ParseError> {
     let number = |text: &str| text.parse::<u64>().ok();
     let (line, generation) = lines.field("  generation:")?;
     let generation = number(generation).ok_or_else(|| lines.unexpected(line, "a generation"))?;
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn endpoints_are_read_whatever_their_form() {
+    fn reads_all_endpoint_forms() {
         let text = format!(
             "/10.0.0.1\n{}db1.example.com/2001:db8:0:0:0:0:0:1\n{}/[2001:db8::2]:7000\n  generation:1\n  heartbeat:0\n  TOKENS: not present\n\n",
             one(&format!(
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_and_cut_outputs_are_refused() {
+    fn rejects_malformed_and_truncated_output() {
         let whole = format!("/10.0.0.1\n{}\n", one("  RELEASE_VERSION:5:4.0.17\n"));
         assert!(gossipinfo(&whole).is_ok());
         for end in 0..whole.len() {

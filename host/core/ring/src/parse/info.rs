@@ -1,11 +1,11 @@
-//! `nodetool info`.
+//! Parser of `nodetool info`.
 //!
-//! One line `Name of it            : value` for each thing, with more things in every version:
-//! those that aren't needed are passed over.
-use super::{ParseError, address, lines::Line, lines::Lines};
+//! Each line has the form `Name : value`. Every version adds lines; those that are not needed are
+//! ignored.
+use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
 use crate::{DataCenter, HostId, Rack};
 
-/// What a node says of itself.
+/// A node's own state, from `nodetool info`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeInfo {
     /// Its host id.
@@ -41,8 +41,8 @@ const NAMES: [&str; 7] = [
 /// On a line that isn't `name : value`, a line that is needed and missing or there twice, or a
 /// value that can't be read.
 pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
-    let mut lines = Lines::new("nodetool info", text);
-    let mut found: [Option<(Line<'_>, &str)>; NAMES.len()] = [None; NAMES.len()];
+    let mut lines = LineReader::new("nodetool info", text);
+    let mut found: [Option<(NumberedLine<'_>, &str)>; NAMES.len()] = [None; NAMES.len()];
     while let Some(line) = lines.next()? {
         let Some((name, value)) = line.text.split_once(':') else {
             return Err(lines.unexpected(line, "a line `name : value`"));
@@ -53,7 +53,7 @@ pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
             return Err(lines.unexpected(line, alloc::format!("one line `{}` only", NAMES[i])));
         }
     }
-    let read = Read { lines, found };
+    let read = InfoFields { lines, found };
     let text = |value: &str| (!value.is_empty()).then(|| alloc::string::String::from(value));
     Ok(NodeInfo {
         host_id: read.value(0, "a UUID", address::host_id)?,
@@ -66,13 +66,13 @@ pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
     })
 }
 
-/// The lines that matter, once all were seen.
-struct Read<'a> {
-    lines: Lines<'a>,
-    found: [Option<(Line<'a>, &'a str)>; NAMES.len()],
+/// The required lines, collected from the whole output.
+struct InfoFields<'a> {
+    lines: LineReader<'a>,
+    found: [Option<(NumberedLine<'a>, &'a str)>; NAMES.len()],
 }
 
-impl Read<'_> {
+impl InfoFields<'_> {
     fn value<T>(
         &self,
         i: usize,
@@ -105,7 +105,7 @@ Token                  : 2
 ";
 
     #[test]
-    fn a_node_tells_what_it_is() {
+    fn reads_required_fields() {
         let info = info(TEXT).unwrap();
         assert!(!info.gossip_active && info.native_transport_active);
         assert_eq!((info.generation, info.uptime_seconds), (0, 101));
@@ -113,7 +113,7 @@ Token                  : 2
     }
 
     #[test]
-    fn a_line_that_is_missing_twice_there_or_unreadable_is_named() {
+    fn names_missing_duplicate_or_invalid_line() {
         for name in NAMES {
             let without: alloc::string::String = TEXT
                 .lines()

@@ -1,4 +1,4 @@
-//! A text, line by line, with what an error needs to point at one.
+//! Reads output line by line and keeps the positions for error messages.
 use super::{ParseError, noise};
 use alloc::string::String;
 
@@ -8,31 +8,30 @@ const MAX_LINE_BYTES: usize = 1 << 20;
 
 /// One line without its end.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Line<'a> {
+pub(super) struct NumberedLine<'a> {
     pub(super) number: usize,
     pub(super) text: &'a str,
 }
 
-/// The lines of a command's output, without what is known to stand before an answer (see
-/// [`noise`]).
-pub(super) struct Lines<'a> {
+/// Reader of a command's output that skips known noise before the answer (see [`noise`]).
+pub(super) struct LineReader<'a> {
     command: String,
     rest: &'a str,
     /// Lines taken from `rest`.
     taken: usize,
-    /// A line that was looked at and given back.
-    returned: Option<Line<'a>>,
+    /// A line that was read and pushed back.
+    pushed_back: Option<NumberedLine<'a>>,
 }
 
-impl<'a> Lines<'a> {
+impl<'a> LineReader<'a> {
     pub(super) fn new(command: impl Into<String>, text: &'a str) -> Self {
-        let (rest, taken) = noise::behind(text, MAX_LINE_BYTES + 1);
-        Self { command: command.into(), rest, taken, returned: None }
+        let (rest, taken) = noise::skip_noise(text, MAX_LINE_BYTES + 1);
+        Self { command: command.into(), rest, taken, pushed_back: None }
     }
 
     /// The next line, or `None` after the last.
-    pub(super) fn next(&mut self) -> Result<Option<Line<'a>>, ParseError> {
-        if let Some(line) = self.returned.take() {
+    pub(super) fn next(&mut self) -> Result<Option<NumberedLine<'a>>, ParseError> {
+        if let Some(line) = self.pushed_back.take() {
             return Ok(Some(line));
         }
         if self.rest.is_empty() {
@@ -56,23 +55,23 @@ impl<'a> Lines<'a> {
         }
         self.rest = &self.rest[end + 1..];
         self.taken = number;
-        Ok(Some(Line { number, text }))
+        Ok(Some(NumberedLine { number, text }))
     }
 
-    /// Gives the line back that [`Lines::next`] returned last.
-    pub(super) fn put_back(&mut self, line: Line<'a>) {
-        self.returned = Some(line);
+    /// Pushes back the line that [`LineReader::next`] returned last.
+    pub(super) fn push_back(&mut self, line: NumberedLine<'a>) {
+        self.pushed_back = Some(line);
     }
 
-    /// The next line, where the output mustn't end.
-    pub(super) fn require(&mut self, expected: &str) -> Result<Line<'a>, ParseError> {
+    /// Returns the next line, and fails at the end of the output.
+    pub(super) fn require(&mut self, expected: &str) -> Result<NumberedLine<'a>, ParseError> {
         match self.next()? {
             Some(line) => Ok(line),
             None => Err(self.at_end(expected)),
         }
     }
 
-    /// The next line, which must be this text; spaces at its end don't matter.
+    /// Consumes the next line, which must be this text apart from trailing spaces.
     pub(super) fn literal(&mut self, text: &str) -> Result<(), ParseError> {
         let line = self.require(&alloc::format!("`{}`", text.trim()))?;
         if line.text.trim_end() == text.trim_end() {
@@ -82,8 +81,11 @@ impl<'a> Lines<'a> {
         }
     }
 
-    /// The rest of the next line, which must begin with this text.
-    pub(super) fn field(&mut self, prefix: &str) -> Result<(Line<'a>, &'a str), ParseError> {
+    /// Consumes the next line, which must begin with `prefix`, and returns its rest.
+    pub(super) fn field(
+        &mut self,
+        prefix: &str,
+    ) -> Result<(NumberedLine<'a>, &'a str), ParseError> {
         let expected = || alloc::format!("`{} …`", prefix.trim());
         let line = self.require(&expected())?;
         match line.text.strip_prefix(prefix) {
@@ -92,11 +94,11 @@ impl<'a> Lines<'a> {
         }
     }
 
-    /// Takes empty lines away.
+    /// Skips empty lines.
     pub(super) fn skip_empty(&mut self) -> Result<(), ParseError> {
         while let Some(line) = self.next()? {
             if !line.text.trim().is_empty() {
-                self.put_back(line);
+                self.push_back(line);
                 break;
             }
         }
@@ -113,7 +115,11 @@ impl<'a> Lines<'a> {
     }
 
     /// An error at a line.
-    pub(super) fn unexpected(&self, line: Line<'_>, expected: impl Into<String>) -> ParseError {
+    pub(super) fn unexpected(
+        &self,
+        line: NumberedLine<'_>,
+        expected: impl Into<String>,
+    ) -> ParseError {
         ParseError::new(&self.command, line.number, Some(line.text), expected)
     }
 
@@ -138,11 +144,11 @@ mod tests {
 
     #[test]
     fn lines_are_counted_and_end_with_a_line_end() {
-        let mut lines = Lines::new("x", "a\r\n\nb");
+        let mut lines = LineReader::new("x", "a\r\n\nb");
         assert_eq!(lines.next().unwrap().unwrap().text, "a");
         let line = lines.next().unwrap().unwrap();
         assert_eq!((line.number, line.text), (2, ""));
-        lines.put_back(line);
+        lines.push_back(line);
         assert_eq!(lines.next().unwrap().unwrap().number, 2);
         let error = lines.next().unwrap_err();
         assert_eq!((error.line_number, error.line.as_deref()), (3, Some("b")));
@@ -150,30 +156,30 @@ mod tests {
     }
 
     #[test]
-    fn what_a_jvm_says_first_is_passed_over_and_counted() {
+    fn leading_noise_is_skipped_and_counted() {
         let text = "Picked up JAVA_TOOL_OPTIONS: x\n\na\nSLF4J: b\n";
-        let mut lines = Lines::new("x", text);
+        let mut lines = LineReader::new("x", text);
         let line = lines.next().unwrap().unwrap();
         assert_eq!((line.number, line.text), (3, "a"));
         assert_eq!(lines.next().unwrap().unwrap().text, "SLF4J: b", "only before an answer");
     }
 
     #[test]
-    fn a_line_beyond_the_limit_is_refused_also_where_it_ends_inside_a_character() {
+    fn rejects_overlong_line_at_any_char_boundary() {
         for length in [MAX_LINE_BYTES, MAX_LINE_BYTES + 1, MAX_LINE_BYTES + 2, MAX_LINE_BYTES + 3] {
             let text = "é".repeat(length / 2 + 2) + "\n";
-            let error = Lines::new("x", &text).next().unwrap_err();
+            let error = LineReader::new("x", &text).next().unwrap_err();
             assert!(error.expected.contains("1 MiB"), "{error}");
         }
         let text = "x".repeat(MAX_LINE_BYTES) + "\n";
-        assert_eq!(Lines::new("x", &text).next().unwrap().unwrap().text.len(), MAX_LINE_BYTES);
+        assert_eq!(LineReader::new("x", &text).next().unwrap().unwrap().text.len(), MAX_LINE_BYTES);
     }
 
     #[test]
     fn control_characters_are_refused_and_tabs_are_not() {
-        assert_eq!(Lines::new("x", "\ta b\té\n").next().unwrap().unwrap().text, "\ta b\té");
+        assert_eq!(LineReader::new("x", "\ta b\té\n").next().unwrap().unwrap().text, "\ta b\té");
         for text in ["a\0\n", "a\u{1b}[31m\n", "a\r\r\n", "a\rb\n", "\u{7f}\n", "é\u{9b}31m\n"] {
-            let error = Lines::new("x", text).next().unwrap_err();
+            let error = LineReader::new("x", text).next().unwrap_err();
             assert!(error.expected.contains("control"), "{error}");
             assert!(!error.to_string().contains(char::is_control), "{error}");
         }

@@ -11,29 +11,29 @@
 //! …
 //! Gossip messages                 n/a         0            360         0
 //! ```
-use super::{ParseError, address, lines::Lines};
+use super::{ParseError, address, lines::LineReader};
 use alloc::{string::String, vec::Vec};
 
-/// What a node says of its mode and its streams.
+/// A node's operation mode and streams.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NetStats {
     /// `STARTING`, `NORMAL`, `JOINING`, `LEAVING`, `DECOMMISSIONED`, `MOVING`, `DRAINING`,
     /// `DRAINED`, …
     pub mode: String,
     /// The streams that run.
-    pub streams: Vec<Stream>,
+    pub streams: Vec<StreamPlan>,
 }
 
 impl NetStats {
     /// The streams that change who owns what: while one runs the node isn't done.
-    pub fn topology_streams(&self) -> impl Iterator<Item = &Stream> {
+    pub fn topology_streams(&self) -> impl Iterator<Item = &StreamPlan> {
         self.streams.iter().filter(|stream| stream.operation.is_topology())
     }
 }
 
 /// A stream plan that runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stream {
+pub struct StreamPlan {
     /// What it is for.
     pub operation: StreamOperation,
     /// The plan's UUID.
@@ -112,7 +112,7 @@ const STREAM: &str = "`Not sending any streams.` or a stream's name and UUID";
 /// # Errors
 /// On anything else, an unknown kind of stream, and an output without its last line.
 pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
-    let mut lines = Lines::new("nodetool netstats", text);
+    let mut lines = LineReader::new("nodetool netstats", text);
     let (line, mode) = lines.field("Mode: ")?;
     if mode.is_empty() || mode.contains(char::is_whitespace) {
         return Err(lines.unexpected(line, "a mode of one word"));
@@ -143,13 +143,13 @@ pub fn netstats(text: &str) -> Result<NetStats, ParseError> {
     Ok(NetStats { mode: mode.into(), streams })
 }
 
-fn stream(text: &str) -> Option<Stream> {
+fn stream(text: &str) -> Option<StreamPlan> {
     let (description, plan) = text.rsplit_once(' ')?;
     let operation = StreamOperation::from_description(description)?;
-    address::is_uuid(plan).then(|| Stream { operation, plan: plan.into() })
+    address::is_uuid(plan).then(|| StreamPlan { operation, plan: plan.into() })
 }
 
-fn read_statistics(lines: &mut Lines<'_>) -> Result<(), ParseError> {
+fn read_statistics(lines: &mut LineReader<'_>) -> Result<(), ParseError> {
     for prefix in [
         "Attempted: ",
         "Mismatch (Blocking): ",
@@ -181,7 +181,7 @@ Gossip messages                 n/a         0            360         0
     const PLAN: &str = "5ad3c2f0-1d2e-11ee-8c99-0242ac120002";
 
     #[test]
-    fn streams_are_told_by_what_they_are_for() {
+    fn classifies_streams_by_operation() {
         let text = format!(
             "Mode: JOINING\nBootstrap {PLAN}\n    /10.0.0.4:7000 (using /10.1.0.4:7000)\n        Receiving 12 files, 5 bytes total. Already received 1 files (8.33%), 1 bytes total (20.00%)\n            f 1/5 bytes (20%) received from idx:0/10.0.0.4\nRestore replica count {PLAN}\nRepair {PLAN}\n{END}"
         );
@@ -195,7 +195,7 @@ Gossip messages                 n/a         0            360         0
     }
 
     #[test]
-    fn unknown_streams_and_cut_outputs_are_refused() {
+    fn rejects_unknown_streams_and_truncated_output() {
         let error = netstats(&format!("Mode: NORMAL\nTeleport {PLAN}\n{END}")).unwrap_err();
         assert!(error.to_string().contains("found `Teleport"), "{error}");
         assert!(netstats(&format!("Mode: NORMAL\nRepair x\n{END}")).is_err());

@@ -1,12 +1,12 @@
-//! What stands before an answer and is none: what a JVM, a shell, `sudo` or a container's client
-//! say of themselves, on either stream.
+//! Recognizes noise before an answer: messages of a JVM, a shell, `sudo` or a container client, on
+//! either stream.
 //!
-//! Lines that are known are passed over by every parser ([`Lines`](super::lines::Lines)). Whatever
-//! else stands before an answer is found by [`start`]: it is named and refused, never taken for a
-//! part of the answer.
+//! Every parser skips known noise ([`LineReader`](super::lines::LineReader)). Any other text before
+//! an answer is found by the `start` module. It is reported and rejected, never taken for part of
+//! the answer.
 
-/// How such lines begin.
-const BEGINNINGS: [&str; 32] = [
+/// Prefixes of noise lines.
+const PREFIXES: [&str; 32] = [
     "SLF4J: ",
     "SLF4J(",
     "log4j:WARN ",
@@ -14,7 +14,7 @@ const BEGINNINGS: [&str; 32] = [
     // sudo.
     "sudo: unable to resolve host ",
     "sudo: setrlimit(",
-    // A locale that isn't installed, as perl tells it in several lines.
+    // Perl's multi-line warning about a locale that isn't installed.
     "perl: warning: ",
     "\tLANGUAGE = ",
     "\tLANG = ",
@@ -46,14 +46,14 @@ const BEGINNINGS: [&str; 32] = [
     "WARNING: console codec needs to be set",
 ];
 
-/// What they hold, wherever it stands.
-const WITHIN: [&str; 8] = [
+/// Texts that mark a line as noise at any position.
+const SUBSTRINGS: [&str; 8] = [
     // `OpenJDK 64-Bit Server VM warning: …`, `Java HotSpot(TM) 64-Bit Server VM warning: …`.
     " VM warning: ",
     // bash and sh.
     ": warning: setlocale: ",
     ": warning: shell level (",
-    // logback, which tells how it was configured; log4j 2.
+    // logback's configuration messages; log4j 2.
     " |-INFO in ",
     " |-WARN in ",
     "WARN StatusLogger ",
@@ -63,7 +63,7 @@ const WITHIN: [&str; 8] = [
 ];
 
 /// What follows a JVM's `WARNING: `.
-const WARNINGS: [&str; 22] = [
+const JVM_WARNINGS: [&str; 22] = [
     "A command line option has enabled the Security Manager",
     "A Java agent has been loaded dynamically",
     "A restricted method in ",
@@ -88,15 +88,15 @@ const WARNINGS: [&str; 22] = [
     "sun.reflect.Reflection.getCallerClass",
 ];
 
-/// Whether a line is one of those that are known to say nothing of an answer.
+/// Returns whether a line is known noise.
 pub fn is_noise(line: &str) -> bool {
     let begins = |known: &[&str]| known.iter().any(|text| line.starts_with(text));
-    begins(&BEGINNINGS)
-        || WITHIN.iter().any(|text| line.contains(text))
+    begins(&PREFIXES)
+        || SUBSTRINGS.iter().any(|text| line.contains(text))
         || is_picked_up(line)
         || line
             .strip_prefix("WARNING: ")
-            .is_some_and(|rest| WARNINGS.iter().any(|text| rest.starts_with(text)))
+            .is_some_and(|rest| JVM_WARNINGS.iter().any(|text| rest.starts_with(text)))
         || is_jvm_log(line)
         || is_log(line)
         || is_coded(line)
@@ -139,16 +139,16 @@ fn is_coded(line: &str) -> bool {
             && line[code.len()..].trim_start().starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// So many lines before an answer are looked at: far more than anybody prints there.
-const MOST_LINES: usize = 1000;
+/// Maximum number of lines examined before an answer; far more than any real output has.
+const MAX_NOISE_LINES: usize = 1000;
 
-/// The text behind the known lines at its beginning, and how many lines they are, empty ones among
-/// them.
-pub(super) fn behind(text: &str, longest: usize) -> (&str, usize) {
+/// Skips leading noise. Returns the remaining text and the number of skipped lines, including empty
+/// ones.
+pub(super) fn skip_noise(text: &str, max_line_bytes: usize) -> (&str, usize) {
     let (mut rest, mut lines) = (text, 0);
     let mut found = (text, 0);
-    while lines < MOST_LINES {
-        let window = &rest[..rest.floor_char_boundary(longest)];
+    while lines < MAX_NOISE_LINES {
+        let window = &rest[..rest.floor_char_boundary(max_line_bytes)];
         let Some(end) = window.find('\n') else { return found };
         let line = window[..end].trim_end_matches('\r');
         let blank = line.trim().is_empty();
@@ -168,7 +168,7 @@ pub(super) fn behind(text: &str, longest: usize) -> (&str, usize) {
 mod tests {
     use super::*;
 
-    /// Lines as they were seen, each from another hand.
+    /// Real noise lines from various sources.
     const KNOWN: &str = "\
 Picked up JAVA_TOOL_OPTIONS: -Dfile.encoding=UTF-8
 Picked up _JAVA_OPTIONS: -Xmx512m
@@ -222,14 +222,14 @@ WARNING: cqlsh was built against 5.0.4, but this server is 4.1.  All features ma
 ";
 
     #[test]
-    fn lines_that_say_nothing_of_an_answer_are_known() {
+    fn recognizes_known_noise() {
         for line in KNOWN.lines() {
             assert!(is_noise(line), "{line}");
         }
     }
 
     #[test]
-    fn answers_messages_and_what_a_person_wrote_are_no_noise() {
+    fn answers_errors_and_custom_banners_are_not_noise() {
         for line in [
             "",
             "JVMSHRC840E Failed to start up the shared cache",
@@ -256,8 +256,8 @@ WARNING: cqlsh was built against 5.0.4, but this server is 4.1.  All features ma
     }
 
     #[test]
-    fn what_is_passed_over_is_counted_and_empty_lines_alone_are_not() {
-        let behind = |text| behind(text, 1 << 20);
+    fn counts_skipped_lines_only_with_noise() {
+        let behind = |text| skip_noise(text, 1 << 20);
         assert_eq!(behind("SLF4J: x\r\n\nSLF4J: y\n\nMode: N\n"), ("Mode: N\n", 4));
         assert_eq!(behind("\n\nMode: N\n"), ("\n\nMode: N\n", 0));
         assert_eq!(behind("Mode: N\nSLF4J: x\n"), ("Mode: N\nSLF4J: x\n", 0));

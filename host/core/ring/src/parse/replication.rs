@@ -62,12 +62,12 @@ pub fn from_options(class: &str, options: &[(String, String)]) -> Result<Replica
     }
 }
 
-/// Reads what a person says of a keyspace (`--rf`): `shop:dc1=3,dc2=3` under
-/// NetworkTopologyStrategy, `shop=3` under SimpleStrategy.
+/// Parses a value of `--rf`: `shop:dc1=3,dc2=3` for NetworkTopologyStrategy, `shop=3` for
+/// SimpleStrategy.
 ///
 /// # Errors
-/// What is wrong with it, for a person.
-pub fn replication_by_hand(text: &str) -> Result<Keyspace, String> {
+/// A message for the operator.
+pub fn replication_from_flag(text: &str) -> Result<Keyspace, String> {
     let wrong = || "KEYSPACE:DC=N[,DC=N], or KEYSPACE=N for SimpleStrategy";
     let name_end = text.find([':', '=']).ok_or_else(wrong)?;
     let (name, rest) = text.split_at(name_end);
@@ -85,8 +85,8 @@ pub fn replication_by_hand(text: &str) -> Result<Keyspace, String> {
         }
     };
     let none = match &replication {
-        Replication::Simple(factor) => factor.all == 0,
-        Replication::NetworkTopology(factors) => factors.values().all(|factor| factor.all == 0),
+        Replication::Simple(factor) => factor.total == 0,
+        Replication::NetworkTopology(factors) => factors.values().all(|factor| factor.total == 0),
         _ => false,
     };
     match none {
@@ -119,11 +119,11 @@ fn factors(options: &str) -> Result<BTreeMap<DataCenter, ReplicationFactor>, Str
 
 /// `3`, or `3/1` with one transient replica among the three.
 fn factor(text: &str) -> Option<ReplicationFactor> {
-    let (all, transient) = match text.split_once('/') {
-        Some((all, transient)) => (number(all)?, number(transient)?),
+    let (total, transient) = match text.split_once('/') {
+        Some((total, transient)) => (number(total)?, number(transient)?),
         None => (number(text)?, 0),
     };
-    (transient == 0 || transient < all).then_some(ReplicationFactor { all, transient })
+    (transient == 0 || transient < total).then_some(ReplicationFactor { total, transient })
 }
 
 fn number(text: &str) -> Option<u32> {
@@ -134,8 +134,8 @@ fn number(text: &str) -> Option<u32> {
 mod tests {
     use super::*;
 
-    fn rf(all: u32, transient: u32) -> ReplicationFactor {
-        ReplicationFactor { all, transient }
+    fn rf(total: u32, transient: u32) -> ReplicationFactor {
+        ReplicationFactor { total, transient }
     }
 
     #[test]
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn options_that_can_not_be_read_are_refused() {
+    fn rejects_malformed_options() {
         for text in [
             "",
             "null",
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn options_of_a_table_make_the_same_replications() {
+    fn reads_options_from_schema_table() {
         let read = |class: &str, options: &[(&str, &str)]| {
             let options: Vec<_> =
                 options.iter().map(|(k, v)| (String::from(*k), String::from(*v))).collect();
@@ -229,8 +229,8 @@ mod tests {
     }
 
     #[test]
-    fn a_person_can_say_how_a_keyspace_is_replicated() {
-        let shop = replication_by_hand("shop:dc1=3,dc 2=3/1").unwrap();
+    fn parses_rf_flag() {
+        let shop = replication_from_flag("shop:dc1=3,dc 2=3/1").unwrap();
         assert_eq!(shop.name.as_str(), "shop");
         assert_eq!(
             shop.replication,
@@ -239,11 +239,14 @@ mod tests {
                 (DataCenter::new("dc 2"), rf(3, 1)),
             ]))
         );
-        let named = replication_by_hand("shop:eu:west=3").unwrap();
+        let named = replication_from_flag("shop:eu:west=3").unwrap();
         assert!(
             matches!(named.replication, Replication::NetworkTopology(f) if f.contains_key(&DataCenter::new("eu:west")))
         );
-        assert_eq!(replication_by_hand("s=2").unwrap().replication, Replication::Simple(rf(2, 0)));
+        assert_eq!(
+            replication_from_flag("s=2").unwrap().replication,
+            Replication::Simple(rf(2, 0))
+        );
         for text in [
             "",
             "shop",
@@ -261,7 +264,7 @@ mod tests {
             "a b=3",
             "shop=3,dc1=3",
         ] {
-            assert!(replication_by_hand(text).is_err(), "{text}");
+            assert!(replication_from_flag(text).is_err(), "{text}");
         }
     }
 }

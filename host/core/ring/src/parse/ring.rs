@@ -21,9 +21,9 @@
 //! or a remark, show that no data center is lacking.
 use super::{
     ParseError, address,
-    lines::{Line, Lines},
+    lines::{LineReader, NumberedLine},
 };
-use crate::{DataCenter, Mode, OwnedToken, Partitioner, Token};
+use crate::{DataCenter, NodeMode, OwnedToken, Partitioner, Token};
 use alloc::{
     collections::BTreeSet,
     format,
@@ -34,23 +34,23 @@ use alloc::{
 /// The lines after the last block.
 const REMARKS: [&str; 3] = ["Warning: ", "To view status related info ", "Note: "];
 
-/// Reads the output of `nodetool ring` of a cluster with this partitioner: all tokens, ascending
-/// within each data center.
+/// Parses the output of `nodetool ring` for this partitioner: all tokens, ascending within each
+/// data center.
 ///
 /// # Errors
-/// On anything else: columns that aren't known, a token that isn't one of the partitioner's or
-/// comes twice, a block that ends before its greatest token, an output without its end, names in
-/// place of addresses. A load or a share refuses nothing.
+/// Unknown columns, an invalid or duplicate token, a block that ends before its greatest token,
+/// truncated output, names instead of addresses, or any other text. A load or a share never causes
+/// an error.
 pub fn ring(partitioner: Partitioner, text: &str) -> Result<Vec<OwnedToken>, ParseError> {
     let marked = text.ends_with("\n  ");
     let mut lines =
-        Lines::new("nodetool ring", if marked { text.trim_end_matches(' ') } else { text });
+        LineReader::new("nodetool ring", if marked { text.trim_end_matches(' ') } else { text });
     let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
     lines.skip_empty()?;
     let mut next = Some(lines.require("`Datacenter: …`")?);
     while let Some(line) = next.filter(|line| rows.is_empty() || line.text.starts_with(DATA_CENTER))
     {
-        lines.put_back(line);
+        lines.push_back(line);
         block(partitioner, &mut lines, &mut seen, &mut rows)?;
         lines.skip_empty()?;
         next = lines.next()?;
@@ -68,14 +68,14 @@ pub fn ring(partitioner: Partitioner, text: &str) -> Result<Vec<OwnedToken>, Par
     if !ended {
         return Err(lines.at_end("the two spaces that end the output (is it cut?)"));
     }
-    match twice(&rows) {
+    match duplicate_token(&rows) {
         Some(token) => Err(lines.at_end(format!("every token once (`{token}` comes twice)"))),
         None => Ok(rows),
     }
 }
 
 /// A token that comes in two blocks.
-fn twice(rows: &[OwnedToken]) -> Option<&Token> {
+fn duplicate_token(rows: &[OwnedToken]) -> Option<&Token> {
     let mut tokens: Vec<&Token> = rows.iter().map(|row| &row.token).collect();
     // The blocks are sorted already, which this sort makes use of.
     tokens.sort();
@@ -87,7 +87,7 @@ const DATA_CENTER: &str = "Datacenter: ";
 /// Reads one data center's block with the empty line after it.
 fn block(
     partitioner: Partitioner,
-    lines: &mut Lines<'_>,
+    lines: &mut LineReader<'_>,
     seen: &mut BTreeSet<DataCenter>,
     rows: &mut Vec<OwnedToken>,
 ) -> Result<(), ParseError> {
@@ -105,7 +105,7 @@ fn block(
         let expected = "the columns `Address Rack Status State Load Owns Token`";
         return Err(lines.unexpected(line, expected));
     }
-    let greatest = greatest(partitioner, lines)?;
+    let greatest = greatest_token(partitioner, lines)?;
     let first = rows.len();
     loop {
         let line = lines.require("an empty line after the last row (is the output cut?)")?;
@@ -130,7 +130,10 @@ fn block(
 }
 
 /// The line of the greatest token; it is empty where the data center has but one.
-fn greatest(partitioner: Partitioner, lines: &mut Lines<'_>) -> Result<Option<Token>, ParseError> {
+fn greatest_token(
+    partitioner: Partitioner,
+    lines: &mut LineReader<'_>,
+) -> Result<Option<Token>, ParseError> {
     let line = lines.require("the greatest token")?;
     if line.text.is_empty() {
         return Ok(None);
@@ -143,8 +146,8 @@ fn greatest(partitioner: Partitioner, lines: &mut Lines<'_>) -> Result<Option<To
 
 fn row(
     partitioner: Partitioner,
-    lines: &Lines<'_>,
-    line: Line<'_>,
+    lines: &LineReader<'_>,
+    line: NumberedLine<'_>,
 ) -> Result<OwnedToken, ParseError> {
     cells(partitioner, line.text)
         .map_err(|what| lines.unexpected(line, format!("a token's row of 7 columns with {what}")))
@@ -169,12 +172,12 @@ fn cells(partitioner: Partitioner, text: &str) -> Result<OwnedToken, String> {
     Ok(OwnedToken { address, mode, token })
 }
 
-fn mode(word: &str) -> Option<Mode> {
+fn mode(word: &str) -> Option<NodeMode> {
     match word {
-        "Normal" => Some(Mode::Normal),
-        "Leaving" => Some(Mode::Leaving),
-        "Joining" => Some(Mode::Joining),
-        "Moving" => Some(Mode::Moving),
+        "Normal" => Some(NodeMode::Normal),
+        "Leaving" => Some(NodeMode::Leaving),
+        "Joining" => Some(NodeMode::Joining),
+        "Moving" => Some(NodeMode::Moving),
         _ => None,
     }
 }
@@ -198,11 +201,11 @@ fn without_load(row: &str) -> Option<&str> {
     }
 }
 
-/// A row up to its state, and the state, where load and share have another form: nothing follows
-/// from them.
-fn before_odd_load(row: &str) -> (&str, Option<Mode>) {
+/// Returns the row before its state, and the state, if load and share have an unusual form. Nothing
+/// depends on those two.
+fn before_odd_load(row: &str) -> (&str, Option<NodeMode>) {
     let mut rest = row;
-    for _ in 0..=MOST_WORDS {
+    for _ in 0..=MAX_LOAD_AND_SHARE_WORDS {
         let (before, word) = last_word(rest);
         if let Some(mode) = mode(word) {
             return (before, Some(mode));
@@ -212,8 +215,8 @@ fn before_odd_load(row: &str) -> (&str, Option<Mode>) {
     (row, None)
 }
 
-/// Most words of a load and a share together, in any locale.
-const MOST_WORDS: usize = 5;
+/// Maximum number of words of a load and a share together, in any locale.
+const MAX_LOAD_AND_SHARE_WORDS: usize = 5;
 
 /// A number in the node's locale.
 fn is_number(text: &str) -> bool {
@@ -236,7 +239,7 @@ mod tests {
         format!("Datacenter: {dc}\n==========\n{HEADER}\n{last}\n{rows}\n")
     }
 
-    fn one(
+    fn parse_block(
         partitioner: Partitioner,
         last: &str,
         rows: &str,
@@ -249,8 +252,8 @@ mod tests {
     }
 
     #[test]
-    fn racks_may_hold_anything_and_touch_the_next_column() {
-        let rows = one(
+    fn accepts_any_rack_name_and_touching_columns() {
+        let rows = parse_block(
             Partitioner::Murmur3,
             "7",
             "127.0.0.1  rack 1 - Up  Down   Joining ?  ?  -5  \n\
@@ -258,14 +261,17 @@ mod tests {
              ::1  a-very-long-rackUp     Normal  70,21 KiB  33,3%  7\n",
         )
         .unwrap();
-        assert_eq!(rows[0].mode, Mode::Joining);
-        assert_eq!((rows[1].mode, rows[1].address.to_string()), (Mode::Moving, "127.0.0.2".into()));
+        assert_eq!(rows[0].mode, NodeMode::Joining);
+        assert_eq!(
+            (rows[1].mode, rows[1].address.to_string()),
+            (NodeMode::Moving, "127.0.0.2".into())
+        );
         assert_eq!(rows[2].address.to_string(), "::1");
         assert_eq!(rows[2].token, Token::Number(7));
     }
 
     #[test]
-    fn a_load_or_a_share_of_any_form_refuses_nobody() {
+    fn accepts_any_load_and_share() {
         for cells in [
             "1 apple  ?",
             "one KiB  ?",
@@ -281,9 +287,9 @@ mod tests {
             "",
         ] {
             let text = format!("10.0.0.1  rack Up Normal Up  Leaving  {cells}  7\n");
-            let rows = one(Partitioner::Murmur3, "7", &format!("{}{text}", row("6")));
+            let rows = parse_block(Partitioner::Murmur3, "7", &format!("{}{text}", row("6")));
             let rows = rows.unwrap_or_else(|error| panic!("{cells}: {error}"));
-            assert_eq!((rows[1].mode, rows[1].token.to_string()), (Mode::Leaving, "7".into()));
+            assert_eq!((rows[1].mode, rows[1].token.to_string()), (NodeMode::Leaving, "7".into()));
         }
     }
 
@@ -293,22 +299,22 @@ mod tests {
             ["?  ?", "٢٨٣٫٩٣ KiB  ٩٩٫٩٪", "1,5 GB  NaN", "1 bytes  \u{fffd}", "0 bytes  0.00%"]
         {
             let row = format!("10.0.0.1  r  Up  Normal  {cells}  7\n");
-            assert!(one(Partitioner::Murmur3, "7", &row).is_ok(), "{cells}");
+            assert!(parse_block(Partitioner::Murmur3, "7", &row).is_ok(), "{cells}");
         }
     }
 
     #[test]
-    fn ipv6_and_ports_are_read_and_names_are_refused() {
+    fn reads_ipv6_and_ports_but_rejects_names() {
         for (cell, read) in [
             ("2001:db8:0:0:0:0:0:1", "2001:db8::1"),
             ("[2001:db8:0:0:0:0:0:1]:7000", "2001:db8::1"),
             ("127.0.0.2:7000", "127.0.0.2"),
         ] {
             let row = format!("{cell}  r  Up  Normal  1 bytes  ?  7\n");
-            let rows = one(Partitioner::Murmur3, "7", &row).unwrap();
+            let rows = parse_block(Partitioner::Murmur3, "7", &row).unwrap();
             assert_eq!(rows[0].address.to_string(), read);
         }
-        let error = one(Partitioner::Murmur3, "7", "node1  r  Up  Normal  1 bytes  ?  7\n");
+        let error = parse_block(Partitioner::Murmur3, "7", "node1  r  Up  Normal  1 bytes  ?  7\n");
         let error = error.unwrap_err();
         assert_eq!(error.line_number, 6);
         assert!(error.to_string().contains("leave `-r` out"), "{error}");
@@ -317,20 +323,21 @@ mod tests {
     #[test]
     fn tokens_of_other_partitioners_are_read() {
         let row = "10.0.0.1  r  Up  Normal  1 bytes  ?  0aff\n";
-        let rows = one(Partitioner::ByteOrdered, "0aff", row).unwrap();
+        let rows = parse_block(Partitioner::ByteOrdered, "0aff", row).unwrap();
         assert_eq!(rows[0].token, Token::Bytes([0x0a, 0xff].into()));
-        assert!(one(Partitioner::Murmur3, "0aff", row).is_err());
+        assert!(parse_block(Partitioner::Murmur3, "0aff", row).is_err());
         // Longer than its column: nothing stands behind it.
         let long = "ab".repeat(40);
         let row = format!("10.0.0.1  r  Up  Normal  1 bytes  ?  {long}\n");
-        assert!(one(Partitioner::ByteOrdered, &long, &row).is_ok());
+        assert!(parse_block(Partitioner::ByteOrdered, &long, &row).is_ok());
         let row = "10.0.0.1:7000  r  Up  Leaving  1 bytes  100.00%  85070591730234615865843651857942052864\n";
-        let rows = one(Partitioner::Random, "85070591730234615865843651857942052864", row).unwrap();
-        assert_eq!((rows[0].mode, &rows[0].token), (Mode::Leaving, &Token::Large(1 << 126)));
+        let rows = parse_block(Partitioner::Random, "85070591730234615865843651857942052864", row)
+            .unwrap();
+        assert_eq!((rows[0].mode, &rows[0].token), (NodeMode::Leaving, &Token::Large(1 << 126)));
     }
 
     #[test]
-    fn a_data_center_of_one_token_names_no_greatest() {
+    fn single_token_block_has_no_greatest_token() {
         let dc2 = block("dc2", "", &row("7"));
         let text = format!("\n{}{dc2}\n  ", block("dc1", "5", &(row("-5") + &row("5"))));
         assert_eq!(ring(Partitioner::Murmur3, &text).unwrap().len(), 3);
@@ -342,9 +349,9 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_or_is_not_understood_is_refused() {
+    fn rejects_truncated_and_malformed_blocks() {
         let refused = |last: &str, rows: &str, part: &str| {
-            let error = one(Partitioner::Murmur3, last, rows).unwrap_err().to_string();
+            let error = parse_block(Partitioner::Murmur3, last, rows).unwrap_err().to_string();
             assert!(error.contains(part), "{error}");
         };
         refused("7", &row("5"), "the row of the greatest token, 7");
@@ -363,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_data_center_or_a_token_that_comes_twice_is_refused() {
+    fn rejects_duplicate_data_center_or_token() {
         let error = |blocks: [String; 2]| {
             let text = format!("\n{}\n  ", blocks.concat());
             ring(Partitioner::Murmur3, &text).unwrap_err().to_string()
@@ -375,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn an_output_that_stops_between_two_data_centers_is_refused() {
+    fn rejects_truncation_between_data_centers() {
         let (dc1, dc2) = (block("dc1", "", &row("5")), block("dc2", "", &row("7")));
         for end in ["\n  ", "\n  Note: meaningless\n", "  Warning: \"nodetool ring\" is\n\n\n  "] {
             let whole = format!("\n{dc1}{dc2}{end}");

@@ -1,36 +1,38 @@
-//! How an output begins: with its answer, or with what nobody knows.
+//! Detects whether output starts with the expected answer or with unknown text.
 use super::{address, cqlsh, noise::is_noise};
 
-/// How an output begins.
+/// Classification of the start of a command's output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Start<'a> {
-    /// With the answer, as far as its first line tells.
+pub enum OutputStart<'a> {
+    /// The first line belongs to the answer.
     Answer,
-    /// With this line, which nobody knows; the answer begins further below.
-    Before(&'a str),
-    /// With this line, and no answer begins anywhere.
-    Other(&'a str),
-    /// There is nothing in it, or nothing but what is passed over.
-    Nothing,
+    /// This unknown line comes first; the answer begins further down.
+    NoiseBefore(&'a str),
+    /// This line comes first, and no answer follows.
+    NoAnswer(&'a str),
+    /// The output is empty or contains only known noise.
+    Empty,
 }
 
-/// How the output of a command begins: of nodetool's `status`, `ring`, …, or of `cqlsh`.
-pub fn start<'a>(command: &str, text: &'a str) -> Start<'a> {
+/// Classifies the start of the output of a nodetool subcommand (`status`, `ring`, …) or of `cqlsh`.
+pub fn classify_start<'a>(command: &str, text: &'a str) -> OutputStart<'a> {
     let skipped = |line: &&str| {
         line.trim().is_empty() || is_noise(line) || command == "cqlsh" && cqlsh::is_preamble(line)
     };
     let mut lines = text.lines().skip_while(skipped);
     match lines.next() {
-        None => Start::Nothing,
-        Some(first) if begins(command, first) => Start::Answer,
-        Some(first) if lines.any(|line| begins(command, line)) => Start::Before(first),
-        Some(first) => Start::Other(first),
+        None => OutputStart::Empty,
+        Some(first) if is_first_line(command, first) => OutputStart::Answer,
+        Some(first) if lines.any(|line| is_first_line(command, line)) => {
+            OutputStart::NoiseBefore(first)
+        }
+        Some(first) => OutputStart::NoAnswer(first),
     }
 }
 
-/// Whether the answer of a command may begin with this line. Of a command that isn't known it may
-/// begin with any.
-fn begins(command: &str, line: &str) -> bool {
+/// Returns whether the command's answer may begin with this line. Always `true` for an unknown
+/// command.
+fn is_first_line(command: &str, line: &str) -> bool {
     match command {
         "status" | "ring" => line.starts_with("Datacenter: "),
         "describecluster" => line.starts_with("Cluster Information:"),
@@ -56,7 +58,7 @@ mod tests {
     use alloc::format;
 
     #[test]
-    fn the_beginning_of_an_output_is_told_from_what_stands_before_it() {
+    fn distinguishes_answer_from_preceding_text() {
         let noise = "Picked up JAVA_TOOL_OPTIONS: -Dx=y\n\nSLF4J: x\n";
         for (command, first) in [
             ("status", "Datacenter: dc1"),
@@ -71,15 +73,26 @@ mod tests {
             ("cms", "Cluster Metadata Service:"),
             ("cqlsh", " host_id | schema_version"),
         ] {
-            assert_eq!(start(command, &format!("\n{first}\nx\n")), Start::Answer, "{command}");
-            assert_eq!(start(command, &format!("{noise}{first}\n")), Start::Answer, "{command}");
+            assert_eq!(
+                classify_start(command, &format!("\n{first}\nx\n")),
+                OutputStart::Answer,
+                "{command}"
+            );
+            assert_eq!(
+                classify_start(command, &format!("{noise}{first}\n")),
+                OutputStart::Answer,
+                "{command}"
+            );
             let odd = "Authorized use only: 10/10";
             let text = format!("{noise}{odd}\n{first}\n");
-            assert_eq!(start(command, &text), Start::Before(odd), "{command}");
-            assert_eq!(start(command, odd), Start::Other(odd), "{command}");
-            assert_eq!(start(command, noise), Start::Nothing, "{command}");
+            assert_eq!(classify_start(command, &text), OutputStart::NoiseBefore(odd), "{command}");
+            assert_eq!(classify_start(command, odd), OutputStart::NoAnswer(odd), "{command}");
+            assert_eq!(classify_start(command, noise), OutputStart::Empty, "{command}");
         }
-        assert_eq!(start("getseeds", "anything"), Start::Answer);
-        assert_eq!(start("cqlsh", "Disabled Query paging.\n host_id | x\n"), Start::Answer);
+        assert_eq!(classify_start("getseeds", "anything"), OutputStart::Answer);
+        assert_eq!(
+            classify_start("cqlsh", "Disabled Query paging.\n host_id | x\n"),
+            OutputStart::Answer
+        );
     }
 }

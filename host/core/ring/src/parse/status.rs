@@ -10,8 +10,8 @@
 //!
 //! Note: Non-system keyspaces don't have the same replication settings, …
 //! ```
-use super::{ParseError, address, lines::Line, lines::Lines};
-use crate::{Address, DataCenter, HostId, Member, NodeStatus, Rack};
+use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
+use crate::{Address, DataCenter, HostId, NodeStatus, Rack, RingMember};
 use alloc::{
     collections::BTreeSet,
     format,
@@ -26,14 +26,14 @@ pub struct StatusRow {
     pub status: NodeStatus,
     /// Broadcast address; a port is dropped.
     pub address: Address,
-    /// As printed, in the node's locale: `104,11 KiB`; `?` where it isn't known, or can't be read:
-    /// nothing follows from it.
+    /// As printed, in the node's locale: `104,11 KiB`; `?` if it is unknown or unreadable. Nothing
+    /// depends on it.
     pub load: String,
     /// How many tokens; `None` in the single-token form, which prints the token itself.
     pub tokens: Option<u32>,
     /// The token, in the single-token form.
     pub token: Option<String>,
-    /// As printed: `26.7%`; `?` where it isn't known, or can't be read: nothing follows from it.
+    /// As printed: `26.7%`; `?` if it is unknown or unreadable. Nothing depends on it.
     pub owns: String,
     /// Absent where `null` or nothing is printed: the node is about to join.
     pub host_id: Option<HostId>,
@@ -47,21 +47,30 @@ pub struct StatusRow {
 ///
 /// # Errors
 /// Those of [`status`].
-pub fn members(text: &str) -> Result<Vec<Member>, ParseError> {
+pub fn members(text: &str) -> Result<Vec<RingMember>, ParseError> {
     let member = |row: StatusRow| {
-        let StatusRow { status, address, tokens, token, host_id, rack, data_center, .. } = row;
-        Member { status, address, host_id, data_center, rack, tokens, token }
+        let StatusRow {
+            status,
+            address,
+            tokens: token_count,
+            token,
+            host_id,
+            rack,
+            data_center,
+            ..
+        } = row;
+        RingMember { status, address, host_id, data_center, rack, token_count, token }
     };
     Ok(status(text)?.into_iter().map(member).collect())
 }
 
-/// Reads the output of `nodetool status`.
+/// Parses the output of `nodetool status`.
 ///
 /// # Errors
-/// On anything else: no block, a block without rows or without the empty line that ends it, columns
-/// or letters that aren't known, names in place of addresses. A load or a share refuses nothing.
+/// No block, a block without rows or without its final empty line, unknown columns or letters,
+/// names instead of addresses, or any other text. A load or a share never causes an error.
 pub fn status(text: &str) -> Result<Vec<StatusRow>, ParseError> {
-    let mut lines = Lines::new("nodetool status", text);
+    let mut lines = LineReader::new("nodetool status", text);
     let mut rows = Vec::new();
     let mut seen = BTreeSet::new();
     lines.skip_empty()?;
@@ -73,14 +82,14 @@ pub fn status(text: &str) -> Result<Vec<StatusRow>, ParseError> {
                 lines.finish()?;
                 return Ok(rows);
             }
-            Some(line) => lines.put_back(line),
+            Some(line) => lines.push_back(line),
         }
     }
 }
 
 /// Reads one data center's block with the empty lines after it.
 fn block(
-    lines: &mut Lines<'_>,
+    lines: &mut LineReader<'_>,
     seen: &mut BTreeSet<DataCenter>,
     rows: &mut Vec<StatusRow>,
 ) -> Result<(), ParseError> {
@@ -96,7 +105,7 @@ fn block(
     lines.field("Status=Up/Down")?;
     lines.field("|/ State=Normal/Leaving/Joining/Moving")?;
     let line = lines.require("the header of the columns")?;
-    let header = Header::read(line.text)
+    let header = StatusHeader::read(line.text)
         .ok_or_else(|| lines.unexpected(line, "a header of columns that this program knows"))?;
     let first = rows.len();
     loop {
@@ -109,7 +118,7 @@ fn block(
             return Err(lines.unexpected(line, "a node's row"));
         }
         if ends {
-            lines.put_back(line);
+            lines.push_back(line);
             lines.skip_empty()?;
             return Ok(());
         }
@@ -118,7 +127,7 @@ fn block(
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Column {
+enum StatusColumn {
     Address,
     Load,
     Tokens,
@@ -129,25 +138,25 @@ enum Column {
 }
 
 /// What the header calls the columns. A name comes before another that it begins with.
-const NAMES: [(&str, Column); 8] = [
-    ("Address", Column::Address),
-    ("Load", Column::Load),
-    ("Tokens", Column::Tokens),
-    ("Token", Column::Token),
-    ("Owns (effective)", Column::Owns),
-    ("Owns", Column::Owns),
-    ("Host ID", Column::HostId),
-    ("Rack", Column::Rack),
+const NAMES: [(&str, StatusColumn); 8] = [
+    ("Address", StatusColumn::Address),
+    ("Load", StatusColumn::Load),
+    ("Tokens", StatusColumn::Tokens),
+    ("Token", StatusColumn::Token),
+    ("Owns (effective)", StatusColumn::Owns),
+    ("Owns", StatusColumn::Owns),
+    ("Host ID", StatusColumn::HostId),
+    ("Rack", StatusColumn::Rack),
 ];
 
-/// The columns in their order, each with the place where it begins.
-struct Header(Vec<(Column, usize)>);
+/// The columns in order, each with its start position.
+struct StatusHeader(Vec<(StatusColumn, usize)>);
 
-impl Header {
+impl StatusHeader {
     /// Reads the header. Every column that matters must be there once; the rack, which alone may
     /// hold any text, must be the last.
     fn read(text: &str) -> Option<Self> {
-        let mut columns: Vec<(Column, usize)> = Vec::new();
+        let mut columns: Vec<(StatusColumn, usize)> = Vec::new();
         let mut rest = text.strip_prefix("--")?;
         while !rest.trim_start().is_empty() {
             let (blank, trimmed) = (rest.starts_with(' '), rest.trim_start());
@@ -159,17 +168,19 @@ impl Header {
             rest = &trimmed[name.len()..];
         }
         let has = |column| columns.iter().any(|(known, _)| *known == column);
-        let complete = [Column::Address, Column::Load, Column::Owns, Column::HostId].map(has)
-            == [true; 4]
-            && has(Column::Tokens) != has(Column::Token)
-            && columns.last()?.0 == Column::Rack;
+        let complete =
+            [StatusColumn::Address, StatusColumn::Load, StatusColumn::Owns, StatusColumn::HostId]
+                .map(has)
+                == [true; 4]
+                && has(StatusColumn::Tokens) != has(StatusColumn::Token)
+                && columns.last()?.0 == StatusColumn::Rack;
         complete.then_some(Self(columns))
     }
 
     fn row(
         &self,
-        lines: &Lines<'_>,
-        line: Line<'_>,
+        lines: &LineReader<'_>,
+        line: NumberedLine<'_>,
         data_center: &DataCenter,
     ) -> Result<StatusRow, ParseError> {
         self.cells(line.text, data_center).map_err(|what| {
@@ -178,33 +189,32 @@ impl Header {
         })
     }
 
-    /// Reads a row by what each column can hold. Places don't tell the cells apart: before 4.0 a
-    /// long cell shifts those after it. They are asked only for a load that nobody knows the form
-    /// of.
+    /// Parses a row by what each column can contain. Positions cannot separate the cells: before
+    /// 4.0 a long cell shifts those after it. They are only a fallback for cells of unknown form.
     fn cells(&self, row: &str, data_center: &DataCenter) -> Result<StatusRow, String> {
         let mut rest = row;
-        let status = NodeStatus::from_letters(word(&mut rest))
+        let status = NodeStatus::from_letters(take_word(&mut rest))
             .ok_or("a status of `U`, `D` or `?` and a state of `N`, `L`, `J`, `M`, `S` or `?`")?;
         let (mut address, mut load, mut tokens, mut owns) = (None, None, None, None);
         let (mut host_id, mut token, mut rack) = (None, None, None);
         for (i, (column, _)) in self.0.iter().enumerate() {
             match column {
-                Column::Address => address = Some(address::address(word(&mut rest))?),
-                Column::Load => load = Some(self.load(i, row, &mut rest)),
-                Column::Tokens => {
-                    let count = word(&mut rest).parse::<u32>();
+                StatusColumn::Address => address = Some(address::address(take_word(&mut rest))?),
+                StatusColumn::Load => load = Some(self.load(i, row, &mut rest)),
+                StatusColumn::Tokens => {
+                    let count = take_word(&mut rest).parse::<u32>();
                     tokens = Some(count.map_err(|_| "a number of tokens")?);
                 }
-                Column::Owns => owns = Some(self.owns(i, row, &mut rest)),
-                Column::HostId => host_id = self.host_id(i, row, &mut rest)?,
-                Column::Token => {
-                    let text = word(&mut rest);
+                StatusColumn::Owns => owns = Some(self.owns(i, row, &mut rest)),
+                StatusColumn::HostId => host_id = self.host_id(i, row, &mut rest)?,
+                StatusColumn::Token => {
+                    let text = take_word(&mut rest);
                     if text.is_empty() {
                         return Err("a token".into());
                     }
                     token = Some(text.into());
                 }
-                Column::Rack => rack = Some(rest.trim()).filter(|rack| !rack.is_empty()),
+                StatusColumn::Rack => rack = Some(rest.trim()).filter(|rack| !rack.is_empty()),
             }
         }
         Ok(StatusRow {
@@ -224,7 +234,7 @@ impl Header {
     /// cell.
     fn host_id(&self, i: usize, row: &str, rest: &mut &str) -> Result<Option<HostId>, String> {
         let before = *rest;
-        let cell = word(rest);
+        let cell = take_word(rest);
         if cell == "null" {
             return Ok(None);
         }
@@ -239,13 +249,13 @@ impl Header {
         Err("a host id or `null`".into())
     }
 
-    /// The load, which nothing follows from: `?`, something and a unit, or whatever stands in front
-    /// of the place where the next column begins.
+    /// Takes the load, on which nothing depends: `?`, a value with a unit, or whatever precedes the
+    /// next column's position.
     fn load<'a>(&self, i: usize, row: &'a str, rest: &mut &'a str) -> String {
         let mut after = *rest;
-        let number = word(&mut after);
+        let number = take_word(&mut after);
         let alone = after;
-        let unit = word(&mut after);
+        let unit = take_word(&mut after);
         if UNITS.contains(&unit) {
             *rest = after;
             return format!("{number} {unit}");
@@ -254,7 +264,7 @@ impl Header {
             *rest = alone;
             return number.into();
         }
-        let next = self.0.get(i + 1).and_then(|(_, start)| at(row, *start));
+        let next = self.0.get(i + 1).and_then(|(_, start)| byte_offset(row, *start));
         let begun = row.len() - rest.len();
         if let Some(next) = next.filter(|next| *next >= begun && row[..*next].ends_with(' ')) {
             *rest = &row[next..];
@@ -262,10 +272,10 @@ impl Header {
         "?".into()
     }
 
-    /// The share, which nothing follows from: one word, or whatever stands before the host id.
+    /// Takes the share, on which nothing depends: one word, or whatever precedes the host id.
     fn owns(&self, i: usize, row: &str, rest: &mut &str) -> String {
         let mut after = *rest;
-        let cell = word(&mut after);
+        let cell = take_word(&mut after);
         let is_share = cell.strip_suffix(['%', '٪']).is_some_and(|n| {
             !n.is_empty() && n.chars().all(|c| c.is_numeric() || matches!(c, '.' | ',' | '٫'))
         });
@@ -274,13 +284,13 @@ impl Header {
             return cell.to_string();
         }
         // `33,3 %`, `-1`, or nothing.
-        let place = self.0.get(i + 1).and_then(|(_, start)| at(row, *start));
+        let position = self.0.get(i + 1).and_then(|(_, start)| byte_offset(row, *start));
         let mut left = *rest;
-        for _ in 0..=MOST_WORDS {
+        for _ in 0..=MAX_SHARE_WORDS {
             let id = left.trim_start();
             let here = row.len() - id.len();
-            let cell = word(&mut left);
-            if address::host_id(cell).is_some() || cell == "null" && place == Some(here) {
+            let cell = take_word(&mut left);
+            if address::host_id(cell).is_some() || cell == "null" && position == Some(here) {
                 *rest = id;
                 return "?".into();
             }
@@ -294,11 +304,11 @@ impl Header {
 const UNITS: [&str; 13] =
     ["bytes", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB", "KB", "MB", "GB", "TB", "PB", "EB"];
 
-/// Most words of a share, in any locale.
-const MOST_WORDS: usize = 3;
+/// Maximum number of words of a share, in any locale.
+const MAX_SHARE_WORDS: usize = 3;
 
 /// Takes the next word away; empty at the end.
-fn word<'a>(rest: &mut &'a str) -> &'a str {
+fn take_word<'a>(rest: &mut &'a str) -> &'a str {
     let trimmed = rest.trim_start();
     let end = trimmed.find(char::is_whitespace).unwrap_or(trimmed.len());
     let (word, after) = trimmed.split_at(end);
@@ -306,26 +316,26 @@ fn word<'a>(rest: &mut &'a str) -> &'a str {
     word
 }
 
-/// Where a place of a row is, which is counted as Java counts, in bytes.
-fn at(row: &str, place: usize) -> Option<usize> {
+/// Converts a position in UTF-16 units, as Java counts, into a byte offset.
+fn byte_offset(row: &str, position: usize) -> Option<usize> {
     let mut units = 0;
     row.char_indices().find_map(|(at, c)| {
         let here = units;
         units += c.len_utf16();
-        (here == place).then_some(at)
+        (here == position).then_some(at)
     })
 }
 
 /// Whether a row has only spaces between two places, counted as Java counts: in UTF-16 units.
 fn is_blank(row: &str, start: usize, end: usize) -> bool {
-    let mut place = 0;
+    let mut position = 0;
     for c in row.chars() {
-        if (start..end).contains(&place) && c != ' ' {
+        if (start..end).contains(&position) && c != ' ' {
             return false;
         }
-        place += c.len_utf16();
+        position += c.len_utf16();
     }
-    place >= end
+    position >= end
 }
 
 #[cfg(test)]
@@ -335,24 +345,24 @@ mod tests {
     const LEGEND: &str = "Status=Up/Down\n|/ State=Normal/Leaving/Joining/Moving\n";
     const HOST: &str = "209c9362-ad56-41c1-b68c-314642ba141f";
 
-    fn one(header: &str, row: &str) -> Result<Vec<StatusRow>, ParseError> {
+    fn parse_block(header: &str, row: &str) -> Result<Vec<StatusRow>, ParseError> {
         status(&format!("Datacenter: dc1\n===============\n{LEGEND}{header}\n{row}\n\n"))
     }
 
     fn vnodes(row: &str) -> Result<Vec<StatusRow>, ParseError> {
-        one(
+        parse_block(
             "--  Address    Load        Tokens  Owns  Host ID                               Rack  ",
             row,
         )
     }
 
     #[test]
-    fn both_forms_of_the_columns_are_read_by_their_header() {
+    fn reads_vnode_and_single_token_columns() {
         let rows =
             vnodes(&format!("UN  127.0.0.2  283.93 KiB  4       ?     {HOST}  rack2")).unwrap();
         assert_eq!(rows[0].tokens, Some(4));
         assert_eq!(rows[0].host_id, Some(HostId::new(HOST)));
-        let rows = one(
+        let rows = parse_block(
             "--  Address    Load        Owns (effective)  Host ID                               Token                Rack",
             &format!("DL  127.0.0.2  283.93 KiB  100.0%            {HOST}  -123  rack2"),
         )
@@ -380,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_load_or_a_share_of_any_form_refuses_nobody() {
+    fn accepts_any_load_and_share() {
         let of = |load: &str, owns: &str| {
             let row = format!("UN  127.0.0.2  {load:<10}  4       {owns:<4}  {HOST}  rack 2");
             let rows = vnodes(&row).unwrap_or_else(|error| panic!("{row}: {error}"));
@@ -404,7 +414,8 @@ mod tests {
         let header =
             "--  Address    Load        Owns  Host ID                               Token  Rack";
         let rows =
-            one(header, &format!("UN  127.0.0.2  n/a         x y   {HOST}  -12    r")).unwrap();
+            parse_block(header, &format!("UN  127.0.0.2  n/a         x y   {HOST}  -12    r"))
+                .unwrap();
         assert_eq!((rows[0].token.as_deref(), rows[0].rack.as_str()), (Some("-12"), "r"));
         let row =
             "UJ  127.0.0.2  n/a         4       x     null                                  r";
@@ -412,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn what_decisions_need_is_not_taken_from_another_cell() {
+    fn required_fields_never_come_from_other_cells() {
         for row in [
             format!("UN  127.0.0.2  16 Gio      x       ?     {HOST}  r"),
             format!("UN  127.0.0.2  1 KiB       x       ?     {HOST}  r"),
@@ -427,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_id_can_be_null_or_not_be_there() {
+    fn accepts_null_or_missing_host_id() {
         let row =
             "UJ  127.0.0.2  ?           4       ?     null                                  rack2";
         assert_eq!(vnodes(row).unwrap()[0].host_id, None);
@@ -443,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn ipv6_and_ports_are_read_and_names_are_refused() {
+    fn reads_ipv6_and_ports_but_rejects_names() {
         for (cell, read) in [
             ("2001:db8:0:0:0:0:0:1", "2001:db8::1"),
             ("2001:db8::1", "2001:db8::1"),
@@ -461,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_that_are_not_known_are_errors() {
+    fn rejects_unknown_status_letters() {
         for letters in ["XN", "UX", "U", "UNN", "un", "--"] {
             let error =
                 vnodes(&format!("{letters}  127.0.0.2  1 KiB  4  ?  {HOST}  r")).unwrap_err();
@@ -470,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_or_empty_output_is_an_error() {
+    fn rejects_truncated_or_empty_output() {
         let error = status("").unwrap_err();
         assert_eq!((error.line_number, error.line), (1, None));
         assert!(status("\n\n").is_err());
@@ -484,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_columns_and_text_are_refused() {
+    fn rejects_unknown_columns_and_text() {
         for header in [
             "--  Address  Load  Tokens  Owns  Host ID  Rack  Health",
             "--  Address  Load  Tokens  Owns  Rack",
@@ -494,7 +505,7 @@ mod tests {
             "--",
             "AddressLoad",
         ] {
-            assert!(one(header, "x").unwrap_err().expected.contains("header"), "{header}");
+            assert!(parse_block(header, "x").unwrap_err().expected.contains("header"), "{header}");
         }
         let error = status("Welcome to node 1!\nDatacenter: dc1\n").unwrap_err();
         assert!(
@@ -510,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_may_follow_each_other_without_an_empty_line_as_before_4_0() {
+    fn accepts_adjacent_blocks_before_4_0() {
         let block = |dc: &str| {
             format!(
                 "Datacenter: {dc}\n===\n{LEGEND}--  Address  Load  Tokens  Owns  Host ID  Rack\nUN  ::1  1 KiB  4  ?  {HOST}  r\n"

@@ -12,7 +12,7 @@
 //!
 //! 3.0 prints no total, and `Keyspace: shop` without the space, as 5.0 does. A keyspace without
 //! tables isn't listed; it holds nothing.
-use super::{ParseError, lines::Lines};
+use super::{ParseError, lines::LineReader};
 use crate::KeyspaceName;
 use alloc::{collections::BTreeSet, format, vec::Vec};
 
@@ -23,8 +23,8 @@ const RULE: &str = "----------------";
 /// # Errors
 /// On anything else, a keyspace that is listed twice, another number of tables than the output says
 /// it has, an output that lacks its last line or the keyspaces that every node has.
-pub fn keyspaces_of_tablestats(text: &str) -> Result<Vec<KeyspaceName>, ParseError> {
-    let mut lines = Lines::new("nodetool tablestats", text);
+pub fn tablestats_keyspaces(text: &str) -> Result<Vec<KeyspaceName>, ParseError> {
+    let mut lines = LineReader::new("nodetool tablestats", text);
     let mut keyspaces = Vec::new();
     let mut seen = BTreeSet::new();
     let (mut total, mut tables, mut ended) = (None, 0_u64, false);
@@ -75,7 +75,7 @@ mod tests {
     const OLD: &str = "Keyspace: system\n\tRead Count: 0\n\t\tTable: local\n\t\tSSTable count: 1\n\n----------------\nKeyspace: system_schema\n\t\tTable: keyspaces\n\n----------------\n";
 
     fn names(text: &str) -> Result<Vec<String>, ParseError> {
-        let names = keyspaces_of_tablestats(text)?;
+        let names = tablestats_keyspaces(text)?;
         Ok(names.into_iter().map(|name| name.as_str().into()).collect())
     }
 
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_and_cut_outputs_are_refused() {
+    fn rejects_malformed_and_truncated_output() {
         for end in 0..OLD.len() {
             assert!(names(&OLD[..end]).is_err(), "cut at {end}");
         }

@@ -1,5 +1,5 @@
-//! What a node has to do: `nodetool compactionstats`, `tpstats` and `listpendinghints`.
-use super::{ParseError, lines::Lines};
+//! Parsers of a node's pending work: `nodetool compactionstats`, `tpstats` and `listpendinghints`.
+use super::{ParseError, lines::LineReader};
 use crate::ThreadPools;
 use alloc::vec::Vec;
 
@@ -13,7 +13,7 @@ fn number(word: &str) -> Option<u64> {
 /// # Errors
 /// There is no such line.
 pub fn compactionstats(text: &str) -> Result<u64, ParseError> {
-    let mut lines = Lines::new("nodetool compactionstats", text);
+    let mut lines = LineReader::new("nodetool compactionstats", text);
     let expected = "`pending tasks` and a number";
     loop {
         let line = lines.require(expected)?;
@@ -29,7 +29,7 @@ pub fn compactionstats(text: &str) -> Result<u64, ParseError> {
 /// # Errors
 /// The table has other columns, or is cut.
 pub fn tpstats(text: &str) -> Result<ThreadPools, ParseError> {
-    let mut lines = Lines::new("nodetool tpstats", text);
+    let mut lines = LineReader::new("nodetool tpstats", text);
     let (head, columns) = lines.field("Pool Name ")?;
     if !columns.split_whitespace().take(2).eq(["Active", "Pending"]) {
         return Err(lines.unexpected(head, "the columns `Active` and `Pending`"));
@@ -52,7 +52,7 @@ pub fn tpstats(text: &str) -> Result<ThreadPools, ParseError> {
 /// # Errors
 /// A line is no row of that table.
 pub fn listpendinghints(text: &str) -> Result<u64, ParseError> {
-    let mut lines = Lines::new("nodetool listpendinghints", text);
+    let mut lines = LineReader::new("nodetool listpendinghints", text);
     let expected = "a table of pending hints";
     let head = lines.require(expected)?;
     if head.text != "This node does not have any pending hints" && !head.text.starts_with("Host ID")
@@ -87,18 +87,18 @@ mod tests {
     }
 
     #[test]
-    fn a_coordinator_of_a_repair_is_known_by_a_pool_without_tasks() {
+    fn idle_repair_pool_counts_as_repair() {
         let text = "Pool Name        Active Pending Completed Blocked All time blocked\n\
                     Repair#1         0      0       1         0       0\n\
                     HintsDispatcher  1      2       1         0       0\n\
                     Repair-Task      0      0       1         0       0\n\n";
         let pools = tpstats(text).unwrap();
-        assert_eq!((pools.repairs(), pools.deliveries()), (1, 3));
+        assert_eq!((pools.repairs(), pools.hint_deliveries()), (1, 3));
         assert!(tpstats(&text[..text.len() - 1]).is_err());
     }
 
     #[test]
-    fn hints_for_a_node_that_is_down_do_not_count() {
+    fn ignores_hints_for_down_nodes() {
         let text = "Host ID Address Rack DC Status Total files Newest Oldest\n\
             a 10.0.0.2:7000 rack2  dc1 DOWN 7 2026-12-25 03:50:02,835 2026-12-25 03:50:02,835\n\
             b 10.0.0.3:7000 rack 3 dc1 UP   2 2026-12-25 03:50:02,835 2026-12-25 03:50:02,835\n";

@@ -1,10 +1,9 @@
-//! Every sample of what nodes print, read by its parser: what came of it, beside what came of it
-//! before (`tests/cassandra/samples/read.txt`).
-//! `QUORATE_UPDATE=1 cargo test -p quorate-ring goldens::` writes it anew; look at the
-//! difference.
+//! Parses every sample of node output and compares the results with the golden file
+//! (`tests/cassandra/samples/read.txt`). `QUORATE_UPDATE=1 cargo test -p quorate-ring --test
+//! goldens` rewrites that file; review the difference.
 use quorate_ring::{
     Address, KeyspaceName, Partitioner,
-    parse::{self, ClusterAnswer, ParseError},
+    parse::{self, DescribeClusterOutput, ParseError},
 };
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -32,7 +31,7 @@ fn files() -> BTreeMap<String, String> {
     found
 }
 
-/// What a parser made of a text, in a line; none where no parser reads such files.
+/// A parser's result in one line; `None` if no parser reads such files.
 type Summary = Option<Result<String, ParseError>>;
 
 fn list(addresses: &[Address]) -> String {
@@ -76,24 +75,27 @@ fn describecluster(text: &str) -> Result<String, ParseError> {
         versions.iter().map(one).collect::<Vec<_>>().join(", ")
     };
     Ok(match parse::describecluster_of_any_version(text)? {
-        ClusterAnswer::SchemaOnly(told) => format!(
+        DescribeClusterOutput::SchemaOnly(parsed) => format!(
             "before 4.0: {} {} | {} | unreachable: {}",
-            told.name,
-            told.partitioner,
-            versions(&told.schema_versions),
-            list(&told.unreachable)
+            parsed.name,
+            parsed.partitioner,
+            versions(&parsed.schema_versions),
+            list(&parsed.unreachable)
         ),
-        ClusterAnswer::Whole(told) => {
-            let keyspaces: Vec<String> =
-                told.keyspaces.iter().map(|ks| format!("{} {}", ks.name, ks.replication)).collect();
+        DescribeClusterOutput::Full(parsed) => {
+            let keyspaces: Vec<String> = parsed
+                .keyspaces
+                .iter()
+                .map(|ks| format!("{} {}", ks.name, ks.replication))
+                .collect();
             format!(
                 "{} {} | {} | unreachable: {} | {:?} | {} | {}",
-                told.name,
-                told.partitioner,
-                versions(&told.schema_versions),
-                list(&told.unreachable),
-                told.data_centers.iter().map(|(dc, n)| format!("{dc} {n}")).collect::<Vec<_>>(),
-                versions(&told.versions),
+                parsed.name,
+                parsed.partitioner,
+                versions(&parsed.schema_versions),
+                list(&parsed.unreachable),
+                parsed.data_centers.iter().map(|(dc, n)| format!("{dc} {n}")).collect::<Vec<_>>(),
+                versions(&parsed.versions),
                 keyspaces.join(", ")
             )
         }
@@ -111,49 +113,49 @@ fn describering(name: &str, text: &str) -> Result<String, ParseError> {
     }
     let sets: Vec<String> = sets.iter().map(|(set, n)| format!("{n} on [{set}]")).collect();
     let place = |(address, (dc, rack)): (&Address, &(_, _))| format!("{address} [{dc}] [{rack}]");
-    let places: Vec<String> = described.places.iter().map(place).collect();
+    let places: Vec<String> = described.locations.iter().map(place).collect();
     Ok(format!("{} | {}", sets.join(", "), places.join(", ")))
 }
 
 fn gossipinfo(text: &str) -> Result<String, ParseError> {
-    let told = parse::gossipinfo(text)?;
+    let parsed = parse::gossipinfo(text)?;
     let one = |(address, state): (&Address, &parse::GossipEndpoint)| {
         let rpc = state.rpc_address.map_or("no rpc".into(), |address| address.to_string());
         let release = state.release.as_deref().unwrap_or("no release");
         format!("{address} {} {release} {rpc}", state.generation)
     };
-    Ok(told.iter().map(one).collect::<Vec<_>>().join("; "))
+    Ok(parsed.iter().map(one).collect::<Vec<_>>().join("; "))
 }
 
 fn netstats(text: &str) -> Result<String, ParseError> {
-    let told = parse::netstats(text)?;
-    let streams: Vec<_> = told.streams.iter().map(|s| s.operation.description()).collect();
-    Ok(format!("{} [{}]", told.mode, streams.join(", ")))
+    let parsed = parse::netstats(text)?;
+    let streams: Vec<_> = parsed.streams.iter().map(|s| s.operation.description()).collect();
+    Ok(format!("{} [{}]", parsed.mode, streams.join(", ")))
 }
 
 fn info(text: &str) -> Result<String, ParseError> {
-    let told = parse::info(text)?;
+    let parsed = parse::info(text)?;
     Ok(format!(
         "{} gossip {} native {} generation {} up {} s [{}] [{}]",
-        &told.host_id.as_str()[..8],
-        told.gossip_active,
-        told.native_transport_active,
-        told.generation,
-        told.uptime_seconds,
-        told.data_center,
-        told.rack
+        &parsed.host_id.as_str()[..8],
+        parsed.gossip_active,
+        parsed.native_transport_active,
+        parsed.generation,
+        parsed.uptime_seconds,
+        parsed.data_center,
+        parsed.rack
     ))
 }
 
 fn cqlsh(text: &str) -> Result<String, ParseError> {
-    let told = parse::cql_keyspaces(text)?;
-    let keyspaces = told.keyspaces.iter().map(|ks| format!("{} {}", ks.name, ks.replication));
+    let parsed = parse::cql_keyspaces(text)?;
+    let keyspaces = parsed.keyspaces.iter().map(|ks| format!("{} {}", ks.name, ks.replication));
     let keyspaces = keyspaces.collect::<Vec<_>>().join(", ");
-    Ok(format!("{} {} | {keyspaces}", &told.host_id.as_str()[..8], &told.schema_version[..8]))
+    Ok(format!("{} {} | {keyspaces}", &parsed.host_id.as_str()[..8], &parsed.schema_version[..8]))
 }
 
 /// Reads a sample by what its name says it is.
-fn read(path: &str, text: &str) -> Summary {
+fn summarize(path: &str, text: &str) -> Summary {
     let name = path.rsplit('/').next().unwrap().trim_end_matches(".txt");
     // Tables of CQL as a driver gives them.
     if path.contains("/cql/") {
@@ -172,18 +174,18 @@ fn read(path: &str, text: &str) -> Summary {
         "version" => parse::version(text),
         "statusbinary" => parse::statusbinary(text).map(|yes| format!("running: {yes}")),
         // Beside it lie files with the lines that cstar greps for.
-        "tablestats" if name != "tablestats_keyspaces" => parse::keyspaces_of_tablestats(text)
+        "tablestats" if name != "tablestats_keyspaces" => parse::tablestats_keyspaces(text)
             .map(|names| names.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")),
         _ => return None,
     })
 }
 
 #[test]
-fn every_sample_is_read_as_before() {
+fn samples_match_golden_file() {
     let mut now = String::new();
     let mut count = 0;
     for (path, text) in files() {
-        match read(&path, &text) {
+        match summarize(&path, &text) {
             None => continue,
             Some(Ok(summary)) => now += &format!("{path}: {summary}\n"),
             Some(Err(error)) => now += &format!("{path}: refused: {error}\n"),
@@ -202,11 +204,11 @@ fn every_sample_is_read_as_before() {
     assert_eq!(now.lines().count(), before.lines().count());
 }
 
-/// Files that a node of no version prints are called so; no other is refused.
+/// Invalid samples are marked by their names. All others must parse.
 #[test]
-fn only_what_should_be_is_refused() {
+fn rejects_only_invalid_samples() {
     for (path, text) in files() {
-        let Some(read) = read(&path, &text) else { continue };
+        let Some(read) = summarize(&path, &text) else { continue };
         let should = ["refused", "cut", "edited", "status_r.txt", "ring_r.txt", "nosuchks"];
         let should = should.iter().any(|part| path.contains(part));
         // Nodes that have no name are shown by their addresses.
@@ -215,11 +217,11 @@ fn only_what_should_be_is_refused() {
     }
 }
 
-/// What is cut on its way is refused, or says the same.
+/// Truncated output is either rejected or gives the same result.
 #[test]
-fn a_cut_sample_is_never_read_as_another() {
+fn truncation_never_changes_result() {
     for (path, text) in files() {
-        let Some(Ok(whole)) = read(&path, &text) else { continue };
+        let Some(Ok(whole)) = summarize(&path, &text) else { continue };
         let lines: Vec<usize> = text.match_indices('\n').map(|(at, _)| at + 1).collect();
         let step = (text.len() / 80).max(1);
         let cuts = lines.iter().copied().step_by((lines.len() / 25).max(1));
@@ -243,7 +245,7 @@ fn a_cut_sample_is_never_read_as_another() {
             let loose = ["status"].iter().any(|kind| {
                 path.rsplit('/').next().unwrap().starts_with(kind) && text[..at].ends_with('\n')
             });
-            if let Some(Ok(cut)) = read(&path, &text[..at]) {
+            if let Some(Ok(cut)) = summarize(&path, &text[..at]) {
                 assert!(
                     cut == whole || loose && whole.starts_with(cut.as_str()),
                     "{path} cut at {at}: {cut}"

@@ -1,7 +1,7 @@
 //! The parsers against what real nodes of 4.1.9 and 5.0.4 printed, and against those outputs cut or
 //! with lines missing.
 use quorate_ring::{
-    Described, Keyspace, KeyspaceName, Mode, NodeId, Partitioner, Replication, TokenRange,
+    DescribedRing, Keyspace, KeyspaceName, NodeId, NodeMode, Partitioner, Replication, TokenRange,
     Topology,
     parse::{self, ParseError},
 };
@@ -45,7 +45,7 @@ fn ranges_text(folder: &str, keyspace: &str) -> String {
         .unwrap()
 }
 
-fn ranges(keyspace: &str, text: &str) -> Result<Described, ParseError> {
+fn ranges(keyspace: &str, text: &str) -> Result<DescribedRing, ParseError> {
     parse::describering(&KeyspaceName::new(keyspace), text)
 }
 
@@ -165,7 +165,7 @@ fn every_short_answer_is_read() {
 }
 
 /// The keyspaces of the samples that have ranges among them.
-fn asked(folder: &str) -> &'static [&'static str] {
+fn described_keyspaces(folder: &str) -> &'static [&'static str] {
     match folder {
         "5.0.4/joining" | "5.0.4/leaving" => &["app_rf3"],
         _ if CHANGING.contains(&folder) => &["app_rf3"],
@@ -175,19 +175,19 @@ fn asked(folder: &str) -> &'static [&'static str] {
 
 /// What a topology is made from.
 #[derive(Clone)]
-struct Texts {
+struct SampleOutputs {
     status: String,
     cluster: String,
     ring: String,
     ranges: String,
 }
 
-impl Texts {
-    fn of(folder: &str) -> Self {
+impl SampleOutputs {
+    fn load(folder: &str) -> Self {
         let cluster = sample(folder, "describecluster.txt").unwrap();
         Self {
             status: sample(folder, "status.txt").unwrap(),
-            cluster: keep_keyspaces(&cluster, asked(folder)),
+            cluster: keep_keyspaces(&cluster, described_keyspaces(folder)),
             ring: sample(folder, "ring.txt").unwrap(),
             ranges: ranges_text(folder, "app_rf3"),
         }
@@ -211,18 +211,19 @@ impl Texts {
 }
 
 #[test]
-fn in_every_state_the_ranges_follow_from_the_tokens() {
+fn computed_ranges_match_samples_in_every_state() {
     for folder in FOLDERS {
-        let topology =
-            Texts::of(folder).topology(folder).unwrap_or_else(|e| panic!("{folder}: {e}"));
-        assert_eq!(topology.doubts, [], "{folder}");
+        let topology = SampleOutputs::load(folder)
+            .topology(folder)
+            .unwrap_or_else(|e| panic!("{folder}: {e}"));
+        assert_eq!(topology.mismatches, [], "{folder}");
         for id in topology.ids() {
             assert!(topology.node(id).version.is_some());
             assert_eq!(topology.by_address(topology.node(id).address), Some(id));
         }
         let dcs = if folder == "5.0.4/2dc" { 2 } else { 1 };
         assert_eq!(topology.data_centers().len(), dcs);
-        assert_eq!(topology.unclear(None), None, "{folder}");
+        assert_eq!(topology.unknown_pending_cause(None), None, "{folder}");
         let app = topology.keyspaces.iter().find(|ks| ks.name.as_str() == "app_rf3").unwrap();
         let pending: BTreeSet<String> = topology
             .ranges(&app.replication)
@@ -241,11 +242,12 @@ fn in_every_state_the_ranges_follow_from_the_tokens() {
 }
 
 #[test]
-fn a_changing_ring_is_mapped_as_it_is() {
+fn changing_rings_have_expected_pending_replicas() {
     for folder in CHANGING {
-        let topology =
-            Texts::of(folder).topology(folder).unwrap_or_else(|e| panic!("{folder}: {e}"));
-        assert_eq!(topology.doubts, [], "{folder}");
+        let topology = SampleOutputs::load(folder)
+            .topology(folder)
+            .unwrap_or_else(|e| panic!("{folder}: {e}"));
+        assert_eq!(topology.mismatches, [], "{folder}");
         let name = |id: &NodeId| topology.node(*id).address.to_string();
         let app = topology.keyspaces.iter().find(|ks| ks.name.as_str() == "app_rf3").unwrap();
         let ranges = topology.ranges(&app.replication);
@@ -253,7 +255,7 @@ fn a_changing_ring_is_mapped_as_it_is() {
             ranges.iter().flat_map(pick).map(|id| name(&id)).collect()
         };
         let (natural, pending) = (of(&|r| r.natural.clone()), of(&|r| r.pending.clone()));
-        let strangers: Vec<String> = topology.strangers.iter().map(ToString::to_string).collect();
+        let strangers: Vec<String> = topology.gossip_only.iter().map(ToString::to_string).collect();
         let replaced = topology.ring.replaced();
         match folder {
             "5.0.4/replacing" => {
@@ -291,9 +293,9 @@ fn every_ring_is_read() {
             assert_eq!(rows.len(), tokens, "{folder}/{file}");
             for row in &rows {
                 let expected = match (folder, row.address.to_string().as_str()) {
-                    ("5.0.4/joining", "127.0.0.4") => Mode::Joining,
-                    ("5.0.4/leaving", "127.0.0.4") => Mode::Leaving,
-                    _ => Mode::Normal,
+                    ("5.0.4/joining", "127.0.0.4") => NodeMode::Joining,
+                    ("5.0.4/leaving", "127.0.0.4") => NodeMode::Leaving,
+                    _ => NodeMode::Normal,
                 };
                 assert_eq!(row.mode, expected, "{folder}/{file}");
             }
@@ -302,13 +304,13 @@ fn every_ring_is_read() {
 }
 
 #[test]
-fn a_cut_or_shuffled_ring_is_never_read_as_another() {
+fn truncated_or_shuffled_ring_never_changes_result() {
     let read = |text: &str| parse::ring(Partitioner::Murmur3, text);
     for folder in FOLDERS.into_iter().chain(CHANGING) {
         for file in ["ring.txt", "ring_ks.txt"] {
             let Some(text) = sample(folder, file) else { continue };
             let whole = read(&text).unwrap();
-            for at in cuts(&text) {
+            for at in truncation_points(&text) {
                 if let Ok(rows) = read(&text[..at]) {
                     assert_eq!(rows, whole, "{folder}/{file} cut at {at}");
                 }
@@ -339,7 +341,7 @@ fn distinct_replications_of_the_samples_are_few() {
 
 /// Places to cut a text at: every one of a short text; of a long one every line's ends and enough
 /// others.
-fn cuts(text: &str) -> impl Iterator<Item = usize> {
+fn truncation_points(text: &str) -> impl Iterator<Item = usize> {
     let near_line_end =
         |at: usize| text.as_bytes()[at.saturating_sub(4)..text.len().min(at + 3)].contains(&b'\n');
     (0..text.len())
@@ -353,28 +355,28 @@ fn without_line(text: &str, dropped: usize) -> String {
 }
 
 #[test]
-fn a_cut_output_never_makes_another_topology() {
+fn truncation_never_changes_topology() {
     for folder in FOLDERS {
-        let texts = Texts::of(folder);
+        let texts = SampleOutputs::load(folder);
         let whole = texts.topology(folder).unwrap();
-        let check = |what: &str, at: usize, cut: Texts| {
+        let check = |what: &str, at: usize, cut: SampleOutputs| {
             if let Ok(cut) = cut.topology(folder) {
                 assert_eq!(cut, whole, "{folder}: {what} cut at {at}");
             }
         };
-        for at in cuts(&texts.status) {
+        for at in truncation_points(&texts.status) {
             let status = texts.status[..at].to_owned();
-            check("status", at, Texts { status, ..texts.clone() });
+            check("status", at, SampleOutputs { status, ..texts.clone() });
         }
-        for at in cuts(&texts.cluster) {
+        for at in truncation_points(&texts.cluster) {
             let cluster = texts.cluster[..at].to_owned();
-            check("describecluster", at, Texts { cluster, ..texts.clone() });
+            check("describecluster", at, SampleOutputs { cluster, ..texts.clone() });
         }
-        for at in cuts(&texts.ring) {
+        for at in truncation_points(&texts.ring) {
             let ring = texts.ring[..at].to_owned();
-            check("ring", at, Texts { ring, ..texts.clone() });
+            check("ring", at, SampleOutputs { ring, ..texts.clone() });
         }
-        for at in cuts(&texts.ranges) {
+        for at in truncation_points(&texts.ranges) {
             let cut = ranges("app_rf3", &texts.ranges[..at]);
             assert!(cut.is_err(), "{folder}: describering cut at {at}");
         }
@@ -382,9 +384,9 @@ fn a_cut_output_never_makes_another_topology() {
 }
 
 #[test]
-fn a_lacking_line_of_the_ranges_tokens_or_nodes_is_always_noticed() {
+fn detects_every_missing_line() {
     for folder in FOLDERS {
-        let texts = Texts::of(folder);
+        let texts = SampleOutputs::load(folder);
         for line in 0..texts.ranges.lines().count() {
             let without = without_line(&texts.ranges, line);
             assert!(ranges("app_rf3", &without).is_err(), "{folder}: line {line}");
@@ -396,19 +398,19 @@ fn a_lacking_line_of_the_ranges_tokens_or_nodes_is_always_noticed() {
         };
         for (line, text) in texts.status.lines().enumerate() {
             let status = without_line(&texts.status, line);
-            let made = Texts { status, ..texts.clone() }.topology(folder);
+            let made = SampleOutputs { status, ..texts.clone() }.topology(folder);
             assert!(harmless(text) || made.is_err(), "{folder}: line {line} {text}");
         }
         for (line, text) in texts.ring.lines().enumerate() {
             let ring = without_line(&texts.ring, line);
-            let made = Texts { ring, ..texts.clone() }.topology(folder);
+            let made = SampleOutputs { ring, ..texts.clone() }.topology(folder);
             assert!(harmless(text) || made.is_err(), "{folder}: line {line} {text}");
         }
     }
 }
 
 #[test]
-fn no_parser_panics_on_spoilt_text() {
+fn no_parser_panics_on_corrupted_text() {
     fn every_parser(text: &str) {
         let _ = parse::status(text);
         let _ = parse::describecluster(text);
@@ -444,7 +446,7 @@ fn no_parser_panics_on_spoilt_text() {
 }
 
 #[test]
-fn garbage_of_many_megabytes_is_refused_at_once() {
+fn rejects_large_garbage_quickly() {
     let row =
         "UN  127.0.0.2  283.93 KiB  4       ?     209c9362-ad56-41c1-b68c-314642ba141f  rack2\n";
     let head = "Datacenter: dc1\n===============\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving\n--  Address    Load        Tokens  Owns  Host ID                               Rack\n";

@@ -1,8 +1,8 @@
 //! Topologies out of the samples of 3.0, 3.11, 4.0 and of mixed releases.
 use quorate_ring::{
-    ClusterDescription, DataCenter, Keyspace, KeyspaceName, Partitioner, Reading, Replication,
-    Topology, TopologyError,
-    parse::{self, ClusterAnswer},
+    ClusterDescription, DataCenter, Keyspace, KeyspaceName, Partitioner, Replication,
+    ReplicationCandidate, Topology, TopologyError,
+    parse::{self, DescribeClusterOutput},
 };
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -12,10 +12,11 @@ fn sample(folder: &str, file: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
-/// The topology as a node before 4.0 tells it, with what a person says.
-fn older(folder: &str, given: &[&str]) -> Result<Topology, TopologyError> {
+/// Builds the topology from a node before 4.0, with these values of `--rf`.
+fn legacy_topology(folder: &str, given: &[&str]) -> Result<Topology, TopologyError> {
     let text = sample(folder, "describecluster.txt");
-    let ClusterAnswer::SchemaOnly(schema) = parse::describecluster_of_any_version(&text).unwrap()
+    let DescribeClusterOutput::SchemaOnly(schema) =
+        parse::describecluster_of_any_version(&text).unwrap()
     else {
         panic!("{folder} tells keyspaces");
     };
@@ -26,7 +27,7 @@ fn older(folder: &str, given: &[&str]) -> Result<Topology, TopologyError> {
     for (address, state) in gossip {
         versions.entry(state.release.unwrap()).or_default().push(address);
     }
-    let names = parse::keyspaces_of_tablestats(&sample(folder, "tablestats.txt")).unwrap();
+    let names = parse::tablestats_keyspaces(&sample(folder, "tablestats.txt")).unwrap();
     let placed =
         names.into_iter().filter(|name| !["system", "system_schema"].contains(&name.as_str()));
     let ranges = placed.map(|name| {
@@ -43,35 +44,35 @@ fn older(folder: &str, given: &[&str]) -> Result<Topology, TopologyError> {
         versions,
         keyspaces: Vec::new(),
     };
-    let given = given.iter().map(|text| parse::replication_by_hand(text).unwrap());
+    let given = given.iter().map(|text| parse::replication_from_flag(text).unwrap());
     let given = given.map(|Keyspace { name, replication }| (name, replication)).collect();
     Topology::from_ranges(rows, cluster, ring, ranges.collect(), &given)
 }
 
-/// Every reading of a keyspace, an open one with a plus.
-fn readings(topology: &Topology, name: &str) -> Vec<String> {
+/// Returns every candidate replication of a keyspace; a plus marks an unknown factor.
+fn candidates(topology: &Topology, name: &str) -> Vec<String> {
     let name = KeyspaceName::new(name);
-    let of = topology.readings().filter(|(known, _)| **known == name);
-    let text = |Reading { replication, open }: Reading| {
-        format!("{replication}{}", if open.is_empty() { "" } else { "+" })
+    let of = topology.replication_candidates().filter(|(known, _)| **known == name);
+    let text = |ReplicationCandidate { replication, unknown_rf_dcs }: ReplicationCandidate| {
+        format!("{replication}{}", if unknown_rf_dcs.is_empty() { "" } else { "+" })
     };
     of.map(|(_, reading)| text(reading)).collect()
 }
 
 #[test]
-fn replication_is_read_off_the_ranges_of_old_nodes() {
+fn infers_replication_before_4_0() {
     for folder in ["3.0.29/normal", "3.11.17/normal", "3.11.17/dn", "3.11.17/mixed_3.11_4.0"] {
-        let topology = older(folder, &[]).unwrap_or_else(|e| panic!("{folder}: {e}"));
-        assert_eq!(topology.doubts, [], "{folder}");
+        let topology = legacy_topology(folder, &[]).unwrap_or_else(|e| panic!("{folder}: {e}"));
+        assert_eq!(topology.mismatches, [], "{folder}");
         let simple = |all: u32| format!("SimpleStrategy {{replication_factor={all}}}");
         let network = |all: u32| format!("NetworkTopologyStrategy {{dc1={all}}}");
         // Three nodes in three racks: the factor of three is open, and both strategies place one
         // replica alike.
         let open = [network(3) + "+", simple(3) + "+"];
-        assert_eq!(readings(&topology, "app_rf3"), open, "{folder}");
-        assert_eq!(readings(&topology, "system_auth"), open, "{folder}");
-        assert_eq!(readings(&topology, "app_rf1"), [network(1), simple(1)], "{folder}");
-        assert!(readings(&topology, "simple_rf2").contains(&simple(2)), "{folder}");
+        assert_eq!(candidates(&topology, "app_rf3"), open, "{folder}");
+        assert_eq!(candidates(&topology, "system_auth"), open, "{folder}");
+        assert_eq!(candidates(&topology, "app_rf1"), [network(1), simple(1)], "{folder}");
+        assert!(candidates(&topology, "simple_rf2").contains(&simple(2)), "{folder}");
         let releases = topology.nodes.iter().filter_map(|node| node.version.as_deref());
         let mixed = folder.contains("mixed");
         assert_eq!(releases.filter(|r| *r == "4.0.17").count(), usize::from(mixed), "{folder}");
@@ -80,25 +81,25 @@ fn replication_is_read_off_the_ranges_of_old_nodes() {
 }
 
 #[test]
-fn what_a_person_says_closes_the_factor_and_must_fit() {
-    let topology = older("3.11.17/normal", &["app_rf3:dc1=3", "simple_rf2=2"]).unwrap();
-    assert_eq!(readings(&topology, "app_rf3"), ["NetworkTopologyStrategy {dc1=3}"]);
-    assert_eq!(readings(&topology, "simple_rf2"), ["SimpleStrategy {replication_factor=2}"]);
-    assert_eq!(topology.doubts, []);
+fn rf_flag_fixes_factor_and_must_match() {
+    let topology = legacy_topology("3.11.17/normal", &["app_rf3:dc1=3", "simple_rf2=2"]).unwrap();
+    assert_eq!(candidates(&topology, "app_rf3"), ["NetworkTopologyStrategy {dc1=3}"]);
+    assert_eq!(candidates(&topology, "simple_rf2"), ["SimpleStrategy {replication_factor=2}"]);
+    assert_eq!(topology.mismatches, []);
     // More than there are nodes can't be seen.
-    assert!(older("3.11.17/normal", &["app_rf3:dc1=5"]).is_ok());
+    assert!(legacy_topology("3.11.17/normal", &["app_rf3:dc1=5"]).is_ok());
     for (said, told) in [
         ("app_rf3:dc1=2", "--rf app_rf3: nodetool describering shows 3 replicas of a range in dc1"),
         ("app_rf1:dc1=3", "--rf app_rf1: nodetool describering shows 1 replica of a range in dc1"),
         ("app_rf1:dc2=1", "--rf app_rf1: nodetool describering shows 1 replica of a range in dc1"),
         ("simple_rf2=3", "--rf simple_rf2: nodetool describering shows 2 replicas of a range"),
     ] {
-        assert_eq!(older("3.11.17/normal", &[said]).unwrap_err().to_string(), told);
+        assert_eq!(legacy_topology("3.11.17/normal", &[said]).unwrap_err().to_string(), told);
     }
-    let told = [parse::replication_by_hand("shop:dc1=3").unwrap()];
+    let told = [parse::replication_from_flag("shop:dc1=3").unwrap()];
     let said = |text: &str| {
-        let Keyspace { name, replication } = parse::replication_by_hand(text).unwrap();
-        Topology::check_by_hand(&told, &[(name, replication)].into())
+        let Keyspace { name, replication } = parse::replication_from_flag(text).unwrap();
+        Topology::check_given_replications(&told, &[(name, replication)].into())
     };
     assert_eq!(said("shop:dc1=3"), Ok(()));
     assert_eq!(said("other:dc1=1"), Ok(()));
@@ -106,7 +107,7 @@ fn what_a_person_says_closes_the_factor_and_must_fit() {
 }
 
 #[test]
-fn cqlsh_tells_what_the_ranges_only_suggest() {
+fn cqlsh_reports_exact_replication() {
     for folder in ["3.11.17/normal", "4.0.17/normal", "4.0.17/2dc", "4.1.9/mixed_4.0_4.1"] {
         let told = parse::cql_keyspaces(&sample(folder, "cqlsh.txt")).unwrap();
         let rows = parse::members(&sample(folder, "status.txt")).unwrap();
@@ -124,7 +125,7 @@ fn cqlsh_tells_what_the_ranges_only_suggest() {
 }
 
 #[test]
-fn in_every_state_of_4_0_the_ranges_follow_from_the_tokens() {
+fn computed_ranges_match_4_0_samples() {
     for (folder, keyspaces) in [
         ("4.0.17/normal", &["app_rf3", "app_rf1", "simple_rf2"][..]),
         ("4.0.17/dn", &["app_rf3", "app_rf1", "simple_rf2"]),
@@ -151,7 +152,7 @@ fn in_every_state_of_4_0_the_ranges_follow_from_the_tokens() {
         assert_eq!(ranges.len(), keyspaces.len(), "{folder}");
         let topology = Topology::from_parts(rows, cluster, ring, &ranges)
             .unwrap_or_else(|e| panic!("{folder}: {e}"));
-        assert_eq!(topology.doubts, [], "{folder}");
+        assert_eq!(topology.mismatches, [], "{folder}");
         assert!(topology.inferred.is_empty());
         assert!(topology.keyspaces.iter().any(|ks| ks.replication == Replication::Local));
         assert!(topology.nodes.iter().all(|node| node.version.is_some()), "{folder}");

@@ -1,116 +1,127 @@
-//! Which waiting nodes start now, and why the others wait.
-use super::{Effect, Job, NodeRun, Phase, Ready};
+//! Admission: decides which waiting nodes start now, and why the others wait.
+use super::{Effect, Job, NodePhase, NodeRun, SchedulingState};
 use crate::{
-    Guard, OutCause, Outs, PassesBy, Reason, StopCause, Transition, Verdict, Waves, may_start,
-    strategies::{Apart, Occupied},
+    ClearedBy, Guard, HoldReason, OutCause, Outages, StopCause, Transition, Verdict, WavePlan,
+    may_start,
+    strategies::{Occupancy, SeparatedNodes},
 };
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
     vec::Vec,
 };
-use quorate_ring::{Dispute, Liveness, NodeId};
+use quorate_ring::{Liveness, NodeId, RingDispute};
 
-/// How much longer than nodetool may take a node's generation is known, before it is read again:
-/// until the round that comes after a slow answer.
-const BASELINE_AGE_MS: u64 = 10_000;
+/// How long a node's generation stays valid beyond nodetool's timeout before it is read again.
+/// Covers the round that follows a slow answer.
+const GENERATION_GRACE_MS: u64 = 10_000;
 
-/// Who starts, and why the others wait.
+/// The nodes that start, and the reasons why the others wait.
 pub(super) struct Selection {
     pub(super) admitted: Vec<NodeId>,
-    pub(super) holds: BTreeMap<NodeId, Reason>,
+    pub(super) holds: BTreeMap<NodeId, HoldReason>,
 }
 
-/// What a selection is for.
+/// The purpose of a [`Selection`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum For {
-    /// To start whom it admits: needs a round that is new enough.
+pub(super) enum SelectionPurpose {
+    /// Start the admitted nodes. Needs a fresh round.
     Starting,
-    /// To know who would start, were the cluster just seen as it was seen last.
-    Asking,
-    /// To say what holds each node by itself as things are, whoever else might start.
+    /// Predict which nodes would start if a fresh round showed the same as the last one.
+    Predicting,
+    /// Explain what holds each node on its own, ignoring other nodes that might start.
     Explaining,
 }
 
 impl Job {
-    pub(super) fn start(&mut self, now: u64) {
-        self.leave_down(now);
-        let selection = self.select(now, For::Starting);
+    pub(super) fn start_admitted(&mut self, now: u64) {
+        self.skip_down_targets(now);
+        let selection = self.select(now, SelectionPurpose::Starting);
         self.holds = selection.holds;
         for node in selection.admitted {
             let attempt = self.state.nodes[&node].attempt + 1;
-            // It is of the process before this attempt: another attempt asks again.
+            // The generation belongs to the process before this attempt. Another attempt reads it
+            // again.
             let read = self.generations.remove(&node).and_then(|(_, read)| read.ok());
             let generation = read.flatten();
-            // What was seen of one that is tried again was seen before its command.
+            // Observations of a retried node predate its command.
             self.watched.remove(&node);
-            if self.step(Transition::Started { node, attempt, generation }, now) {
+            if self.record(Transition::Started { node, attempt, generation }, now) {
                 self.effects.push_back(Effect::Start { node, attempt });
             }
         }
         if let Some(limit) = self.state.stop_after
             && self.state.started >= limit
-            && self.state.nodes.values().any(|run| run.phase == Phase::Waiting)
+            && self.state.nodes.values().any(|run| run.phase == NodePhase::Waiting)
         {
             self.stop(StopCause::StopAfter(limit), now);
         }
     }
 
-    /// Lets commands go on that were cut off or that an outage affects, as far as their nodes may
-    /// be out now. What else bounds a start was decided at the start.
-    pub(super) fn let_go_on(&mut self, now: u64) {
-        if self.asking.is_empty() {
+    /// Readmits commands that were interrupted or affected by an outage, if the guard allows their
+    /// nodes to be out now. All other limits were checked at their start.
+    pub(super) fn readmit_waiting_runs(&mut self, now: u64) {
+        if self.awaiting_readmission.is_empty() {
             return;
         }
-        // Where every node is out because of this job, nobody is left to look at, and nothing that
-        // could get worse.
-        let out = self.out();
-        let matters = self.policy.guards() && self.topology.ids().any(|id| !out.contains(&id));
-        let stale = if matters { self.stale(now) } else { None };
-        let mut ready = self.make_ready();
-        let Ready { guard, outs, .. } = &mut ready;
-        self.bring_up_to_date(guard, outs);
-        // Those that ask and are up aren't out until they go on: else two would wait for each other
-        // for ever.
-        self.asking_and_up().for_each(|node| outs.take_back(guard, node));
-        // Whoever has the lease by now may be about to take a neighbour down. One that is down
-        // already only comes back.
-        let lease = self.no_lease(now);
-        for node in self.asking.clone() {
+        // If this job has every node out, there is no observer left and nothing can get worse.
+        let out = self.out_nodes();
+        let matters = self.policy.is_guarded() && self.topology.ids().any(|id| !out.contains(&id));
+        let stale = if matters { self.stale_round_hold(now) } else { None };
+        let mut scheduling = self.take_scheduling();
+        let SchedulingState { guard, outages, .. } = &mut scheduling;
+        self.refresh_outages(guard, outages);
+        // Nodes that are up and await readmission do not count as out until readmitted. Otherwise
+        // two of them would wait for each other for ever.
+        self.up_awaiting_readmission().for_each(|node| outages.mark_back(guard, node));
+        // Another lease holder may be about to take a neighbour down. A node that is down already
+        // can only come back, so it needs no lease.
+        let lease = self.lease_hold(now);
+        for node in self.awaiting_readmission.clone() {
             let is_up = !self.state.not_up.contains_key(&node);
-            let held = match may_start(&self.topology, guard, outs, node) {
-                // Only a new look shows that it was drained meanwhile.
+            let held = match may_start(&self.topology, guard, outages, node) {
+                // Only a fresh round shows whether the node was drained meanwhile.
                 Verdict::Admit => stale.clone().or_else(|| lease.clone().filter(|_| is_up)),
                 Verdict::Hold(reason) => Some(reason),
             };
             match held {
                 Some(reason) => drop(self.holds.insert(node, reason)),
                 None => {
-                    outs.put_out(guard, node, OutCause::Job(Phase::Running));
-                    self.asking.remove(&node);
-                    self.outages.readmit(node);
-                    self.went_on.insert(node, now);
-                    self.effects.push_back(Effect::GoOn(node));
+                    outages.mark_out(guard, node, OutCause::Job(NodePhase::Running));
+                    self.awaiting_readmission.remove(&node);
+                    self.external_outages.readmit(node);
+                    self.readmitted_at.insert(node, now);
+                    self.effects.push_back(Effect::Readmit(node));
                 }
             }
         }
-        self.ready = Some(ready);
+        self.scheduling = Some(scheduling);
     }
 
-    /// Those whose commands were cut off and ask to go on, and that serve meanwhile.
-    fn asking_and_up(&self) -> impl Iterator<Item = NodeId> {
-        let up = self.asking.iter().copied().filter(|id| !self.state.not_up.contains_key(id));
+    /// Returns the nodes that await readmission and are serving meanwhile.
+    fn up_awaiting_readmission(&self) -> impl Iterator<Item = NodeId> {
+        let up = self
+            .awaiting_readmission
+            .iter()
+            .copied()
+            .filter(|id| !self.state.not_up.contains_key(id));
         up.filter(|id| !self.state.suspects.contains_key(id))
     }
 
-    /// Skips down targets, where that is wanted: seen just now, and by everybody. Where nobody
-    /// looks, the map says who is down, where this run of the job has read it. One on which
-    /// something of its command may still run isn't left so, unless its machine doesn't answer.
-    fn leave_down(&mut self, now: u64) {
+    /// Skips down targets, if the policy asks for that. A target must be down for every observer of
+    /// a fresh round. In a job without rounds the topology decides, provided that this run has read
+    /// it.
+    ///
+    /// A node on which part of its command may still run is skipped only if its machine does not
+    /// answer.
+    fn skip_down_targets(&mut self, now: u64) {
         let observes = self.policy.observes();
-        let is_new = self.state.runs <= 1 || self.between.has_map;
+        let is_new = self.state.runs <= 1 || self.stage_gap.has_topology;
         let wanted = self.policy.ignore_down_nodes && (observes || is_new);
-        if !wanted || self.stops(0).is_some() || observes && self.stale(now).is_some() {
+        if !wanted
+            || self.stop_hold(0).is_some()
+            || observes && self.stale_round_hold(now).is_some()
+        {
             return;
         }
         let nodes = &self.state.nodes;
@@ -118,112 +129,131 @@ impl Job {
         let is_left = |id: &NodeId| self.is_waiting(*id) && (!nodes[id].stays_out || is_dead(id));
         let is_down = |id: &NodeId| match observes {
             true => self.state.down.contains(id),
-            // A person's retry is newer than the map.
+            // The operator's retry is newer than the topology.
             false if self.state.retried.contains(id) => false,
             false => self.topology.node(*id).status.liveness == Liveness::Down,
         };
         let down = nodes.keys().copied().filter(|id| is_down(id) && is_left(id));
         let down: Vec<_> = down.collect();
         for node in down {
-            self.step(Transition::LeftDown { node }, now);
+            self.record(Transition::SkippedDown { node }, now);
         }
     }
 
-    /// Makes what follows from the map and the policy, where it isn't there.
-    pub(super) fn make_ready(&mut self) -> Ready {
-        self.ready.take().unwrap_or_else(|| {
+    /// Takes the scheduling state out of the job, and builds it if there is none.
+    pub(super) fn take_scheduling(&mut self) -> SchedulingState {
+        self.scheduling.take().unwrap_or_else(|| {
             let guard = Guard::new(&self.topology, &self.policy);
             let targets = self.state.nodes.keys().copied().collect();
-            let order = Waves::plan(&self.topology, &guard, &self.policy, &targets).order;
-            Ready { outs: guard.nobody_out(), guard, apart: Apart::default(), order }
+            let order = WavePlan::plan(&self.topology, &guard, &self.policy, &targets).order;
+            SchedulingState {
+                outages: guard.no_outages(),
+                guard,
+                separated: SeparatedNodes::default(),
+                order,
+            }
         })
     }
 
-    /// Who starts now and why the others wait.
-    pub(super) fn select(&mut self, now: u64, purpose: For) -> Selection {
+    /// Selects the nodes that start now, and gives a reason for each of the others.
+    pub(super) fn select(&mut self, now: u64, purpose: SelectionPurpose) -> Selection {
         if self.state.nodes.is_empty() {
             return Selection { admitted: Vec::new(), holds: BTreeMap::new() };
         }
-        let mut ready = self.make_ready();
-        let selection = self.select_with(&mut ready, now, purpose);
-        self.ready = Some(ready);
+        let mut scheduling = self.take_scheduling();
+        let selection = self.select_with(&mut scheduling, now, purpose);
+        self.scheduling = Some(scheduling);
         selection
     }
 
-    fn select_with(&self, ready: &mut Ready, now: u64, purpose: For) -> Selection {
-        let fresh = purpose == For::Starting;
-        let Ready { guard, outs, apart, order } = ready;
-        self.bring_up_to_date(guard, outs);
-        let order = self.preferred(order);
+    fn select_with(
+        &self,
+        scheduling: &mut SchedulingState,
+        now: u64,
+        purpose: SelectionPurpose,
+    ) -> Selection {
+        let fresh = purpose == SelectionPurpose::Starting;
+        let SchedulingState { guard, outages, separated, order } = scheduling;
+        self.refresh_outages(guard, outages);
+        let order = self.preferred_order(order);
         let waiting: Vec<_> = order.into_iter().filter(|id| self.is_waiting(*id)).collect();
         let observes = self.policy.observes();
         // The first down target, and the one that runs now, if any: each goes alone.
-        let down = observes.then(|| self.down_first(&waiting, now)).flatten();
-        let mut occupied = Occupied::new(
+        let down = observes.then(|| self.first_down_target(&waiting, now)).flatten();
+        let mut occupancy = Occupancy::new(
             &self.topology,
             &self.policy,
             guard,
             &self.state.nodes,
-            self.state.proposed.as_ref(),
-            apart,
+            self.state.proposal.as_ref(),
+            separated,
             now,
         );
         let mut selection = Selection { admitted: Vec::new(), holds: BTreeMap::new() };
-        let stale = if observes && fresh { self.stale(now) } else { None };
-        // What the journal has of the cluster is as old as the run before.
+        let stale = if observes && fresh { self.stale_round_hold(now) } else { None };
+        // The journal's view of the cluster is as old as the previous run.
         let unseen = stale.clone().filter(|_| self.state.down_first.is_none());
-        // A round changes nothing for a job that hasn't the lease: while another has it, none is
-        // made. While it is being asked for, the round is under way.
-        let lease = if fresh { self.no_lease(now) } else { None };
-        let unsure = lease.clone().filter(|reason| reason.passes_by() == PassesBy::Time(None));
+        // A round cannot help a job without the lease, so none is made while another job holds it.
+        // While the lease is being requested, the round proceeds.
+        let lease = if fresh { self.lease_hold(now) } else { None };
+        let unsure = lease.clone().filter(|reason| reason.cleared_by() == ClearedBy::Time(None));
         let lease = lease.filter(|_| unsure.is_none());
         let mut started = self.state.started as usize;
         for node in waiting {
-            // A node that was cut off and asks to go on waits for one that may still be taken down
-            // by what its command began. That one goes first: they would wait for each other.
-            let goes_first = self.state.nodes[&node].stays_out && !self.asking.is_empty();
-            let asking = || self.asking_and_up().filter(|_| goes_first);
-            asking().for_each(|id| outs.take_back(guard, id));
-            let guarded = || match may_start(&self.topology, guard, outs, node) {
+            // An interrupted node that awaits readmission waits for any node that its own command
+            // may still take down. That node goes first, or they would wait for each other.
+            let goes_first =
+                self.state.nodes[&node].stays_out && !self.awaiting_readmission.is_empty();
+            let awaiting = || self.up_awaiting_readmission().filter(|_| goes_first);
+            awaiting().for_each(|id| outages.mark_back(guard, id));
+            let guarded = || match may_start(&self.topology, guard, outages, node) {
                 Verdict::Admit => None,
                 Verdict::Hold(reason) => Some(reason),
             };
             let unblocks = selection.admitted.is_empty() && self.goes_before_held_runs(node);
-            let held = match self.holds_back(node, started, down, &occupied) {
-                _ if goes_first || unblocks => self.stops(started),
-                // The guard knows more: the range, its level, and everybody who is out.
-                Some(shares @ Reason::NeighbourRuns { .. }) => Some(guarded().unwrap_or(shares)),
+            let held = match self.limit_hold(node, started, down, &occupancy) {
+                _ if goes_first || unblocks => self.stop_hold(started),
+                // The guard's reason has more detail: the range, its level, and all nodes that are
+                // out.
+                Some(shares @ HoldReason::NeighbourRuns { .. }) => {
+                    Some(guarded().unwrap_or(shares))
+                }
                 other => other,
             };
-            // A round wouldn't change what the job's own nodes hold: the guard comes first.
+            // Ask the guard before asking for a round: a round does not change a hold by the job's
+            // own nodes.
             let held = held
-                .or_else(|| self.still_fenced(node, now))
+                .or_else(|| self.fence_hold(node, now))
                 .or_else(|| lease.clone())
                 .or_else(|| unseen.clone())
                 .or_else(guarded)
                 .or_else(|| stale.clone())
-                .or_else(|| if fresh { self.baseline_holds(node, now) } else { None })
+                .or_else(|| if fresh { self.baseline_hold(node, now) } else { None })
                 .or_else(|| match purpose {
-                    For::Starting => self.busy(guard, node),
-                    For::Explaining => self.told_busy(guard, node),
-                    For::Asking => None,
+                    SelectionPurpose::Starting => self.busy_hold(guard, node),
+                    SelectionPurpose::Explaining => self.journalled_busy_hold(guard, node),
+                    SelectionPurpose::Predicting => None,
                 })
                 .or_else(|| unsure.clone());
-            asking().for_each(|id| outs.put_out(guard, id, OutCause::Job(Phase::Running)));
+            awaiting()
+                .for_each(|id| outages.mark_out(guard, id, OutCause::Job(NodePhase::Running)));
             match held {
                 Some(reason) => {
                     selection.holds.insert(node, reason);
                 }
                 None => {
                     selection.admitted.push(node);
-                    // One that can't be read won't start: whoever comes after it is read as well.
+                    // A node whose generation cannot be read will not start, so the next node's is
+                    // read as well.
                     let unreadable = matches!(self.generations.get(&node), Some((_, Err(_))));
-                    let is_busy = || matches!(self.busy(guard, node), Some(Reason::Busy { .. }));
-                    if fresh || purpose == For::Asking && !unreadable && !is_busy() {
+                    let is_busy =
+                        || matches!(self.busy_hold(guard, node), Some(HoldReason::Busy { .. }));
+                    if fresh || purpose == SelectionPurpose::Predicting && !unreadable && !is_busy()
+                    {
                         started += usize::from(!self.state.starts_are_free);
-                        occupied.occupy(node);
+                        occupancy.occupy(node);
                         if observes {
-                            outs.put_out(guard, node, OutCause::Job(Phase::Running));
+                            outages.mark_out(guard, node, OutCause::Job(NodePhase::Running));
                         }
                     }
                 }
@@ -232,22 +262,22 @@ impl Job {
         selection
     }
 
-    pub(super) fn bring_up_to_date(&self, guard: &Guard, outs: &mut Outs) {
+    pub(super) fn refresh_outages(&self, guard: &Guard, outages: &mut Outages) {
         let mut out = self.out_by_job();
-        // Who began as another node holds ranges in the other's name, without their data.
+        // A node that restarted with a new host id owns ranges under that id, without their data.
         let others = out
             .iter()
-            .filter_map(|(id, cause)| Some((self.topology.in_place_of(*id)?, cause.clone())));
+            .filter_map(|(id, cause)| Some((self.topology.successor_of(*id)?, cause.clone())));
         out.extend(others.collect::<Vec<_>>());
         for (node, suspicion) in &self.state.suspects {
             out.entry(*node).or_insert(OutCause::Suspected(*suspicion));
         }
-        outs.update(guard, &self.state.not_up, &self.state.down, out);
+        outages.update(guard, &self.state.not_up, &self.state.down, out);
     }
 
-    /// The order in which targets are tried: the component's, where there is one.
-    pub(super) fn preferred(&self, order: &[NodeId]) -> Vec<NodeId> {
-        match &self.state.proposed {
+    /// Returns the order in which targets are tried: the component's, if there is one.
+    pub(super) fn preferred_order(&self, order: &[NodeId]) -> Vec<NodeId> {
+        match &self.state.proposal {
             None => order.to_vec(),
             Some(proposed) => {
                 let named: Vec<NodeId> =
@@ -259,139 +289,143 @@ impl Job {
         }
     }
 
-    /// Why each waiting node would wait now, were the cluster just seen as it was seen last: for
-    /// one who reads the records of a job that runs elsewhere, or has ended.
-    pub fn explain(&mut self, now: u64) -> BTreeMap<NodeId, Reason> {
-        self.look_at_windows(now);
-        let mut holds = self.select(now, For::Explaining).holds;
+    /// Returns why each waiting node would wait if a fresh round showed the same as the last one.
+    /// For readers of the journal of a job that runs elsewhere or has ended.
+    pub fn explain(&mut self, now: u64) -> BTreeMap<NodeId, HoldReason> {
+        self.update_window_state(now);
+        let mut holds = self.select(now, SelectionPurpose::Explaining).holds;
         if let Some(reason) =
-            self.suspended().filter(|_| self.stage().is_some_and(|it| it.planned.claims))
+            self.suspension_hold().filter(|_| self.stage().is_some_and(|it| it.planned.claims))
         {
-            holds.extend(self.in_phase(Phase::Running).map(|node| (node, reason.clone())));
+            holds.extend(self.in_phase(NodePhase::Running).map(|node| (node, reason.clone())));
         }
         holds
     }
 
-    /// Per target the least number of further nodes that may go out in any of its replica sets;
-    /// absent for nodes that are in no guarded set.
+    /// Returns, per target, how many more nodes may go out in its tightest replica set. Omits nodes
+    /// that are in no guarded set.
     pub fn slack(&mut self) -> BTreeMap<NodeId, u32> {
-        let mut ready = self.make_ready();
-        self.bring_up_to_date(&ready.guard, &mut ready.outs);
-        let slack = |id: &NodeId| Some((*id, ready.guard.slack(&ready.outs, *id)?));
+        let mut scheduling = self.take_scheduling();
+        self.refresh_outages(&scheduling.guard, &mut scheduling.outages);
+        let slack = |id: &NodeId| Some((*id, scheduling.guard.slack(&scheduling.outages, *id)?));
         let slack = self.state.nodes.keys().filter_map(slack).collect();
-        self.ready = Some(ready);
+        self.scheduling = Some(scheduling);
         slack
     }
 
     pub(super) fn is_waiting(&self, node: NodeId) -> bool {
-        self.state.nodes.get(&node).is_some_and(|run| run.phase == Phase::Waiting)
+        self.state.nodes.get(&node).is_some_and(|run| run.phase == NodePhase::Waiting)
     }
 
-    /// A target that was down when this run of the job began: one that has been started and isn't
-    /// confirmed, or else the first that waits. One that goes down later holds its neighbours and
-    /// nobody else.
-    fn down_first(&self, waiting: &[NodeId], now: u64) -> Option<NodeId> {
+    /// Returns a target that was down when this run began: one that is started and unconfirmed, or
+    /// else the first that waits. A node that goes down later holds only its neighbours.
+    fn first_down_target(&self, waiting: &[NodeId], now: u64) -> Option<NodeId> {
         let listed = self.state.down_first.as_ref()?;
-        self.active().find(|id| listed.contains(id)).or_else(|| {
-            // One that can't even be asked won't be started, nor one where another job is at work:
-            // they hold nobody.
+        self.active_nodes().find(|id| listed.contains(id)).or_else(|| {
+            // A node that cannot be queried, or on which another job works, will not start and
+            // holds no other node.
             let unreadable = |id: &NodeId| matches!(self.generations.get(id), Some((_, Err(_))));
             let is_down = |id: &NodeId| listed.contains(id) && self.state.down.contains(id);
-            let is_fenced = |id: &NodeId| self.still_fenced(*id, now).is_some();
+            let is_fenced = |id: &NodeId| self.fence_hold(*id, now).is_some();
             let waits = |id: &NodeId| is_down(id) && !unreadable(id) && !is_fenced(id);
             waiting.iter().copied().find(waits)
         })
     }
 
-    pub(super) fn active(&self) -> impl Iterator<Item = NodeId> {
-        let active = |run: &NodeRun| matches!(run.phase, Phase::Running | Phase::Confirming);
+    pub(super) fn active_nodes(&self) -> impl Iterator<Item = NodeId> {
+        let active =
+            |run: &NodeRun| matches!(run.phase, NodePhase::Running | NodePhase::Confirming);
         self.state.nodes.iter().filter(move |(_, run)| active(run)).map(|(id, _)| *id)
     }
 
-    /// What holds the node back before the cluster is looked at: the operator's limits and the
-    /// strategy.
-    fn holds_back(
+    /// Returns the hold that the operator's limits or the strategy put on the node, regardless of
+    /// the cluster's state.
+    fn limit_hold(
         &self,
         node: NodeId,
         started: usize,
         down: Option<NodeId>,
-        occupied: &Occupied<'_>,
-    ) -> Option<Reason> {
-        self.stops(started).or_else(|| match down {
-            Some(down) if down != node => Some(Reason::DownFirst(down)),
-            Some(_) => self.active().next().map(Reason::OneAtATime),
-            None => occupied.holds(node),
+        occupancy: &Occupancy<'_>,
+    ) -> Option<HoldReason> {
+        self.stop_hold(started).or_else(|| match down {
+            Some(down) if down != node => Some(HoldReason::DownFirst(down)),
+            Some(_) => self.active_nodes().next().map(HoldReason::OneAtATime),
+            None => occupancy.hold_reason(node),
         })
     }
 
-    /// Why nobody is started now, whoever it is.
-    fn stops(&self, started: usize) -> Option<Reason> {
+    /// Returns the reason why no node at all starts now.
+    fn stop_hold(&self, started: usize) -> Option<HoldReason> {
         let limit = self.state.stop_after.filter(|limit| started >= *limit as usize);
         let cause = self.state.stopping.clone().or_else(|| limit.map(StopCause::StopAfter));
-        cause.map(Reason::Stopping).or_else(|| self.suspended())
+        cause.map(HoldReason::Stopping).or_else(|| self.suspension_hold())
     }
 
-    /// Why nothing begins for a while: a person's pause, or the windows.
-    pub(super) fn suspended(&self) -> Option<Reason> {
-        let paused = self.state.paused.as_ref().map(|it| Reason::Paused(it.by.clone()));
-        paused.or_else(|| self.calendar.closed.clone())
+    /// Returns the reason why starts are suspended: the operator's pause, or closed windows.
+    pub(super) fn suspension_hold(&self) -> Option<HoldReason> {
+        let paused = self.state.paused.as_ref().map(|it| HoldReason::Paused(it.by.clone()));
+        paused.or_else(|| self.window_state.closed.clone())
     }
 
-    /// Whether the node's generation is known, and will be young enough then.
+    /// Returns `true` if the node's generation is known and will still be fresh at `then`.
     pub(super) fn knows_generation(&self, node: NodeId, then: u64) -> bool {
-        let oldest = self.policy.nodetool_timeout_ms + BASELINE_AGE_MS;
+        let oldest = self.policy.nodetool_timeout_ms + GENERATION_GRACE_MS;
         let known = self.generations.get(&node);
         known.is_some_and(|(at, read)| read.is_ok() && then.saturating_sub(*at) <= oldest)
     }
 
-    /// Where a new process is asked for, the old one must be known first.
-    fn baseline_holds(&self, node: NodeId, now: u64) -> Option<Reason> {
+    /// Holds the node until its old generation is known, if a gate requires a new process.
+    fn baseline_hold(&self, node: NodeId, now: u64) -> Option<HoldReason> {
         if !self.policy.needs_generation() {
             return None;
         }
         match self.generations.get(&node) {
-            Some((_, Err(why))) => Some(Reason::NoBaseline(why.clone())),
+            Some((_, Err(error))) => Some(HoldReason::NoBaseline(error.clone())),
             _ if self.knows_generation(node, now) => None,
-            _ => Some(Reason::NoFreshRound),
+            _ => Some(HoldReason::NoFreshRound),
         }
     }
 
-    /// Whether what waits is held by nodes that are out and waited for no more, and by nothing
-    /// else.
+    /// Returns `true` if the waiting nodes are held only by nodes that are out and no longer waited
+    /// for.
     pub(super) fn is_stuck(&self) -> bool {
         let mut out = self.state.nodes.values().filter(|run| run.out).peekable();
         let given_up = out.peek().is_some() && out.all(|run| run.stays_out);
-        given_up && self.holds.values().all(|reason| reason.passes_by() == PassesBy::ThisJob)
+        given_up && self.holds.values().all(|reason| reason.cleared_by() == ClearedBy::ThisJob)
     }
 
-    /// A start needs a round that was asked for after the last node was released, or that released
-    /// it, and that is new.
-    fn stale(&self, now: u64) -> Option<Reason> {
-        if let Some(why) = &self.round_error {
-            return Some(Reason::RoundFailed(why.clone()));
+    /// Returns a hold unless there is a fresh round. That round must have been queried after the
+    /// last node was released, or have released that node itself.
+    fn stale_round_hold(&self, now: u64) -> Option<HoldReason> {
+        if let Some(error) = &self.round_error {
+            return Some(HoldReason::RoundFailed(error.clone()));
         }
-        if let Some(reason) = &self.outdated {
+        if let Some(reason) = &self.topology_outdated {
             return Some(reason.clone());
         }
-        if let Some(what) = self.newest.and_then(|newest| self.signs.alarm_since(newest.asked)) {
-            return Some(Reason::Alarm(what.into()));
+        if let Some(what) =
+            self.newest_round.and_then(|newest| self.liveness.alarm_since(newest.queried_at))
+        {
+            return Some(HoldReason::Alarm(what.into()));
         }
-        let fresh = self.newest.is_some_and(|newest| {
-            let now = now - self.grace(newest.asked, now);
-            newest.knows_release(self.state.released_at)
-                && newest.asked >= self.state.taken_up_at
-                && newest.asked >= self.calendar.opened_at
-                && self.outages.trusts_round(newest.asked)
-                && now.saturating_sub(newest.asked) <= self.pace.oldest(&self.policy)
+        let fresh = self.newest_round.is_some_and(|newest| {
+            let now = now - self.round_age_grace_ms(newest.queried_at, now);
+            newest.covers_release(self.state.released_at)
+                && newest.queried_at >= self.state.runner_started_at
+                && newest.queried_at >= self.window_state.opened_at
+                && self.external_outages.trusts_round(newest.queried_at)
+                && now.saturating_sub(newest.queried_at)
+                    <= self.round_durations.max_age_ms(&self.policy)
         });
-        (!fresh).then_some(Reason::NoFreshRound)
+        (!fresh).then_some(HoldReason::NoFreshRound)
     }
 
     /// Records what holds the first waiting node of each data center, where it changed.
     pub(super) fn record_holds(&mut self, now: u64) {
         let mut centers = BTreeSet::new();
         let mut changed = Vec::new();
-        let order = self.ready.as_ref().map(|ready| self.preferred(&ready.order));
+        let order =
+            self.scheduling.as_ref().map(|scheduling| self.preferred_order(&scheduling.order));
         for node in order.unwrap_or_default().iter() {
             let Some(reason) = self.holds.get(node) else {
                 continue;
@@ -399,42 +433,44 @@ impl Job {
             if !centers.insert(&self.topology.node(*node).data_center) {
                 continue;
             }
-            // What passes in a moment isn't worth a line, and why the job stops is told by itself.
-            let passing = matches!(reason.passes_by(), PassesBy::Time(None) | PassesBy::Person);
-            let told = self.state.nodes[node].held.as_ref();
-            if !passing && !told.is_some_and(|told| is_told(told, reason)) {
+            // Do not journal holds that pass in a moment. The cause of a stop has its own record.
+            let passing =
+                matches!(reason.cleared_by(), ClearedBy::Time(None) | ClearedBy::Operator);
+            let recorded = self.state.nodes[node].held.as_ref();
+            if !passing && !recorded.is_some_and(|recorded| is_same_hold(recorded, reason)) {
                 changed.push((*node, reason.clone()));
             }
         }
         for (node, reason) in changed {
-            self.step(Transition::Held { node, reason }, now);
+            self.record(Transition::Held { node, reason }, now);
         }
     }
 }
 
-/// Whether who has been told the one reason needn't be told the other. Who says what of a member
-/// that views show differently changes from round to round, as other nodes are asked.
-fn is_told(told: &Reason, reason: &Reason) -> bool {
-    let hows = |dispute: &Dispute| -> BTreeSet<String> {
-        dispute.says.iter().map(|saying| saying.how.clone()).collect()
+/// Returns `true` if `reason` adds nothing to the recorded one. In a dispute, which observer says
+/// what changes from round to round, because other nodes are queried.
+fn is_same_hold(recorded: &HoldReason, reason: &HoldReason) -> bool {
+    let hows = |dispute: &RingDispute| -> BTreeSet<String> {
+        dispute.accounts.iter().map(|saying| saying.description.clone()).collect()
     };
-    if let Reason::ViewsDiffer { dispute: a, .. } = told
-        && let Reason::ViewsDiffer { dispute: b, .. } = reason
+    if let HoldReason::ViewsDiffer { dispute: a, .. } = recorded
+        && let HoldReason::ViewsDiffer { dispute: b, .. } = reason
     {
         return a.member == b.member && hows(a) == hows(b);
     }
-    if let (Reason::Fenced { by: a, .. }, Reason::Fenced { by: b, .. }) = (told, reason) {
+    if let (HoldReason::Fenced { by: a, .. }, HoldReason::Fenced { by: b, .. }) = (recorded, reason)
+    {
         return a == b;
     }
-    if let Reason::MaxOut { data_center: a, cap: was, .. } = told
-        && let Reason::MaxOut { data_center: b, cap: is, .. } = reason
+    if let HoldReason::MaxOut { data_center: a, cap: was, .. } = recorded
+        && let HoldReason::MaxOut { data_center: b, cap: is, .. } = reason
     {
         return (a, was) == (b, is);
     }
-    if let (Reason::Busy { node: was, excess: a }, Reason::Busy { node: is, excess: b }) =
-        (told, reason)
+    if let (HoldReason::Busy { node: was, excess: a }, HoldReason::Busy { node: is, excess: b }) =
+        (recorded, reason)
     {
         return (was, a.gauge, a.value.is_ok()) == (is, b.gauge, b.value.is_ok());
     }
-    told == reason || matches!((told, reason), (Reason::Alarm(_), Reason::Alarm(_)))
+    recorded == reason || matches!((recorded, reason), (HoldReason::Alarm(_), HoldReason::Alarm(_)))
 }

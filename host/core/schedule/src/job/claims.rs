@@ -1,7 +1,8 @@
-//! Claims on replicas: no two runs have one node, and a claim needs what a start needs of lease,
-//! windows and people. A job that stops leaves its runs where they wait for a claim.
-use super::{Effect, Job, Phase};
-use crate::{Reason, StopCause};
+//! Claims on replicas. No two runs hold the same node. Like a start, a claim needs the lease, an
+//! open window and a job that is not paused. If the job stops, runs that wait for a claim stay
+//! there.
+use super::{Effect, Job, NodePhase};
+use crate::{HoldReason, StopCause};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
@@ -11,21 +12,21 @@ use quorate_ring::NodeId;
 /// A run that has held its replicas for so many milliseconds may hang.
 const LONG_HOLD_MS: u64 = 600_000;
 
-/// Who has which replicas, and who waits for which. A run is known by its node.
+/// The holders of replicas and the runs that wait for them. A run is identified by its node.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Claims {
+pub(super) struct ReplicaClaims {
     /// Per replica the run that has it.
     holders: BTreeMap<NodeId, NodeId>,
     /// The oldest first.
     waiting: Vec<(NodeId, BTreeSet<NodeId>)>,
-    /// Until when nobody gets a replica.
+    /// When each released replica becomes available again.
     resting: BTreeMap<NodeId, u64>,
     /// The holders whose claims are younger than [`LONG_HOLD_MS`], and until when that is so.
     recent: BTreeMap<NodeId, u64>,
 }
 
-impl Claims {
-    pub(super) fn ask(&mut self, run: NodeId, replicas: BTreeSet<NodeId>) {
+impl ReplicaClaims {
+    pub(super) fn request(&mut self, run: NodeId, replicas: BTreeSet<NodeId>) {
         self.withdraw(run);
         self.waiting.push((run, replicas));
     }
@@ -46,9 +47,11 @@ impl Claims {
         self.resting.values().chain(recent).copied().min()
     }
 
-    /// The runs that get their replicas now. Only the oldest of those that have to wait keeps
-    /// others from its replicas: so nobody waits for ever, and no queue forms behind each. A run
-    /// that waits for a holder that may hang reserves nothing: it would spread the hang.
+    /// Returns the runs that get their replicas now.
+    ///
+    /// Only the oldest blocked run reserves its replicas, so no run waits for ever and no queue
+    /// forms behind each one. A run that waits for a holder that may hang reserves nothing, because
+    /// that would spread the hang.
     fn grant(&mut self, now: u64) -> Vec<NodeId> {
         let (mut granted, mut reserved) = (Vec::new(), BTreeSet::new());
         self.waiting.retain(|(run, replicas)| {
@@ -74,14 +77,15 @@ impl Claims {
 }
 
 impl Job {
-    /// A run that was cut off had these replicas. The runner says so before any run asks for some.
+    /// Restores the claim of an interrupted run. The runner calls this before any run requests
+    /// replicas.
     pub fn restore_claim(&mut self, run: NodeId, replicas: &BTreeSet<NodeId>) {
         self.claims.holders.extend(replicas.iter().map(|replica| (*replica, run)));
     }
 
     pub(super) fn grant_claims(&mut self, now: u64) {
         let runs =
-            |id: &NodeId| self.state.nodes.get(id).is_some_and(|it| it.phase == Phase::Running);
+            |id: &NodeId| self.state.nodes.get(id).is_some_and(|it| it.phase == NodePhase::Running);
         self.claims.waiting.retain(|(run, _)| runs(run));
         self.claims.resting.retain(|_, until| *until > now);
         self.claims.recent.retain(|_, until| *until > now);
@@ -91,26 +95,27 @@ impl Job {
         if self.state.stop_after == Some(0) {
             self.stop(StopCause::StopAfter(0), now);
         }
-        if self.calendar.closed == Some(Reason::Window(None)) {
+        if self.window_state.closed == Some(HoldReason::Window(None)) {
             self.stop(StopCause::NoWindow, now);
         }
-        let stops = self.ends_claims().cloned().map(Reason::Stopping);
-        match stops.or_else(|| self.suspended()).or_else(|| self.no_lease(now)) {
+        let stops = self.claims_stop_cause().cloned().map(HoldReason::Stopping);
+        match stops.or_else(|| self.suspension_hold()).or_else(|| self.lease_hold(now)) {
             Some(reason) => {
                 self.holds
                     .extend(self.claims.waiting.iter().map(|(run, _)| (*run, reason.clone())));
             }
-            None => self.effects.extend(self.claims.grant(now).into_iter().map(Effect::Granted)),
+            None => self.effects.extend(self.claims.grant(now).into_iter().map(Effect::GrantClaim)),
         }
     }
 
-    /// The nodes that `--stop-after` allowed run to their ends.
-    fn ends_claims(&self) -> Option<&StopCause> {
+    /// Returns the stop cause that also stops claims. Nodes that `--stop-after` allowed run to
+    /// their end.
+    fn claims_stop_cause(&self) -> Option<&StopCause> {
         self.state.stopping.as_ref().filter(|cause| !matches!(cause, StopCause::StopAfter(1..)))
     }
 
-    /// How many runs wait for a claim that this run of the job doesn't give any more.
-    pub(super) fn stopped_at_claims(&self) -> usize {
-        self.ends_claims().map_or(0, |_| self.claims.waiting.len())
+    /// Returns how many runs wait for a claim that this run of the job will no longer grant.
+    pub(super) fn runs_stopped_at_claims(&self) -> usize {
+        self.claims_stop_cause().map_or(0, |_| self.claims.waiting.len())
     }
 }

@@ -1,6 +1,6 @@
-//! What a round, an end or the time says of nodes that have been started.
-use super::{Effect, Holding, Job, NodeRun, Phase, age::Newest};
-use crate::{GateFailure, Outcome, Round, Transition, gates::sees_the_others, judge};
+//! Confirmation of started nodes: applies rounds, command ends and timeouts.
+use super::{Effect, HealthyStreak, Job, NodePhase, NodeRun, round_age::NewestRound};
+use crate::{GateFailure, Outcome, Round, Transition, check_gates, gates::check_sees_peers};
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     string::String,
@@ -8,209 +8,217 @@ use alloc::{
 };
 use quorate_ring::NodeId;
 
-/// Rounds of one stable time may lie so much further apart than their pauses make them.
-const GAP_MS: u64 = 5_000;
+/// How much further apart than their pauses the rounds of one stable time may be.
+const ROUND_GAP_MARGIN_MS: u64 = 5_000;
 
 impl Job {
-    pub(super) fn observed(&mut self, round: Round, now: u64) {
-        // The round is of the stage before.
+    pub(super) fn on_round(&mut self, round: Round, now: u64) {
+        // The round belongs to the previous stage.
         if !self.policy.observes() {
             return;
         }
-        let out = self.out();
+        let out = self.out_nodes();
         // The pause before this round was planned with the length of the one before it.
-        let planned = self.rounds.took;
-        self.take_in(&round, now);
-        // Before this round releases anybody: the release asks for a new round, which may release
-        // the next one. Where many come back one after the other, those that nothing holds any more
-        // would wait for all of them.
+        let planned = self.rounds.duration_ms;
+        self.apply_round(&round, now);
+        // Start nodes before this round releases any. A release requires a new round, which may
+        // release the next node. If many nodes come back in a row, nodes that nothing holds would
+        // otherwise wait for all of them.
         if self.state.end.is_none() {
             self.start_allowed(now);
         }
-        self.confirm(&round, &out, planned, now);
+        self.confirm_watched(&round, &out, planned, now);
     }
 
-    /// Takes in what a round shows of the cluster.
-    fn take_in(&mut self, round: &Round, now: u64) {
-        self.rounds.made += 1;
-        self.rounds.ended = now;
-        self.rounds.took = round.ended.saturating_sub(round.asked);
+    /// Applies a round's observations of the cluster.
+    fn apply_round(&mut self, round: &Round, now: u64) {
+        self.rounds.count += 1;
+        self.rounds.ended_at = now;
+        self.rounds.duration_ms = round.ended_at.saturating_sub(round.queried_at);
         self.round_error = None;
-        self.rounds.viewless = self.rounds.views && round.views.is_empty();
-        // Without a view there is only the silence of those that were asked for their own.
+        self.rounds.got_no_views = self.rounds.wants_views && round.views.is_empty();
+        // A round without views only shows that its subjects did not answer.
         if !round.views.is_empty() {
             let was_down = self.state.down.clone();
-            self.newest = Some(Newest { asked: round.asked, released: None });
-            let trouble = |id: NodeId| Some((id, round.worst_shown(id)?.1));
-            let not_up: BTreeMap<_, _> = self.topology.ids().filter_map(trouble).collect();
-            let down = not_up.keys().copied().filter(|id| round.all_show_down(*id)).collect();
+            self.newest_round =
+                Some(NewestRound { queried_at: round.queried_at, released_at: None });
+            let not_up_status = |id: NodeId| Some((id, round.worst_observed_status(id)?.1));
+            let not_up: BTreeMap<_, _> = self.topology.ids().filter_map(not_up_status).collect();
+            let down = not_up.keys().copied().filter(|id| round.is_down_for_all(*id)).collect();
             let first = self.state.down_first.is_none();
             if first || (&not_up, &down) != (&self.state.not_up, &self.state.down) {
-                self.step(Transition::Looked { not_up, down }, now);
+                self.record(Transition::RoundObserved { not_up, down }, now);
             }
-            self.compare(round, now);
-            self.take_measurements(round);
-            // That no process ran counts for as long as nobody shows one: who came up by itself is
-            // asked anew. So is who went down or came back since: its process may be another one.
+            self.compare_with_topology(round, now);
+            self.apply_measurements(round);
+            // "No process" stays valid until an observer shows the node as up; then the generation
+            // is read again. The same goes for a node that went down or came back, because its
+            // process may be a new one.
             self.generations.retain(|node, (_, read)| match read {
-                Ok(None) => round.shown_up(*node).is_none(),
-                Ok(Some(_)) => round.all_show_down(*node) == was_down.contains(node),
+                Ok(None) => round.observed_up(*node).is_none(),
+                Ok(Some(_)) => round.is_down_for_all(*node) == was_down.contains(node),
                 Err(_) => true,
             });
             for (node, read) in &round.generations {
-                // One that can't be read now doesn't undo what was read a moment ago; that a round
-                // in a hurry didn't wait for it says less than what it said in one that did.
+                // A failed read does not replace a recent successful one. A round with a short wait
+                // does not replace the error from a round that waited.
                 let known = match self.generations.get(node) {
-                    Some((_, Err(_))) => self.rounds.patience.is_short(),
-                    _ => self.knows_generation(*node, round.ended),
+                    Some((_, Err(_))) => self.rounds.wait.is_short(),
+                    _ => self.knows_generation(*node, round.ended_at),
                 };
                 if read.is_ok() || !known {
-                    self.generations.insert(*node, (round.asked, read.clone()));
+                    self.generations.insert(*node, (round.queried_at, read.clone()));
                 }
             }
         }
     }
 
-    /// Judges the nodes that wait for their confirmation. `planned`: how long a round takes, as was
-    /// thought before this one.
-    fn confirm(&mut self, round: &Round, out: &BTreeSet<NodeId>, planned: u64, now: u64) {
+    /// Checks the gates of the nodes that wait for confirmation. `planned` is the round duration
+    /// that was expected before this round.
+    fn confirm_watched(&mut self, round: &Round, out: &BTreeSet<NodeId>, planned: u64, now: u64) {
         let watched: Vec<_> = self.watched.iter().map(|(id, w)| (*id, *w)).collect();
         let (mut released, mut healthy) = (Vec::new(), false);
-        // Nobody looked for longer than that where this process was stopped: what was between isn't
-        // known.
-        let gap = 2 * self.policy.round_pause_ms + planned + GAP_MS;
-        let (asked, ended) = (round.asked, round.ended);
-        // The lookout may have released a node while this round was under way.
-        let knows_releases = asked >= self.state.released_at;
+        // A longer gap means that this process was suspended, and the time in between is unknown.
+        let gap = 2 * self.policy.round_pause_ms + planned + ROUND_GAP_MARGIN_MS;
+        let (queried_at, ended) = (round.queried_at, round.ended_at);
+        // The liveness monitor may have released a node during this round.
+        let knows_releases = queried_at >= self.state.released_at;
         for (node, (eligible, since)) in watched {
-            if round.began < eligible {
+            if round.started_at < eligible {
                 continue;
             }
             let run = &self.state.nodes[&node];
             let gates = self.policy.all_gates();
-            let gates = gates.filter(|gate| !gate.waived_by(run.outcome.as_ref()));
+            let gates = gates.filter(|gate| !gate.is_waived_by(run.outcome.as_ref()));
             let gates: Vec<_> = gates.collect();
             let before = &self.schema_before;
-            let judged = match self.came_back_as(node) {
+            let checked = match self.host_id_change(node) {
                 Some(other) => Err(other),
-                None => judge(round, node, out, gates, run.generation, before),
+                None => check_gates(round, node, out, gates, run.generation, before),
             };
-            // A sign that came while the round was under way counts, too.
-            let suspicion = self.signs.suspicion(node, asked).map(GateFailure::Suspected);
-            let judged = judged.and(suspicion.map_or(Ok(()), Err));
-            let since = since.filter(|held| self.signs.suspicion(node, held.proved).is_none());
-            let held = since.filter(|held| {
-                asked.saturating_sub(held.newest) <= gap || self.is_in_sight(node, *held, now)
+            // A liveness signal that arrived during the round counts too.
+            let suspicion = self.liveness.suspicion(node, queried_at).map(GateFailure::Suspected);
+            let checked = checked.and(suspicion.map_or(Ok(()), Err));
+            let since =
+                since.filter(|streak| self.liveness.suspicion(node, streak.proved_at).is_none());
+            let streak = since.filter(|streak| {
+                queried_at.saturating_sub(streak.newest_ended_at) <= gap
+                    || self.is_monitored(node, *streak, now)
             });
-            // Who is up, and was merely too slow for this round, has lost nothing by it.
-            let late = round.selves.iter().any(|own| own.node == node && own.late);
-            let proves_nothing = late && round.worst_shown(node).is_none();
-            if let Some(held) = held.filter(|_| proves_nothing) {
-                self.watched.insert(node, (eligible, Some(Holding { newest: ended, ..held })));
+            // A node that is up and was only too slow for this round keeps its streak.
+            let late = round.subjects.iter().any(|own| own.node == node && own.late);
+            let proves_nothing = late && round.worst_observed_status(node).is_none();
+            if let Some(streak) = streak.filter(|_| proves_nothing) {
+                self.watched.insert(
+                    node,
+                    (eligible, Some(HealthyStreak { newest_ended_at: ended, ..streak })),
+                );
                 continue;
             }
-            match judged {
+            match checked {
                 Err(gate) => {
                     self.watched.insert(node, (eligible, None));
-                    // A late answer doesn't replace what the node said in an earlier round. Of a
-                    // node that waits to run again it isn't even written down: that it was late
-                    // doesn't show that it isn't back.
+                    // A late answer does not replace the node's answer from an earlier round. For a
+                    // node that waits to run again it is not even journalled: being late does not
+                    // show that the node is not back.
                     let says_less = match &run.gate {
-                        _ if run.phase == Phase::Waiting => true,
+                        _ if run.phase == NodePhase::Waiting => true,
                         None | Some(GateFailure::NotUp { .. } | GateFailure::NoRound(_)) => false,
                         Some(_) => true,
                     };
                     if !(proves_nothing && says_less) {
-                        self.unconfirmed(node, gate, now);
+                        self.record_unconfirmed(node, gate, now);
                     }
                 }
                 Ok(()) => {
                     healthy = true;
-                    let generation = round.own(node).map(|own| own.generation).ok();
-                    // Rounds that it was too slow for may have missed its end, and another process.
-                    let held = held.filter(|held| held.generation == generation);
-                    if held.is_none() {
-                        self.step(Transition::Healthy { node }, now);
+                    let generation = round.subject_state(node).map(|own| own.generation).ok();
+                    // Rounds for which the node was too slow may have missed a restart.
+                    let streak = streak.filter(|streak| streak.generation == generation);
+                    if streak.is_none() {
+                        self.record(Transition::Healthy { node }, now);
                         // Its return makes work for its neighbours.
                         self.last_measured.clear();
                     }
-                    let since = Holding {
+                    let since = HealthyStreak {
                         generation,
-                        asked: held.map_or(asked, |first| first.asked),
-                        ended: held.map_or(ended, |first| first.ended),
-                        newest: ended,
-                        proved: asked,
-                        shows_all: shows_all(round, node),
+                        first_queried_at: streak.map_or(queried_at, |first| first.first_queried_at),
+                        first_ended_at: streak.map_or(ended, |first| first.first_ended_at),
+                        newest_ended_at: ended,
+                        proved_at: queried_at,
+                        sees_all_peers: sees_all_peers(round, node),
                     };
                     self.watched.insert(node, (eligible, Some(since)));
-                    if self.healthy(node, since.until(asked, ended), now) {
+                    if self.on_healthy(node, since.stable_ms_at(queried_at, ended), now) {
                         released.push(node);
                     }
                 }
             }
         }
-        let barren = !healthy && round.selves.iter().any(|own| own.answer.is_err());
-        self.rounds.barren = if barren { self.rounds.barren + 1 } else { 0 };
+        let unanswered = !healthy && round.subjects.iter().any(|own| own.state.is_err());
+        self.rounds.unanswered = if unanswered { self.rounds.unanswered + 1 } else { 0 };
         if !released.is_empty()
             && knows_releases
-            && released.iter().all(|node| shows_all(round, *node))
-            && let Some(newest) = self.newest.as_mut().filter(|newest| newest.asked == round.asked)
+            && released.iter().all(|node| sees_all_peers(round, *node))
+            && let Some(newest) =
+                self.newest_round.as_mut().filter(|newest| newest.queried_at == round.queried_at)
         {
-            newest.released = Some(now);
+            newest.released_at = Some(now);
         }
     }
 
-    /// Whether its Cassandra began as another node, which has nothing of its data.
-    fn came_back_as(&self, node: NodeId) -> Option<GateFailure> {
-        let other = self.topology.in_place_of(node)?;
+    /// Returns a failure if the node's Cassandra started as a new node, without its data.
+    fn host_id_change(&self, node: NodeId) -> Option<GateFailure> {
+        let other = self.topology.successor_of(node)?;
         let host_id = |id: NodeId| self.topology.node(id).host_id.clone();
-        Some(GateFailure::OtherNode { was: host_id(node)?, is: host_id(other)? })
+        Some(GateFailure::HostIdChanged { old: host_id(node)?, new: host_id(other)? })
     }
 
-    /// All gates of a node hold, for so long. Whether that releases it.
-    pub(super) fn healthy(&mut self, node: NodeId, stable_ms: u64, now: u64) -> bool {
-        if self.waits.remove(&node) {
+    /// Handles a node whose gates have all held for `stable_ms`. Returns `true` if that releases
+    /// the node.
+    pub(super) fn on_healthy(&mut self, node: NodeId, stable_ms: u64, now: u64) -> bool {
+        if self.health_waiters.remove(&node) {
             self.effects.push_back(Effect::Healthy(node));
         }
-        let ended = self.state.nodes[&node].phase != Phase::Running;
+        let ended = self.state.nodes[&node].phase != NodePhase::Running;
         if ended && stable_ms >= self.policy.stable_ms {
             self.watched.remove(&node);
-            self.step(Transition::Confirmed { node }, now);
+            self.record(Transition::Confirmed { node }, now);
             self.propose_if_dynamic();
             return true;
         }
         false
     }
 
-    /// A round that proves nothing: no node is known to have been healthy meanwhile.
-    pub(super) fn round_failed(&mut self, why: String, now: u64) {
-        self.rounds.made += 1;
-        self.rounds.ended = now;
+    /// Handles a round that proves nothing, and resets every healthy streak.
+    pub(super) fn on_round_failed(&mut self, reason: String, now: u64) {
+        self.rounds.count += 1;
+        self.rounds.ended_at = now;
         self.rounds.ever_failed = true;
         for (_, since) in self.watched.values_mut() {
             *since = None;
         }
         let watched: Vec<_> = self.watched.keys().copied().collect();
         for node in watched {
-            self.unconfirmed(node, GateFailure::NoRound(why.clone()), now);
+            self.record_unconfirmed(node, GateFailure::NoRound(reason.clone()), now);
         }
-        self.round_error = Some(why);
+        self.round_error = Some(reason);
     }
 
-    pub(super) fn unconfirmed(&mut self, node: NodeId, gate: GateFailure, now: u64) {
+    pub(super) fn record_unconfirmed(&mut self, node: NodeId, gate: GateFailure, now: u64) {
         if self.state.nodes[&node].gate.as_ref() != Some(&gate) {
-            self.step(Transition::Unconfirmed { node, gate }, now);
+            self.record(Transition::Unconfirmed { node, gate }, now);
         }
     }
 
-    pub(super) fn ended(&mut self, node: NodeId, outcome: Outcome, now: u64) {
-        self.waits.remove(&node);
-        self.asking.remove(&node);
-        if self.state.nodes.get(&node).is_none_or(|run| run.phase != Phase::Running) {
+    pub(super) fn on_command_ended(&mut self, node: NodeId, outcome: Outcome, now: u64) {
+        self.health_waiters.remove(&node);
+        self.awaiting_readmission.remove(&node);
+        if self.state.nodes.get(&node).is_none_or(|run| run.phase != NodePhase::Running) {
             return; // Its time was over before; the end comes too late to count.
         }
-        self.step(Transition::Ended { node, outcome }, now);
-        self.try_elsewhere(node, now);
+        self.record(Transition::Ended { node, outcome }, now);
+        self.retry_on_other_node(node, now);
         self.propose_if_dynamic();
         let given_up = self.state.nodes.get(&node).is_some_and(|run| run.stays_out);
         if given_up {
@@ -220,75 +228,80 @@ impl Job {
         }
     }
 
-    /// A start that came to nothing. What was seen before it is taken for too old, so that a new
-    /// round decides.
-    pub(super) fn put_back(&mut self, node: NodeId, now: u64) {
-        if self.phase(node) != Some(Phase::Running) {
+    /// Requeues a node whose start did nothing. Discards the newest round, so that a new round
+    /// decides.
+    pub(super) fn requeue(&mut self, node: NodeId, now: u64) {
+        if self.phase(node) != Some(NodePhase::Running) {
             return; // Its time was over before.
         }
-        self.waits.remove(&node);
-        self.asking.remove(&node);
+        self.health_waiters.remove(&node);
+        self.awaiting_readmission.remove(&node);
         self.watched.remove(&node);
-        self.step(Transition::PutBack { node }, now);
-        self.newest = None;
+        self.record(Transition::Requeued { node }, now);
+        self.newest_round = None;
         self.propose_if_dynamic();
         if self.state.nodes.get(&node).is_some_and(|run| run.out && !run.lacks_data) {
             self.watched.insert(node, (now, None));
         }
     }
 
-    /// When the node's time is over. That of a command that was interrupted doesn't pass while it
-    /// is held.
+    /// Returns when the node times out. An interrupted command does not time out while it is held.
     pub(super) fn deadline(&self, node: NodeId, run: &NodeRun) -> Option<u64> {
         let awaited = match run.phase {
-            Phase::Running | Phase::Confirming => true,
-            // Who waits to run again is waited for no longer than who doesn't.
-            Phase::Failed | Phase::Waiting => run.out,
+            NodePhase::Running | NodePhase::Confirming => true,
+            // A node that waits for a retry has the same deadline as one that does not.
+            NodePhase::Failed | NodePhase::Waiting => run.out,
             // A stage without an impact may have run on it since it went out.
-            Phase::Done | Phase::Skipped => run.out && self.state.has_stages,
+            NodePhase::Done | NodePhase::Skipped => run.out && self.state.has_stages,
         };
-        if !awaited || run.stays_out || self.state.end.is_some() || self.asking.contains(&node) {
+        if !awaited
+            || run.stays_out
+            || self.state.end.is_some()
+            || self.awaiting_readmission.contains(&node)
+        {
             return None;
         }
         // A runner that was away didn't watch: the node's time counts from its return.
-        let since = run.started_at.unwrap_or(0).max(self.state.taken_up_at);
-        let since = since.max(self.state.stages.last().map_or(0, |stage| stage.began_at));
-        let since = since.max(self.went_on.get(&node).copied().unwrap_or(0));
+        let since = run.started_at.unwrap_or(0).max(self.state.runner_started_at);
+        let since = since.max(self.state.stages.last().map_or(0, |stage| stage.started_at));
+        let since = since.max(self.readmitted_at.get(&node).copied().unwrap_or(0));
         Some(since.saturating_add(self.policy.timeout_ms?))
     }
 
-    pub(super) fn time_out(&mut self, now: u64) {
+    pub(super) fn apply_timeouts(&mut self, now: u64) {
         let Some(limit_ms) = self.policy.timeout_ms else {
             return;
         };
-        let over: Vec<_> = self
+        let expired: Vec<_> = self
             .state
             .nodes
             .iter()
             .filter(|(id, run)| self.deadline(**id, run).is_some_and(|deadline| deadline <= now))
             .map(|(id, run)| (*id, run.phase, run.gate.clone()))
             .collect();
-        for (node, phase, gate) in over {
+        for (node, phase, gate) in expired {
             self.watched.remove(&node);
-            self.waits.remove(&node);
-            self.asking.remove(&node);
-            if !matches!(phase, Phase::Running | Phase::Confirming) {
-                self.step(Transition::GivenUp { node }, now);
+            self.health_waiters.remove(&node);
+            self.awaiting_readmission.remove(&node);
+            if !matches!(phase, NodePhase::Running | NodePhase::Confirming) {
+                self.record(Transition::GivenUp { node }, now);
                 continue;
             }
-            self.step(Transition::TimedOut { node, limit_ms, gate }, now);
+            self.record(Transition::TimedOut { node, limit_ms, gate }, now);
             self.propose_if_dynamic();
-            if phase == Phase::Running {
+            if phase == NodePhase::Running {
                 self.effects.push_back(Effect::Cancel(node));
             }
         }
     }
 }
 
-/// Whether a node that this round releases shows as up whom its observers do, the job's own nodes
-/// as well: those that are released with it were none of the observers, and their gates asked
-/// nobody to see them.
-fn shows_all(round: &Round, node: NodeId) -> bool {
+/// Returns `true` if a node that this round releases shows as up every node that the observers do,
+/// including the job's own. Nodes released together are not observers, and their gates did not
+/// require them to see each other.
+fn sees_all_peers(round: &Round, node: NodeId) -> bool {
     let nobody_out = BTreeSet::new();
-    round.own(node).is_ok_and(|own| sees_the_others(round, node, own, &nobody_out).is_ok())
+    round
+        .subject_state(node)
+        .is_ok_and(|own| check_sees_peers(round, node, own, &nobody_out).is_ok())
 }

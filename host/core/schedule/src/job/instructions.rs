@@ -1,36 +1,39 @@
-//! What people ask of the job while it runs, or asked while nobody ran it.
+//! Applies the operator's instructions, issued while the job runs or while no process ran it.
 use super::{Effect, Job};
-use crate::{Instructed, Instruction, Phase, Setting, StopCause, Transition};
+use crate::{Instruction, IssuedInstruction, JobSetting, NodePhase, StopCause, Transition};
 use alloc::{format, string::String, vec::Vec};
 use quorate_ring::NodeId;
 
 impl Job {
-    /// The answer to an instruction, which is written down: it is followed, or refused with the
-    /// reason.
-    pub fn answer(&self, instructed: Instructed) -> Transition {
-        let refused = self.refuses(&instructed.what);
-        Transition::Instructed { instructed, refused }
+    /// Returns the transition that accepts an instruction, or refuses it with a reason.
+    pub fn answer_instruction(&self, issued: IssuedInstruction) -> Transition {
+        let refused = self.refusal_reason(&issued.instruction);
+        Transition::Instructed { issued, refused }
     }
 
-    /// Why an instruction can't be followed.
-    fn refuses(&self, what: &Instruction) -> Option<String> {
-        let (node, may): (_, fn(Phase) -> bool) = match *what {
-            Instruction::Skip(node) if self.still_to_come().contains(&node) => return None,
+    /// Returns the reason why an instruction is refused, if it is.
+    fn refusal_reason(&self, instruction: &Instruction) -> Option<String> {
+        let (node, is_allowed): (_, fn(NodePhase) -> bool) = match *instruction {
+            Instruction::Skip(node) if self.targets_for_later_stages().contains(&node) => {
+                return None;
+            }
             Instruction::Skip(node) | Instruction::Retry(node)
                 if self.targets.contains(&node)
-                    && !self.takes_part(node)
+                    && !self.is_in_stage(node)
                     && !self.is_gone_and_out(node) =>
             {
                 return Some("it takes no part in the job's present stage".into());
             }
-            Instruction::Set(Setting::YesThrough(ref stage)) => {
-                return self.policy.lacks_stage(stage);
+            Instruction::Set(JobSetting::YesThrough(ref stage)) => {
+                return self.policy.unknown_stage_error(stage);
             }
-            Instruction::Set(Setting::Soak(_)) => return self.next_soak().err(),
-            Instruction::Skip(node) => {
-                (node, |p| matches!(p, Phase::Waiting | Phase::Running | Phase::Confirming))
+            Instruction::Set(JobSetting::Soak(_)) => return self.next_soak_index().err(),
+            Instruction::Skip(node) => (node, |p| {
+                matches!(p, NodePhase::Waiting | NodePhase::Running | NodePhase::Confirming)
+            }),
+            Instruction::Retry(node) => {
+                (node, |p| matches!(p, NodePhase::Failed | NodePhase::Skipped))
             }
-            Instruction::Retry(node) => (node, |p| matches!(p, Phase::Failed | Phase::Skipped)),
             Instruction::Resume if self.state.paused.is_none() => {
                 return Some("it isn't paused".into());
             }
@@ -46,73 +49,81 @@ impl Job {
         };
         match self.phase(node) {
             None => Some("it is no target of this job".into()),
-            // While its command runs, or another node has its address, only a person knows that it
-            // won't come back.
-            Some(_) if matches!(what, Instruction::Skip(_)) && self.is_gone_and_out(node) => None,
+            // While the node's command runs, or another node has its address, only the operator
+            // knows that it will not come back.
+            Some(_)
+                if matches!(instruction, Instruction::Skip(_)) && self.is_gone_and_out(node) =>
+            {
+                None
+            }
             Some(_) if self.topology.gone.contains(&node) => Some("it left the cluster".into()),
-            Some(phase) if may(phase) => None,
-            Some(phase) => Some(format!("it is {}", phase.word())),
+            Some(phase) if is_allowed(phase) => None,
+            Some(phase) => Some(format!("it is {}", phase.as_str())),
         }
     }
 
-    /// Whether it holds others although the map hasn't it any more.
+    /// Returns `true` if the node has left the topology but is still out, and so holds other nodes.
     fn is_gone_and_out(&self, node: NodeId) -> bool {
         let is_out = self.state.nodes.get(&node).is_some_and(|run| run.out);
         is_out && self.topology.gone.contains(&node)
     }
 
-    /// Takes an instruction that came while nobody ran the job: what is to be written down before
-    /// somebody takes the job up. One to stop was for a run that is over.
-    pub fn instructed_meanwhile(&mut self, instructed: Instructed, now: u64) -> Vec<Transition> {
-        if instructed.what == Instruction::Stop {
+    /// Applies an instruction issued while no process ran the job. Returns the transitions to
+    /// journal before a runner starts. A stop is refused, because its run is over.
+    pub fn apply_offline_instruction(
+        &mut self,
+        issued: IssuedInstruction,
+        now: u64,
+    ) -> Vec<Transition> {
+        if issued.instruction == Instruction::Stop {
             let refused = Some("the run that it was to stop is over".into());
-            self.step(Transition::Instructed { instructed, refused }, now);
+            self.record(Transition::Instructed { issued, refused }, now);
         } else {
-            self.instructed(instructed, now);
+            self.on_instruction(issued, now);
         }
-        self.recorded()
+        self.drain_transitions()
     }
 
-    /// Ends a job that nobody runs, where nothing of it is left to do and its journal doesn't say
-    /// so: what is to be written down.
-    pub fn ended_meanwhile(&mut self, now: u64) -> Vec<Transition> {
+    /// Finishes a job that no process runs, if nothing is left to do and its journal has no such
+    /// end. Returns the transitions to journal.
+    pub fn finish_offline(&mut self, now: u64) -> Vec<Transition> {
         let cancelled = self.state.cancelled.as_ref().map(|it| it.by.clone());
-        let waits =
-            (self.count(Phase::Waiting) > 0 || self.has_stage_to_come()) && cancelled.is_none();
-        if waits || self.active().next().is_some() {
+        let waits = (self.count_in_phase(NodePhase::Waiting) > 0 || self.has_pending_stage())
+            && cancelled.is_none();
+        if waits || self.active_nodes().next().is_some() {
             return Vec::new();
         }
         if let Some(by) = cancelled {
             self.stop(StopCause::Cancelled(by), now);
         }
-        let end = self.end_by_now();
+        let end = self.current_end();
         if self.state.end.as_ref() != Some(&end) {
-            self.step(Transition::Finished { end }, now);
+            self.record(Transition::Finished { end }, now);
         }
-        self.recorded()
+        self.drain_transitions()
     }
 
-    /// What is to be written down of a job that nobody runs.
-    fn recorded(&mut self) -> Vec<Transition> {
+    /// Drains the effects of a job that no process runs, and returns the transitions to journal.
+    fn drain_transitions(&mut self) -> Vec<Transition> {
         let recorded = |effect| match effect {
             Effect::Record(transition) => Some(transition),
-            // Whoever takes the job up does what is left of these.
+            // The next runner carries out what remains of these.
             _ => None,
         };
         self.effects.drain(..).filter_map(recorded).collect()
     }
 
-    pub(super) fn instructed(&mut self, instructed: Instructed, now: u64) {
-        let what = instructed.what.clone();
-        let by = instructed.by.clone();
-        let phase = what.node().and_then(|node| self.phase(node));
-        let left = what.node().is_some_and(|node| self.is_gone_and_out(node));
-        let answer = self.answer(instructed);
+    pub(super) fn on_instruction(&mut self, issued: IssuedInstruction, now: u64) {
+        let instruction = issued.instruction.clone();
+        let by = issued.by.clone();
+        let phase = instruction.node().and_then(|node| self.phase(node));
+        let left = instruction.node().is_some_and(|node| self.is_gone_and_out(node));
+        let answer = self.answer_instruction(issued);
         let is_refused = matches!(&answer, Transition::Instructed { refused: Some(_), .. });
-        if !self.step(answer, now) || is_refused {
+        if !self.record(answer, now) || is_refused {
             return;
         }
-        match what {
+        match instruction {
             Instruction::Stop => self.stop(StopCause::Requested, now),
             Instruction::Cancel { kill } => {
                 self.stop(StopCause::Cancelled(by), now);
@@ -122,19 +133,19 @@ impl Job {
             }
             Instruction::Skip(node) => {
                 self.forget_waits(node);
-                if phase != Some(Phase::Waiting) || left {
+                if phase != Some(NodePhase::Waiting) || left {
                     self.watched.remove(&node);
                 }
-                if phase == Some(Phase::Running) {
+                if phase == Some(NodePhase::Running) {
                     self.effects.push_back(Effect::GiveUp(node));
                 }
                 if left {
-                    self.step(Transition::LeftCluster { node }, now);
+                    self.record(Transition::LeftCluster { node }, now);
                 }
                 self.propose_if_dynamic();
             }
             Instruction::Retry(node) => {
-                self.step(Transition::Retried { node }, now);
+                self.record(Transition::Retried { node }, now);
                 if self.state.nodes.get(&node).is_some_and(|run| run.out && !run.lacks_data) {
                     self.watched.entry(node).or_insert((now, None));
                 }
@@ -147,46 +158,49 @@ impl Job {
         }
     }
 
-    /// Ends every command that runs.
+    /// Kills every running command.
     pub(super) fn kill_running(&mut self) {
-        for node in self.in_phase(Phase::Running).collect::<Vec<_>>() {
+        for node in self.in_phase(NodePhase::Running).collect::<Vec<_>>() {
             self.forget_waits(node);
             self.effects.push_back(Effect::Kill(node));
         }
     }
 
-    /// Nothing that the node's command asked for is waited for any more.
+    /// Drops everything that the node's command waits for.
     fn forget_waits(&mut self, node: NodeId) {
-        self.waits.remove(&node);
-        self.asking.remove(&node);
+        self.health_waiters.remove(&node);
+        self.awaiting_readmission.remove(&node);
         self.claims.withdraw(node);
     }
 
-    /// What follows from a transition for the job's limits.
-    pub(super) fn follow(&mut self, transition: &Transition) {
-        if let Transition::Instructed { instructed, refused: None } = transition
-            && let Instruction::Set(setting) = &instructed.what
+    /// Updates the job's limits after a transition.
+    pub(super) fn update_limits(&mut self, transition: &Transition) {
+        if let Transition::Instructed { issued, refused: None } = transition
+            && let Instruction::Set(setting) = &issued.instruction
         {
             match *setting {
-                Setting::MaxConcurrency(most) => self.policy.max_concurrency = Some(most),
-                Setting::MaxFailures(budget) => self.policy.max_failures = budget,
-                Setting::NodeDonePause(ms) => self.policy.node_done_pause_ms = ms,
-                Setting::Windows(ref windows) => self.replace_windows(windows.clone()),
-                Setting::YesThrough(ref stage) => self.policy.yes_through = Some(stage.clone()),
-                Setting::Soak(ms) => {
-                    if let Ok(place) = self.next_soak() {
-                        self.policy.stages[place].planned.soak_ms = ms;
+                JobSetting::MaxConcurrency(max) => self.policy.max_concurrency = Some(max),
+                JobSetting::MaxFailures(budget) => self.policy.max_failures = budget,
+                JobSetting::NodeDonePause(ms) => self.policy.node_done_pause_ms = ms,
+                JobSetting::Windows(ref windows) => self.replace_windows(windows.clone()),
+                JobSetting::YesThrough(ref stage) => self.policy.yes_through = Some(stage.clone()),
+                JobSetting::Soak(ms) => {
+                    if let Ok(index) = self.next_soak_index() {
+                        self.policy.stages[index].planned.soak_ms = ms;
                     }
                 }
-                Setting::Tunable { ref name, ref value } => {
-                    drop(self.tuned.insert(name.clone(), value.clone()))
+                JobSetting::Tunable { ref name, ref value } => {
+                    drop(self.tunables.insert(name.clone(), value.clone()))
                 }
             }
         }
-        if matches!(transition, Transition::StageBegun { .. } | Transition::Elsewhere { .. }) {
+        if matches!(
+            transition,
+            Transition::StageStarted { .. } | Transition::StageReassigned { .. }
+        ) {
             self.enter_stage();
         }
-        // Whoever allows more failures, or has a failed node run again, has seen them.
+        // An operator who allows more failures, or retries a failed node, has seen the failures.
         let is_within = |failed: u32| failed as usize <= self.allowed_failures();
         if matches!(self.state.stopping, Some(StopCause::Failures { .. }))
             && matches!(transition, Transition::Instructed { .. } | Transition::Retried { .. })
@@ -202,7 +216,7 @@ impl Job {
             Some(stage) if stage.planned.read_only => {
                 self.policy.max_failures == crate::FailureBudget::Nodes(0)
             }
-            Some(_) | None => self.goes_on_after_failure() && !self.policy.observes(),
+            Some(_) | None => self.continues_after_failure() && !self.policy.observes(),
         };
         if is_unbounded {
             return usize::MAX;

@@ -1,16 +1,16 @@
-//! Other jobs in the eyes of a job: without the lease on the cluster it starts nothing, and what
-//! runs goes to its end; a node where another is at work is tried again later.
-use super::{Job, Phase};
-use crate::{NoLease, Reason, Standing, StopCause, Transition};
+//! How a job yields to other jobs. Without the cluster lease it starts nothing, but running
+//! commands finish. A node that another job has fenced is retried later.
+use super::{Job, NodePhase};
+use crate::{HoldReason, LeaseState, MissingLease, StopCause, Transition};
 use alloc::string::String;
 use quorate_ring::NodeId;
 
-/// How long a node that another job keeps this one away from isn't tried again.
-const FENCED_MS: u64 = 60_000;
+/// The delay before a node that another job has fenced is retried.
+const FENCED_RETRY_MS: u64 = 60_000;
 
 /// Whether the job only waits for its window, and so needs no lease.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Idle {
+pub(super) struct IdleState {
     is_idle: bool,
     /// When it last stopped being idle. A lease from before that may have been given back.
     ended_at: u64,
@@ -24,74 +24,82 @@ impl Job {
 
     /// Drops the lease when the window is closed and no node is at work. Runs that wait for a claim
     /// on replicas are not at work.
-    pub(super) fn follow_idleness(&mut self, now: u64) {
-        let waits =
-            |id: NodeId| matches!(self.holds.get(&id), Some(Reason::Window(_) | Reason::Paused(_)));
-        let is_idle = self.calendar.closed.is_some() && self.active().all(waits);
+    pub(super) fn update_idle_state(&mut self, now: u64) {
+        let waits = |id: NodeId| {
+            matches!(self.holds.get(&id), Some(HoldReason::Window(_) | HoldReason::Paused(_)))
+        };
+        let is_idle = self.window_state.closed.is_some() && self.active_nodes().all(waits);
         if is_idle && self.lease.is_some() {
-            self.needs_lease();
+            self.require_lease();
         }
         if core::mem::replace(&mut self.idle.is_idle, is_idle) && !is_idle {
             self.idle.ended_at = now;
         }
     }
 
-    /// From now on the job starts nothing without the lease.
-    pub fn needs_lease(&mut self) {
-        self.lease = Some(Standing::Missing(NoLease::Asking));
+    /// Makes all further starts depend on the lease.
+    pub fn require_lease(&mut self) {
+        self.lease = Some(LeaseState::Missing(MissingLease::Requesting));
     }
 
-    /// Another job is at work on a node that this one was about to begin.
-    pub(super) fn fenced(&mut self, node: NodeId, by: String, now: u64) {
-        if self.phase(node) == Some(Phase::Running) {
-            self.put_back(node, now);
-            let reason = Reason::Fenced { by, until: now.saturating_add(FENCED_MS) };
-            self.step(Transition::Held { node, reason }, now);
+    /// Requeues a node that was about to start, because another job works on it.
+    pub(super) fn on_fenced(&mut self, node: NodeId, by: String, now: u64) {
+        if self.phase(node) == Some(NodePhase::Running) {
+            self.requeue(node, now);
+            let reason = HoldReason::Fenced { by, until: now.saturating_add(FENCED_RETRY_MS) };
+            self.record(Transition::Held { node, reason }, now);
         }
     }
 
-    /// Why a node isn't tried again yet, if it isn't.
-    pub(super) fn still_fenced(&self, node: NodeId, now: u64) -> Option<Reason> {
+    /// Returns a hold while a fenced node is not due for a retry.
+    pub(super) fn fence_hold(&self, node: NodeId, now: u64) -> Option<HoldReason> {
         match self.state.nodes.get(&node)?.held.as_ref()? {
-            // Where the clock was set back since, it isn't kept away for as much longer.
-            reason @ Reason::Fenced { until, .. } if now < *until && *until <= now + FENCED_MS => {
+            // If the clock was set back, do not hold the node for that much longer.
+            reason @ HoldReason::Fenced { until, .. }
+                if now < *until && *until <= now + FENCED_RETRY_MS =>
+            {
                 Some(reason.clone())
             }
             _ => None,
         }
     }
 
-    /// Takes in how the job stands to the lease. One that was stolen is gone for this run.
-    pub(super) fn leased(&mut self, standing: Standing, now: u64) {
-        if let Standing::Stolen(by) = &standing {
-            self.stop(StopCause::Stolen(by.clone()), now);
+    /// Applies a new lease state. A stolen lease is lost for the rest of this run.
+    pub(super) fn on_lease_state(&mut self, state: LeaseState, now: u64) {
+        if let LeaseState::Stolen(by) = &state {
+            self.stop(StopCause::LeaseStolen(by.clone()), now);
         }
-        if let Standing::Held { asked, .. } = standing
-            && (self.idle.is_idle || asked < self.idle.ended_at)
+        if let LeaseState::Held { queried_at, .. } = state
+            && (self.idle.is_idle || queried_at < self.idle.ended_at)
         {
             return;
         }
-        // What was seen before another job gave way may not show what that one had begun.
-        let waited = |lease: &Option<Standing>| {
-            matches!(lease, Some(Standing::Missing(NoLease::Notice(_) | NoLease::Held(_))))
+        // A round from before the other job yielded may not show what that job had started.
+        let waited = |lease: &Option<LeaseState>| {
+            matches!(
+                lease,
+                Some(LeaseState::Missing(MissingLease::NoticePeriod(_) | MissingLease::Held(_)))
+            )
         };
-        if waited(&self.lease) && matches!(standing, Standing::Held { .. }) {
-            self.newest = None;
+        if waited(&self.lease) && matches!(state, LeaseState::Held { .. }) {
+            self.newest_round = None;
         }
-        self.lease = Some(standing);
+        self.lease = Some(state);
     }
 
-    /// Why the job may start nobody, if it needs a lease and has none that is known to hold now.
-    pub(super) fn no_lease(&self, now: u64) -> Option<Reason> {
-        let why = match self.lease.as_ref()? {
-            standing if standing.allows_starts(now) => return None,
-            Standing::Held { .. } => NoLease::Asking,
-            // The next answer says that it is over.
-            Standing::Missing(NoLease::Notice(until)) if *until <= now => NoLease::Asking,
-            Standing::Missing(why) => why.clone(),
-            // That has stopped the job.
-            Standing::Stolen(by) => NoLease::Held(by.clone()),
+    /// Returns a hold if the job needs the lease and is not known to have it now.
+    pub(super) fn lease_hold(&self, now: u64) -> Option<HoldReason> {
+        let missing = match self.lease.as_ref()? {
+            state if state.allows_starts(now) => return None,
+            LeaseState::Held { .. } => MissingLease::Requesting,
+            // The next lease state will show that the notice period is over.
+            LeaseState::Missing(MissingLease::NoticePeriod(until)) if *until <= now => {
+                MissingLease::Requesting
+            }
+            LeaseState::Missing(missing) => missing.clone(),
+            // The theft has stopped the job already.
+            LeaseState::Stolen(by) => MissingLease::Held(by.clone()),
         };
-        Some(Reason::NoLease(why))
+        Some(HoldReason::NoLease(missing))
     }
 }

@@ -1,225 +1,239 @@
-//! When the next round of observation begins, and whom it asks.
-use super::{Holding, Job, Phase, admission::For};
-use crate::{Gate, Gauge, Outcome, PassesBy, Patience, Reason, RoundRequest, Transition, observe};
+//! Schedules rounds: when the next one starts, and which nodes it queries.
+use super::{HealthyStreak, Job, NodePhase, admission::SelectionPurpose};
+use crate::{
+    ClearedBy, Gate, Gauge, HoldReason, Outcome, RoundRequest, RoundWait, Transition, round,
+};
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
 use quorate_ring::{Liveness, NodeId};
 
-/// After so many rounds in which a node gave no answer, and none was healthy, one waits for those
-/// that are slow; then after twice as many, and so on: a node may hang for ever.
-const BARREN: u32 = 3;
+/// After this many rounds in which some node gave no answer and none was healthy, one round waits
+/// for slow nodes. The interval then doubles each time, because a node may hang for ever.
+const UNANSWERED_ROUNDS_BEFORE_LONG_WAIT: u32 = 3;
 
-/// Most nodes asked in one round.
-const OBSERVERS: usize = 9;
+/// The maximum number of observers in one round.
+const MAX_OBSERVERS: usize = 9;
 
-/// What the job remembers of its rounds, to begin the next one at the right time.
+/// The facts about past rounds that are needed to time the next one.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Rounds {
-    /// How many were made.
-    pub(super) made: u64,
+pub(super) struct RoundHistory {
+    /// The number of rounds so far.
+    pub(super) count: u64,
     /// When the newest began.
-    pub(super) began: u64,
+    pub(super) started_at: u64,
     /// When the newest ended.
-    pub(super) ended: u64,
-    /// How long the newest took from asking its observers.
-    pub(super) took: u64,
-    /// The one under way is wanted for what it shows of the cluster.
-    pub(super) views: bool,
-    /// The newest of those showed nothing.
-    pub(super) viewless: bool,
+    pub(super) ended_at: u64,
+    /// How long the newest round took, from querying its observers.
+    pub(super) duration_ms: u64,
+    /// The current round is needed for its views of the cluster.
+    pub(super) wants_views: bool,
+    /// The newest round that needed views got none.
+    pub(super) got_no_views: bool,
     /// A round of this process has failed, however long ago.
     pub(super) ever_failed: bool,
-    /// How long the one under way waits for who is late.
-    pub(super) patience: Patience,
-    /// What the one under way is to measure.
+    /// How long the current round waits for late nodes.
+    pub(super) wait: RoundWait,
+    /// The gauges that the current round measures.
     pub(super) gauges: BTreeSet<(NodeId, Gauge)>,
     /// A gauge was too slow for the newest, and has no earlier value.
     pub(super) lacks_gauge: bool,
-    /// Of those that wait for single nodes, and in which nobody would start, the newest was brief.
-    brief: bool,
-    /// In how many, one after the other, a node gave no answer and none was healthy.
-    pub(super) barren: u32,
+    /// The newest round that waited for single nodes, with no start pending, was brief.
+    was_brief: bool,
+    /// The number of consecutive rounds in which some node gave no answer and none was healthy.
+    pub(super) unanswered: u32,
 }
 
 impl Job {
     /// When the next round should begin, if one is wanted: milliseconds since 1970.
-    pub fn next_round(&self, now: u64) -> Option<u64> {
+    pub fn next_round_at(&self, now: u64) -> Option<u64> {
         if !self.policy.observes() || self.state.end.is_some() {
             return None;
         }
         if self.watched.is_empty() && !self.wants_views() {
             return None;
         }
-        if self.somebody_is_back() {
+        if self.has_watched_port_reopened() {
             return Some(now);
         }
-        // At once; but a round that wasn't new enough, or to which nobody gave a view, isn't
-        // repeated without a pause.
-        let seen = self.newest.is_some_and(|newest| {
-            newest.asked >= self.state.released_at && newest.asked >= self.state.taken_up_at
+        // A stale round is repeated at once, unless it was too old on arrival or got no views. Then
+        // the pause applies.
+        let seen = self.newest_round.is_some_and(|newest| {
+            newest.queried_at >= self.state.released_at
+                && newest.queried_at >= self.state.runner_started_at
         });
-        Some(match self.is_stale() && self.round_error.is_none() {
-            true if seen || self.rounds.viewless => self.after_pause().max(now),
+        Some(match self.needs_fresh_round() && self.round_error.is_none() {
+            true if seen || self.rounds.got_no_views => self.round_pause_end().max(now),
             true => now,
-            false if self.wants_views() => self.next_regular(),
-            false => self.next_beside_lookout(now).unwrap_or_else(|| self.next_regular()),
+            false if self.wants_views() => self.next_regular_round_at(),
+            false => {
+                self.next_round_with_monitor(now).unwrap_or_else(|| self.next_regular_round_at())
+            }
         })
     }
 
-    /// Whom to ask in a round that begins now.
-    pub fn round(&mut self, now: u64) -> RoundRequest {
+    /// Begins a round and returns the nodes to query.
+    pub fn begin_round(&mut self, now: u64) -> RoundRequest {
         let views = self.wants_views();
-        self.rounds.views = views;
-        self.rounds.began = now;
-        let then = now.saturating_add(self.rounds.took);
-        let coming = self.coming(now, then, views);
-        // What is known and stays young enough isn't asked for again.
-        let bridged = if self.signs.works() { self.policy.round_max_age_ms } else { 0 };
+        self.rounds.wants_views = views;
+        self.rounds.started_at = now;
+        let then = now.saturating_add(self.rounds.duration_ms);
+        let coming = self.upcoming_starts(now, then, views);
+        // Do not read a generation again if it is known and stays fresh enough.
+        let bridged = if self.liveness.is_working() { self.policy.max_round_age_ms } else { 0 };
         let is_unknown = |node: &NodeId| !self.knows_generation(*node, then + bridged);
         let starters: Vec<NodeId> = match self.policy.needs_generation() {
             true => coming.iter().copied().filter(is_unknown).collect(),
             false => Vec::new(),
         };
-        let hurry = self.is_stale();
+        let hurry = self.needs_fresh_round();
         let waits = !starters.is_empty() || !self.watched.is_empty();
-        // Of the rounds that wait for single nodes every other one, and the first.
+        // Of the rounds that wait for single nodes, the first and then every second one is brief.
         if !views || waits && !hurry {
-            self.rounds.brief = views && !self.rounds.brief;
+            self.rounds.was_brief = views && !self.rounds.was_brief;
         }
-        let barren = self.rounds.barren / BARREN;
-        self.rounds.gauges = self.to_measure(&coming);
+        let unanswered = self.rounds.unanswered / UNANSWERED_ROUNDS_BEFORE_LONG_WAIT;
+        self.rounds.gauges = self.gauges_to_measure(&coming);
         let lacks_gauge = core::mem::take(&mut self.rounds.lacks_gauge);
-        self.rounds.patience = match () {
-            () if lacks_gauge => Patience::Long,
-            () if hurry => Patience::Hurry,
-            () if waits && self.rounds.brief => Patience::Brief,
-            () if self.rounds.barren.is_multiple_of(BARREN) && barren.is_power_of_two() => {
-                Patience::Long
+        self.rounds.wait = match () {
+            () if lacks_gauge => RoundWait::Long,
+            () if hurry => RoundWait::Minimal,
+            () if waits && self.rounds.was_brief => RoundWait::Brief,
+            () if self.rounds.unanswered.is_multiple_of(UNANSWERED_ROUNDS_BEFORE_LONG_WAIT)
+                && unanswered.is_power_of_two() =>
+            {
+                RoundWait::Long
             }
-            () => Patience::Usual,
+            () => RoundWait::Normal,
         };
         let holding = self.watched.iter().filter(|(_, (_, since))| since.is_some());
         let steady: BTreeSet<NodeId> = holding.map(|(id, _)| *id).collect();
-        let down = match self.newest {
+        let down = match self.newest_round {
             Some(_) => self.state.down.clone(),
-            // Nobody has looked yet: as it was when the job was made.
+            // No round yet: use the statuses from the job's topology.
             None => {
                 let down = |id: &NodeId| self.topology.node(*id).status.liveness == Liveness::Down;
                 self.topology.ids().filter(down).collect()
             }
         };
         RoundRequest {
-            observers: self.observers(&down),
+            observers: self.round_observers(&down),
             subjects: self.watched.keys().copied().collect(),
             starters,
-            views: views || !steady.is_empty(),
+            needs_views: views || !steady.is_empty(),
             steady,
-            questions: self.policy.all_gates().flat_map(Gate::asks).copied().collect(),
+            queries: self.policy.all_gates().flat_map(Gate::queries).copied().collect(),
             gauges: self.rounds.gauges.clone(),
-            patience: self.rounds.patience,
+            wait: self.rounds.wait,
         }
     }
 
-    /// Reporters are among them: only its own view overrules what a reporter pushed.
-    fn observers(&self, down: &BTreeSet<NodeId>) -> Vec<NodeId> {
-        let mut observers = self.fittest(down, OBSERVERS);
-        if observers.len() == OBSERVERS && self.signs.works() {
+    /// Chooses a round's observers. Includes the reporters, because only a reporter's own view
+    /// overrules an event that it pushed.
+    fn round_observers(&self, down: &BTreeSet<NodeId>) -> Vec<NodeId> {
+        let mut observers = self.best_observers(down, MAX_OBSERVERS);
+        if observers.len() == MAX_OBSERVERS && self.liveness.is_working() {
             observers.retain(|node| !self.reporters.contains(node));
-            observers.truncate(OBSERVERS - self.reporters.len());
-            observers.extend(&self.reporters - &self.out());
+            observers.truncate(MAX_OBSERVERS - self.reporters.len());
+            observers.extend(&self.reporters - &self.out_nodes());
         }
         observers
     }
 
-    /// So many nodes, at most, to ask about the cluster. Where nobody is known to be fit, those are
-    /// asked that aren't out. Where everybody is out, the own views of those that have been started
-    /// have to do, and nobody is chosen; so too where those who aren't out were last seen down,
-    /// this process has asked for views, and nobody waits for a start or to go on. Where none has
-    /// been started, all are asked, whether they serve or not.
-    pub(super) fn fittest(&self, down: &BTreeSet<NodeId>, most: usize) -> Vec<NodeId> {
+    /// Chooses at most `max` nodes to query about the cluster.
+    ///
+    /// If no node is known to be fit, chooses among those that are not out. If all are out, chooses
+    /// none, and the started nodes' own views must do. It also chooses none if the others were last
+    /// seen down, this process has asked for views, and no node waits for a start or readmission.
+    /// If no node has been started, any node may be chosen, serving or not.
+    pub(super) fn best_observers(&self, down: &BTreeSet<NodeId>, max: usize) -> Vec<NodeId> {
         // Of three nodes with one dead, the third alone would be too few for a round.
-        let out = &self.out() - &self.held_by_outage();
+        let out = &self.out_nodes() - &self.held_by_outage();
         let unfit = [&out | down, out, BTreeSet::new()];
         let pick = |unfit: &BTreeSet<NodeId>| {
-            observe::observers(&self.topology, unfit, self.rounds.made, most)
+            round::pick_observers(&self.topology, unfit, self.rounds.count, max)
         };
-        let started = self.active().next().is_some();
-        let waits = self.state.nodes.values().any(|run| run.phase == Phase::Waiting);
-        let has_asked = self.newest.is_some() || self.rounds.viewless || self.rounds.ever_failed;
-        let only_confirms = started && !waits && self.asking.is_empty();
-        if only_confirms && has_asked && pick(&(&unfit[0] | &self.state.down)).is_empty() {
+        let started = self.active_nodes().next().is_some();
+        let waits = self.state.nodes.values().any(|run| run.phase == NodePhase::Waiting);
+        let has_queried =
+            self.newest_round.is_some() || self.rounds.got_no_views || self.rounds.ever_failed;
+        let only_confirms = started && !waits && self.awaiting_readmission.is_empty();
+        if only_confirms && has_queried && pick(&(&unfit[0] | &self.state.down)).is_empty() {
             return Vec::new();
         }
         let candidates = if started { &unfit[..2] } else { &unfit[..] };
         candidates.iter().map(pick).find(|chosen| !chosen.is_empty()).unwrap_or_default()
     }
 
-    /// Who would start after a round from `now` until `then`, were the round to release whom it
-    /// may; nobody where no gate asks. Beside a lookout, any round may be a subject's last.
-    fn coming(&mut self, now: u64, then: u64, views: bool) -> BTreeSet<NodeId> {
-        if !self.policy.needs_generation() && self.policy.limits().next().is_none() {
+    /// Returns the nodes that would start after a round from `now` to `then`, if that round
+    /// released every node that it can. Empty if no gate needs to know. With a liveness monitor,
+    /// any round may be a subject's last.
+    fn upcoming_starts(&mut self, now: u64, then: u64, views: bool) -> BTreeSet<NodeId> {
+        if !self.policy.needs_generation() && self.policy.gauge_limits().next().is_none() {
             return BTreeSet::new();
         }
         let stable = self.policy.stable_ms;
         let may_be_last =
-            self.signs.works() && self.policy.all_gates().all(Gate::lasts_between_rounds);
-        let due = |(node, (_, since)): (&NodeId, &(u64, Option<Holding>))| {
-            let ended = self.phase(*node) != Some(Phase::Running);
-            let due = ended && since.is_some_and(|since| since.until(now, then) >= stable);
+            self.liveness.is_working() && self.policy.all_gates().all(Gate::lasts_between_rounds);
+        let due = |(node, (_, since)): (&NodeId, &(u64, Option<HealthyStreak>))| {
+            let ended = self.phase(*node) != Some(NodePhase::Running);
+            let due = ended && since.is_some_and(|since| since.stable_ms_at(now, then) >= stable);
             (due || may_be_last).then_some(*node)
         };
         let due: Vec<NodeId> = self.watched.iter().filter_map(due).collect();
         if !views && due.is_empty() {
             return BTreeSet::new();
         }
-        // As things are, too: who is due may be late, and late again the next time.
-        let mut admitted = self.select(now, For::Asking).admitted;
+        // Also select in the present state: a node that is due may be late, again and again.
+        let mut admitted = self.select(now, SelectionPurpose::Predicting).admitted;
         if !due.is_empty() {
-            let as_it_is = self.state.clone();
+            let saved_state = self.state.clone();
             for node in due {
-                // Who is due is out. The end is refused where the command has ended already.
+                // A node that is due is out. `Ended` is refused if the command has ended already.
                 let outcome = Outcome::Done(String::new());
                 let _ = self.state.apply(&Transition::Ended { node, outcome }, now, true);
                 let _ = self.state.apply(&Transition::Confirmed { node }, now, true);
             }
-            admitted.extend(self.select(now, For::Asking).admitted);
-            self.state = as_it_is;
+            admitted.extend(self.select(now, SelectionPurpose::Predicting).admitted);
+            self.state = saved_state;
         }
         admitted.into_iter().collect()
     }
 
-    fn is_stale(&self) -> bool {
-        self.holds.values().any(|reason| matches!(reason, Reason::NoFreshRound))
+    fn needs_fresh_round(&self) -> bool {
+        self.holds.values().any(|reason| matches!(reason, HoldReason::NoFreshRound))
     }
 
-    /// Whether what holds a node may have changed by itself.
+    /// Returns `true` if a node's hold may have changed without this job doing anything.
     fn wants_views(&self) -> bool {
-        let by_cluster = |reason: &Reason| reason.passes_by() == PassesBy::Cluster;
-        self.is_stale() || self.holds.values().any(by_cluster)
+        let by_cluster = |reason: &HoldReason| reason.cleared_by() == ClearedBy::Cluster;
+        self.needs_fresh_round() || self.holds.values().any(by_cluster)
     }
 
-    /// When the next round begins: after the pause; but where all that is missing is the rest of a
-    /// stable time, so that the round ends soon after it. One that ended before it, or began too
-    /// soon, would ask for another.
-    fn next_regular(&self) -> u64 {
-        let regular = self.after_pause();
+    /// Returns when the next regular round starts: normally after the pause. If only the rest of a
+    /// stable time is missing, times the round to end soon after it. A round that ended or began
+    /// too early would require another.
+    fn next_regular_round_at(&self) -> u64 {
+        let regular = self.round_pause_end();
         let stable = self.policy.stable_ms;
-        let takes = self.rounds.took * 3 / 4;
-        let begin =
-            |since: Holding| (since.ended + stable).saturating_sub(takes).max(since.asked + stable);
-        let last = |(node, (_, since)): (&NodeId, &(u64, Option<Holding>))| {
-            // One whose command goes on isn't confirmed by the time alone.
-            if self.phase(*node) == Some(Phase::Running) { None } else { since.map(begin) }
+        let takes = self.rounds.duration_ms * 3 / 4;
+        let begin = |since: HealthyStreak| {
+            (since.first_ended_at + stable)
+                .saturating_sub(takes)
+                .max(since.first_queried_at + stable)
+        };
+        let last = |(node, (_, since)): (&NodeId, &(u64, Option<HealthyStreak>))| {
+            // Time alone does not confirm a node whose command still runs.
+            if self.phase(*node) == Some(NodePhase::Running) { None } else { since.map(begin) }
         };
         let last: Option<Vec<u64>> = self.watched.iter().map(last).collect();
         let Some(last) = last.and_then(|last| last.into_iter().min()) else {
             return regular;
         };
         // Another regular round fits in before it, or it is too late for that.
-        let fits = regular + self.rounds.took + self.policy.round_pause_ms <= last;
-        if fits { regular } else { last.max(self.rounds.ended) }
+        let fits = regular + self.rounds.duration_ms + self.policy.round_pause_ms <= last;
+        if fits { regular } else { last.max(self.rounds.ended_at) }
     }
 
-    fn after_pause(&self) -> u64 {
-        self.rounds.ended + self.policy.round_pause_ms
+    fn round_pause_end(&self) -> u64 {
+        self.rounds.ended_at + self.policy.round_pause_ms
     }
 }

@@ -1,18 +1,18 @@
 //! Strategy `all`.
-use super::{Occupied, Rule};
-use crate::Reason;
+use super::{Occupancy, StrategyRule};
+use crate::HoldReason;
 use quorate_ring::NodeId;
 
-/// No limit of its own. The guard still decides, unless a person switched it off
+/// No limit of its own. The guard still decides, unless the operator switched it off
 /// ([`crate::Policy::unguarded`]).
-pub(super) struct All;
+pub(super) struct AllRule;
 
-impl Rule for All {
+impl StrategyRule for AllRule {
     fn name(&self) -> &'static str {
         "all"
     }
 
-    fn holds(&self, _node: NodeId, _occupied: &Occupied<'_>) -> Option<Reason> {
+    fn hold_reason(&self, _node: NodeId, _occupied: &Occupancy<'_>) -> Option<HoldReason> {
         None
     }
 }

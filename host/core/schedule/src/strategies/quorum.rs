@@ -1,17 +1,17 @@
 //! Strategy `quorum`.
-use super::{Occupied, Rule};
-use crate::Reason;
+use super::{Occupancy, StrategyRule};
+use crate::HoldReason;
 use quorate_ring::NodeId;
 
 /// As many nodes as the guarantee allows: the guard alone decides.
-pub(super) struct Quorum;
+pub(super) struct QuorumRule;
 
-impl Rule for Quorum {
+impl StrategyRule for QuorumRule {
     fn name(&self) -> &'static str {
         "quorum"
     }
 
-    fn holds(&self, _node: NodeId, _occupied: &Occupied<'_>) -> Option<Reason> {
+    fn hold_reason(&self, _node: NodeId, _occupied: &Occupancy<'_>) -> Option<HoldReason> {
         None
     }
 

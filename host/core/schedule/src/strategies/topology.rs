@@ -1,34 +1,35 @@
 //! Strategy `topology`.
-use super::{Occupied, Rule};
-use crate::Reason;
+use super::{Occupancy, StrategyRule};
+use crate::HoldReason;
 use quorate_ring::{KeyspaceName, NodeId};
 
 /// As many nodes as share no range within a data center.
-pub(super) struct Topology;
+pub(super) struct TopologyRule;
 
-impl Rule for Topology {
+impl StrategyRule for TopologyRule {
     fn name(&self) -> &'static str {
         "topology"
     }
 
-    fn holds(&self, node: NodeId, occupied: &Occupied<'_>) -> Option<Reason> {
-        let sets = &occupied.guard.sets;
+    fn hold_reason(&self, node: NodeId, occupancy: &Occupancy<'_>) -> Option<HoldReason> {
+        let sets = &occupancy.guard.sets;
         let shared = |set: &u32| {
-            if !occupied.apart.has_any_of(*set) {
+            if !occupancy.separated.has_member_of_set(*set) {
                 return None;
             }
             let mut members = sets.members(*set).iter().copied();
             let near = members.find(|other| {
-                occupied.apart.contains(*other) && occupied.same_center(node, *other)
+                occupancy.separated.contains(*other) && occupancy.same_center(node, *other)
             })?;
-            Some((near, sets.family(*set).keyspaces[0].clone()))
+            Some((near, sets.group(*set).keyspaces[0].clone()))
         };
-        let (other, keyspace): (NodeId, KeyspaceName) = sets.of(node).iter().find_map(shared)?;
-        Some(match occupied.pausing.iter().find(|(pausing, _)| *pausing == other) {
-            Some((after, until)) if !occupied.busy.contains(&other) => {
-                Reason::Pause { after: *after, until: *until }
+        let (other, keyspace): (NodeId, KeyspaceName) =
+            sets.containing(node).iter().find_map(shared)?;
+        Some(match occupancy.pausing.iter().find(|(pausing, _)| *pausing == other) {
+            Some((after, until)) if !occupancy.busy.contains(&other) => {
+                HoldReason::Pause { after: *after, until: *until }
             }
-            _ => Reason::NeighbourRuns { other, keyspace },
+            _ => HoldReason::NeighbourRuns { other, keyspace },
         })
     }
 

@@ -1,4 +1,4 @@
-//! Windows by themselves: what is read, and when they are open, also beside a naive oracle.
+//! Tests of windows alone: parsing, and when they are open, also compared with a naive oracle.
 use jiff::{Timestamp, tz::TimeZone};
 use quorate_schedule::{Window, Windows};
 
@@ -17,7 +17,7 @@ fn windows(between: &[&str], not_between: &[&str]) -> Windows {
 
 /// What a clock shows: the date as 20311224, the day of the week from Monday as 1, the time as 830.
 #[derive(Clone, Copy)]
-struct Shown {
+struct LocalTime {
     date: i32,
     day: i8,
     time: i32,
@@ -25,7 +25,7 @@ struct Shown {
 
 /// `--between` and `--not-between` in the zone `@`, and the same by hand, of the clocks there and
 /// in UTC.
-type Case = (&'static [&'static str], &'static [&'static str], fn(Shown, Shown) -> bool);
+type Case = (&'static [&'static str], &'static [&'static str], fn(LocalTime, LocalTime) -> bool);
 
 const CASES: [Case; 8] = [
     (&[], &["Mon-Fri 08:00-18:00 @"], |s, _| s.day > 5 || s.time < 800 || s.time >= 1800),
@@ -51,13 +51,13 @@ const CASES: [Case; 8] = [
 
 /// The oracle looks at a clock each quarter of an hour; it shares only the zones' rules.
 #[test]
-fn ten_years_in_ten_zones_are_as_a_look_at_the_clock_has_them() {
+fn windows_match_oracle_over_ten_years_and_zones() {
     let (first, end) = (at("2025-01-01T00:00Z"), at("2035-01-01T00:00Z"));
-    let clocks = |zone: &str| -> Vec<Shown> {
+    let clocks = |zone: &str| -> Vec<LocalTime> {
         let zone = TimeZone::get(zone).unwrap();
         let look = |at: u64| {
             let it = zone.to_datetime(Timestamp::from_millisecond(at as i64).unwrap());
-            Shown {
+            LocalTime {
                 date: it.year() as i32 * 10_000 + it.month() as i32 * 100 + it.day() as i32,
                 day: it.weekday().to_monday_one_offset(),
                 time: it.hour() as i32 * 100 + it.minute() as i32,
@@ -80,15 +80,15 @@ fn ten_years_in_ten_zones_are_as_a_look_at_the_clock_has_them() {
         "Pacific/Chatham",
         "Pacific/Kiritimati",
     ] {
-        let shown = clocks(zone);
+        let local = clocks(zone);
         for (between, not_between, oracle) in CASES {
             let read = |texts: &[&str]| {
                 texts.iter().map(|text| text.replace('@', zone).parse().unwrap()).collect()
             };
             let windows = Windows { between: read(between), not_between: read(not_between) };
             let (mut since, mut open) = (first, windows.is_open(first));
-            for (step, shown) in shown.iter().enumerate() {
-                if oracle(*shown, utc[step]) == open {
+            for (step, local) in local.iter().enumerate() {
+                if oracle(*local, utc[step]) == open {
                     continue;
                 }
                 let now = first + step as u64 * STEP;
@@ -105,7 +105,7 @@ fn ten_years_in_ten_zones_are_as_a_look_at_the_clock_has_them() {
 }
 
 #[test]
-fn a_window_is_as_long_as_the_clocks_show_it() {
+fn window_length_follows_local_time() {
     for (text, opens, minutes) in [
         ("2025-03-30 Europe/Berlin", "2025-03-29T23:00Z", 23 * 60),
         ("2025-10-26 Europe/Berlin", "2025-10-25T22:00Z", 25 * 60),
@@ -123,9 +123,9 @@ fn a_window_is_as_long_as_the_clocks_show_it() {
 }
 
 #[test]
-fn a_time_that_comes_twice_opens_twice() {
+fn repeated_local_time_opens_twice() {
     let windows = windows(&["2025-10-26 02:10-02:20 Europe/Berlin"], &[]);
-    let next = |from| windows.moment(windows.next_open(at(from)).unwrap()).unwrap().shown;
+    let next = |from| windows.zoned_time(windows.next_open(at(from)).unwrap()).unwrap().text;
     assert_eq!(next("2025-10-26T00:00Z"), "Sun 2025-10-26 02:10 CEST");
     assert_eq!(next("2025-10-26T00:20Z"), "Sun 2025-10-26 02:10 CET");
 }
@@ -147,7 +147,7 @@ fn some_windows_never_open() {
 }
 
 #[test]
-fn what_is_no_window_is_refused_with_what_is_wrong() {
+fn rejects_malformed_windows() {
     for (text, why) in [
         ("", "a window is"),
         ("UTC", "a window is"),

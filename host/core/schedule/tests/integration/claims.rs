@@ -1,41 +1,44 @@
-//! Claims on replicas: never two runs on one, nobody waits for ever, and people have the last word.
+//! Tests of claims on replicas: no overlap, no starvation, and the operator's instructions win.
 
-use crate::world::{World, meshed};
-use quorate_fixtures::{Chance, staged};
+use crate::world::{World, meshed_cluster};
+use quorate_fixtures::{TestRng, with_stages};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Event, Instruction, NoLease, Policy, Standing};
+use quorate_schedule::{Instruction, JobEnd, JobEvent, LeaseState, MissingLease, Policy};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Twelve runs that have begun.
 fn running() -> World {
     let stages = json!([{"name": "repair", "impact": "none", "strategy": "all", "claims": true}]);
-    let mut world = World::new(meshed("dc1 r1 12"), staged(Policy::default(), stages));
-    world.play_the_first_command();
+    let mut world = World::new(meshed_cluster("dc1 r1 12"), with_stages(Policy::default(), stages));
+    world.run_until_first_start();
     world
 }
 
 fn claim(world: &mut World, run: u32, replicas: &[u32]) {
-    world.tell(Event::Claims(NodeId(run), replicas.iter().copied().map(NodeId).collect()));
+    world.handle(JobEvent::ClaimRequested(
+        NodeId(run),
+        replicas.iter().copied().map(NodeId).collect(),
+    ));
 }
 
 fn granted(world: &mut World) -> Vec<u32> {
-    world.gone_on.drain(..).map(|(_, run)| run.0).collect()
+    world.continued.drain(..).map(|(_, run)| run.0).collect()
 }
 
 #[test]
-fn random_claims_never_overlap_and_one_of_all_nodes_gets_its_turns() {
-    let (mut world, mut chance) = (running(), Chance(7));
+fn random_claims_never_overlap_or_starve() {
+    let (mut world, mut random) = (running(), TestRng(7));
     let (mut wanted, mut holding) = (BTreeMap::new(), BTreeSet::new());
-    let (mut turns, mut most) = ([0; 12], 0);
+    let (mut turns, mut max) = ([0; 12], 0);
     for _ in 0..5_000 {
-        let run = chance.below(12) as u32;
+        let run = random.below(12) as u32;
         if holding.remove(&run) {
             wanted.remove(&run);
-            world.tell(Event::Releases(NodeId(run), 0));
+            world.handle(JobEvent::ClaimReleased(NodeId(run), 0));
         }
         wanted.entry(run).or_insert_with(|| {
-            let three = [run, chance.below(12) as u32, chance.below(12) as u32];
+            let three = [run, random.below(12) as u32, random.below(12) as u32];
             let replicas: Vec<u32> = if run == 0 { (0..12).collect() } else { three.into() };
             claim(&mut world, run, &replicas);
             BTreeSet::from_iter(replicas)
@@ -45,20 +48,20 @@ fn random_claims_never_overlap_and_one_of_all_nodes_gets_its_turns() {
             holding.insert(run);
             turns[run as usize] += 1;
         }
-        most = most.max(holding.len());
+        max = max.max(holding.len());
     }
-    assert!(turns.iter().all(|turns| *turns > 20) && most >= 4, "{turns:?}, {most}");
+    assert!(turns.iter().all(|turns| *turns > 20) && max >= 4, "{turns:?}, {max}");
 }
 
 #[test]
-fn replicas_rest_before_the_next_run_gets_them() {
+fn replicas_rest_between_claims() {
     let mut world = running();
     world.job.restore_claim(NodeId(0), &[NodeId(0), NodeId(1)].into());
     claim(&mut world, 1, &[1, 2]);
-    world.tell(Event::Releases(NodeId(0), 9_000));
+    world.handle(JobEvent::ClaimReleased(NodeId(0), 9_000));
     let released = world.now;
-    world.go_on(60_000);
-    assert_eq!(world.gone_on, [(released + 9_000, NodeId(1))]);
+    world.advance(60_000);
+    assert_eq!(world.continued, [(released + 9_000, NodeId(1))]);
 }
 
 #[test]
@@ -69,12 +72,12 @@ fn run_behind_a_hung_holder_reserves_no_replicas() {
     let held_since = world.now;
     claim(&mut world, 1, &[1, 2]);
     claim(&mut world, 2, &[2, 3]);
-    world.go_on(3_600_000);
-    assert_eq!(world.gone_on, [(held_since + 600_000, NodeId(2))]);
+    world.advance(3_600_000);
+    assert_eq!(world.continued, [(held_since + 600_000, NodeId(2))]);
 }
 
 #[test]
-fn no_claim_is_granted_during_a_pause_or_without_the_lease() {
+fn no_claim_while_paused_or_without_lease() {
     let mut world = running();
     world.instruct(Instruction::Pause);
     claim(&mut world, 0, &[0]);
@@ -82,19 +85,19 @@ fn no_claim_is_granted_during_a_pause_or_without_the_lease() {
     assert_eq!(world.job.explain(world.now)[&NodeId(0)].kind(), "paused");
     world.instruct(Instruction::Resume);
     assert_eq!(granted(&mut world), [0]);
-    world.tell(Event::Lease(Standing::Missing(NoLease::Asking)));
+    world.handle(JobEvent::Lease(LeaseState::Missing(MissingLease::Requesting)));
     claim(&mut world, 0, &[0]);
     claim(&mut world, 1, &[1]);
     assert!(granted(&mut world).is_empty());
 }
 
 #[test]
-fn a_job_that_is_stopped_ends_when_every_run_waits_for_a_claim() {
+fn stopped_job_ends_once_all_runs_await_claims() {
     let mut world = running();
     (0..12).for_each(|run| claim(&mut world, run, &[0]));
     world.instruct(Instruction::Stop);
-    world.tell(Event::Releases(NodeId(0), 0));
+    world.handle(JobEvent::ClaimReleased(NodeId(0), 0));
     assert_eq!(world.end, None);
     claim(&mut world, 0, &[0]);
-    assert_eq!((granted(&mut world), world.end), (vec![0], Some(End::Stopped { left: 12 })));
+    assert_eq!((granted(&mut world), world.end), (vec![0], Some(JobEnd::Stopped { left: 12 })));
 }

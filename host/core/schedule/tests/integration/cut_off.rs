@@ -1,41 +1,42 @@
-//! Commands that were cut off: each goes on when its node may be out now, whatever allowed its
-//! start.
+//! Tests of interrupted commands. Each continues only when its node may be out now, whatever
+//! allowed its start.
 
-use crate::world::{Manner, World};
-use quorate_fixtures::Cluster;
+use crate::world::{NodeBehaviour, World};
+use quorate_fixtures::ClusterFixture;
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    End, Event, FailureBudget, Instruction, Job, MaxOut, NoLease, Outcome, Phase, Policy, Reason,
-    Standing, StopCause, Strategy, Transition,
+    FailureBudget, HoldReason, Instruction, Job, JobEnd, JobEvent, LeaseState, MaxOut,
+    MissingLease, NodePhase, Outcome, Policy, StopCause, Strategy, Transition,
 };
 
 const HOUR: u64 = 3_600_000;
 
-/// A job that was taken up by another process while node 0 ran its command, which asks to go on.
-fn taken_up(racks: &str, policy: Policy) -> World {
-    taken_up_by(racks, policy, 0)
+/// A job that another process recovered while node 0 ran its command. The command asks for
+/// readmission.
+fn recovered(racks: &str, policy: Policy) -> World {
+    recovered_with_clock_set_back(racks, policy, 0)
 }
 
 /// The same, where the clock was set back by so much since.
-fn taken_up_by(racks: &str, policy: Policy, set_back: u64) -> World {
-    let cluster = Cluster::new(racks).vnodes(8).keyspace("shop", "dc1=3");
-    cut_off(World::new(cluster, policy.clone()), policy, set_back)
+fn recovered_with_clock_set_back(racks: &str, policy: Policy, set_back: u64) -> World {
+    let cluster = ClusterFixture::new(racks).vnodes(8).keyspace("shop", "dc1=3");
+    interrupt_and_recover(World::new(cluster, policy.clone()), policy, set_back)
 }
 
-fn cut_off(mut world: World, policy: Policy, set_back: u64) -> World {
-    world.manner(0, Manner { takes: u64::MAX / 2, ..Manner::default() });
+fn interrupt_and_recover(mut world: World, policy: Policy, set_back: u64) -> World {
+    world.set_behaviour(0, NodeBehaviour { duration_ms: u64::MAX / 2, ..NodeBehaviour::default() });
     assert_eq!(world.run(60_000), None);
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, Phase::Running);
+    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Running);
     let targets = world.job.nodes().keys().copied().collect();
     let mut job = Job::new(world.job.topology().clone(), &targets, policy).unwrap();
     let then = |at: &u64| at + set_back;
     world.record.iter().for_each(|(at, transition)| job.apply(transition, then(at)).unwrap());
     world.job = job;
-    // It was cut off between two actions, and serves as before.
+    // The command was interrupted between two actions, and the node still serves.
     world.running.clear();
     world.now += HOUR;
     world.begin(None);
-    world.job.handle(Event::AsksToGoOn(NodeId(0)), world.now);
+    world.job.handle(JobEvent::ReadmitRequested(NodeId(0)), world.now);
     world
 }
 
@@ -46,91 +47,94 @@ fn quorum() -> Policy {
 }
 
 #[test]
-fn it_goes_on_once_the_cluster_was_looked_at() {
-    let mut world = taken_up(RACKS, quorum());
-    assert_eq!(world.gone_on, [], "nobody has looked yet");
-    world.go_on(10_000);
-    assert_eq!(world.gone_on.len(), 1);
+fn readmits_after_first_round() {
+    let mut world = recovered(RACKS, quorum());
+    assert_eq!(world.continued, [], "nobody has looked yet");
+    world.advance(10_000);
+    assert_eq!(world.continued.len(), 1);
 }
 
 #[test]
-fn it_goes_on_where_the_only_other_node_was_down_when_the_job_was_made() {
-    let cluster = Cluster::new("dc1 r1 1, dc1 r2 1").vnodes(8).keyspace("shop", "dc1=1");
+fn readmits_when_only_other_node_was_down() {
+    let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1").vnodes(8).keyspace("shop", "dc1=1");
     let mut policy = Policy { ignore_down_nodes: true, ..quorum() };
     policy.guarantee.max_out = MaxOut::Nodes(2);
     let mut world = World::new(cluster.status(1, "DN"), policy.clone());
     world.down.insert(NodeId(1));
-    let mut world = cut_off(world, policy, 0);
-    assert_eq!(world.job.nodes()[&NodeId(1)].phase, Phase::Skipped);
+    let mut world = interrupt_and_recover(world, policy, 0);
+    assert_eq!(world.job.nodes()[&NodeId(1)].phase, NodePhase::Skipped);
     world.down.clear();
-    world.go_on(60_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.advance(60_000);
+    assert_eq!(world.continued.len(), 1);
 }
 
 #[test]
-fn a_node_that_stays_down_keeps_nobody_from_being_confirmed() {
+fn down_node_does_not_block_confirmation() {
     // The node died before the map was read, or after.
     for mapped in ["DN", "UN"] {
         let (strategy, unguarded) = (Strategy::All, true);
         let policy = Policy { ignore_down_nodes: true, strategy, unguarded, ..Policy::default() };
-        let mut world = World::new(Cluster::new(RACKS).shop().status(1, mapped), policy.clone());
+        let mut world = World::new(
+            ClusterFixture::new(RACKS).shop_keyspace().status(1, mapped),
+            policy.clone(),
+        );
         world.down.insert(NodeId(1));
-        world.manner(2, Manner { takes: HOUR, ..Manner::default() });
-        let mut world = cut_off(world, policy, 0);
+        world.set_behaviour(2, NodeBehaviour { duration_ms: HOUR, ..NodeBehaviour::default() });
+        let mut world = interrupt_and_recover(world, policy, 0);
         world.running.extend([0, 2].map(|node| (NodeId(node), world.now + 1000)));
-        assert_eq!(world.go_on(HOUR), Some(End::Completed), "{mapped}");
+        assert_eq!(world.advance(HOUR), Some(JobEnd::Completed), "{mapped}");
     }
 }
 
 #[test]
-fn it_waits_while_a_neighbour_is_down_that_was_up_before() {
-    let mut world = taken_up(RACKS, quorum());
+fn readmission_waits_for_newly_down_neighbour() {
+    let mut world = recovered(RACKS, quorum());
     world.down.insert(NodeId(2));
-    world.go_on(60_000);
-    assert_eq!(world.gone_on, []);
+    world.advance(60_000);
+    assert_eq!(world.continued, []);
     let reason = world.job.holds().get(&NodeId(0));
-    assert!(matches!(reason, Some(Reason::ReplicaSet(_))), "{reason:?}");
+    assert!(matches!(reason, Some(HoldReason::ReplicaSet(_))), "{reason:?}");
     world.down.clear();
-    world.go_on(60_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.advance(60_000);
+    assert_eq!(world.continued.len(), 1);
 }
 
 #[test]
-fn one_that_is_down_itself_is_brought_back_whoever_else_is() {
-    let mut world = taken_up(RACKS, quorum());
+fn down_node_is_readmitted_regardless() {
+    let mut world = recovered(RACKS, quorum());
     world.down.extend([NodeId(0), NodeId(2)]);
-    world.go_on(60_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.advance(60_000);
+    assert_eq!(world.continued.len(), 1);
 }
 
 #[test]
-fn where_nobody_is_left_to_look_at_nothing_is_waited_for() {
-    let mut world = taken_up("dc1 r1 1", quorum());
+fn readmits_at_once_without_observers() {
+    let mut world = recovered("dc1 r1 1", quorum());
     world.down.insert(NodeId(0));
-    world.go_on(1_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.advance(1_000);
+    assert_eq!(world.continued.len(), 1);
     // Nor where nothing is guarded, and nobody answers.
     let mut world =
-        taken_up(RACKS, Policy { unguarded: true, strategy: Strategy::All, ..quorum() });
+        recovered(RACKS, Policy { unguarded: true, strategy: Strategy::All, ..quorum() });
     world.rounds_fail = true;
-    world.go_on(1_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.advance(1_000);
+    assert_eq!(world.continued.len(), 1);
 }
 
 #[test]
-fn a_clock_that_was_set_back_meanwhile_gives_no_node_more_time() {
+fn clock_set_back_extends_no_timeout() {
     let policy = Policy { timeout_ms: Some(600_000), ..quorum() };
-    let mut world = taken_up_by(RACKS, policy, 12 * HOUR);
-    world.go_on(60_000);
-    assert_eq!(world.gone_on.len(), 1);
-    world.go_on(600_000);
-    assert_eq!(world.job.nodes()[&NodeId(0)].phase, Phase::Failed);
+    let mut world = recovered_with_clock_set_back(RACKS, policy, 12 * HOUR);
+    world.advance(60_000);
+    assert_eq!(world.continued.len(), 1);
+    world.advance(600_000);
+    assert_eq!(world.job.nodes()[&NodeId(0)].phase, NodePhase::Failed);
 }
 
 #[test]
-fn a_clock_that_was_set_back_changes_nothing_of_nodes_that_are_done() {
+fn clock_set_back_leaves_done_nodes_alone() {
     let targets = [NodeId(0), NodeId(1)].into();
-    let topology = Cluster::new(RACKS).keyspace("shop", "dc1=3").topology();
+    let topology = ClusterFixture::new(RACKS).keyspace("shop", "dc1=3").topology();
     let mut job = Job::new(topology, &targets, quorum()).unwrap();
     for node in [NodeId(0), NodeId(1)] {
         let outcome = Outcome::Done("ok".into());
@@ -138,38 +142,38 @@ fn a_clock_that_was_set_back_changes_nothing_of_nodes_that_are_done() {
         job.apply(&Transition::Ended { node, outcome }, HOUR + 1).unwrap();
     }
     job.apply(&Transition::Confirmed { node: NodeId(0) }, HOUR + 2).unwrap();
-    job.apply(&Transition::TakenUp { stop_after: None, same_run: false }, 9).unwrap();
+    job.apply(&Transition::RunnerStarted { stop_after: None, same_run: false }, 9).unwrap();
     let began = |node| job.nodes()[&NodeId(node)].started_at;
     assert_eq!((began(0), began(1)), (Some(HOUR), Some(8)));
 }
 
 #[test]
-fn it_goes_on_although_no_further_node_is_started() {
-    let mut world = taken_up(RACKS, quorum());
+fn readmits_while_job_is_stopping() {
+    let mut world = recovered(RACKS, quorum());
     world.instruct(Instruction::Stop);
-    world.go_on(10_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.advance(10_000);
+    assert_eq!(world.continued.len(), 1);
     assert_eq!(world.job.stopping(), Some(&StopCause::Requested));
 }
 
 #[test]
-fn two_that_serve_and_share_a_range_go_on_one_after_the_other() {
-    let mut world = taken_up(RACKS, quorum());
+fn serving_neighbours_are_readmitted_in_turn() {
+    let mut world = recovered(RACKS, quorum());
     // It was down when it was started beside the other.
     let started = Transition::Started { node: NodeId(1), attempt: 1, generation: None };
     world.job.apply(&started, world.now).unwrap();
-    world.job.handle(Event::AsksToGoOn(NodeId(1)), world.now);
-    world.go_on(60_000);
-    assert_eq!(world.gone_on.len(), 1, "{:?}", world.gone_on);
+    world.job.handle(JobEvent::ReadmitRequested(NodeId(1)), world.now);
+    world.advance(60_000);
+    assert_eq!(world.continued.len(), 1, "{:?}", world.continued);
 }
 
 #[test]
-fn it_waits_for_a_lost_neighbour_which_waits_for_nobody() {
+fn lost_neighbour_runs_before_readmission() {
     let policy = Policy { max_failures: FailureBudget::Nodes(9), ..quorum() };
     let one_at_a_time = Policy { max_concurrency: Some(1), ..policy.clone() };
     let one = Policy { strategy: Strategy::One, ..policy.clone() };
     for policy in [policy, one, one_at_a_time] {
-        let mut world = taken_up(RACKS, policy);
+        let mut world = recovered(RACKS, policy);
         let (lost, now) = (NodeId(1), world.now);
         let outcome = Outcome::Failed { code: "lost".into(), message: String::new() };
         for transition in [
@@ -179,27 +183,27 @@ fn it_waits_for_a_lost_neighbour_which_waits_for_nobody() {
         ] {
             world.job.apply(&transition, now).unwrap();
         }
-        world.job.handle(Event::Lost(lost), now);
+        world.job.handle(JobEvent::Lost(lost), now);
         let before = world.starts.len();
-        world.go_on(HOUR);
+        world.advance(HOUR);
         let started = world.starts.get(before).map(|(_, node)| *node);
         assert_eq!(started, Some(lost), "{:?}", world.job.holds());
         let back = world.job.nodes()[&lost].confirmed_at.unwrap();
-        assert!(world.gone_on[0].0 >= back, "{:?}", world.gone_on);
+        assert!(world.continued[0].0 >= back, "{:?}", world.continued);
     }
 }
 
 /// While its machine slept another job may have taken the lease, and begun with a neighbour that is
 /// still up.
 #[test]
-fn one_that_serves_goes_on_only_while_its_job_has_the_lease() {
-    let mut world = taken_up(RACKS, quorum());
-    world.tell(Event::Lease(Standing::Missing(NoLease::Asking)));
-    world.go_on(10_000);
-    assert!(world.gone_on.is_empty());
-    assert!(matches!(world.job.holds()[&NodeId(0)], Reason::NoLease(_)));
+fn serving_node_needs_lease_for_readmission() {
+    let mut world = recovered(RACKS, quorum());
+    world.handle(JobEvent::Lease(LeaseState::Missing(MissingLease::Requesting)));
+    world.advance(10_000);
+    assert!(world.continued.is_empty());
+    assert!(matches!(world.job.holds()[&NodeId(0)], HoldReason::NoLease(_)));
     let until = world.now + HOUR;
-    world.tell(Event::Lease(Standing::Held { asked: world.now, until }));
-    world.go_on(10_000);
-    assert_eq!(world.gone_on.len(), 1);
+    world.handle(JobEvent::Lease(LeaseState::Held { queried_at: world.now, until }));
+    world.advance(10_000);
+    assert_eq!(world.continued.len(), 1);
 }

@@ -2,61 +2,61 @@
 //! are the same, both ways: nothing is admitted that breaks the guarantee, and nothing is held that
 //! doesn't.
 
-use quorate_fixtures::{Chance, Cluster, oracle_members, oracle_replication};
-use quorate_oracle::{HeldRange, Member, broken, place};
+use quorate_fixtures::{ClusterFixture, TestRng, oracle_members, oracle_replication};
+use quorate_oracle::{HeldRange, Member, place_replicas, unmet_demands};
 use quorate_ring::{
-    ClusterDescription, ClusterName, DataCenter, Described, KeyspaceName, Mode, NodeId, OwnedToken,
-    RangeReplicas, Replication, Token, Topology,
+    ClusterDescription, ClusterName, DataCenter, DescribedRing, KeyspaceName, NodeId, NodeMode,
+    OwnedToken, RangeReplicas, Replication, Token, Topology,
 };
 use quorate_schedule::{
-    Consistency, Guarantee, Guard, MaxOut, OutCause, Phase, Policy, Verdict, may_start,
+    Consistency, Guarantee, Guard, MaxOut, NodePhase, OutCause, Policy, Verdict, may_start,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Rings tried: `QUORATE_RINGS`, or few enough for a build without optimisation.
-fn rings() -> u64 {
+fn ring_count() -> u64 {
     std::env::var("QUORATE_RINGS").map_or(150, |n| n.parse().unwrap())
 }
 
-const LEVELS: [(Consistency, quorate_oracle::Level); 4] = [
-    (Consistency::One, quorate_oracle::Level::One),
-    (Consistency::LocalOne, quorate_oracle::Level::LocalOne),
-    (Consistency::LocalQuorum, quorate_oracle::Level::LocalQuorum),
-    (Consistency::Quorum, quorate_oracle::Level::Quorum),
+const LEVELS: [(Consistency, quorate_oracle::ConsistencyLevel); 4] = [
+    (Consistency::One, quorate_oracle::ConsistencyLevel::One),
+    (Consistency::LocalOne, quorate_oracle::ConsistencyLevel::LocalOne),
+    (Consistency::LocalQuorum, quorate_oracle::ConsistencyLevel::LocalQuorum),
+    (Consistency::Quorum, quorate_oracle::ConsistencyLevel::Quorum),
 ];
 
 /// A ring of at most seven nodes with keyspaces of many kinds.
-fn ring(chance: &mut Chance) -> Cluster {
+fn random_ring(rng: &mut TestRng) -> ClusterFixture {
     let mut racks = Vec::new();
-    let mut left = 3 + chance.below(5);
-    let centers = 1 + chance.below(3).min(left - 1);
+    let mut left = 3 + rng.below(5);
+    let centers = 1 + rng.below(3).min(left - 1);
     for dc in 1..=centers {
-        for rack in 1..=1 + chance.below(3) {
-            let nodes = (1 + chance.below(3)).min(left);
+        for rack in 1..=1 + rng.below(3) {
+            let nodes = (1 + rng.below(3)).min(left);
             if nodes > 0 {
                 racks.push(format!("dc{dc} r{rack} {nodes}"));
                 left -= nodes;
             }
         }
     }
-    let mut cluster = Cluster::new(&racks.join(", "));
-    let tokens = 1 + chance.below(3) as usize;
-    cluster.scatter(tokens, chance);
+    let mut cluster = ClusterFixture::new(&racks.join(", "));
+    let tokens = 1 + rng.below(3) as usize;
+    cluster.assign_random_tokens(tokens, rng);
     let present: BTreeSet<String> =
         cluster.nodes.iter().map(|node| node.data_center.as_str().to_owned()).collect();
     for name in ["shop", "stock", "old"] {
-        let replication = match chance.below(5) {
-            0 => format!("simple {}", 1 + chance.below(5)),
+        let replication = match rng.below(5) {
+            0 => format!("simple {}", 1 + rng.below(5)),
             _ => {
                 let mut factors = Vec::new();
                 for dc in &present {
-                    let all = chance.below(6);
-                    let transient = if all > 1 && chance.one_in(5) { 1 } else { 0 };
+                    let all = rng.below(6);
+                    let transient = if all > 1 && rng.one_in(5) { 1 } else { 0 };
                     if all > 0 {
                         factors.push(format!("{dc}={all}/{transient}"));
                     }
                 }
-                if chance.one_in(6) {
+                if rng.one_in(6) {
                     factors.push("removed=3".into());
                 }
                 factors.join(" ")
@@ -64,16 +64,16 @@ fn ring(chance: &mut Chance) -> Cluster {
         };
         cluster = cluster.keyspace(name, &replication);
     }
-    if chance.one_in(2) {
+    if rng.one_in(2) {
         cluster = cluster.system_keyspaces();
     }
     let last = cluster.nodes.len() - 1;
-    match chance.below(4) {
+    match rng.below(4) {
         0 if last > 2 => cluster = cluster.status(last, "UL"),
         1 => {
-            let tokens = 1 + chance.below(2) as usize;
-            let dc = format!("dc{}", 1 + chance.below(centers));
-            cluster = cluster.joining(&dc, &format!("r{}", 1 + chance.below(3)), tokens);
+            let tokens = 1 + rng.below(2) as usize;
+            let dc = format!("dc{}", 1 + rng.below(centers));
+            cluster = cluster.joining(&dc, &format!("r{}", 1 + rng.below(3)), tokens);
         }
         _ => {}
     }
@@ -83,16 +83,19 @@ fn ring(chance: &mut Chance) -> Cluster {
 /// What the oracle holds a start against.
 struct Judge {
     members: Vec<Member>,
-    keyspaces: Vec<(quorate_oracle::Replication, Vec<HeldRange>, quorate_oracle::Level)>,
+    keyspaces: Vec<(quorate_oracle::Replication, Vec<HeldRange>, quorate_oracle::ConsistencyLevel)>,
 }
 
 impl Judge {
-    fn new(cluster: &Cluster, levels: &BTreeMap<&str, quorate_oracle::Level>) -> Self {
+    fn new(
+        cluster: &ClusterFixture,
+        levels: &BTreeMap<&str, quorate_oracle::ConsistencyLevel>,
+    ) -> Self {
         let members = oracle_members(cluster);
         let guarded = cluster.keyspaces.iter().filter_map(|keyspace| {
             let level = *levels.get(keyspace.name.as_str())?;
             let replication = oracle_replication(&keyspace.replication)?;
-            let ranges = place(&members, &replication);
+            let ranges = place_replicas(&members, &replication);
             // Without data centers the local levels mean the whole ring.
             Some((replication, ranges, level))
         });
@@ -104,25 +107,25 @@ impl Judge {
         let mut then = out.clone();
         then.insert(node);
         self.keyspaces.iter().all(|(replication, ranges, level)| {
-            let broken = broken(&self.members, ranges, replication, *level, &then);
+            let broken = unmet_demands(&self.members, ranges, replication, *level, &then);
             broken.iter().filter(|range| range.members.contains(&node)).all(|range| {
                 // No order helps, and no other member is out.
                 let none_to_come = range.members == range.natural;
-                let bears_none = none_to_come && range.natural.len() <= range.need;
-                bears_none && range.members.intersection(out).count() == 0
+                let tolerates_none = none_to_come && range.natural.len() <= range.required;
+                tolerates_none && range.members.intersection(out).count() == 0
             })
         })
     }
 }
 
 #[test]
-fn the_guard_admits_exactly_what_the_oracle_does() {
+fn guard_matches_oracle_exactly() {
     let (mut admitted, mut held) = (0_u64, 0_u64);
-    for seed in 0..rings() {
-        let chance = &mut Chance(seed);
-        let cluster = ring(chance);
-        let (default, oracle_default) = LEVELS[chance.below(4) as usize];
-        let (own, oracle_own) = LEVELS[chance.below(4) as usize];
+    for seed in 0..ring_count() {
+        let rng = &mut TestRng(seed);
+        let cluster = random_ring(rng);
+        let (default, oracle_default) = LEVELS[rng.below(4) as usize];
+        let (own, oracle_own) = LEVELS[rng.below(4) as usize];
         let mut guarantee =
             Guarantee { level: default, max_out: MaxOut::Percent(100), ..Guarantee::default() };
         guarantee.keyspaces.insert(KeyspaceName::new("stock"), own);
@@ -139,15 +142,15 @@ fn the_guard_admits_exactly_what_the_oracle_does() {
         for subset in 0_u32..1 << nodes.len() {
             let out: BTreeSet<usize> =
                 nodes.iter().copied().filter(|node| subset & (1 << node) != 0).collect();
-            let mut outs = guard.nobody_out();
+            let mut outages = guard.no_outages();
             for node in &out {
-                outs.put_out(&guard, NodeId(*node as u32), OutCause::Job(Phase::Running));
+                outages.mark_out(&guard, NodeId(*node as u32), OutCause::Job(NodePhase::Running));
             }
             for node in nodes.iter().copied().filter(|node| !out.contains(node)) {
-                if cluster.nodes[node].status.mode == Mode::Joining {
+                if cluster.nodes[node].status.mode == NodeMode::Joining {
                     continue; // Never a candidate: it isn't `UN`.
                 }
-                let verdict = may_start(&topology, &guard, &outs, NodeId(node as u32));
+                let verdict = may_start(&topology, &guard, &outages, NodeId(node as u32));
                 let expected = judge.admits(&out, node);
                 assert_eq!(
                     verdict == Verdict::Admit,
@@ -161,13 +164,13 @@ fn the_guard_admits_exactly_what_the_oracle_does() {
     assert!(admitted > held / 50 && held > admitted / 50, "{admitted} admitted, {held} held");
 }
 
-/// The topology as it is read from a node that tells no replication: off ranges that the oracle
-/// placed.
-fn read_off_ranges(cluster: &Cluster) -> Topology {
+/// Builds the topology as it is read from a node that reports no replication, from ranges that the
+/// oracle placed.
+fn topology_from_ranges(cluster: &ClusterFixture) -> Topology {
     let members = oracle_members(cluster);
     let address = |node: &usize| cluster.nodes[*node].address;
     let described = |replication: &Replication| {
-        let held = place(&members, &oracle_replication(replication).unwrap());
+        let held = place_replicas(&members, &oracle_replication(replication).unwrap());
         let range = |range: HeldRange| RangeReplicas {
             start: range.start.to_string(),
             end: range.end.to_string(),
@@ -176,10 +179,10 @@ fn read_off_ranges(cluster: &Cluster) -> Topology {
         // Tokens of joining nodes cut no ranges there.
         let whole = |range: &HeldRange| {
             let end = cluster.tokens.iter().position(|tokens| tokens.contains(&range.end));
-            cluster.nodes[end.unwrap()].status.mode != Mode::Joining
+            cluster.nodes[end.unwrap()].status.mode != NodeMode::Joining
         };
         let ranges = held.into_iter().filter(whole).map(range).collect();
-        Described { ranges, places: BTreeMap::new() }
+        DescribedRing { ranges, locations: BTreeMap::new() }
     };
     let told = |ks: &&quorate_ring::Keyspace| ks.replication != Replication::Local;
     let keyspaces = cluster.keyspaces.iter().filter(told);
@@ -211,16 +214,16 @@ fn read_off_ranges(cluster: &Cluster) -> Topology {
         .unwrap_or_else(|error| panic!("{error}\n{cluster:#?}"))
 }
 
-/// Where nobody tells how keyspaces are replicated, nothing is admitted that the true replication
-/// forbids; what is held besides is held because more replicas may be configured than there are
-/// nodes, or because two strategies fit.
+/// If no node reports the replication, the guard admits nothing that the true replication forbids.
+/// It may hold more, because more replicas may be configured than there are nodes, or because two
+/// strategies fit.
 #[test]
-fn a_guard_that_reads_the_replication_off_the_ranges_admits_no_more_than_the_oracle() {
+fn inferred_replication_admits_no_more_than_oracle() {
     let (mut same, mut stricter) = (0_u64, 0_u64);
     // The last needs the reading with more replicas than nodes.
-    for seed in (0..3 * rings()).chain([1014]) {
-        let chance = &mut Chance(seed);
-        let mut cluster = ring(chance);
+    for seed in (0..3 * ring_count()).chain([1014]) {
+        let rng = &mut TestRng(seed);
+        let mut cluster = random_ring(rng);
         for keyspace in &mut cluster.keyspaces {
             // There are no transient replicas before 4.0.
             if let Replication::NetworkTopology(factors) = &mut keyspace.replication {
@@ -228,28 +231,28 @@ fn a_guard_that_reads_the_replication_off_the_ranges_admits_no_more_than_the_ora
             }
         }
         // Mostly the level that depends most on what isn't known.
-        let kind = if chance.one_in(2) { 2 } else { chance.below(4) };
+        let kind = if rng.one_in(2) { 2 } else { rng.below(4) };
         let (level, oracle_level) = LEVELS[kind as usize];
         let guarantee = Guarantee { level, max_out: MaxOut::Percent(100), ..Guarantee::default() };
         let levels = ["shop", "stock", "old"].map(|name| (name, oracle_level)).into();
         let judge = Judge::new(&cluster, &levels);
         let policy = Policy { guarantee, ..Policy::default() };
-        let topology = read_off_ranges(&cluster);
+        let topology = topology_from_ranges(&cluster);
         let guard = Guard::new(&topology, &policy);
         let nodes: Vec<usize> = (0..cluster.nodes.len()).collect();
         let id = |node: usize| topology.by_address(cluster.nodes[node].address).unwrap();
         for subset in 0_u32..1 << nodes.len() {
             let out: BTreeSet<usize> =
                 nodes.iter().copied().filter(|node| subset & (1 << node) != 0).collect();
-            let mut outs = guard.nobody_out();
+            let mut outages = guard.no_outages();
             for node in &out {
-                outs.put_out(&guard, id(*node), OutCause::Job(Phase::Running));
+                outages.mark_out(&guard, id(*node), OutCause::Job(NodePhase::Running));
             }
             for node in nodes.iter().copied().filter(|node| !out.contains(node)) {
-                if cluster.nodes[node].status.mode == Mode::Joining {
+                if cluster.nodes[node].status.mode == NodeMode::Joining {
                     continue; // Never a candidate: it isn't `UN`.
                 }
-                let admitted = may_start(&topology, &guard, &outs, id(node)) == Verdict::Admit;
+                let admitted = may_start(&topology, &guard, &outages, id(node)) == Verdict::Admit;
                 let expected = judge.admits(&out, node);
                 assert!(
                     expected || !admitted,

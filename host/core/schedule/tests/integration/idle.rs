@@ -1,10 +1,10 @@
 //! Idle time: how long a node waits although nothing holds it any more, in virtual time, where it
 //! is exact. The table is part of the docs; `UPDATE_EXPECTED=1` writes it anew.
 
-use crate::world::{Manner, World};
-use quorate_fixtures::{Chance, Cluster};
+use crate::world::{NodeBehaviour, World};
+use quorate_fixtures::{ClusterFixture, TestRng};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Policy, Strategy, Transition};
+use quorate_schedule::{JobEnd, Policy, Strategy, Transition};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write,
@@ -31,18 +31,18 @@ const SHAPES: [(&str, &str, usize, &str); 6] = [
 const ROUNDS_MS: [u64; 3] = [200, 1_500, 4_000];
 
 /// The guarantee, counted from nothing but the ring: what holds a node under strategy `quorum`.
-struct Counts {
+struct NaiveGuard {
     /// Replicas of one range in one data center, and how many of them must stay.
     sets: Vec<(Vec<NodeId>, usize)>,
     /// The sets of each node.
-    of: Vec<Vec<usize>>,
+    sets_of_node: Vec<Vec<usize>>,
     /// The nodes of each node's data center, and how many of them may be out.
     center: Vec<(Vec<NodeId>, usize)>,
     out: BTreeSet<NodeId>,
 }
 
-impl Counts {
-    fn new(cluster: &Cluster, policy: &Policy) -> Self {
+impl NaiveGuard {
+    fn new(cluster: &ClusterFixture, policy: &Policy) -> Self {
         let topology = cluster.topology();
         let place = |id: &NodeId| topology.node(*id).data_center.clone();
         let mut sets = BTreeMap::new();
@@ -60,8 +60,9 @@ impl Counts {
             }
         }
         let sets: Vec<_> = sets.into_iter().collect();
-        let of = |id: NodeId| (0..sets.len()).filter(|at| sets[*at].0.contains(&id)).collect();
-        let of = topology.ids().map(of).collect();
+        let sets_of_node =
+            |id: NodeId| (0..sets.len()).filter(|at| sets[*at].0.contains(&id)).collect();
+        let sets_of_node = topology.ids().map(sets_of_node).collect();
         let center = |id: NodeId| {
             let nodes: Vec<_> = topology.ids().filter(|other| place(other) == place(&id)).collect();
             let mut racks = BTreeMap::new();
@@ -72,7 +73,7 @@ impl Counts {
             (nodes, cap)
         };
         let center = topology.ids().map(center).collect();
-        Self { sets, of, center, out: BTreeSet::new() }
+        Self { sets, sets_of_node, center, out: BTreeSet::new() }
     }
 
     fn may_start(&self, node: NodeId) -> bool {
@@ -83,13 +84,13 @@ impl Counts {
             live >= *quorum
         };
         nodes.iter().filter(|id| self.out.contains(id)).count() < *cap
-            && self.of[node.index()].iter().all(holds)
+            && self.sets_of_node[node.index()].iter().all(holds)
     }
 }
 
 /// What a job's starts and releases tell, in milliseconds.
 #[derive(Default)]
-struct Times {
+struct WaitTimes {
     /// Of each node that was held: from the release after which nothing held it to its start.
     idle: Vec<u64>,
     /// Of each node: from the moment when it was healthy to its release.
@@ -97,32 +98,32 @@ struct Times {
 }
 
 fn job(racks: &str, tokens: usize, replication: &str, round: u64, seed: u64) -> World {
-    let cluster = Cluster::new(racks).vnodes(tokens).keyspace("shop", replication);
+    let cluster = ClusterFixture::new(racks).vnodes(tokens).keyspace("shop", replication);
     let count = cluster.nodes.len() as u32;
     let policy = Policy { strategy: Strategy::Quorum, dc_parallel: true, ..Policy::default() };
     let mut world = World::new(cluster, policy);
-    world.round_takes = round;
-    let mut chance = Chance(seed);
+    world.round_duration_ms = round;
+    let mut rng = TestRng(seed);
     for node in 0..count {
-        world.manner(
+        world.set_behaviour(
             node,
-            Manner {
-                takes: 5_000 + chance.below(30_000),
-                up_after: chance.below(20_000),
-                sees_after: chance.below(20_000),
-                serves_after: chance.below(20_000),
-                ..Manner::default()
+            NodeBehaviour {
+                duration_ms: 5_000 + rng.below(30_000),
+                up_after_ms: rng.below(20_000),
+                sees_after_ms: rng.below(20_000),
+                serves_after_ms: rng.below(20_000),
+                ..NodeBehaviour::default()
             },
         );
     }
-    assert_eq!(world.run(24 * 3_600_000), Some(End::Completed));
+    assert_eq!(world.run(24 * 3_600_000), Some(JobEnd::Completed));
     world
 }
 
-fn times(world: &World) -> Times {
+fn times(world: &World) -> WaitTimes {
     let policy = Policy::default();
-    let mut counts = Counts::new(&world.cluster, &policy);
-    let mut times = Times::default();
+    let mut counts = NaiveGuard::new(&world.cluster, &policy);
+    let mut times = WaitTimes::default();
     let mut waiting: BTreeSet<NodeId> = world.job.topology().ids().collect();
     let mut ended = BTreeMap::new();
     // Since when a node that was held isn't any more.
@@ -142,9 +143,9 @@ fn times(world: &World) -> Times {
                 ended.insert(*node, *at);
             }
             Transition::Confirmed { node } => {
-                let manner = world.of(*node);
-                let healthy =
-                    ended[node] + manner.up_after.max(manner.sees_after).max(manner.serves_after);
+                let manner = world.behaviour_of(*node);
+                let healthy = ended[node]
+                    + manner.up_after_ms.max(manner.sees_after_ms).max(manner.serves_after_ms);
                 times.confirming.push(at - healthy);
                 counts.out.remove(node);
             }
@@ -170,14 +171,14 @@ fn median(times: &mut [u64]) -> u64 {
 }
 
 #[test]
-fn a_released_nodes_successor_starts_with_the_next_round() {
+fn successor_starts_within_one_round() {
     let mut table = String::from(
         "| cluster | a round takes | starts that waited | idle, median | worst | healthy to released, median | worst |\n| --- | ---: | ---: | ---: | ---: | ---: | ---: |\n",
     );
     let seconds = |ms: u64| format!("{}.{} s", ms / 1000, ms % 1000 / 100);
     for (name, racks, tokens, replication) in SHAPES {
         for round in ROUNDS_MS {
-            let mut all = Times::default();
+            let mut all = WaitTimes::default();
             for seed in 1..=3 {
                 let times = times(&job(racks, tokens, replication, round, seed));
                 all.idle.extend(times.idle);

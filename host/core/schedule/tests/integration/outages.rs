@@ -1,8 +1,8 @@
 //! Outages that begin after a run was allowed, and actions of other jobs.
 
-use crate::world::{Manner, World, racked};
+use crate::world::{NodeBehaviour, World, racked_cluster};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Event, Policy, Reason, Strategy, Suspicion};
+use quorate_schedule::{HoldReason, JobEnd, JobEvent, Policy, Strategy, Suspicion};
 use std::collections::BTreeSet;
 
 const MINUTE: u64 = 60_000;
@@ -14,9 +14,11 @@ const RACKS: &str = "dc1 r1 2, dc1 r2 2, dc1 r3 2";
 fn preparing(racks: &str, targets: &[u32], strategy: Strategy) -> World {
     let targets = targets.iter().copied().map(NodeId).collect();
     let policy = Policy { strategy, ..Policy::default() };
-    let mut world = World::with_targets(racked(racks), targets, policy);
-    world.lookout = Some(Default::default());
-    (0..2).for_each(|node| world.manner(node, Manner { prepares: 30_000, ..Manner::default() }));
+    let mut world = World::with_targets(racked_cluster(racks), targets, policy);
+    world.monitor = Some(Default::default());
+    (0..2).for_each(|node| {
+        world.set_behaviour(node, NodeBehaviour { prepare_ms: 30_000, ..NodeBehaviour::default() })
+    });
     world.run(5_000);
     assert!(world.preparing.contains_key(&NodeId(0)));
     world
@@ -26,21 +28,21 @@ fn preparing(racks: &str, targets: &[u32], strategy: Strategy) -> World {
 fn dead_neighbour_holds_runs_until_it_is_back() {
     let mut world = preparing(RACKS, &[0, 1], Strategy::Topology);
     world.down.insert(NodeId(4));
-    world.go_on(1_000);
-    assert_eq!(world.go_on(10 * MINUTE), None);
+    world.advance(1_000);
+    assert_eq!(world.advance(10 * MINUTE), None);
     assert_eq!(world.held, [NodeId(0), NodeId(1)].into());
-    assert!(matches!(world.job.holds()[&NodeId(0)], Reason::ReplicaSet(_)));
+    assert!(matches!(world.job.holds()[&NodeId(0)], HoldReason::ReplicaSet(_)));
     world.down.clear();
-    assert_eq!(world.go_on(MINUTE), Some(End::Completed));
+    assert_eq!(world.advance(MINUTE), Some(JobEnd::Completed));
 }
 
 #[test]
 fn outage_that_the_guard_tolerates_holds_no_run() {
     let mut world = preparing(RACKS, &[0], Strategy::Topology);
     world.down.insert(NodeId(1));
-    world.go_on(1_000);
-    assert_eq!(world.go_on(2 * MINUTE), Some(End::Completed));
-    assert_eq!(world.gone_on, []);
+    world.advance(1_000);
+    assert_eq!(world.advance(2 * MINUTE), Some(JobEnd::Completed));
+    assert_eq!(world.continued, []);
 }
 
 #[test]
@@ -48,52 +50,52 @@ fn dead_target_starts_before_the_run_that_it_holds() {
     for strategy in [Strategy::One, Strategy::Topology] {
         let mut world = preparing(RACKS, &[0, 2, 4], strategy);
         world.down.insert(NodeId(4));
-        world.go_on(1_000);
-        assert_eq!(world.go_on(10 * MINUTE), Some(End::Completed), "{:?}", world.job.holds());
-        assert_eq!(world.order(), [0, 4, 2]);
-        assert!(world.gone_on[0].0 >= world.confirmed_at(4).unwrap());
+        world.advance(1_000);
+        assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed), "{:?}", world.job.holds());
+        assert_eq!(world.start_order(), [0, 4, 2]);
+        assert!(world.continued[0].0 >= world.confirmed_at(4).unwrap());
     }
 }
 
 #[test]
 fn action_of_another_job_holds_its_node_and_neighbours() {
     let mut world =
-        World::with_targets(racked(RACKS), [0, 4].map(NodeId).into(), Policy::default());
+        World::with_targets(racked_cluster(RACKS), [0, 4].map(NodeId).into(), Policy::default());
     assert_eq!(world.job.check_other_actions().len(), 6);
     world.run(MINUTE);
     assert_eq!(world.starts, [], "the check is under way");
     world.occupy([NodeId(4)].into());
-    world.go_on(MINUTE);
+    world.advance(MINUTE);
     assert_eq!(world.starts, []);
-    assert_eq!(world.job.holds()[&NodeId(4)], Reason::Suspected(Suspicion::OtherJob));
+    assert_eq!(world.job.holds()[&NodeId(4)], HoldReason::Suspected(Suspicion::OtherJob));
     // Its last step stops the node, which no round has shown yet.
     world.down.insert(NodeId(5));
     world.occupy(BTreeSet::new());
     assert_eq!(world.starts, []);
     world.down.clear();
-    assert_eq!(world.go_on(10 * MINUTE), Some(End::Completed));
+    assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
 }
 
 #[test]
-fn run_whose_node_is_down_asks_no_more() {
+fn run_with_down_node_withdraws_readmission_request() {
     let mut world = preparing(RACKS, &[0], Strategy::Topology);
     world.down.insert(NodeId(4));
-    world.go_on(1_000);
-    world.go_on(MINUTE);
+    world.advance(1_000);
+    world.advance(MINUTE);
     assert!(world.job.holds().contains_key(&NodeId(0)));
-    world.tell(Event::GoesOnUnasked(NodeId(0)));
+    world.handle(JobEvent::ContinuedWithoutGuard(NodeId(0)));
     assert!(world.job.holds().is_empty());
 }
 
 #[test]
-fn lookout_watches_neighbours_of_a_run_in_large_clusters() {
+fn monitor_watches_run_neighbours_in_large_clusters() {
     let racks = format!("{RACKS}, dc2 r1 70, dc2 r2 70, dc2 r3 70");
     let targets: Vec<u32> = [0].into_iter().chain(6..216).collect();
     let mut world = preparing(&racks, &targets, Strategy::One);
-    let held = &world.lookout.as_ref().unwrap().held;
+    let held = &world.monitor.as_ref().unwrap().connections;
     assert!((2..6).all(|node| held.contains(&NodeId(node))), "{held:?}");
     world.down.insert(NodeId(4));
-    world.go_on(1_000);
-    world.go_on(MINUTE);
+    world.advance(1_000);
+    world.advance(MINUTE);
     assert_eq!(world.held, [NodeId(0)].into());
 }

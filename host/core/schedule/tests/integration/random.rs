@@ -1,19 +1,19 @@
-//! Random clusters and mishaps through the whole job, in virtual time: whatever happens, no start
-//! and no later take-down breaks the guarantee, as the oracle tells it; and a job without mishaps
-//! ends with every node run, and holds no run.
+//! Runs whole jobs on random clusters with random faults, in virtual time. According to the oracle,
+//! no start and no later take-down may break the guarantee. A job without faults must run every
+//! node and hold no run.
 
-use crate::world::{Manner, World};
-use quorate_fixtures::{Chance, Cluster, oracle_members, oracle_replication};
-use quorate_oracle::{HeldRange, Member, broken, place};
-use quorate_ring::{Liveness, Mode, NodeId};
+use crate::world::{NodeBehaviour, World};
+use quorate_fixtures::{ClusterFixture, TestRng, oracle_members, oracle_replication};
+use quorate_oracle::{HeldRange, Member, place_replicas, unmet_demands};
+use quorate_ring::{Liveness, NodeId, NodeMode};
 use quorate_schedule::{
-    Consistency, End, FailureBudget, Gate, Group, Guarantee, MaxOut, Outcome, Phase, Policy,
-    StopCause, Strategy, Transition,
+    Consistency, FailureBudget, Gate, Guarantee, JobEnd, MaxOut, NodeGroup, NodePhase, Outcome,
+    Policy, StopCause, Strategy, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Seeds tried: `QUORATE_CASES` of them, or few enough for a build without optimisation; or the one
-/// of `QUORATE_SEED`, with all that the job wrote down.
+/// Returns the seeds to try: `QUORATE_CASES` of them, or few enough for an unoptimised build.
+/// `QUORATE_SEED` selects one, and prints the job's records.
 fn seeds() -> std::ops::Range<u64> {
     let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
     match number("QUORATE_SEED") {
@@ -22,13 +22,13 @@ fn seeds() -> std::ops::Range<u64> {
     }
 }
 
-/// What repeats a failing case.
-fn again(seed: u64) -> String {
+/// Returns the command that repeats a failing case.
+fn repro_command(seed: u64) -> String {
     format!("QUORATE_SEED={seed} cargo test -p quorate-schedule random:: -- --nocapture")
 }
 
-/// With `QUORATE_SEED`, what the job wrote down.
-fn tell(world: &World) {
+/// Prints the job's records if `QUORATE_SEED` is set.
+fn print_records(world: &World) {
     if std::env::var_os("QUORATE_SEED").is_some() {
         for (at, transition) in &world.record {
             let text = format!("{transition:?}");
@@ -39,56 +39,52 @@ fn tell(world: &World) {
 
 const HOUR: u64 = 3_600_000;
 
-fn cluster(chance: &mut Chance) -> Cluster {
-    let centers = 1 + chance.below(3);
+fn cluster(rng: &mut TestRng) -> ClusterFixture {
+    let centers = 1 + rng.below(3);
     let mut racks = Vec::new();
     for dc in 1..=centers {
-        for rack in 1..=1 + chance.below(4) {
-            racks.push(format!("dc{dc} r{rack} {}", 1 + chance.below(3)));
+        for rack in 1..=1 + rng.below(4) {
+            racks.push(format!("dc{dc} r{rack} {}", 1 + rng.below(3)));
         }
     }
-    let mut cluster = Cluster::new(&racks.join(", "));
-    let tokens = 1 + chance.below(4) as usize;
-    cluster.scatter(tokens, chance);
+    let mut cluster = ClusterFixture::new(&racks.join(", "));
+    let tokens = 1 + rng.below(4) as usize;
+    cluster.assign_random_tokens(tokens, rng);
     for name in ["shop", "system_of_record"] {
-        let replication = replication(chance, centers);
+        let replication = replication(rng, centers);
         cluster = cluster.keyspace(name, &replication);
     }
     cluster.system_keyspaces()
 }
 
-fn replication(chance: &mut Chance, centers: u64) -> String {
-    if chance.one_in(6) {
-        return format!("simple {}", 1 + chance.below(5));
+fn replication(rng: &mut TestRng, centers: u64) -> String {
+    if rng.one_in(6) {
+        return format!("simple {}", 1 + rng.below(5));
     }
     let mut factors = Vec::new();
     for dc in 1..=centers {
-        if !chance.one_in(5) {
-            let all = 1 + chance.below(7);
-            let transient = u64::from(all > 2 && chance.one_in(8));
+        if !rng.one_in(5) {
+            let all = 1 + rng.below(7);
+            let transient = u64::from(all > 2 && rng.one_in(8));
             factors.push(format!("dc{dc}={all}/{transient}"));
         }
     }
-    if chance.one_in(8) {
+    if rng.one_in(8) {
         factors.push("removed=3".into());
     }
     factors.join(" ")
 }
 
-fn policy(chance: &mut Chance, mishaps: bool) -> Policy {
+fn policy(rng: &mut TestRng, with_faults: bool) -> Policy {
     use Strategy::{All, Component, One, Quorum, Topology};
-    let strategy = [One, Topology, Quorum, All, Component][chance.below(5) as usize];
+    let strategy = [One, Topology, Quorum, All, Component][rng.below(5) as usize];
     let level =
         [Consistency::LocalQuorum, Consistency::Quorum, Consistency::LocalOne, Consistency::One];
     let guarantee = Guarantee {
-        level: if chance.one_in(2) {
-            Consistency::LocalQuorum
-        } else {
-            level[chance.below(4) as usize]
-        },
-        max_out: match chance.below(3) {
-            0 => MaxOut::Usual,
-            1 => MaxOut::Nodes(1 + chance.below(4) as u32),
+        level: if rng.one_in(2) { Consistency::LocalQuorum } else { level[rng.below(4) as usize] },
+        max_out: match rng.below(3) {
+            0 => MaxOut::Default,
+            1 => MaxOut::Nodes(1 + rng.below(4) as u32),
             _ => MaxOut::Percent(100),
         },
         ..Guarantee::default()
@@ -96,57 +92,57 @@ fn policy(chance: &mut Chance, mishaps: bool) -> Policy {
     Policy {
         strategy,
         guarantee,
-        strategy_is_dynamic: chance.one_in(3),
-        dc_parallel: chance.one_in(2),
-        max_concurrency: chance.one_in(3).then(|| 1 + chance.below(3) as u32),
+        strategy_is_dynamic: rng.one_in(3),
+        dc_parallel: rng.one_in(2),
+        max_concurrency: rng.one_in(3).then(|| 1 + rng.below(3) as u32),
         max_failures: FailureBudget::Percent(100),
-        node_done_pause_ms: if chance.one_in(4) { chance.below(20_000) } else { 0 },
-        ignore_down_nodes: mishaps && chance.one_in(4),
-        timeout_ms: (mishaps && chance.one_in(2)).then_some(120_000),
+        node_done_pause_ms: if rng.one_in(4) { rng.below(20_000) } else { 0 },
+        ignore_down_nodes: with_faults && rng.one_in(4),
+        timeout_ms: (with_faults && rng.one_in(2)).then_some(120_000),
         ..Policy::default()
     }
 }
 
-fn world(chance: &mut Chance, mishaps: bool) -> World {
-    let cluster = cluster(chance);
+fn world(rng: &mut TestRng, with_faults: bool) -> World {
+    let cluster = cluster(rng);
     let count = cluster.nodes.len() as u64;
-    let mut policy = policy(chance, mishaps);
-    // Beside a gauge the lookout confirms nobody.
-    let wanted = |gate: &Gate| chance.one_in(if gate.limit().is_some() { 16 } else { 2 });
+    let mut policy = policy(rng, with_faults);
+    // With a gauge gate, the liveness monitor confirms no node.
+    let wanted = |gate: &Gate| rng.one_in(if gate.limit().is_some() { 16 } else { 2 });
     policy.gates = Gate::OPTIONAL.into_iter().filter(wanted).collect();
     let mut world = World::new(cluster, policy);
-    world.lookout = chance.one_in(2).then(Default::default);
-    world.round_takes = 50 + chance.below(3_000);
+    world.monitor = rng.one_in(2).then(Default::default);
+    world.round_duration_ms = 50 + rng.below(3_000);
     // Whatever a component proposes: all nodes in groups at random, one named twice, one that isn't
     // there.
-    let mut groups: Vec<Group> = vec![Group::default(); 1 + chance.below(3) as usize];
+    let mut groups: Vec<NodeGroup> = vec![NodeGroup::default(); 1 + rng.below(3) as usize];
     for node in 0..count as u32 {
-        let group = chance.below(groups.len() as u64) as usize;
+        let group = rng.below(groups.len() as u64) as usize;
         groups[group].nodes.push(NodeId(node));
     }
     groups[0].nodes.extend([NodeId(0), NodeId(9_999)]);
-    groups[0].max_out = chance.one_in(3).then_some(2);
+    groups[0].max_out = rng.one_in(3).then_some(2);
     world.groups = Ok(groups);
     for node in 0..count as u32 {
         let failed = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
-        let outcome = if mishaps && chance.one_in(6) { failed } else { Outcome::Done("".into()) };
-        let never = mishaps && chance.one_in(10);
-        world.manner(
+        let outcome = if with_faults && rng.one_in(6) { failed } else { Outcome::Done("".into()) };
+        let never = with_faults && rng.one_in(10);
+        world.set_behaviour(
             node,
-            Manner {
-                prepares: chance.below(2) * chance.below(60_000),
-                takes: chance.below(20_000),
+            NodeBehaviour {
+                prepare_ms: rng.below(2) * rng.below(60_000),
+                duration_ms: rng.below(20_000),
                 outcome,
-                up_after: if never { u64::MAX } else { chance.below(30_000) },
-                sees_after: chance.below(30_000),
-                serves_after: chance.below(30_000),
+                up_after_ms: if never { u64::MAX } else { rng.below(30_000) },
+                sees_after_ms: rng.below(30_000),
+                serves_after_ms: rng.below(30_000),
                 new_process: true,
             },
         );
-        if mishaps && chance.one_in(12) {
+        if with_faults && rng.one_in(12) {
             world.down.insert(NodeId(node));
         }
-        if chance.one_in(5) {
+        if rng.one_in(5) {
             world.slow.insert(NodeId(node));
         }
     }
@@ -157,12 +153,12 @@ fn world(chance: &mut Chance, mishaps: bool) -> World {
 struct Judge {
     members: Vec<Member>,
     keyspaces: Vec<(quorate_oracle::Replication, Vec<HeldRange>)>,
-    level: quorate_oracle::Level,
+    level: quorate_oracle::ConsistencyLevel,
     caps: BTreeMap<String, usize>,
 }
 
 impl Judge {
-    fn new(cluster: &Cluster, guarantee: &Guarantee) -> Self {
+    fn new(cluster: &ClusterFixture, guarantee: &Guarantee) -> Self {
         let members = oracle_members(cluster);
         let guarded = |name: &str| ["shop", "system_of_record", "late"].contains(&name);
         let keyspaces = cluster
@@ -171,15 +167,15 @@ impl Judge {
             .filter(|keyspace| guarded(keyspace.name.as_str()))
             .filter_map(|keyspace| {
                 let replication = oracle_replication(&keyspace.replication)?;
-                let ranges = place(&members, &replication);
+                let ranges = place_replicas(&members, &replication);
                 Some((replication, ranges))
             })
             .collect();
         let level = match guarantee.level {
-            Consistency::One => quorate_oracle::Level::One,
-            Consistency::LocalOne => quorate_oracle::Level::LocalOne,
-            Consistency::LocalQuorum => quorate_oracle::Level::LocalQuorum,
-            Consistency::Quorum => quorate_oracle::Level::Quorum,
+            Consistency::One => quorate_oracle::ConsistencyLevel::One,
+            Consistency::LocalOne => quorate_oracle::ConsistencyLevel::LocalOne,
+            Consistency::LocalQuorum => quorate_oracle::ConsistencyLevel::LocalQuorum,
+            Consistency::Quorum => quorate_oracle::ConsistencyLevel::Quorum,
         };
         let mut racks: BTreeMap<String, BTreeMap<&str, usize>> = BTreeMap::new();
         for member in &members {
@@ -188,7 +184,7 @@ impl Judge {
         let cap = |racks: &BTreeMap<&str, usize>| {
             let nodes: usize = racks.values().sum();
             match guarantee.max_out {
-                MaxOut::Usual => (*racks.values().max().unwrap()).max((nodes * 4).div_ceil(10)),
+                MaxOut::Default => (*racks.values().max().unwrap()).max((nodes * 4).div_ceil(10)),
                 MaxOut::Nodes(n) => n as usize,
                 MaxOut::Percent(_) => nodes,
             }
@@ -197,9 +193,9 @@ impl Judge {
         Self { members, keyspaces, level, caps }
     }
 
-    /// What these starts break. `before` was out already, and of it `down` did not serve, whoever
-    /// believes what.
-    fn wrong(
+    /// Returns what these starts violate. `before` was out already, and `down` is the part of it
+    /// that really did not serve.
+    fn start_violation(
         &self,
         starts: &BTreeSet<usize>,
         before: &BTreeSet<usize>,
@@ -208,13 +204,13 @@ impl Judge {
         let new: BTreeSet<usize> = starts.difference(down).copied().collect();
         let then: BTreeSet<usize> = before.union(&new).copied().collect();
         for (replication, ranges) in &self.keyspaces {
-            for range in broken(&self.members, ranges, replication, self.level, &then) {
+            for range in unmet_demands(&self.members, ranges, replication, self.level, &then) {
                 if range.members.is_disjoint(&new) {
                     continue;
                 }
-                let bears_none =
-                    range.members == range.natural && range.natural.len() <= range.need;
-                if !bears_none || range.members.intersection(&then).count() > 1 {
+                let tolerates_none =
+                    range.members == range.natural && range.natural.len() <= range.required;
+                if !tolerates_none || range.members.intersection(&then).count() > 1 {
                     return Some(format!("{replication:?} {range:?}, out {then:?}"));
                 }
             }
@@ -225,7 +221,7 @@ impl Judge {
             if out > self.caps[dc] {
                 return Some(format!("{out} of {dc} are out"));
             }
-            if self.members[*node].mode != quorate_oracle::Mode::Normal {
+            if self.members[*node].mode != quorate_oracle::MemberMode::Normal {
                 return Some(format!("{node} isn't a normal node"));
             }
         }
@@ -233,7 +229,7 @@ impl Judge {
     }
 
     /// What a node breaks by going down after `news` went out. `before` includes `news`.
-    fn wrong_after_news(
+    fn take_down_violation(
         &self,
         node: usize,
         before: &BTreeSet<usize>,
@@ -241,7 +237,7 @@ impl Judge {
     ) -> Option<String> {
         let then = before | &[node].into();
         self.keyspaces.iter().find_map(|(replication, ranges)| {
-            let broken = broken(&self.members, ranges, replication, self.level, &then);
+            let broken = unmet_demands(&self.members, ranges, replication, self.level, &then);
             let mut own = broken.into_iter().filter(|range| range.members.contains(&node));
             let range = own.find(|range| !range.members.is_disjoint(news))?;
             Some(format!("{replication:?} {range:?}, out {then:?}"))
@@ -253,40 +249,40 @@ fn numbers(ids: &BTreeSet<NodeId>) -> BTreeSet<usize> {
     ids.iter().map(|id| id.index()).collect()
 }
 
-/// Plays the world on and holds every start against the oracle. Returns how many it has judged.
-struct Watch {
+/// Checks every start in the world against the oracle.
+struct StartChecker {
     judged: usize,
     /// Of the cluster as it was at the round before.
     judge: Judge,
-    of: Cluster,
+    cluster: ClusterFixture,
     guarantee: Guarantee,
 }
 
-impl Watch {
+impl StartChecker {
     fn new(world: &World) -> Self {
         let guarantee = world.job.policy().guarantee.clone();
         let judge = Judge::new(&world.cluster, &guarantee);
-        Self { judged: 0, judge, of: world.cluster.clone(), guarantee }
+        Self { judged: 0, judge, cluster: world.cluster.clone(), guarantee }
     }
 
     fn check(&mut self, world: &World, seed: u64) {
         for batch in &world.batches[self.judged..] {
-            if batch.seen != self.of {
-                self.judge = Judge::new(&batch.seen, &self.guarantee);
-                self.of = batch.seen.clone();
+            if batch.observed_cluster != self.cluster {
+                self.judge = Judge::new(&batch.observed_cluster, &self.guarantee);
+                self.cluster = batch.observed_cluster.clone();
             }
-            let wrong = self.judge.wrong(
+            let wrong = self.judge.start_violation(
                 &numbers(&batch.starts),
                 &numbers(&batch.out_before),
                 &numbers(&batch.down_before),
             );
             if let Some(wrong) = wrong {
-                tell(world);
+                print_records(world);
                 let (starts, before, down) = (&batch.starts, &batch.out_before, &batch.down_before);
                 panic!(
                     "{}\n{starts:?} started, out before {before:?}, down {down:?}: {wrong}\n{:#?}",
-                    again(seed),
-                    self.of
+                    repro_command(seed),
+                    self.cluster
                 );
             }
         }
@@ -296,64 +292,70 @@ impl Watch {
     /// Judges the take-downs that followed news of an outage, by the ring that the job has read.
     fn check_take_downs(&self, world: &mut World, seed: u64) {
         for batch in std::mem::take(&mut world.take_downs) {
-            let is_known = self.of.topology().ring == world.job.topology().ring;
-            let (node, news) = (batch.starts.first().unwrap(), numbers(&batch.news));
-            if batch.seen != self.of || !is_known || batch.down_before.contains(node) {
+            let is_known = self.cluster.topology().ring == world.job.topology().ring;
+            let (node, news) = (batch.starts.first().unwrap(), numbers(&batch.new_outages));
+            if batch.observed_cluster != self.cluster
+                || !is_known
+                || batch.down_before.contains(node)
+            {
                 continue;
             }
             let before = numbers(&batch.out_before);
-            if let Some(wrong) = self.judge.wrong_after_news(node.index(), &before, &news) {
-                tell(world);
-                panic!("{}\n{node:?} went down after news of {news:?}: {wrong}", again(seed));
+            if let Some(wrong) = self.judge.take_down_violation(node.index(), &before, &news) {
+                print_records(world);
+                panic!(
+                    "{}\n{node:?} went down after news of {news:?}: {wrong}",
+                    repro_command(seed)
+                );
             }
         }
     }
 }
 
 /// Something happens to the cluster.
-fn mishap(world: &mut World, chance: &mut Chance) {
-    let node = NodeId(chance.below(world.cluster.nodes.len() as u64) as u32);
-    match chance.below(60) {
+fn inject_fault(world: &mut World, rng: &mut TestRng) {
+    let node = NodeId(rng.below(world.cluster.nodes.len() as u64) as u32);
+    match rng.below(60) {
         0 | 1 if !world.running.contains_key(&node) => {
             world.down.insert(node);
         }
         2 | 3 => world.rounds_fail = !world.rounds_fail,
         4 => {
-            world.dissent.insert(node);
+            world.down_for_one_observer.insert(node);
         }
-        5 => world.dissent.clear(),
+        5 => world.down_for_one_observer.clear(),
         6 => {
             let dc = world.cluster.nodes[node.index()].data_center.as_str().to_owned();
-            let rack = format!("r{}", 1 + chance.below(4));
-            let joined = world.cluster.clone().joining(&dc, &rack, 1 + chance.below(3) as usize);
+            let rack = format!("r{}", 1 + rng.below(4));
+            let joined = world.cluster.clone().joining(&dc, &rack, 1 + rng.below(3) as usize);
             world.cluster = joined;
         }
         7 => {
             // Who joins has joined, who leaves has left.
-            for place in 0..world.cluster.nodes.len() {
-                match world.cluster.nodes[place].status.mode {
-                    Mode::Joining => {
-                        world.cluster.nodes[place].status.mode = Mode::Normal;
+            for index in 0..world.cluster.nodes.len() {
+                match world.cluster.nodes[index].status.mode {
+                    NodeMode::Joining => {
+                        world.cluster.nodes[index].status.mode = NodeMode::Normal;
                     }
-                    Mode::Leaving => {
-                        world.cluster.left.insert(place);
+                    NodeMode::Leaving => {
+                        world.cluster.left.insert(index);
                     }
                     _ => {}
                 }
             }
         }
         8 if !world.running.contains_key(&node) => {
-            world.cluster.nodes[node.index()].status.mode = Mode::Leaving;
+            world.cluster.nodes[node.index()].status.mode = NodeMode::Leaving;
         }
         9 => {
-            let centers = 1 + chance.below(3);
-            let replication = replication(chance, centers);
+            let centers = 1 + rng.below(3);
+            let replication = replication(rng, centers);
             world.cluster.keyspaces.retain(|keyspace| keyspace.name.as_str() != "late");
             world.cluster = world.cluster.clone().keyspace("late", &replication);
             world.cluster.schema_version.push('x');
         }
-        10 => world.signs.reported_down(NodeId(0), world.now),
-        11 => world.signs.alarm("something".into(), world.now),
+        10 => world.liveness.record_down_event(NodeId(0), world.now),
+        11 => world.liveness.alarm("something".into(), world.now),
         12 | 13 if node.index() < world.job.topology().nodes.len() => {
             let is_own = world.job.nodes().get(&node).is_some_and(|run| run.out);
             world.occupy([node].into_iter().filter(|_| !is_own).collect());
@@ -364,13 +366,13 @@ fn mishap(world: &mut World, chance: &mut Chance) {
 }
 
 #[test]
-fn whatever_happens_no_start_breaks_the_guarantee() {
+fn no_start_breaks_the_guarantee() {
     let (mut starts, mut again_started, mut held) = (0, 0, 0);
     let seeds = seeds();
     for seed in seeds.clone() {
-        let mut chance = Chance(seed);
-        let mut world = world(&mut chance, true);
-        let mut watch = Watch::new(&world);
+        let mut rng = TestRng(seed);
+        let mut world = world(&mut rng, true);
+        let mut checker = StartChecker::new(&world);
         world.begin(None);
         let mut retries = 3;
         for _ in 0..150 {
@@ -380,13 +382,13 @@ fn whatever_happens_no_start_breaks_the_guarantee() {
                 }
                 // Somebody runs again what failed.
                 retries -= 1;
-                world.begin_again();
+                world.begin_retry();
             }
-            world.go_on(10_000);
-            watch.check(&world, seed);
-            watch.check_take_downs(&mut world, seed);
+            world.advance(10_000);
+            checker.check(&world, seed);
+            checker.check_take_downs(&mut world, seed);
             held += world.held.len();
-            mishap(&mut world, &mut chance);
+            inject_fault(&mut world, &mut rng);
         }
         starts += world.starts.len();
         let attempts = world.job.nodes().values().filter(|run| run.attempt > 1);
@@ -398,49 +400,49 @@ fn whatever_happens_no_start_breaks_the_guarantee() {
 }
 
 /// A job of this seed without mishaps, to its end.
-fn calm(seed: u64) -> World {
-    let mut chance = Chance(seed);
-    let mut world = world(&mut chance, false);
-    let mut watch = Watch::new(&world);
+fn run_without_faults(seed: u64) -> World {
+    let mut rng = TestRng(seed);
+    let mut world = world(&mut rng, false);
+    let mut checker = StartChecker::new(&world);
     world.begin(None);
-    world.go_on(20_000 + chance.below(100_000));
+    world.advance(20_000 + rng.below(100_000));
     // What isn't a mishap: a node that joins and has joined, a new keyspace.
-    if world.end.is_none() && chance.one_in(3) {
+    if world.end.is_none() && rng.one_in(3) {
         world.cluster = world.cluster.clone().joining("dc1", "r1", 2);
-        world.go_on(60_000);
+        world.advance(60_000);
         let last = world.cluster.nodes.last_mut().unwrap();
-        last.status.mode = Mode::Normal;
+        last.status.mode = NodeMode::Normal;
         assert_eq!(last.status.liveness, Liveness::Up);
     }
-    if world.end.is_none() && chance.one_in(3) {
+    if world.end.is_none() && rng.one_in(3) {
         world.cluster = world.cluster.clone().keyspace("late", "dc1=2");
         world.cluster.schema_version.push('x');
     }
-    world.go_on(4 * HOUR);
+    world.advance(4 * HOUR);
     // Nobody was told that the new keyspace bears no node out; now they are, and go on.
-    if let Some(StopCause::Exposed(_)) = world.job.stopping() {
+    if let Some(StopCause::KeyspaceExposed(_)) = world.job.stopping() {
         world.begin(None);
-        world.go_on(4 * HOUR);
+        world.advance(4 * HOUR);
     }
-    watch.check(&world, seed);
+    checker.check(&world, seed);
     world
 }
 
 #[test]
-fn a_job_without_mishaps_ends_with_every_node_run_once() {
+fn job_without_faults_runs_every_node_once() {
     for seed in seeds() {
-        let world = calm(seed);
-        if world.end != Some(End::Completed) {
-            tell(&world);
-            panic!("{}\nit ends as {:?}: {:#?}", again(seed), world.end, world.job.holds());
+        let world = run_without_faults(seed);
+        if world.end != Some(JobEnd::Completed) {
+            print_records(&world);
+            panic!("{}\nit ends as {:?}: {:#?}", repro_command(seed), world.end, world.job.holds());
         }
-        assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", again(seed));
+        assert_eq!(world.starts.len(), world.job.nodes().len(), "{}", repro_command(seed));
         // A node that has just joined is a suspect until its CQL port opens, which may hold a run.
         let is_new = |node: &NodeId| !world.job.nodes().contains_key(node);
         let suspects_new_node = world.record.iter().any(|(_, transition)| {
             matches!(transition, Transition::Suspected { nodes } if nodes.keys().any(is_new))
         });
-        assert!(world.gone_on.is_empty() || suspects_new_node, "{}", again(seed));
-        assert!(world.job.nodes().values().all(|r| r.phase == Phase::Done && !r.out));
+        assert!(world.continued.is_empty() || suspects_new_node, "{}", repro_command(seed));
+        assert!(world.job.nodes().values().all(|r| r.phase == NodePhase::Done && !r.out));
     }
 }

@@ -1,29 +1,29 @@
 //! The cases that anybody who runs Cassandra would try first; the stock system keyspaces are in
 //! every ring.
 
-use crate::world::{Manner, World};
-use quorate_fixtures::Cluster;
+use crate::world::{NodeBehaviour, World};
+use quorate_fixtures::ClusterFixture;
 use quorate_ring::{KeyspaceName, NodeId};
 use quorate_schedule::{
-    Consistency, End, FailureBudget, Guard, OutCause, Outcome, Phase, Policy, Reason, Strategy,
-    Verdict, Waves, may_start,
+    Consistency, FailureBudget, Guard, HoldReason, JobEnd, NodePhase, OutCause, Outcome, Policy,
+    Strategy, Verdict, WavePlan, may_start,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 const HOUR: u64 = 3_600_000;
 
-fn cluster(racks: &str, replication: &str) -> Cluster {
-    Cluster::new(racks).vnodes(16).keyspace("shop", replication).system_keyspaces()
+fn cluster(racks: &str, replication: &str) -> ClusterFixture {
+    ClusterFixture::new(racks).vnodes(16).keyspace("shop", replication).system_keyspaces()
 }
 
 fn quorum() -> Policy {
     Policy { strategy: Strategy::Quorum, dc_parallel: true, ..Policy::default() }
 }
 
-fn waves(cluster: &Cluster, policy: &Policy) -> Vec<Vec<u32>> {
+fn waves(cluster: &ClusterFixture, policy: &Policy) -> Vec<Vec<u32>> {
     let topology = cluster.topology();
     let guard = Guard::new(&topology, policy);
-    let waves = Waves::plan(&topology, &guard, policy, &topology.ids().collect());
+    let waves = WavePlan::plan(&topology, &guard, policy, &topology.ids().collect());
     assert_eq!(waves.held, []);
     let numbers = |wave: &Vec<NodeId>| {
         let mut numbers: Vec<u32> = wave.iter().map(|id| id.0).collect();
@@ -34,15 +34,15 @@ fn waves(cluster: &Cluster, policy: &Policy) -> Vec<Vec<u32>> {
 }
 
 /// Whom the guard holds while these nodes are down, and in which words.
-fn held(cluster: &Cluster, down: &[u32], policy: &Policy) -> BTreeMap<u32, String> {
+fn held(cluster: &ClusterFixture, down: &[u32], policy: &Policy) -> BTreeMap<u32, String> {
     let topology = cluster.topology();
     let guard = Guard::new(&topology, policy);
-    let mut outs = guard.nobody_out();
+    let mut outages = guard.no_outages();
     let shown = |id: &u32| (NodeId(*id), Some(quorate_ring::NodeStatus::DOWN_NORMAL));
     let not_up: BTreeMap<_, _> = down.iter().map(shown).collect();
     let all_down = not_up.keys().copied().collect();
-    outs.update(&guard, &not_up, &all_down, BTreeMap::new());
-    let hold = |id: NodeId| match may_start(&topology, &guard, &outs, id) {
+    outages.update(&guard, &not_up, &all_down, BTreeMap::new());
+    let hold = |id: NodeId| match may_start(&topology, &guard, &outages, id) {
         Verdict::Admit => None,
         Verdict::Hold(reason) => Some((id.0, reason.text(&topology))),
     };
@@ -50,7 +50,7 @@ fn held(cluster: &Cluster, down: &[u32], policy: &Policy) -> BTreeMap<u32, Strin
 }
 
 #[test]
-fn three_replicas_in_three_racks_run_a_rack_at_a_time() {
+fn rf3_in_three_racks_runs_rack_by_rack() {
     for policy in [quorum(), Policy::default()] {
         let waves = waves(&cluster("dc1 r1 4, dc1 r2 4, dc1 r3 4", "dc1=3"), &policy);
         assert_eq!(waves, [[0, 1, 2, 3], [4, 5, 6, 7], [8, 9, 10, 11]]);
@@ -58,7 +58,7 @@ fn three_replicas_in_three_racks_run_a_rack_at_a_time() {
 }
 
 #[test]
-fn three_replicas_in_two_racks_do_not() {
+fn rf3_in_two_racks_runs_no_whole_rack() {
     let cluster = cluster("dc1 r1 6, dc1 r2 6", "dc1=3");
     for policy in [quorum(), Policy::default()] {
         let waves = waves(&cluster, &policy);
@@ -67,14 +67,14 @@ fn three_replicas_in_two_racks_do_not() {
 }
 
 #[test]
-fn three_replicas_around_a_ring_of_one_token_each_run_every_third_node() {
-    let cluster = Cluster::new("dc1 r1 12").keyspace("shop", "simple 3").system_keyspaces();
+fn rf3_with_single_tokens_runs_every_third_node() {
+    let cluster = ClusterFixture::new("dc1 r1 12").keyspace("shop", "simple 3").system_keyspaces();
     let waves = waves(&cluster, &quorum());
     assert_eq!(waves, [[0, 3, 6, 9], [1, 4, 7, 10], [2, 5, 8, 11]]);
 }
 
 #[test]
-fn five_replicas_in_five_racks_run_two_racks_at_a_time() {
+fn rf5_in_five_racks_runs_two_racks_together() {
     let waves =
         waves(&cluster("dc1 r1 3, dc1 r2 3, dc1 r3 3, dc1 r4 3, dc1 r5 3", "dc1=5"), &quorum());
     assert_eq!(waves, [vec![0, 1, 2, 3, 4, 5], vec![6, 7, 8, 9, 10, 11], vec![12, 13, 14]]);
@@ -87,7 +87,7 @@ fn racks_of_four_three_and_three_take_three_waves() {
 }
 
 #[test]
-fn a_down_node_holds_its_neighbours_and_nobody_else() {
+fn down_node_holds_only_its_neighbours() {
     let cluster = cluster("dc1 r1 2, dc1 r2 2, dc1 r3 2, dc2 r1 2, dc2 r2 2", "dc1=3 dc2=2");
     let held = held(&cluster, &[0], &quorum());
     // Nobody of its rack, nobody of the other data center, and the node itself may be started.
@@ -98,21 +98,21 @@ fn a_down_node_holds_its_neighbours_and_nobody_else() {
 }
 
 #[test]
-fn a_down_node_may_be_started_and_a_failed_one_again() {
+fn down_and_failed_nodes_may_start() {
     let cluster = cluster("dc1 r1 1, dc1 r2 1, dc1 r3 1", "dc1=3");
     let topology = cluster.topology();
     let guard = Guard::new(&topology, &quorum());
-    let mut outs = guard.nobody_out();
-    outs.put_out(&guard, NodeId(1), OutCause::Job(Phase::Failed));
-    assert_eq!(may_start(&topology, &guard, &outs, NodeId(1)), Verdict::Admit);
+    let mut outages = guard.no_outages();
+    outages.mark_out(&guard, NodeId(1), OutCause::Job(NodePhase::Failed));
+    assert_eq!(may_start(&topology, &guard, &outages, NodeId(1)), Verdict::Admit);
     assert!(matches!(
-        may_start(&topology, &guard, &outs, NodeId(0)),
-        Verdict::Hold(Reason::ReplicaSet(_))
+        may_start(&topology, &guard, &outages, NodeId(0)),
+        Verdict::Hold(HoldReason::ReplicaSet(_))
     ));
     let mut world = World::new(cluster, quorum());
     world.down.insert(NodeId(2));
-    assert_eq!(world.run(HOUR), Some(End::Completed));
-    assert_eq!(world.order(), [2, 0, 1]);
+    assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
+    assert_eq!(world.start_order(), [2, 0, 1]);
 }
 
 #[test]
@@ -125,49 +125,49 @@ fn two_data_centers_run_at_the_same_time() {
     over_all.guarantee.level = Consistency::Quorum;
     let topology = cluster.topology();
     let guard = Guard::new(&topology, &over_all);
-    let mut outs = guard.nobody_out();
+    let mut outages = guard.no_outages();
     for node in [0, 2] {
-        assert_eq!(may_start(&topology, &guard, &outs, NodeId(node)), Verdict::Admit);
-        outs.put_out(&guard, NodeId(node), OutCause::Job(Phase::Running));
+        assert_eq!(may_start(&topology, &guard, &outages, NodeId(node)), Verdict::Admit);
+        outages.mark_out(&guard, NodeId(node), OutCause::Job(NodePhase::Running));
     }
     let admitted = topology
         .ids()
-        .filter(|id| !outs.out().contains_key(id))
-        .filter(|id| may_start(&topology, &guard, &outs, *id) == Verdict::Admit)
+        .filter(|id| !outages.out().contains_key(id))
+        .filter(|id| may_start(&topology, &guard, &outages, *id) == Verdict::Admit)
         .count();
     assert!(admitted < 10, "two of one range are out: the rest of that range stays");
 }
 
 #[test]
-fn two_replicas_are_named_and_run_one_of_a_range_at_a_time() {
+fn rf2_is_reported_and_runs_one_per_range() {
     let cluster = cluster("dc1 r1 3, dc1 r2 3", "dc1=2");
     let topology = cluster.topology();
     let guard = Guard::new(&topology, &quorum());
     let named: Vec<_> = guard
-        .bears_none()
+        .groups_tolerating_no_outage()
         .into_iter()
-        .map(|(family, nodes)| (family.keyspaces[0].to_string(), family.factor, nodes))
+        .map(|(group, nodes)| (group.keyspaces[0].to_string(), group.factor, nodes))
         .collect();
     assert_eq!(named, [("shop".to_owned(), 2, 6)]);
     assert_eq!(waves(&cluster, &quorum()), [[0, 1, 2], [3, 4, 5]]);
     let held = held(&cluster, &[0], &quorum());
     assert!(held.values().all(|text| text.contains("bears none of its 2 in dc1 out")), "{held:?}");
     let mut accepted = quorum();
-    accepted.guarantee.accepted.insert(KeyspaceName::new("shop"));
+    accepted.guarantee.accepted_outages.insert(KeyspaceName::new("shop"));
     let guard = Guard::new(&topology, &accepted);
-    assert!(guard.bears_none().iter().all(|(family, _)| family.accepted));
+    assert!(guard.groups_tolerating_no_outage().iter().all(|(group, _)| group.is_outage_accepted));
 }
 
 #[test]
-fn one_replica_is_named_and_holds_nobody_else() {
+fn rf1_is_reported_and_holds_no_others() {
     let cluster = cluster("dc1 r1 2, dc1 r2 2, dc1 r3 2", "dc1=1");
     let topology = cluster.topology();
-    assert_eq!(Guard::new(&topology, &quorum()).bears_none().len(), 1);
+    assert_eq!(Guard::new(&topology, &quorum()).groups_tolerating_no_outage().len(), 1);
     assert_eq!(held(&cluster, &[0], &quorum()), BTreeMap::new());
 }
 
 #[test]
-fn a_keyspace_that_skips_a_data_center_does_not_limit_it() {
+fn keyspace_does_not_limit_skipped_data_center() {
     let cluster = cluster("dc1 r1 1, dc1 r2 1, dc1 r3 1, dc2 r1 3", "dc1=3");
     assert_eq!(waves(&cluster, &quorum())[0], [0, 3, 4, 5]);
     assert_eq!(held(&cluster, &[3], &quorum()), BTreeMap::new());
@@ -184,15 +184,16 @@ fn replacing_a_node_holds_its_whole_replica_sets() {
     let (dead, by) = (NodeId(2), NodeId(9));
     let owned = topology.ring.owned().to_vec();
     topology.ring =
-        quorate_ring::TokenRing::new(owned, vec![quorate_ring::Replacement { dead, by }]).unwrap();
+        quorate_ring::TokenRing::new(owned, vec![quorate_ring::NodeReplacement { dead, by }])
+            .unwrap();
     let guard = Guard::new(&topology, &quorum());
-    let mut outs = guard.nobody_out();
+    let mut outages = guard.no_outages();
     let shown: BTreeMap<_, _> =
         [dead, by].into_iter().map(|id| (id, Some(topology.node(id).status))).collect();
-    outs.update(&guard, &shown, &[dead].into(), BTreeMap::new());
+    outages.update(&guard, &shown, &[dead].into(), BTreeMap::new());
     let mut held = BTreeSet::new();
     for id in topology.ids() {
-        if let Verdict::Hold(reason) = may_start(&topology, &guard, &outs, id) {
+        if let Verdict::Hold(reason) = may_start(&topology, &guard, &outages, id) {
             held.insert(id.0);
             if id != by {
                 let text = reason.text(&topology);
@@ -206,7 +207,7 @@ fn replacing_a_node_holds_its_whole_replica_sets() {
 }
 
 #[test]
-fn a_removed_data_center_that_is_still_listed_holds_nothing() {
+fn removed_but_listed_data_center_holds_nothing() {
     let cluster = cluster("dc1 r1 2, dc1 r2 2, dc1 r3 2", "dc1=3 removed=3");
     assert_eq!(waves(&cluster, &quorum()).len(), 3);
     // A QUORUM counts it: four of six, of which three exist. Nothing can be kept; it is named, and
@@ -215,7 +216,7 @@ fn a_removed_data_center_that_is_still_listed_holds_nothing() {
     over_all.guarantee.level = Consistency::Quorum;
     assert_eq!(waves(&cluster, &over_all).len(), 3);
     let topology = cluster.topology();
-    assert_eq!(Guard::new(&topology, &over_all).bears_none()[0].0.factor, 6);
+    assert_eq!(Guard::new(&topology, &over_all).groups_tolerating_no_outage()[0].0.factor, 6);
 }
 
 #[test]
@@ -225,23 +226,24 @@ fn data_centers_of_one_and_of_two_nodes() {
     assert_eq!(waves(&cluster, &quorum()), [vec![0, 1], vec![2]]);
     let topology = cluster.topology();
     let guard = Guard::new(&topology, &quorum());
-    let factors: Vec<_> = guard.bears_none().iter().map(|(family, _)| family.factor).collect();
+    let factors: Vec<_> =
+        guard.groups_tolerating_no_outage().iter().map(|(group, _)| group.factor).collect();
     assert_eq!(factors, [3, 3]);
 }
 
 #[test]
-fn a_new_rack_of_one_node_holds_every_range() {
+fn single_node_rack_shares_every_range() {
     let cluster = cluster("dc1 r1 4, dc1 r2 4, dc1 r3 1", "dc1=3");
     let held = held(&cluster, &[8], &quorum());
     assert_eq!(held.len(), 8, "all others share a range with it");
 }
 
 #[test]
-fn keyspaces_are_judged_by_what_they_are_and_not_by_their_names() {
+fn keyspaces_are_guarded_by_kind_not_prefix() {
     // A user's keyspace whose name begins with `system_` counts; the stock ones don't, with any
     // replication.
     let of = |name: &str, replication: &str| {
-        let cluster = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").vnodes(16);
+        let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").vnodes(16);
         let cluster = cluster.keyspace(name, replication);
         held(&cluster, &[0], &quorum()).len()
     };
@@ -254,21 +256,21 @@ fn keyspaces_are_judged_by_what_they_are_and_not_by_their_names() {
     assert_eq!(of("shop", "everywhere"), 0);
     assert_eq!(of("shop", "local"), 0);
     // By name, any of them is put under guard.
-    let cluster = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").vnodes(16).system_keyspaces();
+    let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").vnodes(16).system_keyspaces();
     let mut kept = quorum();
     kept.guarantee.keyspaces.insert(KeyspaceName::new("system_distributed"), Consistency::Quorum);
     assert_eq!(held(&cluster, &[0], &kept).len(), 2);
     // And narrowed to some, the rest holds nothing.
     let shop = cluster.keyspace("shop", "dc1=3").keyspace("other", "dc1=1");
     let mut narrowed = quorum();
-    narrowed.guarantee.only.insert(KeyspaceName::new("other"));
+    narrowed.guarantee.only_keyspaces.insert(KeyspaceName::new("other"));
     assert_eq!(held(&shop, &[0], &narrowed).len(), 0);
 }
 
 #[test]
-fn no_more_of_a_data_center_is_out_than_max_out_allows() {
+fn max_out_caps_a_data_center() {
     // Without a user's keyspace nothing ties the nodes together: 40 % of ten, or the largest rack.
-    let none = Cluster::new("dc1 r1 4, dc1 r2 3, dc1 r3 3").vnodes(16).system_keyspaces();
+    let none = ClusterFixture::new("dc1 r1 4, dc1 r2 3, dc1 r3 3").vnodes(16).system_keyspaces();
     assert_eq!(waves(&none, &quorum()).iter().map(Vec::len).collect::<Vec<_>>(), [4, 4, 2]);
     let mut two = quorum();
     two.guarantee.max_out = quorate_schedule::MaxOut::Nodes(2);
@@ -284,7 +286,7 @@ fn no_more_of_a_data_center_is_out_than_max_out_allows() {
 }
 
 #[test]
-fn an_already_broken_range_names_itself_and_the_rest_goes_on() {
+fn broken_range_is_reported_and_rest_continues() {
     let cluster =
         cluster("dc1 r1 1, dc1 r2 1, dc1 r3 1, dc2 r1 1, dc2 r2 1, dc2 r3 1", "dc1=3 dc2=3");
     let held = held(&cluster, &[0, 1], &quorum());
@@ -307,11 +309,14 @@ fn one_transient_replica_of_three_leaves_one_full_one() {
 }
 
 #[test]
-fn a_failed_node_that_is_not_back_holds_its_neighbours() {
+fn missing_failed_node_holds_its_neighbours() {
     let policy = Policy { max_failures: FailureBudget::Nodes(9), ..quorum() };
     let mut world = World::new(cluster("dc1 r1 1, dc1 r2 1, dc1 r3 1", "dc1=3"), policy);
     let outcome = Outcome::Failed { code: "exit".into(), message: "exit status 1".into() };
-    world.manner(0, Manner { outcome, up_after: u64::MAX, ..Manner::default() });
+    world.set_behaviour(
+        0,
+        NodeBehaviour { outcome, up_after_ms: u64::MAX, ..NodeBehaviour::default() },
+    );
     assert_eq!(world.run(HOUR), None);
-    assert_eq!(world.order(), [0]);
+    assert_eq!(world.start_order(), [0]);
 }

@@ -1,9 +1,9 @@
-//! How many waves it takes: beside cstar's rule, over ring shapes of many kinds. The table is part
-//! of the docs; `UPDATE_EXPECTED=1` writes it anew.
+//! Compares the number of waves with cstar's rule over many ring shapes. The table is part of the
+//! docs; `UPDATE_EXPECTED=1` rewrites it.
 
-use quorate_fixtures::{Chance, Cluster};
+use quorate_fixtures::{ClusterFixture, TestRng};
 use quorate_ring::{NodeId, Replication};
-use quorate_schedule::{Guard, Limit, Policy, Strategy, Waves};
+use quorate_schedule::{Bottleneck, Guard, Policy, Strategy, WavePlan};
 use std::{collections::BTreeSet, fmt::Write, path::PathBuf};
 
 /// The shapes: what they are called, racks, tokens a node (0: one, racks in turn), the user's
@@ -57,7 +57,7 @@ const SHAPES: [(&str, &str, usize, &str); 18] = [
 /// cstar 0.9's strategy `topology`: of the nodes left, in no particular order, each whose ranges no
 /// running node of its data center holds too. Written from its source (`Job`, `strategy.py`,
 /// `topology.py`), for keyspaces whose names don't begin with `system`.
-fn cstar(cluster: &Cluster, seed: u64) -> usize {
+fn cstar_waves(cluster: &ClusterFixture, seed: u64) -> usize {
     let topology = cluster.topology();
     let mut shares: Vec<BTreeSet<NodeId>> = vec![BTreeSet::new(); topology.nodes.len()];
     for keyspace in &cluster.keyspaces {
@@ -76,9 +76,9 @@ fn cstar(cluster: &Cluster, seed: u64) -> usize {
         }
     }
     let mut left: Vec<NodeId> = topology.ids().collect();
-    let mut chance = Chance(seed);
-    for place in (1..left.len()).rev() {
-        left.swap(place, chance.below(place as u64 + 1) as usize);
+    let mut rng = TestRng(seed);
+    for index in (1..left.len()).rev() {
+        left.swap(index, rng.below(index as u64 + 1) as usize);
     }
     let mut waves = 0;
     while !left.is_empty() {
@@ -95,11 +95,11 @@ fn cstar(cluster: &Cluster, seed: u64) -> usize {
     waves
 }
 
-fn ours(cluster: &Cluster, strategy: Strategy) -> Waves {
+fn plan_waves(cluster: &ClusterFixture, strategy: Strategy) -> WavePlan {
     let policy = Policy { strategy, dc_parallel: true, ..Policy::default() };
     let topology = cluster.topology();
     let guard = Guard::new(&topology, &policy);
-    let waves = Waves::plan(&topology, &guard, &policy, &topology.ids().collect());
+    let waves = WavePlan::plan(&topology, &guard, &policy, &topology.ids().collect());
     assert!(waves.held.is_empty());
     let planned: usize = waves.waves.iter().map(Vec::len).sum();
     assert_eq!(planned, cluster.nodes.len());
@@ -108,19 +108,19 @@ fn ours(cluster: &Cluster, strategy: Strategy) -> Waves {
 }
 
 #[test]
-fn no_shape_needs_more_waves_than_under_cstars_rule() {
+fn no_shape_needs_more_waves_than_cstar() {
     let mut table = String::from(
         "| ring | cstar's rule | `topology` | `quorum` | no order needs fewer than |\n| --- | ---: | ---: | ---: | ---: |\n",
     );
     for (name, racks, tokens, replication) in SHAPES {
-        let cluster = Cluster::new(racks);
+        let cluster = ClusterFixture::new(racks);
         let cluster = if tokens > 0 { cluster.vnodes(tokens) } else { cluster };
         let cluster = cluster.keyspace("shop", replication).system_keyspaces();
-        let mut tries: Vec<usize> = (1..=5).map(|seed| cstar(&cluster, seed)).collect();
+        let mut tries: Vec<usize> = (1..=5).map(|seed| cstar_waves(&cluster, seed)).collect();
         tries.sort_unstable();
         let (least, median) = (tries[0], tries[2]);
         let (topology, quorum) =
-            (ours(&cluster, Strategy::Topology), ours(&cluster, Strategy::Quorum));
+            (plan_waves(&cluster, Strategy::Topology), plan_waves(&cluster, Strategy::Quorum));
         let (pairs, budgets) = (topology.waves.len(), quorum.waves.len());
         assert!(pairs <= least && budgets <= least, "{name}: {pairs} and {budgets}, cstar {least}");
         let bound = quorum.bound.waves;
@@ -138,8 +138,8 @@ fn no_shape_needs_more_waves_than_under_cstars_rule() {
 }
 
 #[test]
-fn a_limit_of_one_is_told_as_one() {
-    assert_eq!(Limit::DownFirst(1).text(), "1 node that is down, which goes first");
-    assert_eq!(Limit::Groups(1).text(), "the one group of the strategy");
-    assert!(Limit::DownFirst(2).text().starts_with("2 nodes that are down, which go first"));
+fn bottleneck_of_one_uses_singular() {
+    assert_eq!(Bottleneck::DownFirst(1).text(), "1 node that is down, which goes first");
+    assert_eq!(Bottleneck::Groups(1).text(), "the one group of the strategy");
+    assert!(Bottleneck::DownFirst(2).text().starts_with("2 nodes that are down, which go first"));
 }

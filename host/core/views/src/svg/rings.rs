@@ -1,77 +1,76 @@
-//! The rings: where which rack's tokens are, which of them are out, and where nothing more may go
-//! out.
-use super::{CENTRE, Drawn, RADIUS, colours, drawn, escaped, tooltip};
-use crate::topology::{Row, owned_in, places};
+//! Draws the token rings: the rack of each token, nodes that are out, and ranges without slack.
+use super::{CENTRE, NodeStyle, RADIUS, escape_xml, node_style, rack_colours, tooltip};
+use crate::topology::{NodeRow, dc_tokens, token_positions};
 use quorate_ring::{DataCenter, NodeId, Topology};
 use std::{collections::BTreeMap, f64::consts::TAU, fmt::Write as _};
 
-/// Where tokens are too many to be drawn one by one, and for the marks beside a ring, it is cut
-/// into pieces of this length: what is narrower would be a blur.
-const PIECE: f64 = 1.25;
+/// The length of the pieces that a ring is cut into, for the marks beside it and if it has too many
+/// tokens to draw each. Anything narrower would blur.
+const PIECE_LENGTH: f64 = 1.25;
 /// The most tokens of a data center that are drawn one by one.
-const ONE_BY_ONE: usize = 720;
-/// The most tokens between which a line is left free.
-const WITH_GAPS: usize = 200;
-/// What is left free in the middle.
-const HOLE: f64 = 60.0;
+const MAX_INDIVIDUAL_TOKENS: usize = 720;
+/// The maximum number of tokens that are drawn with gaps between them.
+const MAX_TOKENS_WITH_GAPS: usize = 200;
+/// The radius of the empty centre.
+const HOLE_RADIUS: f64 = 60.0;
 
 /// The part of the ring that a token ends, in turns from the top; it may begin before 0.
-struct Arc {
+struct TokenArc {
     from: f64,
     to: f64,
     id: NodeId,
 }
 
-/// How much of the radius each ring has.
+/// Returns the thickness of each ring.
 pub(super) fn thickness(rings: usize) -> f64 {
-    ((RADIUS - HOLE) / rings.max(1) as f64).min(84.0)
+    ((RADIUS - HOLE_RADIUS) / rings.max(1) as f64).min(84.0)
 }
 
-/// Draws one data center's ring, clockwise from the least token at the top.
-pub(super) fn ring(
+/// Draws one data center's ring, clockwise from the lowest token at the top.
+pub(super) fn draw_ring(
     body: &mut String,
     topology: &Topology,
     dc: &DataCenter,
-    rows: &[Row<'_>],
+    rows: &[NodeRow<'_>],
     outer: f64,
     thickness: f64,
 ) {
     let arcs = arcs(topology, dc);
-    let count = (outer * TAU / PIECE).max(1.0) as usize;
-    let of: BTreeMap<NodeId, &Row<'_>> = rows.iter().map(|row| (row.id, row)).collect();
-    let colours = colours(rows);
+    let count = (outer * TAU / PIECE_LENGTH).max(1.0) as usize;
+    let of: BTreeMap<NodeId, &NodeRow<'_>> = rows.iter().map(|row| (row.id, row)).collect();
+    let colours = rack_colours(rows);
     let colour = |id: NodeId| colours[of[&id].node.rack.as_str()];
     let (middle, band) = (outer - thickness * 0.5, thickness * 0.56);
     let _ = writeln!(body, "<g fill=\"none\">");
-    if arcs.len() <= ONE_BY_ONE {
-        for Arc { from, to, id } in &arcs {
+    if arcs.len() <= MAX_INDIVIDUAL_TOKENS {
+        for TokenArc { from, to, id } in &arcs {
             let _ = writeln!(
                 body,
                 "<path class=\"s{}\" stroke-width=\"{band:.1}\" d=\"{}\"><title>{}</title></path>",
                 colour(*id),
                 curve(middle, *from, *to),
-                escaped(&tooltip(of[id]))
+                escape_xml(&tooltip(of[id]))
             );
         }
     } else {
-        let most = most_of_each_piece(&arcs, count, colour);
-        for (class, d) in curves(middle, &most) {
+        let dominant = dominant_colours(&arcs, count, colour);
+        for (class, d) in curves(middle, &dominant) {
             let _ =
                 writeln!(body, "<path class=\"s{class}\" stroke-width=\"{band:.1}\" d=\"{d}\"/>");
         }
     }
-    if arcs.len() > 1 && arcs.len() <= WITH_GAPS {
-        let gap = |arc: &Arc| spoke(middle - band / 2.0, middle + band / 2.0, arc.to);
+    if arcs.len() > 1 && arcs.len() <= MAX_TOKENS_WITH_GAPS {
+        let gap = |arc: &TokenArc| spoke(middle - band / 2.0, middle + band / 2.0, arc.to);
         let d: String = arcs.iter().map(gap).collect();
         let _ = writeln!(body, "<path class=\"cut\" d=\"{d}\"/>");
     }
     let mark = thickness * 0.09;
-    let is_out = |id: NodeId| drawn(of[&id].node.status) == Drawn::Out;
+    let is_out = |id: NodeId| node_style(of[&id].node.status) == NodeStyle::Out;
     let is_zero = |id: NodeId| of[&id].slack == Some(0) && !is_out(id);
     let (outside, inside) = (outer - thickness * 0.13, outer - thickness * 0.87);
     for (class, radius, marked) in [
-        ("outs", outside, touched(&arcs, count, is_out)),
-        ("zero", inside, touched(&arcs, count, is_zero)),
+        ("outs", outside, marked_pieces(&arcs, count, is_out)),
+        ("zero", inside, marked_pieces(&arcs, count, is_zero)),
     ] {
         for (_, d) in curves(radius, &marked) {
             let _ =
@@ -85,25 +84,25 @@ pub(super) fn ring(
         CENTRE.0,
         CENTRE.1 - middle + 4.0,
         (band * 0.7).clamp(7.0, 14.0),
-        escaped(dc.as_str())
+        escape_xml(dc.as_str())
     );
 }
 
-fn arcs(topology: &Topology, dc: &DataCenter) -> Vec<Arc> {
-    let owned = owned_in(topology, dc);
-    // Tokens without distances stand at equal ones, in their order.
+fn arcs(topology: &Topology, dc: &DataCenter) -> Vec<TokenArc> {
+    let owned = dc_tokens(topology, dc);
+    // Tokens that have no distance are spaced evenly, in order.
     let evenly = || (1..=owned.len()).map(|n| n as f64 / owned.len() as f64).collect();
-    let places: Vec<f64> = places(&owned).unwrap_or_else(evenly);
-    let mut before = places.last().map_or(0.0, |last| last - 1.0);
+    let positions: Vec<f64> = token_positions(&owned).unwrap_or_else(evenly);
+    let mut before = positions.last().map_or(0.0, |last| last - 1.0);
     let arc = |(to, (_, id)): (f64, &(_, NodeId))| {
         let from = std::mem::replace(&mut before, to);
-        Arc { from, to, id: *id }
+        TokenArc { from, to, id: *id }
     };
-    places.into_iter().zip(&owned).map(arc).collect()
+    positions.into_iter().zip(&owned).map(arc).collect()
 }
 
-/// The pieces that an arc lies in, with how much of each it covers.
-fn pieces(arc: &Arc, count: usize) -> impl Iterator<Item = (usize, f64)> {
+/// Returns the pieces that an arc overlaps, with the covered part of each.
+fn pieces(arc: &TokenArc, count: usize) -> impl Iterator<Item = (usize, f64)> {
     let (from, to) = (arc.from * count as f64, arc.to * count as f64);
     let first = from.floor() as i64;
     let last = (to.ceil() as i64 - 1).max(first);
@@ -113,9 +112,9 @@ fn pieces(arc: &Arc, count: usize) -> impl Iterator<Item = (usize, f64)> {
     })
 }
 
-/// The colour that covers most of each piece.
-fn most_of_each_piece(
-    arcs: &[Arc],
+/// Returns the colour that covers most of each piece.
+fn dominant_colours(
+    arcs: &[TokenArc],
     count: usize,
     colour: impl Fn(NodeId) -> usize,
 ) -> Vec<Option<usize>> {
@@ -125,14 +124,18 @@ fn most_of_each_piece(
             covered[piece][colour(arc.id)] += part;
         }
     }
-    let most = |parts: &[f64; super::COLOURS]| {
+    let dominant = |parts: &[f64; super::COLOURS]| {
         parts.iter().enumerate().max_by(|a, b| a.1.total_cmp(b.1)).map(|(colour, _)| colour)
     };
-    covered.iter().map(most).collect()
+    covered.iter().map(dominant).collect()
 }
 
-/// The pieces in which there is anything of these nodes.
-fn touched(arcs: &[Arc], count: usize, concerns: impl Fn(NodeId) -> bool) -> Vec<Option<usize>> {
+/// Marks the pieces that overlap an arc of the selected nodes.
+fn marked_pieces(
+    arcs: &[TokenArc],
+    count: usize,
+    concerns: impl Fn(NodeId) -> bool,
+) -> Vec<Option<usize>> {
     let mut touched = vec![None; count];
     for arc in arcs.iter().filter(|arc| concerns(arc.id)) {
         pieces(arc, count).for_each(|(piece, _)| touched[piece] = Some(0));
@@ -140,7 +143,7 @@ fn touched(arcs: &[Arc], count: usize, concerns: impl Fn(NodeId) -> bool) -> Vec
     touched
 }
 
-/// Neighbouring pieces of one kind as one curve; all curves of a kind as one path.
+/// Merges neighbouring pieces of one kind into a curve, and all curves of a kind into one path.
 fn curves(radius: f64, pieces: &[Option<usize>]) -> BTreeMap<usize, String> {
     let mut paths: BTreeMap<usize, String> = BTreeMap::new();
     let (mut at, count) = (0, pieces.len() as f64);

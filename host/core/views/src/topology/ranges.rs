@@ -1,13 +1,13 @@
-//! Every range of a keyspace.
-use quorate_ring::{Doubt, Keyspace, NodeId, Replication, Token, Topology};
+//! Renders the token ranges of a keyspace with their replicas.
+use quorate_ring::{Keyspace, NodeId, ReplicaMismatch, Replication, Token, Topology};
 use serde_json::json;
 use std::fmt::Write as _;
 
-/// Every range of a keyspace as lines: `(start, end]  replicas`, then who is to come, then what is
-/// in doubt. Under EverywhereStrategy one line. Empty where the keyspace has no ranges.
+/// Renders one line per range, `(start, end]  replicas`, with its pending replicas, and then any
+/// doubts. EverywhereStrategy has a single line. The text is empty if the keyspace has no ranges.
 pub fn ranges_text(topology: &Topology, keyspace: &Keyspace) -> String {
     let mut text = String::new();
-    each(topology, keyspace, |held| {
+    for_each_range(topology, keyspace, |held| {
         let _ = match held.range {
             Some((start, end)) => write!(text, "({start}, {end}] "),
             None => write!(text, "every range "),
@@ -20,19 +20,19 @@ pub fn ranges_text(topology: &Topology, keyspace: &Keyspace) -> String {
             let _ = write!(text, " {name}");
         });
         if !held.pending.is_empty() {
-            let _ = write!(text, "  to come: {}", names_of(topology, held.pending).join(" "));
+            let _ = write!(text, "  to come: {}", addresses(topology, held.pending).join(" "));
         }
         text.push('\n');
     });
     doubts(topology, keyspace).for_each(|doubt| {
-        let _ = writeln!(text, "in doubt: {}", doubt.text(topology));
+        let _ = writeln!(text, "in doubt: {}", doubt.describe(topology));
     });
     text
 }
 
-/// Every range of a keyspace as JSON, a line each: a large cluster has a quarter of a million.
+/// Renders the ranges as JSON, one per line: a large cluster has a quarter of a million.
 pub fn ranges_json(topology: &Topology, keyspace: &Keyspace) -> String {
-    let doubts: Vec<String> = doubts(topology, keyspace).map(|d| d.text(topology)).collect();
+    let doubts: Vec<String> = doubts(topology, keyspace).map(|d| d.describe(topology)).collect();
     let mut text = format!(
         "{{\"format\":1,\"keyspace\":{},\"replication\":{},\"doubts\":{},\"ranges\":[",
         json!(keyspace.name.as_str()),
@@ -40,14 +40,14 @@ pub fn ranges_json(topology: &Topology, keyspace: &Keyspace) -> String {
         json!(doubts),
     );
     let mut first = true;
-    each(topology, keyspace, |held| {
+    for_each_range(topology, keyspace, |held| {
         let (start, end) = held.range.unzip();
         let range = json!({
             "start": start.map(Token::to_string),
             "end": end.map(Token::to_string),
-            "replicas": names_of(topology, held.replicas),
-            "transient": names_of(topology, held.transient),
-            "pending": names_of(topology, held.pending),
+            "replicas": addresses(topology, held.replicas),
+            "transient": addresses(topology, held.transient),
+            "pending": addresses(topology, held.pending),
         });
         let comma = if std::mem::take(&mut first) { "" } else { "," };
         let _ = write!(text, "{comma}\n{range}");
@@ -56,25 +56,29 @@ pub fn ranges_json(topology: &Topology, keyspace: &Keyspace) -> String {
     text
 }
 
-/// Who holds a range.
-struct Held<'a> {
-    /// Start, exclusive, and end; none: every range.
+/// The replicas of a range.
+struct RangeReplicas<'a> {
+    /// The start (exclusive) and the end; `None` means every range.
     range: Option<(&'a Token, &'a Token)>,
     replicas: &'a [NodeId],
     transient: &'a [NodeId],
     pending: &'a [NodeId],
 }
 
-fn each(topology: &Topology, keyspace: &Keyspace, mut show: impl FnMut(Held<'_>)) {
+fn for_each_range(
+    topology: &Topology,
+    keyspace: &Keyspace,
+    mut show: impl FnMut(RangeReplicas<'_>),
+) {
     if keyspace.replication == Replication::Everywhere {
-        for set in topology.everywhere(None).iter() {
+        for set in topology.everywhere_sets(None).iter() {
             let (replicas, transient, pending) = (set.full, set.transient, set.pending);
-            show(Held { range: None, replicas, transient, pending });
+            show(RangeReplicas { range: None, replicas, transient, pending });
         }
         return;
     }
     for range in topology.ranges(&keyspace.replication) {
-        show(Held {
+        show(RangeReplicas {
             range: Some((&range.start, &range.end)),
             replicas: &range.natural,
             transient: &range.transient,
@@ -83,11 +87,14 @@ fn each(topology: &Topology, keyspace: &Keyspace, mut show: impl FnMut(Held<'_>)
     }
 }
 
-fn names_of(topology: &Topology, nodes: &[NodeId]) -> Vec<String> {
+fn addresses(topology: &Topology, nodes: &[NodeId]) -> Vec<String> {
     nodes.iter().map(|id| topology.node(*id).address.to_string()).collect()
 }
 
-/// Doubts about ranges that are placed as this keyspace's are.
-fn doubts<'a>(topology: &'a Topology, keyspace: &'a Keyspace) -> impl Iterator<Item = &'a Doubt> {
-    topology.doubts.iter().filter(|doubt| doubt.replication == keyspace.replication)
+/// Returns the doubts about ranges with the same replication as this keyspace.
+fn doubts<'a>(
+    topology: &'a Topology,
+    keyspace: &'a Keyspace,
+) -> impl Iterator<Item = &'a ReplicaMismatch> {
+    topology.mismatches.iter().filter(|doubt| doubt.replication == keyspace.replication)
 }

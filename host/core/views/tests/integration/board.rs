@@ -1,10 +1,10 @@
-//! The board and the lines, as text.
+//! Snapshot tests of the board and the event lines.
 
-use quorate_fixtures::{Cluster, view_of};
-use quorate_journal::{JobView, LogLevel, Record, Stamped};
+use quorate_fixtures::{ClusterFixture, view_of};
+use quorate_journal::{JobView, JournalEntry, LogLevel, Record};
 use quorate_ring::{ClusterName, KeyspaceName, NodeId, NodeStatus};
-use quorate_schedule::{GateFailure, JobId, Outcome, Policy, Reason, Transition};
-use quorate_views::{Board, Glance, Paint, event_line, job_report, waiting_lines};
+use quorate_schedule::{GateFailure, HoldReason, JobId, Outcome, Policy, Transition};
+use quorate_views::{Board, LiveStatus, Palette, event_line, job_report, waiting_lines};
 use std::collections::BTreeMap;
 
 /// Two data centers of two racks with `per_rack` nodes each.
@@ -13,8 +13,8 @@ fn view(per_rack: u8) -> JobView {
         .iter()
         .map(|rack| format!("{rack} {per_rack}"))
         .collect();
-    let cluster = Cluster::new(&racks.join(", ")).shop();
-    let mut created = quorate_fixtures::created(cluster.topology(), Policy::default());
+    let cluster = ClusterFixture::new(&racks.join(", ")).shop_keyspace();
+    let mut created = quorate_fixtures::created_record(cluster.topology(), Policy::default());
     created.job = JobId("2rwq63lq".into());
     created.topology.cluster = ClusterName::new("shop");
     created.command.name = "restart".into();
@@ -22,18 +22,18 @@ fn view(per_rack: u8) -> JobView {
     view_of(created, 1_000_000)
 }
 
-fn told(view: &mut JobView, at: u64, record: Record) -> Option<String> {
-    let stamped = Stamped { at, record };
+fn apply_record(view: &mut JobView, at: u64, record: Record) -> Option<String> {
+    let stamped = JournalEntry { at, record };
     view.apply(&stamped).unwrap();
     event_line(view, &stamped, 0)
 }
 
-fn step(view: &mut JobView, at: u64, transition: Transition) -> Option<String> {
-    told(view, at, Record::Step(transition))
+fn apply_step(view: &mut JobView, at: u64, transition: Transition) -> Option<String> {
+    apply_record(view, at, Record::Step(transition))
 }
 
 /// One node in every situation.
-fn situation() -> (JobView, Glance, Vec<String>) {
+fn situation() -> (JobView, LiveStatus, Vec<String>) {
     let mut view = view(2);
     let node = NodeId;
     let done = |node| Transition::Ended { node, outcome: Outcome::Done("restarted".into()) };
@@ -59,36 +59,40 @@ fn situation() -> (JobView, Glance, Vec<String>) {
             1_013_000,
             Transition::Held {
                 node: node(2),
-                reason: Reason::NeighbourRuns { other: node(1), keyspace },
+                reason: HoldReason::NeighbourRuns { other: node(1), keyspace },
             },
         ),
         (1_014_000, started(node(4))),
         (1_016_000, Transition::Ended { node: node(4), outcome: failed }),
         (1_017_000, started(node(5))),
-        (1_018_000, Transition::LeftDown { node: node(7) }),
+        (1_018_000, Transition::SkippedDown { node: node(7) }),
     ] {
-        lines.push(step(&mut view, at, transition));
+        lines.push(apply_step(&mut view, at, transition));
     }
-    lines.push(told(
+    lines.push(apply_record(
         &mut view,
         1_018_000,
-        Record::Progress { node: node(5), text: "draining".into(), part: None },
+        Record::Progress { node: node(5), text: "draining".into(), count: None },
     ));
     let text = "the connection broke; taken up again at byte 4096".into();
-    lines.push(told(
+    lines.push(apply_record(
         &mut view,
         1_019_000,
         Record::Connection { node: node(5), text, broken: true },
     ));
     let level = LogLevel::Debug;
-    lines.push(told(
+    lines.push(apply_record(
         &mut view,
         1_019_000,
         Record::Log { node: Some(node(5)), level, text: "x".into() },
     ));
     let holds = vec![(node(2), view.job.nodes()[&node(2)].held.clone().unwrap())];
     let last_lines = BTreeMap::from([(node(5), "flushing shop.orders".to_owned())]);
-    (view, Glance { holds, last_lines, journal: None }, lines.into_iter().flatten().collect())
+    (
+        view,
+        LiveStatus { holds, last_lines, journal_error: None },
+        lines.into_iter().flatten().collect(),
+    )
 }
 
 fn check(name: &str, text: &str) {
@@ -101,46 +105,46 @@ fn check(name: &str, text: &str) {
 }
 
 #[test]
-fn the_board_shows_every_situation() {
-    let (view, glance, _) = situation();
-    let board = Board { width: 80, height: 24, paint: Paint::Plain, picked: None };
-    check("board", &board.draw(&view, &glance, 1_021_000).join("\n"));
+fn board_shows_every_node_state() {
+    let (view, live, _) = situation();
+    let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: None };
+    check("board", &board.draw(&view, &live, 1_021_000).join("\n"));
 }
 
 #[test]
-fn a_picked_node_tells_more() {
-    let (view, glance, _) = situation();
-    let board = Board { width: 80, height: 24, paint: Paint::Plain, picked: Some(NodeId(2)) };
-    check("board-picked", &board.draw(&view, &glance, 1_021_000).join("\n"));
+fn selected_node_shows_details() {
+    let (view, live, _) = situation();
+    let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: Some(NodeId(2)) };
+    check("board-picked", &board.draw(&view, &live, 1_021_000).join("\n"));
 }
 
 #[test]
-fn every_event_has_its_line() {
+fn every_event_has_a_line() {
     let (_, _, lines) = situation();
     check("lines", &lines.join("\n"));
 }
 
 #[test]
-fn what_waits_is_said_with_its_reason() {
+fn waiting_lines_give_reasons() {
     let (view, _, _) = situation();
     check("waiting", &waiting_lines(&view, 1_100_000).join("\n"));
 }
 
 #[test]
-fn a_report_tells_where_every_node_is() {
+fn report_shows_state_of_every_node() {
     let (view, _, _) = situation();
     check("report", &job_report(&view, false));
 }
 
 #[test]
-fn no_line_is_wider_and_no_board_higher_than_the_terminal() {
-    let (view, glance, _) = situation();
+fn board_fits_terminal_size() {
+    let (view, live, _) = situation();
     let large = self::view(60);
-    for (view, glance) in [(&view, glance), (&large, Glance::default())] {
+    for (view, live) in [(&view, live), (&large, LiveStatus::default())] {
         for (width, height) in [(80, 24), (200, 50), (40, 10), (20, 8)] {
-            for picked in [None, Some(NodeId(1))] {
-                let board = Board { width, height, paint: Paint::Plain, picked };
-                let lines = board.draw(view, &glance, 1_021_000);
+            for selected in [None, Some(NodeId(1))] {
+                let board = Board { width, height, paint: Palette::Plain, selected };
+                let lines = board.draw(view, &live, 1_021_000);
                 assert!(lines.len() <= height, "{width}x{height}: {} lines", lines.len());
                 for line in lines {
                     assert!(line.chars().count() <= width, "{width}x{height}: {line}");
@@ -151,14 +155,14 @@ fn no_line_is_wider_and_no_board_higher_than_the_terminal() {
 }
 
 #[test]
-fn colours_change_nothing_but_the_colours() {
-    let (view, glance, _) = situation();
+fn colours_do_not_change_text() {
+    let (view, live, _) = situation();
     let draw = |paint| {
-        let board = Board { width: 80, height: 24, paint, picked: None };
-        board.draw(&view, &glance, 1_021_000).join("\n")
+        let board = Board { width: 80, height: 24, paint, selected: None };
+        board.draw(&view, &live, 1_021_000).join("\n")
     };
     let mut plain = String::new();
-    let mut rest = draw(Paint::Colour);
+    let mut rest = draw(Palette::Colour);
     assert!(rest.contains("\u{1b}["));
     while let Some(start) = rest.find('\u{1b}') {
         plain.push_str(&rest[..start]);
@@ -166,5 +170,5 @@ fn colours_change_nothing_but_the_colours() {
         rest = rest[end..].to_owned();
     }
     plain.push_str(&rest);
-    assert_eq!(plain, draw(Paint::Plain));
+    assert_eq!(plain, draw(Palette::Plain));
 }

@@ -1,17 +1,19 @@
 //! The events of `--output json`: one of each kind, as `docs/json.md` shows them.
 
-use quorate_fixtures::Cluster;
+use quorate_fixtures::ClusterFixture;
 use quorate_journal::{
-    ActionClose, ActionId, Answer, Exit, JobView, LogLevel, Noted, Record, Request, Stamped,
+    ActionClose, ActionId, CallAnswer, CallRequest, Exit, JobView, JournalEntry, LogLevel, Record,
+    RecordValue,
 };
 use quorate_ring::{ClusterName, KeyspaceName, NodeId, NodeStatus};
 use quorate_schedule::{
-    End, GateFailure, Group, Instructed, Instruction, JobId, NodeKey, Outcome, Policy, Proposed,
-    Reason, Setting, StopCause, Transition,
+    CheckedProposal, GateFailure, HoldReason, Instruction, IssuedInstruction, JobEnd, JobId,
+    JobSetting, NodeGroup, NodeKey, Outcome, Policy, StopCause, Transition,
 };
 use quorate_views::{
-    ErrorView, OutputLine, asked_json, ended_json, error_json, event_json, event_line, job_json,
-    jobs_json, journal_json, left_json, left_out_json, not_begun_json, output_json, waiting_json,
+    ErrorView, OutputLine, detached_json, dropped_lines_json, ended_json, error_json, event_json,
+    event_line, job_json, jobs_json, journal_status_json, not_started_json, output_json,
+    stop_requested_json, waiting_json,
 };
 use serde_json::Value;
 use std::{
@@ -23,8 +25,8 @@ const START: u64 = 1_767_323_045_678;
 const NODE: NodeId = NodeId(0);
 
 fn created() -> Record {
-    let cluster = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
-    let mut created = quorate_fixtures::created(cluster.topology(), Policy::default());
+    let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
+    let mut created = quorate_fixtures::created_record(cluster.topology(), Policy::default());
     created.job = JobId("2rwq63lq".into());
     created.topology.cluster = ClusterName::new("shop");
     created.command.name = "restart".into();
@@ -51,27 +53,28 @@ fn steps() -> Vec<Transition> {
     let down = Some(NodeStatus::DOWN_NORMAL);
     let gate = GateFailure::NotUp { observer: NodeId(1), status: down };
     let group =
-        |node, pause_after| Group { nodes: vec![NodeId(node)], max_out: Some(1), pause_after };
+        |node, pause_after| NodeGroup { nodes: vec![NodeId(node)], max_out: Some(1), pause_after };
     let Record::Created(created) = created() else { unreachable!() };
     let keyspace = KeyspaceName::new("shop");
-    let (by, what) = ("ann@bastion1".into(), Instruction::Set(Setting::MaxConcurrency(4)));
-    let instructed = Instructed { id: 1, at: START, by, what };
+    let (by, instruction) =
+        ("ann@bastion1".into(), Instruction::Set(JobSetting::MaxConcurrency(4)));
+    let issued = IssuedInstruction { id: 1, at: START, by, instruction };
     let steps = vec![
-        Transition::TakenUp { stop_after: Some(2), same_run: false },
+        Transition::RunnerStarted { stop_after: Some(2), same_run: false },
         Transition::Suspected { nodes: [(NodeId(1), quorate_schedule::Suspicion::Closed)].into() },
-        Transition::Looked {
+        Transition::RoundObserved {
             not_up: BTreeMap::from([(NodeId(2), down)]),
             down: BTreeSet::from([NodeId(2)]),
         },
-        Transition::Mapped(Box::new(created.topology)),
-        Transition::Proposed(Proposed {
+        Transition::TopologyRead(Box::new(created.topology)),
+        Transition::Proposed(CheckedProposal {
             groups: vec![group(0, true), group(1, false)],
             dropped: vec!["10.0.0.9 is no target".into()],
         }),
         Transition::Started { node: NODE, attempt: 1, generation: Some(1_767_000_000) },
         Transition::Held {
             node: NodeId(1),
-            reason: Reason::NeighbourRuns { other: NODE, keyspace },
+            reason: HoldReason::NeighbourRuns { other: NODE, keyspace },
         },
         Transition::Ended { node: NODE, outcome: Outcome::Done("restarted".into()) },
         Transition::Unconfirmed { node: NODE, gate: gate.clone() },
@@ -81,36 +84,36 @@ fn steps() -> Vec<Transition> {
         Transition::TimedOut { node: NodeId(1), limit_ms: 600_000, gate: Some(gate.clone()) },
         Transition::Retried { node: NodeId(1) },
         Transition::Started { node: NodeId(1), attempt: 2, generation: None },
-        Transition::PutBack { node: NodeId(1) },
+        Transition::Requeued { node: NodeId(1) },
         Transition::Started { node: NodeId(1), attempt: 3, generation: None },
         Transition::TimedOut { node: NodeId(1), limit_ms: 600_000, gate: Some(gate) },
         Transition::GivenUp { node: NodeId(1) },
-        Transition::LeftDown { node: NodeId(2) },
+        Transition::SkippedDown { node: NodeId(2) },
         Transition::LeftCluster { node: NodeId(2) },
-        Transition::Remapped(Box::default()),
-        Transition::Instructed { instructed, refused: None },
+        Transition::TopologyChanged(Box::default()),
+        Transition::Instructed { issued, refused: None },
         Transition::Stopping { cause: StopCause::Failures { failed: 1, allowed: 0 } },
-        Transition::Finished { end: End::Failed { failed: 1, left: 0 } },
+        Transition::Finished { end: JobEnd::Failed { failed: 1, left: 0 } },
     ];
     for step in &steps {
         match step {
-            Transition::TakenUp { .. }
+            Transition::RunnerStarted { .. }
             | Transition::Started { .. }
             | Transition::Ended { .. }
             | Transition::Confirmed { .. }
             | Transition::TimedOut { .. }
             | Transition::GivenUp { .. }
             | Transition::Retried { .. }
-            | Transition::LeftDown { .. }
+            | Transition::SkippedDown { .. }
             | Transition::LeftCluster { .. }
-            | Transition::Looked { .. }
-            | Transition::StageBegun { .. }
+            | Transition::RoundObserved { .. }
+            | Transition::StageStarted { .. }
             | Transition::StageEnded
-            | Transition::Elsewhere { .. }
+            | Transition::StageReassigned { .. }
             | Transition::Suspected { .. }
-            | Transition::Mapped(_)
-            | Transition::Remapped(_)
-            | Transition::PutBack { .. }
+            | Transition::TopologyRead(_)
+            | Transition::TopologyChanged(_)
+            | Transition::Requeued { .. }
             | Transition::Proposed(_)
             | Transition::Held { .. }
             | Transition::Unconfirmed { .. }
@@ -124,17 +127,17 @@ fn steps() -> Vec<Transition> {
 }
 
 fn answered() -> Record {
-    let request = Some(Box::new(Noted::Here(Request::Now)));
+    let request = Some(Box::new(RecordValue::Inline(CallRequest::Now)));
     Record::Answered {
         node: NODE,
         call: 2,
         request,
-        answer: Box::new(Noted::Here(Answer::Now(START))),
+        answer: Box::new(RecordValue::Inline(CallAnswer::Now(START))),
     }
 }
 
 /// A record of every other kind.
-fn others() -> Vec<Record> {
+fn other_records() -> Vec<Record> {
     let node = NODE;
     let close = ActionClose::Exited(Exit::Code(0));
     let others = vec![
@@ -145,7 +148,7 @@ fn others() -> Vec<Record> {
             digest: "00".into(),
             summary: "nodetool drain".into(),
             first_try: None,
-            sent: None,
+            details: None,
         },
         Record::Finished { action: action(), node, close },
         Record::Connection {
@@ -166,8 +169,8 @@ fn others() -> Vec<Record> {
             level: LogLevel::Info,
             text: "2 snapshots are left".into(),
         },
-        Record::Progress { node, text: "draining".into(), part: None },
-        Record::Found {
+        Record::Progress { node, text: "draining".into(), count: None },
+        Record::NodeLocated {
             node,
             address: quorate_ring::Address([10, 0, 0, 9].into()),
             host: "10.0.0.9".into(),
@@ -190,16 +193,16 @@ fn others() -> Vec<Record> {
             | Record::Answered { .. }
             | Record::Diverged { .. }
             | Record::Log { .. }
-            | Record::Found { .. }
+            | Record::NodeLocated { .. }
             | Record::Addresses(_)
             | Record::Granted(_)
             | Record::ComponentReplaced(_)
             | Record::Corrected(_)
             | Record::HandedOver
             | Record::Adopted { .. }
-            | Record::Notify(_)
+            | Record::ReceiversChanged(_)
             | Record::Notice(_)
-            | Record::Told { .. }
+            | Record::Delivered { .. }
             | Record::Progress { .. } => {}
         }
     }
@@ -209,30 +212,30 @@ fn others() -> Vec<Record> {
 /// One event of each kind, by name. The first of a kind is kept.
 fn examples() -> BTreeMap<String, Value> {
     let mut at = START;
-    let first = Stamped { at, record: created() };
+    let first = JournalEntry { at, record: created() };
     let mut view = JobView::new(&first).unwrap();
     let mut events = vec![event_json(&view, &first, 2).unwrap()];
     let mut records: Vec<Record> = steps().into_iter().map(Record::Step).collect();
-    // Most others tell of a node that runs.
+    // Most other records are about a running node.
     let running =
         records.iter().position(|r| matches!(r, Record::Step(Transition::Started { .. })));
     let after = running.unwrap() + 1;
-    records.splice(after..after, others());
+    records.splice(after..after, other_records());
     for record in records {
         at += 1_250;
-        let stamped = Stamped { at, record };
+        let stamped = JournalEntry { at, record };
         view.apply(&stamped).unwrap();
         events.push(event_json(&view, &stamped, 2).unwrap());
     }
     let line = OutputLine { text: "caf\u{fffd}".into(), lossy: true, partial: false };
     events.push(output_json(&view, at, NODE, "stdout", 0, &line));
-    events.push(asked_json(&view, at, false));
+    events.push(stop_requested_json(&view, at, false));
     events.push(waiting_json(&view, at));
     let why = "/home/ann/.quorate/state.db: database is locked";
-    events.push(journal_json(&view, at, Some(why)));
-    events.push(journal_json(&view, at, None));
-    events.push(left_json(&view, at, 4711));
-    events.push(ended_json(&view, at, Some(&End::Failed { failed: 1, left: 0 }), 1));
+    events.push(journal_status_json(&view, at, Some(why)));
+    events.push(journal_status_json(&view, at, None));
+    events.push(detached_json(&view, at, 4711));
+    events.push(ended_json(&view, at, Some(&JobEnd::Failed { failed: 1, left: 0 }), 1));
     let error = ErrorView {
         text: "10.0.0.1: Connection refused",
         at: "",
@@ -241,9 +244,9 @@ fn examples() -> BTreeMap<String, Value> {
         nothing_touched: true,
     };
     events.push(error_json(at, &error));
-    events.push(not_begun_json(at, &["shop-test".into()]));
-    events.push(left_out_json(at, 1200));
-    events.extend(of_stages());
+    events.push(not_started_json(at, &["shop-test".into()]));
+    events.push(dropped_lines_json(at, 1200));
+    events.extend(stage_events());
     let mut examples = BTreeMap::new();
     for event in events {
         examples.entry(event["event"].as_str().unwrap().to_owned()).or_insert(event);
@@ -252,22 +255,22 @@ fn examples() -> BTreeMap<String, Value> {
 }
 
 /// The events that only a job with stages has.
-fn of_stages() -> Vec<Value> {
+fn stage_events() -> Vec<Value> {
     let Record::Created(mut created) = created() else { unreachable!() };
     let stages = serde_json::json!([{"name": "check", "impact": "none"}, {"name": "roll", "soak-ms": 60_000}]);
-    created.policy = quorate_fixtures::staged(Policy::default(), stages);
+    created.policy = quorate_fixtures::with_stages(Policy::default(), stages);
     let mut view = quorate_fixtures::view_of(*created, START);
     let outcome = Outcome::Failed { code: "exit".into(), message: String::new() };
     let steps = [
-        Transition::StageBegun { nodes: [NODE].into() },
+        Transition::StageStarted { nodes: [NODE].into() },
         Transition::Started { node: NODE, attempt: 1, generation: None },
         Transition::Ended { node: NODE, outcome },
-        Transition::Elsewhere { node: NODE, other: NodeId(1) },
-        Transition::LeftDown { node: NodeId(1) },
+        Transition::StageReassigned { node: NODE, other: NodeId(1) },
+        Transition::SkippedDown { node: NodeId(1) },
         Transition::StageEnded,
     ];
     let told = steps.map(|step| {
-        let record = Stamped { at: START, record: Record::Step(step) };
+        let record = JournalEntry { at: START, record: Record::Step(step) };
         view.apply(&record).unwrap();
         event_json(&view, &record, 0).unwrap()
     });
@@ -275,19 +278,20 @@ fn of_stages() -> Vec<Value> {
 }
 
 /// Where the example of a heading begins and ends in the page.
-fn block(page: &str, name: &str) -> Option<(usize, usize)> {
+fn example_span(page: &str, name: &str) -> Option<(usize, usize)> {
     let heading = page.find(&format!("\n### `{name}`\n"))?;
     let from = heading + page[heading..].find("```json\n")? + "```json\n".len();
     Some((from, from + page[from..].find("```")?))
 }
 
 #[test]
-fn the_documentation_shows_each_event_as_it_is() {
+fn documentation_matches_each_event() {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../docs/json.md");
     let mut page = std::fs::read_to_string(&path).unwrap();
     let examples = examples();
     for (name, event) in &examples {
-        let (from, to) = block(&page, name).unwrap_or_else(|| panic!("docs/json.md: no {name}"));
+        let (from, to) =
+            example_span(&page, name).unwrap_or_else(|| panic!("docs/json.md: no {name}"));
         let text = format!("{event}\n");
         if std::env::var_os("UPDATE_EXPECTED").is_some() {
             page.replace_range(from..to, &text);
@@ -303,14 +307,14 @@ fn the_documentation_shows_each_event_as_it_is() {
 }
 
 #[test]
-fn what_every_event_has_is_the_same_everywhere() {
+fn all_events_have_common_members() {
     for (name, event) in examples() {
         assert_eq!(event["format"], 1, "{name}");
         let time = event["time"].as_str().unwrap();
         assert!(time.len() == 24 && time.starts_with("2026-01-02T03:0") && time.ends_with('Z'));
         let of_a_job = !["error", "left-out", "not-begun"].contains(&name.as_str());
         assert_eq!(event["job"].is_string(), of_a_job, "{name}");
-        // Somebody who reads lines gets one object per line, whatever is printed.
+        // A line-based reader gets one object per line, whatever a node prints.
         assert!(!event.to_string().contains('\n'));
         let of_a_node = event.get("node").is_some();
         assert_eq!(event.get("state").is_some() && event.get("out").is_some(), of_a_node, "{name}");
@@ -318,7 +322,7 @@ fn what_every_event_has_is_the_same_everywhere() {
 }
 
 #[test]
-fn a_reason_is_an_object_of_its_own_beside_the_state() {
+fn reason_is_a_nested_object() {
     let held = &examples()["held"];
     assert_eq!(held["reason"]["kind"], "neighbour-runs");
     assert_eq!(held["reason"]["node"], "10.0.0.0");
@@ -326,26 +330,28 @@ fn a_reason_is_an_object_of_its_own_beside_the_state() {
 }
 
 #[test]
-fn what_is_said_less_often_needs_a_flag() {
-    let first = Stamped { at: START, record: created() };
+fn detailed_events_need_verbosity() {
+    let first = JournalEntry { at: START, record: created() };
     let view = JobView::new(&first).unwrap();
-    let told =
-        |record, verbosity| event_json(&view, &Stamped { at: START, record }, verbosity).is_some();
+    let told = |record, verbosity| {
+        event_json(&view, &JournalEntry { at: START, record }, verbosity).is_some()
+    };
     let debug = || Record::Log { node: Some(NODE), level: LogLevel::Debug, text: "x".into() };
     assert!(!told(answered(), 1) && told(answered(), 2));
     assert!(!told(debug(), 0) && told(debug(), 1));
     let of_strategy = Record::Log { node: None, level: LogLevel::Warn, text: "no rack".into() };
-    let event = event_json(&view, &Stamped { at: START, record: of_strategy.clone() }, 0).unwrap();
+    let event =
+        event_json(&view, &JournalEntry { at: START, record: of_strategy.clone() }, 0).unwrap();
     assert!(event.get("node").is_none() && event["level"] == "warn");
-    let line = event_line(&view, &Stamped { at: START, record: of_strategy }, 0).unwrap();
+    let line = event_line(&view, &JournalEntry { at: START, record: of_strategy }, 0).unwrap();
     assert!(line.ends_with(" the strategy: warning: no rack"), "{line}");
 }
 
 #[test]
-fn a_report_tells_where_each_node_is() {
-    let mut view = JobView::new(&Stamped { at: START, record: created() }).unwrap();
+fn json_report_shows_state_of_each_node() {
+    let mut view = JobView::new(&JournalEntry { at: START, record: created() }).unwrap();
     for transition in steps().into_iter().take(9) {
-        view.apply(&Stamped { at: START + 5, record: Record::Step(transition) }).unwrap();
+        view.apply(&JournalEntry { at: START + 5, record: Record::Step(transition) }).unwrap();
     }
     let report = job_json(&view, true);
     assert_eq!(report["state"], "running");
@@ -353,7 +359,7 @@ fn a_report_tells_where_each_node_is() {
     assert_eq!(report["nodes"][0]["outcome"]["text"], "restarted");
     assert_eq!(report["nodes"][0]["out"], true);
     assert_eq!(report["nodes"][1]["reason"]["kind"], "neighbour-runs");
-    // Once nobody runs it, what held a node says nothing of now.
+    // Once no process runs the job, the reason that held a node is out of date.
     assert!(job_json(&view, false)["nodes"][1].get("reason").is_none());
     let rows = [quorate_views::JobRow { view: &view, running: false }];
     assert_eq!(jobs_json(&rows)["jobs"][0]["state"], "interrupted");

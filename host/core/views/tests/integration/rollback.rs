@@ -1,23 +1,23 @@
 //! What an operator reads of a node whose change was rolled back.
 
-use quorate_fixtures::{Cluster, created, view_of};
-use quorate_journal::{JobView, Record, Stamped};
+use quorate_fixtures::{ClusterFixture, created_record, view_of};
+use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Outcome, Policy, Transition};
-use quorate_views::{cell, end_line, explain, job_report};
+use quorate_schedule::{JobEnd, Outcome, Policy, Transition};
+use quorate_views::{end_line, explain, job_report, node_cell};
 
 const NODE: NodeId = NodeId(0);
 
 fn ended_with(message: &str) -> JobView {
-    let topology = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop().topology();
-    let mut view = view_of(created(topology, Policy::default()), 0);
+    let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop_keyspace().topology();
+    let mut view = view_of(created_record(topology, Policy::default()), 0);
     let outcome = Outcome::Failed { code: "rolled-back".into(), message: message.into() };
     for step in [
         Transition::Started { node: NODE, attempt: 1, generation: None },
         Transition::Ended { node: NODE, outcome },
-        Transition::Finished { end: End::Failed { failed: 1, left: 2 } },
+        Transition::Finished { end: JobEnd::Failed { failed: 1, left: 2 } },
     ] {
-        view.apply(&Stamped { at: 1_000, record: Record::Step(step) }).unwrap();
+        view.apply(&JournalEntry { at: 1_000, record: Record::Step(step) }).unwrap();
     }
     view
 }
@@ -31,7 +31,7 @@ fn healthy_roll_back_has_one_state_and_advises_a_new_job() {
         let view = ended_with(message);
         let shown = job_report(&view, false) + &explain(&view, NODE, None, 2_000, false);
         assert!(!shown.contains("still out"), "{shown}");
-        assert_eq!(cell(&view, NODE).character, '!');
+        assert_eq!(node_cell(&view, NODE).character, '!');
         assert!(end_line(&view, view.job.end()).ends_with("start a new job"));
     }
 }

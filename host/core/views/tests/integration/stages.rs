@@ -1,48 +1,60 @@
-//! What people read of a job with stages: its plan, its board, its last line, `show`, `explain`.
+//! Views of a job with stages: its plan, board, last line, `show` and `explain`.
 
 use crate::snapshot;
-use quorate_fixtures::{Cluster, created, staged, view_of};
-use quorate_journal::{JobView, Part, Record, Stamped};
+use quorate_fixtures::{ClusterFixture, created_record, view_of, with_stages};
+use quorate_journal::{JobView, JournalEntry, ProgressCount, Record};
 use quorate_ring::NodeId;
-use quorate_schedule::{End, Guard, Outcome, Policy, StopCause, Transition, Waves};
-use quorate_views::{Board, Glance, Paint, PlanView, end_line, explain, job_json, job_report};
+use quorate_schedule::{Guard, JobEnd, Outcome, Policy, StopCause, Transition, WavePlan};
+use quorate_views::{
+    Board, LiveStatus, Palette, PlanView, end_line, explain, job_json, job_report,
+};
 use serde_json::json;
 
 fn apply(view: &mut JobView, steps: impl IntoIterator<Item = Transition>) {
     for step in steps {
-        view.apply(&Stamped { at: view.newest_at + 1_000, record: Record::Step(step) }).unwrap();
+        view.apply(&JournalEntry { at: view.last_record_at + 1_000, record: Record::Step(step) })
+            .unwrap();
     }
 }
 
 #[test]
-fn every_view_names_the_stage_and_what_can_not_be_taken_back() {
+fn views_name_stage_and_point_of_no_return() {
     let stages = json!([
         {"name": "look", "summary": "Looks", "impact": "none", "once": true},
         {"name": "roll", "no-way-back": "files are rewritten", "soak-ms": 3_600_000},
     ]);
-    let topology = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop().topology();
-    let created = created(topology.clone(), staged(Policy::default(), stages));
+    let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop_keyspace().topology();
+    let created = created_record(topology.clone(), with_stages(Policy::default(), stages));
     let guard = Guard::new(&topology, &created.policy);
-    let waves = Waves::plan(&topology, &guard, &created.policy, &created.targets);
-    let plan = PlanView { created: &created, waves: &waves, warnings: &[], whole: false, wall: 0 };
+    let waves = WavePlan::plan(&topology, &guard, &created.policy, &created.targets);
+    let plan = PlanView {
+        created: &created,
+        waves: &waves,
+        warnings: &[],
+        verbose: false,
+        wall_clock_ms: 0,
+    };
     assert_eq!(plan.json()["stages"][1]["no_way_back"], "files are rewritten");
-    let board = Board { width: 100, height: 24, paint: Paint::Plain, picked: None };
-    let draw = |view: &JobView| board.draw(view, &Glance::default(), 11_000).join("\n");
+    let board = Board { width: 100, height: 24, paint: Palette::Plain, selected: None };
+    let draw = |view: &JobView| board.draw(view, &LiveStatus::default(), 11_000).join("\n");
     let (mut view, node) = (view_of(created.clone(), 0), NodeId(0));
     let mut shown = vec![plan.text(), draw(&view)];
     apply(
         &mut view,
         [
-            Transition::StageBegun { nodes: [node].into() },
+            Transition::StageStarted { nodes: [node].into() },
             Transition::Started { node, attempt: 1, generation: None },
         ],
     );
-    let record =
-        Record::Progress { node, text: "looking".into(), part: Some(Part { done: 1, total: 4 }) };
-    view.apply(&Stamped { at: 3_000, record }).unwrap();
+    let record = Record::Progress {
+        node,
+        text: "looking".into(),
+        count: Some(ProgressCount { done: 1, total: 4 }),
+    };
+    view.apply(&JournalEntry { at: 3_000, record }).unwrap();
     shown.push(draw(&view));
     let cause = StopCause::NoWayBack { stage: "roll".into(), text: "files are rewritten".into() };
-    let (outcome, end) = (Outcome::Done("fine".into()), End::Stopped { left: 3 });
+    let (outcome, end) = (Outcome::Done("fine".into()), JobEnd::Stopped { left: 3 });
     apply(
         &mut view,
         [
@@ -58,24 +70,25 @@ fn every_view_names_the_stage_and_what_can_not_be_taken_back() {
         job_report(&view, false),
     ]);
     assert_eq!(job_json(&view, false)["stages"][0]["nodes"][0]["state"], "done");
-    snapshot::check("stages.txt", &shown.join("\n----\n"));
+    snapshot::assert_snapshot("stages.txt", &shown.join("\n----\n"));
 }
 
 #[test]
-fn the_last_line_names_a_node_that_may_lack_data_and_offers_no_skip() {
+fn end_line_offers_retry_for_node_lacking_data() {
     let stages = json!([{"name": "a", "risks-data": true}, {"name": "b"}]);
-    let topology = Cluster::new("dc1 r1 3").shop().topology();
-    let (created, node) = (created(topology, staged(Policy::default(), stages)), NodeId(0));
+    let topology = ClusterFixture::new("dc1 r1 3").shop_keyspace().topology();
+    let (created, node) =
+        (created_record(topology, with_stages(Policy::default(), stages)), NodeId(0));
     let mut view = view_of(created, 0);
     apply(
         &mut view,
         [
-            Transition::StageBegun { nodes: [node].into() },
+            Transition::StageStarted { nodes: [node].into() },
             Transition::Started { node, attempt: 1, generation: None },
             Transition::TimedOut { node, limit_ms: 1_000, gate: None },
         ],
     );
-    let line = end_line(&view, Some(&End::Failed { failed: 1, left: 0 }));
+    let line = end_line(&view, Some(&JobEnd::Failed { failed: 1, left: 0 }));
     let cure = format!("--retry {}`", view.key(node));
     assert!(line.contains("may lack data") && line.contains(&cure), "{line}");
     assert!(!line.contains("skip"), "{line}");

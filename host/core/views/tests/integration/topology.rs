@@ -1,28 +1,28 @@
 //! The cluster as a table, as JSON and as a picture; ranges; findings.
 
-use crate::snapshot::check;
-use quorate_fixtures::Cluster;
+use crate::snapshot::assert_snapshot;
+use quorate_fixtures::ClusterFixture;
 use quorate_ring::{
-    Doubt, DoubtfulRange, KeyspaceName, NodeId, Partitioner, Replacement, Token, TokenRing,
-    Topology,
+    KeyspaceName, MismatchedRange, NodeId, NodeReplacement, Partitioner, ReplicaMismatch, Token,
+    TokenRing, Topology,
 };
 use quorate_schedule::{Consistency, Guard, Policy};
 use quorate_views::{TopologyView, findings, ranges_json, ranges_text};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-fn shown<T>(topology: &Topology, policy: &Policy, show: impl FnOnce(TopologyView<'_>) -> T) -> T {
+fn render<T>(topology: &Topology, policy: &Policy, show: impl FnOnce(TopologyView<'_>) -> T) -> T {
     let guard = Guard::new(topology, policy);
-    show(TopologyView { topology, guard: &guard, policy, others: &[] })
+    show(TopologyView { topology, guard: &guard, policy, view_findings: &[] })
 }
 
-fn found(topology: &Topology, policy: &Policy) -> Vec<String> {
+fn findings_of(topology: &Topology, policy: &Policy) -> Vec<String> {
     findings(topology, &Guard::new(topology, policy), policy)
 }
 
-/// One finding, which has these words in it.
-fn one(topology: &Topology, policy: &Policy, words: &[&str]) {
-    let found = found(topology, policy);
+/// Asserts that exactly one finding contains all these words.
+fn assert_one_finding(topology: &Topology, policy: &Policy, words: &[&str]) {
+    let found = findings_of(topology, policy);
     let fits = |text: &&String| words.iter().all(|word| text.contains(word));
     assert_eq!(found.iter().filter(fits).count(), 1, "{words:?} in {found:#?}");
 }
@@ -33,7 +33,7 @@ fn shop() -> Topology {
         .iter()
         .flat_map(|dc| (1..4).map(move |rack| format!("{dc} rack{rack} 3")))
         .collect();
-    Cluster::new(&racks.join(", "))
+    ClusterFixture::new(&racks.join(", "))
         .vnodes(4)
         .status(4, "DN")
         .joining("dc2", "rack3", 4)
@@ -48,17 +48,17 @@ fn shop() -> Topology {
 }
 
 #[test]
-fn the_table_tells_nodes_keyspaces_and_findings() {
-    check("topology.txt", &shown(&shop(), &Policy::default(), |view| view.text()));
+fn table_shows_nodes_keyspaces_and_findings() {
+    assert_snapshot("topology.txt", &render(&shop(), &Policy::default(), |view| view.text()));
 }
 
 #[test]
-fn the_json_tells_the_same() {
+fn json_matches_snapshot_and_findings() {
     let topology = shop();
-    let json = shown(&topology, &Policy::default(), |view| view.json());
-    check("topology.json", &format!("{json:#}\n"));
+    let json = render(&topology, &Policy::default(), |view| view.json());
+    assert_snapshot("topology.json", &format!("{json:#}\n"));
     assert_eq!(json["format"], 1);
-    assert_eq!(json["findings"], json!(found(&topology, &Policy::default())));
+    assert_eq!(json["findings"], json!(findings_of(&topology, &Policy::default())));
     let nodes = json["nodes"].as_array().unwrap();
     for dc in ["dc1", "dc2"] {
         let of = nodes.iter().filter(|node| node["data_center"] == dc);
@@ -68,29 +68,29 @@ fn the_json_tells_the_same() {
 }
 
 #[test]
-fn slack_counts_who_is_out() {
-    let cluster = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
-    let slack = |cluster: &Cluster, level: Consistency| -> Vec<Option<u64>> {
+fn slack_counts_out_nodes() {
+    let cluster = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
+    let slack = |cluster: &ClusterFixture, level: Consistency| -> Vec<Option<u64>> {
         let mut policy = Policy::default();
         policy.guarantee.level = level;
-        let json = shown(&cluster.topology(), &policy, |view| view.json());
+        let json = render(&cluster.topology(), &policy, |view| view.json());
         json["nodes"].as_array().unwrap().iter().map(|node| node["slack"].as_u64()).collect()
     };
     assert_eq!(slack(&cluster, Consistency::LocalQuorum), [Some(1); 3]);
     assert_eq!(slack(&cluster, Consistency::One), [Some(2); 3]);
     assert_eq!(slack(&cluster.clone().status(0, "DN"), Consistency::LocalQuorum), [Some(0); 3]);
-    let bare = Cluster::new("dc1 r1 2").system_keyspaces();
+    let bare = ClusterFixture::new("dc1 r1 2").system_keyspaces();
     assert_eq!(slack(&bare, Consistency::LocalQuorum), [None; 2]);
 }
 
 #[test]
-fn a_share_is_the_distance_to_the_token_before() {
+fn share_is_distance_to_previous_token() {
     let tokens = [(i64::MIN, 0), (0, 1), (i64::MAX / 2 + 1, 2)];
-    let mut topology = Cluster::new("dc1 r1 3").topology();
+    let mut topology = ClusterFixture::new("dc1 r1 3").topology();
     let owned = tokens.map(|(token, node)| (Token::Number(token), NodeId(node)));
     topology.ring = TokenRing::new(owned.into(), Vec::new()).unwrap();
     let shares = |topology: &Topology| -> Vec<Value> {
-        let json = shown(topology, &Policy::default(), |view| view.json());
+        let json = render(topology, &Policy::default(), |view| view.json());
         json["nodes"].as_array().unwrap().iter().map(|node| node["share"].clone()).collect()
     };
     assert_eq!(shares(&topology), [0.25, 0.5, 0.25]);
@@ -107,18 +107,18 @@ fn a_share_is_the_distance_to_the_token_before() {
     let owned = owned.map(|(text, node)| (token(text), NodeId(node)));
     topology.ring = TokenRing::new(owned.into(), Vec::new()).unwrap();
     assert_eq!(shares(&topology), [Value::Null, Value::Null, Value::Null]);
-    assert!(shown(&topology, &Policy::default(), |view| view.svg()).contains("class=\"s0\""));
+    assert!(render(&topology, &Policy::default(), |view| view.svg()).contains("class=\"s0\""));
 }
 
 #[test]
-fn a_node_that_is_being_replaced_still_owns_its_tokens() {
-    let cluster = Cluster::new("dc1 r1 2").status(0, "DN").joining("dc1", "r1", 1);
+fn replaced_node_still_owns_its_tokens() {
+    let cluster = ClusterFixture::new("dc1 r1 2").status(0, "DN").joining("dc1", "r1", 1);
     let mut topology = cluster.keyspace("shop", "dc1=2").topology();
     let owned = [(0, 2), (i64::MIN, 1)];
     let owned = owned.map(|(token, node)| (Token::Number(token), NodeId(node)));
-    let replaced = Replacement { dead: NodeId(0), by: NodeId(2) };
+    let replaced = NodeReplacement { dead: NodeId(0), by: NodeId(2) };
     topology.ring = TokenRing::new(owned.into(), vec![replaced]).unwrap();
-    let json = shown(&topology, &Policy::default(), |view| view.json());
+    let json = render(&topology, &Policy::default(), |view| view.json());
     let told: Vec<(&Value, &Value)> = json["nodes"]
         .as_array()
         .unwrap()
@@ -130,8 +130,8 @@ fn a_node_that_is_being_replaced_still_owns_its_tokens() {
 }
 
 #[test]
-fn every_range_has_its_line_in_ring_order() {
-    let topology = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1, dc2 r1 2")
+fn ranges_are_listed_in_ring_order() {
+    let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1, dc2 r1 2")
         .keyspace("shop", "dc1=2")
         .keyspace("thin", "dc1=3/1")
         .keyspace("everywhere", "everywhere")
@@ -142,7 +142,7 @@ fn every_range_has_its_line_in_ring_order() {
         .iter()
         .map(|keyspace| format!("{}\n{}", keyspace.name, ranges_text(&topology, keyspace)))
         .collect();
-    check("topology-ranges.txt", &all.join("\n"));
+    assert_snapshot("topology-ranges.txt", &all.join("\n"));
     for keyspace in &topology.keyspaces {
         let json: Value = serde_json::from_str(&ranges_json(&topology, keyspace)).unwrap();
         assert_eq!(json["keyspace"], keyspace.name.as_str());
@@ -158,17 +158,17 @@ fn every_range_has_its_line_in_ring_order() {
 }
 
 #[test]
-fn a_range_says_who_is_to_come_and_what_is_in_doubt() {
-    let mut topology = Cluster::new("dc1 r1 2, dc1 r2 2")
+fn ranges_show_pending_replicas_and_doubts() {
+    let mut topology = ClusterFixture::new("dc1 r1 2, dc1 r2 2")
         .joining("dc1", "r3", 2)
         .keyspace("shop", "dc1=2")
         .keyspace("same", "dc1=2")
         .keyspace("other", "dc1=3")
         .topology();
-    topology.doubts = vec![Doubt {
+    topology.mismatches = vec![ReplicaMismatch {
         keyspace: KeyspaceName::new("shop"),
         replication: topology.keyspaces[0].replication.clone(),
-        ranges: vec![DoubtfulRange {
+        ranges: vec![MismatchedRange {
             range: (0, 1),
             described: vec![NodeId(0)],
             computed: vec![NodeId(1)],
@@ -185,85 +185,94 @@ fn a_range_says_who_is_to_come_and_what_is_in_doubt() {
         let text = ranges_text(&topology, &topology.keyspaces[number]);
         assert_eq!(text.lines().filter(|line| line.starts_with("in doubt: ")).count(), doubts);
     }
-    one(&topology, &Policy::default(), &["describering"]);
-    let range = topology.doubts[0].ranges[0].clone();
-    topology.doubts[0].ranges.push(range);
-    one(&topology, &Policy::default(), &["describering", "(and one more range)"]);
+    assert_one_finding(&topology, &Policy::default(), &["describering"]);
+    let range = topology.mismatches[0].ranges[0].clone();
+    topology.mismatches[0].ranges.push(range);
+    assert_one_finding(&topology, &Policy::default(), &["describering", "(and one more range)"]);
 }
 
 #[test]
-fn keyspaces_that_bear_no_node_out_are_named_once() {
-    let mut cluster = Cluster::new("dc1 r1 2, dc1 r2 2").keyspace("shop", "dc1=2");
+fn keyspaces_without_tolerance_are_reported_once() {
+    let mut cluster = ClusterFixture::new("dc1 r1 2, dc1 r2 2").keyspace("shop", "dc1=2");
     let policy = Policy::default();
-    one(&cluster.topology(), &policy, &["shop (RF 2 in dc1)", "4 nodes", "LOCAL_QUORUM"]);
+    assert_one_finding(
+        &cluster.topology(),
+        &policy,
+        &["shop (RF 2 in dc1)", "4 nodes", "LOCAL_QUORUM"],
+    );
     for number in 0..5 {
         cluster = cluster.keyspace(&format!("cache{number}"), "dc1=1");
     }
-    one(&cluster.topology(), &policy, &["bears no replica out", "with 5 more keyspaces"]);
+    assert_one_finding(
+        &cluster.topology(),
+        &policy,
+        &["bears no replica out", "with 5 more keyspaces"],
+    );
     // All but one are accepted: that one is named, and no other counted.
     let mut accepting = Policy::default();
     for number in 0..5 {
-        accepting.guarantee.accepted.insert(KeyspaceName::new(format!("cache{number}")));
+        accepting.guarantee.accepted_outages.insert(KeyspaceName::new(format!("cache{number}")));
     }
-    let found = found(&cluster.topology(), &accepting);
+    let found = findings_of(&cluster.topology(), &accepting);
     assert!(found[0].starts_with("shop (RF 2") && !found[0].contains("more"), "{found:#?}");
-    accepting.guarantee.accepted.insert(KeyspaceName::new("shop"));
-    assert_eq!(self::found(&cluster.topology(), &accepting), [""; 0]);
-    let lone = Cluster::new("dc1 r1 1").keyspace("shop", "dc1=3").topology();
-    one(&lone, &policy, &["shop (RF 3 in dc1)", "its one node"]);
+    accepting.guarantee.accepted_outages.insert(KeyspaceName::new("shop"));
+    assert_eq!(self::findings_of(&cluster.topology(), &accepting), [""; 0]);
+    let lone = ClusterFixture::new("dc1 r1 1").keyspace("shop", "dc1=3").topology();
+    assert_one_finding(&lone, &policy, &["shop (RF 3 in dc1)", "its one node"]);
 }
 
 #[test]
-fn an_accepted_keyspace_is_not_named_for_another_with_its_replication() {
-    let cluster = Cluster::new("dc1 r1 2").keyspace("aged", "dc1=1").keyspace("shop", "dc1=1");
+fn accepted_keyspace_is_omitted_from_its_group() {
+    let cluster =
+        ClusterFixture::new("dc1 r1 2").keyspace("aged", "dc1=1").keyspace("shop", "dc1=1");
     let mut policy = Policy::default();
-    policy.guarantee.accepted.insert(KeyspaceName::new("aged"));
-    let found = found(&cluster.topology(), &policy);
+    policy.guarantee.accepted_outages.insert(KeyspaceName::new("aged"));
+    let found = findings_of(&cluster.topology(), &policy);
     assert!(found[0].starts_with("shop (RF 1") && !found[0].contains("more"), "{found:#?}");
 }
 
 #[test]
-fn what_else_a_person_should_know_is_found() {
+fn reports_replication_status_and_schema_findings() {
     let policy = Policy::default();
     let topology = shop();
-    one(&topology, &policy, &["old is replicated to dc9, which has no node"]);
-    one(&topology, &policy, &["simple is replicated by SimpleStrategy"]);
-    one(
+    assert_one_finding(&topology, &policy, &["old is replicated to dc9, which has no node"]);
+    assert_one_finding(&topology, &policy, &["simple is replicated by SimpleStrategy"]);
+    assert_one_finding(
         &topology,
         &policy,
         &[
             "ALTER KEYSPACE system_auth WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 3, 'dc2': 3};",
         ],
     );
-    one(&topology, &policy, &["10.0.0.4 of dc1 is DN"]);
+    assert_one_finding(&topology, &policy, &["10.0.0.4 of dc1 is DN"]);
     let mut versions = topology.clone();
     let address = versions.nodes[0].address;
     versions.schema_versions.insert("v2".into(), vec![address]);
-    one(&versions, &policy, &["5.0.4", "2 schema versions"]);
+    assert_one_finding(&versions, &policy, &["5.0.4", "2 schema versions"]);
 
-    let well = Cluster::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
-    assert_eq!(found(&well.topology(), &policy), [""; 0]);
-    let quoted = Cluster::new("it's r1 3").system_keyspaces().topology();
-    one(&quoted, &policy, &["'it''s': 3}"]);
+    let well = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
+    assert_eq!(findings_of(&well.topology(), &policy), [""; 0]);
+    let quoted = ClusterFixture::new("it's r1 3").system_keyspaces().topology();
+    assert_one_finding(&quoted, &policy, &["'it''s': 3}"]);
 }
 
 #[test]
-fn a_node_that_moves_is_said_to_hold_its_data_center() {
-    let cluster = Cluster::new("dc1 r1 3, dc2 r1 3").shop().status(1, "UM");
+fn moving_node_is_reported_as_blocking_dc() {
+    let cluster = ClusterFixture::new("dc1 r1 3, dc2 r1 3").shop_keyspace().status(1, "UM");
     let mut policy = Policy::default();
-    one(&cluster.topology(), &policy, &["no node of dc1", "10.0.0.1 moves"]);
+    assert_one_finding(&cluster.topology(), &policy, &["no node of dc1", "10.0.0.1 moves"]);
     policy.guarantee.allow_topology_change = true;
-    let found = found(&cluster.topology(), &policy);
+    let found = findings_of(&cluster.topology(), &policy);
     assert!(!found.iter().any(|text| text.contains("is started")), "{found:#?}");
 }
 
 #[test]
-fn a_keyspace_is_shown_as_it_is_kept() {
+fn shown_level_matches_guard() {
     let topology = shop();
     let mut policy = Policy::default();
     policy.guarantee.keyspaces.insert(KeyspaceName::new("system_traces"), Consistency::One);
-    policy.guarantee.only.insert(KeyspaceName::new("shop"));
-    let json = shown(&topology, &policy, |view| view.json());
+    policy.guarantee.only_keyspaces.insert(KeyspaceName::new("shop"));
+    let json = render(&topology, &policy, |view| view.json());
     let kept: Vec<(&str, Option<&str>)> = json["keyspaces"]
         .as_array()
         .unwrap()
@@ -283,12 +292,12 @@ fn paths(svg: &str, class: &str) -> usize {
 }
 
 #[test]
-fn the_picture_shows_every_node_with_its_state() {
+fn svg_shows_every_node_with_state() {
     let mut topology = shop();
     let kept = ["shop", "old", "system_auth"];
     topology.keyspaces.retain(|keyspace| kept.contains(&keyspace.name.as_str()));
-    let svg = shown(&topology, &Policy::default(), |view| view.svg());
-    check("topology.svg", &svg);
+    let svg = render(&topology, &Policy::default(), |view| view.svg());
+    assert_snapshot("topology.svg", &svg);
     for id in topology.ids() {
         let node = topology.node(id);
         let words =
@@ -302,24 +311,25 @@ fn the_picture_shows_every_node_with_its_state() {
 }
 
 #[test]
-fn names_cannot_break_out_of_the_picture() {
-    let mut topology = Cluster::new("<dc&> \"r1\" 2").topology();
+fn svg_escapes_names() {
+    let mut topology = ClusterFixture::new("<dc&> \"r1\" 2").topology();
     topology.cluster = quorate_ring::ClusterName::new("a<script>\u{1}&");
-    let svg = shown(&topology, &Policy::default(), |view| view.svg());
+    let svg = render(&topology, &Policy::default(), |view| view.svg());
     assert!(svg.contains("a&lt;script&gt; &amp;") && !svg.contains("<script"));
     assert!(svg.contains("&lt;dc&amp;&gt;") && svg.contains("&quot;r1&quot;"));
 }
 
-/// Thousand nodes with 256 tokens each, one down: no more elements than a browser bears, and no
-/// token lost.
+/// A thousand nodes with 256 tokens each, one down: the number of elements stays small enough for a
+/// browser, and no token is lost.
 #[test]
-fn a_large_cluster_has_a_picture_of_its_own_size() {
+fn svg_of_large_cluster_stays_small() {
     let racks: Vec<String> = (1..4)
         .flat_map(|dc| (1..4).map(move |rack| format!("dc{dc} rack{rack} {}", 111 + rack / 3)))
         .collect();
-    let cluster = Cluster::new(&racks.join(", ")).vnodes(256).keyspace("shop", "dc1=3 dc2=3 dc3=3");
+    let cluster =
+        ClusterFixture::new(&racks.join(", ")).vnodes(256).keyspace("shop", "dc1=3 dc2=3 dc3=3");
     let topology = cluster.clone().status(0, "DN").topology();
-    let svg = shown(&topology, &Policy::default(), |view| view.svg());
+    let svg = render(&topology, &Policy::default(), |view| view.svg());
     assert!(svg.len() < 1_000_000, "{} bytes", svg.len());
     assert!(svg.matches("<path").count() < 50);
     assert_eq!(svg.matches("<g><title>").count(), topology.nodes.len());

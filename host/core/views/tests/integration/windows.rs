@@ -1,22 +1,29 @@
-//! What a plan says of its windows.
-use quorate_fixtures::Cluster;
+//! The forecast of a plan with time windows.
+use quorate_fixtures::ClusterFixture;
 use quorate_ring::NodeId;
-use quorate_schedule::{Guard, Policy, Strategy, Waves};
+use quorate_schedule::{Guard, Policy, Strategy, WavePlan};
 use quorate_views::PlanView;
 use serde_json::json;
 
 #[test]
-fn a_plan_says_when_the_job_starts_and_what_does_not_fit() {
+fn plan_shows_start_time_and_window_overruns() {
     let mut policy = Policy { strategy: Strategy::One, ..Policy::default() };
     policy
         .windows
         .between
         .push("1970-01-02..1970-01-03 02:00-03:00 Europe/Berlin".parse().unwrap());
-    let mut created = quorate_fixtures::created(Cluster::new("dc1 r1 5").topology(), policy);
+    let mut created =
+        quorate_fixtures::created_record(ClusterFixture::new("dc1 r1 5").topology(), policy);
     created.durations = (1..5).map(|node| (NodeId(node), 40 * 60_000)).collect();
     let guard = Guard::new(&created.topology, &created.policy);
-    let waves = Waves::plan(&created.topology, &guard, &created.policy, &created.targets);
-    let view = PlanView { created: &created, waves: &waves, warnings: &[], whole: false, wall: 0 };
+    let waves = WavePlan::plan(&created.topology, &guard, &created.policy, &created.targets);
+    let view = PlanView {
+        created: &created,
+        waves: &waves,
+        warnings: &[],
+        verbose: false,
+        wall_clock_ms: 0,
+    };
     let expected = "
 windows  --between '1970-01-02..1970-01-03 02:00-03:00 Europe/Berlin'
 starts   Fri 1970-01-02 02:00 CET; that window closes Fri 1970-01-02 03:00 CET

@@ -1,7 +1,7 @@
 //! Tests of the transitions of a run and of its actions.
 use super::*;
-use quorate_journal::Request;
-use quorate_ports::{ActionId, Captured, JobId, NodeKey};
+use quorate_journal::CallRequest;
+use quorate_ports::{ActionId, CapturedOutput, JobId, NodeKey};
 
 const EXITED: Option<ActionClose> = Some(ActionClose::Exited(Exit::Code(0)));
 const LOST: Option<ActionClose> = Some(ActionClose::Lost(String::new()));
@@ -14,12 +14,12 @@ fn new_run() -> RunState {
 fn action(seq: u32, boot: &str, close: Option<ActionClose>) -> PastAction {
     let (job, node) = (JobId("job".into()), NodeKey("node".into()));
     let id = ActionId { job, node, stage: "main".into(), attempt: 1, seq, nonce: None };
-    let boot = Boot(boot.into());
-    PastAction { id, digest: String::new(), boot, outputs: [0; 2], claimed: false, close }
+    let boot = BootId(boot.into());
+    PastAction { id, digest: String::new(), boot, output_lengths: [0; 2], claimed: false, close }
 }
 
 fn call(tries: Vec<PastAction>, end: Option<Result<ActionOutcome, CallError>>) -> PastCall {
-    PastCall { request: Request::Now, tries, answer: end.map(Answer::Act) }
+    PastCall { request: CallRequest::Now, tries, answer: end.map(CallAnswer::Act) }
 }
 
 fn resumed(tries: Vec<PastAction>) -> RunState {
@@ -29,7 +29,7 @@ fn resumed(tries: Vec<PastAction>) -> RunState {
 }
 
 fn exit(code: i32) -> Result<ActionOutcome, CallError> {
-    let (stdout, stderr) = (Captured::default(), Captured::default());
+    let (stdout, stderr) = (CapturedOutput::default(), CapturedOutput::default());
     Ok(ActionOutcome { exit: Exit::Code(code), stdout, stderr })
 }
 
@@ -37,13 +37,13 @@ fn lost() -> Result<ActionOutcome, CallError> {
     Err(CallError::Lost(String::new()))
 }
 
-fn nodetool(args: &str) -> WorkKind {
-    WorkKind::Nodetool(args.split(' ').map(String::from).collect())
+fn nodetool(args: &str) -> ActionKind {
+    ActionKind::Nodetool(args.split(' ').map(String::from).collect())
 }
 
 #[test]
 fn resume_derives_contact_from_journalled_actions() {
-    let boot = || Boot("b1".into());
+    let boot = || BootId("b1".into());
     let touched = || Contact::Touched { boot_before: Some(boot()) };
     for (tries, contact) in [
         (vec![], Contact::Untouched),
@@ -64,7 +64,7 @@ fn touch_keeps_the_journalled_boot() {
     assert!(run.may_be_touched() && !run.is_touched());
     run.touch();
     assert!(run.is_touched());
-    assert_eq!(run.boot_before(), Some(Boot("b1".into())));
+    assert_eq!(run.boot_before(), Some(BootId("b1".into())));
 }
 
 #[test]
@@ -136,28 +136,28 @@ fn resume_counts_only_calls_answered_as_lost() {
 #[test]
 fn closed_port_is_tracked_only_before_the_stop() {
     let run = new_run();
-    run.acted(&nodetool("disablebinary --force"), &exit(1));
+    run.note_action(&nodetool("disablebinary --force"), &exit(1));
     assert_eq!(run.port_closed_by(), Some(vec!["disablebinary".into(), "--force".into()]));
-    run.acted(&nodetool("enablebinary"), &exit(0));
+    run.note_action(&nodetool("enablebinary"), &exit(0));
     assert_eq!(run.port_closed_by(), None);
-    run.acted(&nodetool("disablebinary"), &exit(0));
-    run.waited(&Condition::Stopped {}, false);
+    run.note_action(&nodetool("disablebinary"), &exit(0));
+    run.note_wait(&Condition::Stopped {}, false);
     assert_eq!(run.port_closed_by(), None);
-    run.acted(&nodetool("enablebinary"), &exit(0));
-    run.acted(&nodetool("disablebinary"), &exit(0));
+    run.note_action(&nodetool("enablebinary"), &exit(0));
+    run.note_action(&nodetool("disablebinary"), &exit(0));
     assert_eq!(run.port_closed_by(), None);
 }
 
 #[test]
 fn node_stays_drained_until_seen_healthy() {
     let run = new_run();
-    run.acted(&nodetool("drain"), &exit(1));
+    run.note_action(&nodetool("drain"), &exit(1));
     assert!(!run.is_drained());
-    run.acted(&nodetool("drain"), &exit(0));
-    run.waited(&Condition::Stopped {}, true);
-    run.waited(&Condition::Healthy {}, false);
+    run.note_action(&nodetool("drain"), &exit(0));
+    run.note_wait(&Condition::Stopped {}, true);
+    run.note_wait(&Condition::Healthy {}, false);
     assert!(run.is_drained());
-    run.waited(&Condition::Healthy {}, true);
+    run.note_wait(&Condition::Healthy {}, true);
     assert!(!run.is_drained());
 }
 
@@ -168,8 +168,8 @@ fn only_restoring_or_protecting_actions_are_never_held() {
     run.touch();
     assert!(run.is_never_held(&nodetool("enablebinary")));
     assert!(!run.is_never_held(&nodetool("disablebinary")));
-    run.waited(&Condition::Stopped {}, true);
-    run.acted(&nodetool("drain"), &exit(0));
+    run.note_wait(&Condition::Stopped {}, true);
+    run.note_action(&nodetool("drain"), &exit(0));
     assert!(run.is_never_held(&nodetool("disablebinary")));
     assert!(!run.is_never_held(&nodetool("disablebinary --force")));
 }
@@ -208,7 +208,7 @@ fn only_an_open_try_is_taken_up() {
     let past = vec![action(1, "b1", LOST), action(2, "b1", None)];
     let mut call = ActionCall::begin(&run, OnLost::Again, past);
     assert_eq!(call.open_try().map(|action| action.id.seq), Some(2));
-    call.close(ActionClose::TookDown);
+    call.close(ActionClose::TookNodeDown);
     assert_eq!(call.open_try(), None);
 }
 

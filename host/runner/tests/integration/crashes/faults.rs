@@ -1,5 +1,5 @@
 //! The faults of a process's journal and outputs: a full disk, a takeover, and the crash itself.
-use super::ports::{Crash, Process};
+use super::ports::{CrashPoint, Process};
 use crate::fake::{Append, OutputFaults, OutputOperation, StoreFaults, disk_full};
 use quorate_ports::{OutputsError, StoreError};
 use std::{sync::Arc, time::Duration};
@@ -9,13 +9,13 @@ pub struct DiskFaults(pub Arc<Process>);
 
 impl DiskFaults {
     /// Returns how the process crashes at this append, if it does.
-    fn crash_at(&self, append: &Append<'_>) -> Option<Crash> {
+    fn crash_at(&self, append: &Append<'_>) -> Option<CrashPoint> {
         let (at, crash) = self.0.crash?;
         (append.index..append.index + append.records.len()).contains(&at).then_some(crash)
     }
 
     async fn die(&self) {
-        self.0.gone.notify_one();
+        self.0.crashed.notify_one();
         std::future::pending().await
     }
 }
@@ -25,13 +25,13 @@ impl StoreFaults for DiskFaults {
 
     async fn before(&self, append: &Append<'_>) -> Result<(), StoreError> {
         if self.0.world().epoch != self.0.epoch {
-            return Err(StoreError::Deposed(append.job.clone()));
+            return Err(StoreError::OwnershipLost(append.job.clone()));
         }
         if self.0.world().chance.one_in(100) {
             let message = "no space left on device".into();
             return Err(StoreError::Unavailable { path: "state.db".into(), message });
         }
-        if self.crash_at(append) == Some(Crash::Before) {
+        if self.crash_at(append) == Some(CrashPoint::Before) {
             self.die().await;
         }
         Ok(())
@@ -41,16 +41,16 @@ impl StoreFaults for DiskFaults {
         self.0.world().appended(self.0.epoch, append.records);
         match self.crash_at(append) {
             None => {}
-            Some(Crash::After) => {
+            Some(CrashPoint::After) => {
                 let moment = self.0.world().chance.below(400);
                 let process = self.0.clone();
                 tokio::spawn(async move {
                     sleep(Duration::from_millis(moment)).await;
-                    process.gone.notify_one();
+                    process.crashed.notify_one();
                 });
             }
-            Some(Crash::Sleeps) => self.0.gone.notify_one(),
-            Some(Crash::Before | Crash::Unacknowledged) => self.die().await,
+            Some(CrashPoint::Sleeps) => self.0.crashed.notify_one(),
+            Some(CrashPoint::Before | CrashPoint::Unacknowledged) => self.die().await,
         }
     }
 }

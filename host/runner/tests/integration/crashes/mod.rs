@@ -1,6 +1,6 @@
-//! A process that runs a job is gone at any record of its journal, and another goes on: whatever
-//! else goes wrong, nothing runs twice, nothing is left out, and no node is taken down beside one
-//! that shares a range with it and was known to be down, or runs an action of another job.
+//! Crashes the process that runs a job at every record of its journal, and lets another continue.
+//! Whatever else goes wrong, nothing runs twice and nothing is left out. No node is taken down
+//! while a node that shares a range with it is known to be down, or runs an action of another job.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 mod faults;
 mod plans;
@@ -8,18 +8,21 @@ mod ports;
 mod program;
 mod world;
 
-use crate::fake::{MemoryOutputs, MemoryStore, People, SleepyClock};
+use crate::fake::{FakeClock, FakeOperator, MemoryOutputs, MemoryStore};
 use faults::DiskFaults;
-use ports::{Crash, Ports, Process};
+use ports::{CrashPoint, FakePorts, Process};
 use quorate_contract::OnLost;
-use quorate_fixtures::{Chance, Cluster, created, staged};
-use quorate_journal::{Answer, History, JobView, Record, Request, Stamped};
-use quorate_ports::{Nonce, SharedPlace, Stream};
+use quorate_fixtures::{ClusterFixture, TestRng, created_record, with_stages};
+use quorate_journal::{CallAnswer, CallRequest, JobView, JournalEntry, Record, RunHistory};
+use quorate_ports::{Nonce, OutputStream, SharedDir};
 use quorate_ring::{NodeId, Topology};
-use quorate_runner::{Deps, Fences, Retry, RunnerError, Stop, TakeUp, drive_with_fences};
+use quorate_runner::{
+    FenceConfig, RecoveryPlan, RetryOptions, RunnerDeps, RunnerError, StopRequest,
+    drive_with_fences,
+};
 use quorate_schedule::{
-    End, FailureBudget, Instructed, Instruction, Phase, Policy, Setting, StopCause, Strategy,
-    Transition,
+    FailureBudget, Instruction, IssuedInstruction, JobEnd, JobSetting, NodePhase, Policy,
+    StopCause, Strategy, Transition,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,7 +35,7 @@ use tokio::{
     task::JoinHandle,
     time::timeout,
 };
-use world::{Event, NODES, World};
+use world::{NODES, World, WorldEvent};
 
 /// Seeds tried: `QUORATE_CRASH_SEEDS` of them, or few enough for a build without optimisation; or
 /// the one of `QUORATE_SEED`.
@@ -53,41 +56,45 @@ fn policy() -> Policy {
     }
 }
 
-/// A job that was made, and a world in which much goes wrong.
-struct Play {
-    mishaps: bool,
+/// A new job, in a world with many faults.
+struct CrashScenario {
+    has_faults: bool,
     /// Empty: one pass over all nodes.
-    plan: Vec<plans::Planned>,
+    plan: Vec<plans::ExpectedStage>,
     world: Arc<Mutex<World>>,
     topology: Arc<Topology>,
     /// What each node's command asks for.
-    program: program::Program,
+    program: program::TestProgram,
 }
 
-type Driven = JoinHandle<Result<Option<End>, RunnerError>>;
+type DriveTask = JoinHandle<Result<Option<JobEnd>, RunnerError>>;
 
-/// A process that was stopped in the middle, and may go on.
-struct Asleep {
+/// A process that was suspended, and may resume.
+struct SuspendedProcess {
     runtime: Runtime,
     process: Arc<Process>,
-    driven: Driven,
+    driven: DriveTask,
 }
 
-impl Play {
-    fn new(seed: u64, mishaps: bool, plan: Vec<plans::Planned>) -> Self {
-        let policy = staged(policy(), plan.iter().map(|(stage, _)| stage.clone()).collect());
-        let topology = Cluster::new("dc1 r1 2, dc1 r2 2, dc1 r3 2").vnodes(8).shop().topology();
-        let first = Record::Created(Box::new(created(topology.clone(), policy)));
-        let mut world = World::new(seed, Stamped { at: 0, record: first });
-        let mut chance = Chance(seed ^ 0xfa17);
-        for _ in 0..if mishaps { chance.below(4) } else { 0 } {
+impl CrashScenario {
+    fn new(seed: u64, has_faults: bool, plan: Vec<plans::ExpectedStage>) -> Self {
+        let policy = with_stages(policy(), plan.iter().map(|(stage, _)| stage.clone()).collect());
+        let topology = ClusterFixture::new("dc1 r1 2, dc1 r2 2, dc1 r3 2")
+            .vnodes(8)
+            .shop_keyspace()
+            .topology();
+        let first = Record::Created(Box::new(created_record(topology.clone(), policy)));
+        let mut world = World::new(seed, JournalEntry { at: 0, record: first });
+        let mut chance = TestRng(seed ^ 0xfa17);
+        for _ in 0..if has_faults { chance.below(4) } else { 0 } {
             let (at, node) = (chance.below(200_000), chance.below(NODES as u64) as usize);
-            let event = if chance.one_in(2) { Event::Reboots(node) } else { Event::Dies(node) };
-            world.later(at, event);
+            let event =
+                if chance.one_in(2) { WorldEvent::Reboots(node) } else { WorldEvent::Dies(node) };
+            world.schedule(at, event);
         }
-        let program = program::Program { seed, prepares: false };
+        let program = program::TestProgram { seed, prepares: false };
         Self {
-            mishaps,
+            has_faults,
             plan,
             world: Arc::new(Mutex::new(world)),
             topology: Arc::new(topology),
@@ -95,23 +102,25 @@ impl Play {
         }
     }
 
-    fn records(&self) -> Vec<Stamped> {
+    fn records(&self) -> Vec<JournalEntry> {
         self.world.lock().unwrap().records()
     }
 
-    /// One process, until the job's end or its own: what is left of it where it merely sleeps.
-    fn process(
+    /// Runs one process until the job ends or the process crashes. Also returns the process if it
+    /// is only suspended.
+    fn run_process(
         &self,
-        crash: Option<(usize, Crash)>,
-        retry: Retry,
-    ) -> (Option<End>, Option<Asleep>) {
+        crash: Option<(usize, CrashPoint)>,
+        retry: RetryOptions,
+    ) -> (Option<JobEnd>, Option<SuspendedProcess>) {
         let records = self.records();
         let view = JobView::fold(&records).unwrap();
-        // A run that was cut short may go on as the same, as where somebody leaves it.
+        // An interrupted run may continue as the same run, as after a handover.
         let is_left = self.world.lock().unwrap().chance.one_in(2);
-        let same_run = TakeUp::on(&view, &records).ok().filter(|_| is_left);
-        let take_up = same_run.map_or_else(|| TakeUp::of(&view, &records, retry), Ok);
-        let take_up = take_up.unwrap_or_else(|why| panic!("{why}"));
+        let same_run = RecoveryPlan::for_handover(&view, &records).ok().filter(|_| is_left);
+        let recovery =
+            same_run.map_or_else(|| RecoveryPlan::from_journal(&view, &records, retry), Ok);
+        let recovery = recovery.unwrap_or_else(|why| panic!("{why}"));
         let runtime =
             Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
         let (now, epoch, journal, disk) = {
@@ -124,19 +133,19 @@ impl Play {
             Arc::new(Process {
                 world: self.world.clone(),
                 topology: self.topology.clone(),
-                clock: Arc::new(SleepyClock::starting_at(now)),
+                clock: Arc::new(FakeClock::starting_at(now)),
                 epoch,
                 crash,
-                gone: Notify::new(),
+                crashed: Notify::new(),
             })
         });
-        let ports = Arc::new(Ports(process.clone()));
-        let place = SharedPlace { cluster: "test".into(), dir: None };
-        let fences = Some(Fences { leases: ports.clone(), place, own: Nonce(1) });
-        let deps = Deps {
+        let ports = Arc::new(FakePorts(process.clone()));
+        let shared_dir = SharedDir { cluster: "test".into(), dir: None };
+        let fences = Some(FenceConfig { leases: ports.clone(), shared_dir, own_nonce: Nonce(1) });
+        let deps = RunnerDeps {
             transport: ports.clone(),
             store: Arc::new(MemoryStore { records: journal, faults: DiskFaults(process.clone()) }),
-            control: Arc::new(People::default()),
+            control: Arc::new(FakeOperator::default()),
             operator: "anna@bastion".into(),
             outputs: Arc::new(MemoryOutputs {
                 disk,
@@ -148,13 +157,13 @@ impl Play {
             cluster: ports,
             variables: BTreeMap::new(),
             uploads: quorate_runner::Uploads::default(),
-            leased: None,
+            lease_config: None,
         };
         let (live, _) = mpsc::unbounded_channel();
-        let (stop, stopped) = watch::channel(Stop::No);
-        let mut driven: Driven = runtime.spawn(async move {
+        let (stop, stopped) = watch::channel(StopRequest::Continue);
+        let mut driven: DriveTask = runtime.spawn(async move {
             let _stop = stop;
-            drive_with_fences(deps, fences, view, take_up, live, stopped).await
+            drive_with_fences(deps, fences, view, recovery, live, stopped).await
         });
         let end = runtime.block_on(async {
             let limit = Duration::from_secs(6 * 3600);
@@ -162,55 +171,64 @@ impl Play {
                 end = timeout(limit, &mut driven) => {
                     Some(end.expect("it never ends").unwrap().unwrap().expect("nobody leaves it"))
                 }
-                () = process.gone.notified() => None,
+                () = process.crashed.notified() => None,
             }
         });
-        let sleeps = crash.is_some_and(|(_, crash)| crash == Crash::Sleeps) && end.is_none();
-        (end, sleeps.then(|| Asleep { runtime, process, driven }))
+        let sleeps = crash.is_some_and(|(_, crash)| crash == CrashPoint::Sleeps) && end.is_none();
+        (end, sleeps.then(|| SuspendedProcess { runtime, process, driven }))
     }
 
-    /// Until nothing is left to run. The first processes are gone at these records.
-    fn play(&self, crashes: &[(usize, Crash)]) {
-        let (mut sleepers, mut crashes) = (Vec::new(), crashes.iter().copied().peekable());
+    /// Runs processes until nothing is left to run. The first ones crash at these records.
+    fn run_to_end(&self, crashes: &[(usize, CrashPoint)]) {
+        let (mut suspended, mut crashes) = (Vec::new(), crashes.iter().copied().peekable());
         for turn in 0..30 {
             let records = self.records();
             let view = JobView::fold(&records).unwrap();
-            if view.job.end() == Some(&End::Completed) {
+            if view.job.end() == Some(&JobEnd::Completed) {
                 break;
             }
             assert!(turn < 29, "it isn't done after {turn} processes");
             if let Some(StopCause::NoWayBack { stage, .. }) = view.job.stopping() {
-                let what = Instruction::Set(Setting::YesThrough(stage.clone()));
+                let instruction = Instruction::Set(JobSetting::YesThrough(stage.clone()));
                 let world = self.world.lock().unwrap();
                 let at = world.now;
-                let answer = view.job.answer(Instructed { id: 0, at, by: "anna".into(), what });
-                world.journal.lock().unwrap().push(Stamped { at, record: Record::Step(answer) });
+                let answer = view.job.answer_instruction(IssuedInstruction {
+                    id: 0,
+                    at,
+                    by: "anna".into(),
+                    instruction,
+                });
+                world
+                    .journal
+                    .lock()
+                    .unwrap()
+                    .push(JournalEntry { at, record: Record::Step(answer) });
             }
-            // Together, or one after the other, as a person does it.
+            // Retry both kinds together or in turn, as an operator might.
             let lost = !view.lost_nodes().is_empty();
-            let retry = Retry { failed: !lost || turn % 2 == 0, lost };
-            let (end, asleep) = self.process(crashes.peek().copied(), retry);
+            let retry = RetryOptions { failed: !lost || turn % 2 == 0, lost };
+            let (end, asleep) = self.run_process(crashes.peek().copied(), retry);
             // A stop of the plan's doesn't use a crash up.
-            crashes.next_if(|_| !matches!(end, Some(End::Stopped { .. })));
-            sleepers.extend(asleep);
+            crashes.next_if(|_| !matches!(end, Some(JobEnd::Stopped { .. })));
+            suspended.extend(asleep);
             let mut world = self.world.lock().unwrap();
             let gap = world.chance.below(120_000);
-            // While nobody looks a node dies.
-            if self.mishaps && world.chance.one_in(2) {
+            // A node dies while no process runs the job.
+            if self.has_faults && world.chance.one_in(2) {
                 let (at, node) = (world.chance.below(gap + 1), world.chance.below(NODES as u64));
-                world.later(at, Event::Dies(node as usize));
+                world.schedule(at, WorldEvent::Dies(node as usize));
             }
             let then = world.now + gap;
             world.advance(then);
             // Another job comes, is killed, and leaves an action behind.
-            let mut chance = Chance(then);
+            let mut chance = TestRng(then);
             let node = NodeId(chance.below(NODES as u64) as u32);
             let out = || JobView::fold(&world.records()).unwrap().job.out_by_job();
-            if self.mishaps && chance.one_in(3) && !out().contains_key(&node) {
+            if self.has_faults && chance.one_in(3) && !out().contains_key(&node) {
                 world.occupy(node.index(), chance.below(120_000));
             }
         }
-        for Asleep { runtime, process, driven } in sleepers {
+        for SuspendedProcess { runtime, process, driven } in suspended {
             // It wakes, and does what it was about to do.
             runtime.block_on(async {
                 let (now, newest) = {
@@ -223,8 +241,8 @@ impl Play {
                 // One that fell asleep over the job's end, which is written together with what
                 // brought it, has nothing more to write.
                 let records = self.records();
-                let was_over = process.crash.is_some_and(|(place, _)| {
-                    let mut batch = records.iter().filter(|record| record.at == records[place].at);
+                let was_over = process.crash.is_some_and(|(index, _)| {
+                    let mut batch = records.iter().filter(|record| record.at == records[index].at);
                     batch.any(|record| {
                         matches!(record.record, Record::Step(Transition::Finished { .. }))
                     })
@@ -238,28 +256,29 @@ impl Play {
         world.advance(then);
     }
 
-    /// What must hold of every journal and every world.
+    /// Checks the invariants of the journal and the world.
     fn check(&self) {
         let records = self.records();
         // Each prefix folds: one record after the other.
         let mut view = JobView::new(&records[0]).unwrap();
         records[1..].iter().for_each(|record| view.apply(record).unwrap());
-        assert!(view.job.nodes().values().all(|run| run.phase == Phase::Done && !run.out));
+        assert!(view.job.nodes().values().all(|run| run.phase == NodePhase::Done && !run.out));
         assert_eq!(view.diverged, BTreeSet::new());
-        assert_eq!(self.world.lock().unwrap().broken, Vec::<String>::new());
+        assert_eq!(self.world.lock().unwrap().violations, Vec::<String>::new());
         if self.plan.is_empty() {
             self.check_stage("main", &self.topology.ids().collect(), &records);
         }
-        for ((stage, nodes), records) in self.plan.iter().zip(plans::checked(&self.plan, &records))
+        for ((stage, nodes), records) in
+            self.plan.iter().zip(plans::verify_stages(&self.plan, &records))
         {
             self.check_stage(stage["name"].as_str().unwrap(), nodes, records);
         }
     }
 
-    /// What must hold of the runs with which these records end.
-    fn check_stage(&self, stage: &str, nodes: &BTreeSet<NodeId>, records: &[Stamped]) {
+    /// Checks the last runs in these records.
+    fn check_stage(&self, stage: &str, nodes: &BTreeSet<NodeId>, records: &[JournalEntry]) {
         let world = self.world.lock().unwrap();
-        let histories = History::of(records, nodes).unwrap();
+        let histories = RunHistory::from_journal(records, nodes).unwrap();
         assert_eq!(histories.len(), nodes.len());
         for (node, history) in &histories {
             let machine = &world.machines[node.index()];
@@ -268,7 +287,7 @@ impl Play {
             }
             let mut ran_words = Vec::new();
             for call in &history.calls {
-                let Some(Answer::Act(answer)) = &call.answer else { continue };
+                let Some(CallAnswer::Act(answer)) = &call.answer else { continue };
                 assert!(answer.is_ok(), "{node:?}: {answer:?}");
                 if reboots(&call.request) {
                     // Once; or not at all, where something else took the node down first.
@@ -297,7 +316,8 @@ impl Play {
         // Every action whose end was told printed its name once.
         for (node, history) in &histories {
             let key = self.topology.node(*node).address.to_string();
-            let printed = String::from_utf8(world.outputs.read(&key, Stream::Stdout)).unwrap();
+            let printed =
+                String::from_utf8(world.outputs.read(&key, OutputStream::Stdout)).unwrap();
             for call in history.calls.iter().filter(|c| !reboots(&c.request)) {
                 for past in call.tries.iter().filter(|_| call.tries.len() == 1) {
                     // Behind what a lost one had begun to print.
@@ -310,24 +330,28 @@ impl Play {
 }
 
 /// Whether a call asks for an action that takes its node down.
-fn reboots(request: &Request) -> bool {
-    matches!(request, Request::Act(work) if work.on_lost == OnLost::Expected)
+fn reboots(request: &CallRequest) -> bool {
+    matches!(request, CallRequest::Act(work) if work.on_lost == OnLost::Expected)
 }
 
-/// Plays it; where something is wrong, says how to see it again.
-fn case(plan: fn(u64) -> Vec<plans::Planned>, seed: u64, crashes: &[(usize, Crash)]) -> usize {
-    let play = Play::new(seed, true, plan(seed));
+/// Runs one case, and prints how to reproduce it if it fails. Returns the length of the journal.
+fn run_case(
+    plan: fn(u64) -> Vec<plans::ExpectedStage>,
+    seed: u64,
+    crashes: &[(usize, CrashPoint)],
+) -> usize {
+    let scenario = CrashScenario::new(seed, true, plan(seed));
     let played = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-        play.play(crashes);
-        play.check();
+        scenario.run_to_end(crashes);
+        scenario.check();
     }));
     if let Err(panic) = played {
         if std::env::var_os("QUORATE_SEED").is_some() {
-            let records = play.world.lock().unwrap_or_else(|e| e.into_inner()).records();
-            for (place, record) in records.iter().enumerate().skip(records.len().saturating_sub(90))
+            let records = scenario.world.lock().unwrap_or_else(|e| e.into_inner()).records();
+            for (index, record) in records.iter().enumerate().skip(records.len().saturating_sub(90))
             {
                 let text = quorate_journal::encode(record).unwrap();
-                println!("{place} {}", text.chars().take(260).collect::<String>());
+                println!("{index} {}", text.chars().take(260).collect::<String>());
             }
         }
         let at: Vec<String> = crashes.iter().map(|(at, how)| format!("{at}:{how:?}")).collect();
@@ -337,15 +361,16 @@ fn case(plan: fn(u64) -> Vec<plans::Planned>, seed: u64, crashes: &[(usize, Cras
         );
         std::panic::resume_unwind(panic);
     }
-    play.world.lock().unwrap().records().len()
+    scenario.world.lock().unwrap().records().len()
 }
 
-/// `QUORATE_CRASHES`: the one case to see again.
-fn given() -> Option<Vec<(usize, Crash)>> {
+/// Reads the one case to reproduce from `QUORATE_CRASHES`.
+fn crashes_from_env() -> Option<Vec<(usize, CrashPoint)>> {
     let text = std::env::var("QUORATE_CRASHES").ok()?;
     let crash = |text: &str| {
         let (at, how) = text.split_once(':').unwrap();
-        let kinds = [Crash::Before, Crash::Unacknowledged, Crash::After, Crash::Sleeps];
+        let kinds =
+            [CrashPoint::Before, CrashPoint::Unacknowledged, CrashPoint::After, CrashPoint::Sleeps];
         let how = kinds.into_iter().find(|kind| format!("{kind:?}") == how).unwrap();
         (at.parse().unwrap(), how)
     };
@@ -353,13 +378,13 @@ fn given() -> Option<Vec<(usize, Crash)>> {
 }
 
 #[test]
-fn a_job_goes_on_whatever_record_its_process_is_gone_at() {
-    at_every_record(|_| Vec::new());
+fn job_survives_crash_at_every_record() {
+    crash_at_every_record(|_| Vec::new());
 }
 
 #[test]
-fn a_job_of_random_stages_goes_on_whatever_record_its_process_is_gone_at() {
-    at_every_record(plans::random);
+fn staged_job_survives_crash_at_every_record() {
+    crash_at_every_record(plans::random_plan);
 }
 
 /// A node dies after the first starts, and the round that confirms one run shows it to the other.
@@ -367,32 +392,38 @@ fn a_job_of_random_stages_goes_on_whatever_record_its_process_is_gone_at() {
 fn no_drain_follows_news_of_a_dead_neighbour() {
     let mut held = 0;
     for seed in seeds().flat_map(|seed| 16 * seed..16 * (seed + 1)) {
-        let (mut play, mut chance) = (Play::new(seed, false, Vec::new()), Chance(seed));
-        play.program.prepares = true;
-        let dies = Event::Dies(2 + chance.below(4) as usize);
-        play.world.lock().unwrap().later(2_000 + chance.below(8_000), dies);
-        let crash = (20 + chance.below(60) as usize, Crash::After);
-        play.play(chance.one_in(2).then_some(crash).as_slice());
-        play.check();
-        let is_held = |stamped: &Stamped| matches!(&stamped.record, Record::Log { text, .. } if text.starts_with("held before"));
-        held += play.records().iter().filter(|stamped| is_held(stamped)).count();
+        let (mut scenario, mut chance) =
+            (CrashScenario::new(seed, false, Vec::new()), TestRng(seed));
+        scenario.program.prepares = true;
+        let dies = WorldEvent::Dies(2 + chance.below(4) as usize);
+        scenario.world.lock().unwrap().schedule(2_000 + chance.below(8_000), dies);
+        let crash = (20 + chance.below(60) as usize, CrashPoint::After);
+        scenario.run_to_end(chance.one_in(2).then_some(crash).as_slice());
+        scenario.check();
+        let is_held = |stamped: &JournalEntry| matches!(&stamped.record, Record::Log { text, .. } if text.starts_with("held before"));
+        held += scenario.records().iter().filter(|stamped| is_held(stamped)).count();
     }
     assert!(held > 0, "no run was held");
 }
 
-fn at_every_record(plan: fn(u64) -> Vec<plans::Planned>) {
-    if let Some(crashes) = given() {
+fn crash_at_every_record(plan: fn(u64) -> Vec<plans::ExpectedStage>) {
+    if let Some(crashes) = crashes_from_env() {
         for seed in seeds() {
-            case(plan, seed, &crashes);
+            run_case(plan, seed, &crashes);
         }
         return;
     }
     let mut cases = 0;
     for seed in seeds() {
-        let records = case(plan, seed, &[]);
-        let mut chance = Chance(seed);
+        let records = run_case(plan, seed, &[]);
+        let mut chance = TestRng(seed);
         for at in 1..records {
-            let kinds = [Crash::Before, Crash::Unacknowledged, Crash::After, Crash::Sleeps];
+            let kinds = [
+                CrashPoint::Before,
+                CrashPoint::Unacknowledged,
+                CrashPoint::After,
+                CrashPoint::Sleeps,
+            ];
             // Stages take long: only an optimised build tries each kind at each of their records.
             let tried = if cfg!(debug_assertions) && !plan(seed).is_empty() {
                 &kinds[at % 4..][..1]
@@ -401,13 +432,13 @@ fn at_every_record(plan: fn(u64) -> Vec<plans::Planned>) {
             };
             for how in tried.iter().copied() {
                 let mut crashes = vec![(at, how)];
-                // A part of those that go on are gone as well, some of them soon.
+                // Some of the later processes crash too, a few of them soon.
                 let mut next = at;
                 while chance.one_in(3) {
                     next += 1 + chance.below(12) as usize;
                     crashes.push((next, kinds[chance.below(4) as usize]));
                 }
-                case(plan, seed, &crashes);
+                run_case(plan, seed, &crashes);
                 cases += 1;
             }
         }

@@ -1,21 +1,21 @@
-//! Random plans, each with whom its stages have to select.
+//! Random plans, each with the nodes that its stages must select.
 use super::world::NODES;
-use quorate_fixtures::Chance;
-use quorate_journal::{Record, Stamped};
+use quorate_fixtures::TestRng;
+use quorate_journal::{JournalEntry, Record};
 use quorate_ring::NodeId;
 use quorate_schedule::{StopCause, Transition};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 /// A stage as a component would plan it, and its nodes.
-pub type Planned = (Value, BTreeSet<NodeId>);
+pub type ExpectedStage = (Value, BTreeSet<NodeId>);
 
 /// A stage of each kind, in any order, and one more; a stage's name begins with its kind.
-pub fn random(seed: u64) -> Vec<Planned> {
-    let mut chance = Chance(seed ^ 0x57a6e);
+pub fn random_plan(seed: u64) -> Vec<ExpectedStage> {
+    let mut chance = TestRng(seed ^ 0x57a6e);
     let mut kinds = vec!["look", "restart", "repair"];
     kinds.push(kinds[chance.below(2) as usize]);
-    let mut plan: Vec<Planned> = Vec::new();
+    let mut plan: Vec<ExpectedStage> = Vec::new();
     while !kinds.is_empty() {
         let kind = kinds.remove(chance.below(kinds.len() as u64) as usize);
         let mut stage = json!({
@@ -51,18 +51,21 @@ pub fn random(seed: u64) -> Vec<Planned> {
     plan
 }
 
-/// The records up to the end of each stage. Each stage has begun once, on its nodes, after its stop
-/// and its soak.
-pub fn checked<'a>(plan: &[Planned], records: &'a [Stamped]) -> Vec<&'a [Stamped]> {
+/// Checks that each stage started once, on its nodes, after its stop and its soak. Returns the
+/// records up to the end of each stage.
+pub fn verify_stages<'a>(
+    plan: &[ExpectedStage],
+    records: &'a [JournalEntry],
+) -> Vec<&'a [JournalEntry]> {
     let (mut ends, mut ended_at) = (Vec::new(), 0);
     let (mut paused, mut allowed) = (false, false);
-    for (place, Stamped { at, record }) in records.iter().enumerate() {
+    for (index, JournalEntry { at, record }) in records.iter().enumerate() {
         match record {
             Record::Step(Transition::Stopping { cause: StopCause::BeforeStage { .. } }) => {
                 paused = true
             }
             Record::Step(Transition::Instructed { .. }) => allowed = true,
-            Record::Step(Transition::StageBegun { nodes }) => {
+            Record::Step(Transition::StageStarted { nodes }) => {
                 let (stage, wanted) = &plan[ends.len()];
                 assert_eq!(nodes, wanted, "{stage}");
                 assert_eq!(allowed, !stage["no-way-back"].is_null(), "{stage}");
@@ -74,7 +77,7 @@ pub fn checked<'a>(plan: &[Planned], records: &'a [Stamped]) -> Vec<&'a [Stamped
                 (paused, allowed) = (false, false);
             }
             Record::Step(Transition::StageEnded) => {
-                ends.push(&records[..place]);
+                ends.push(&records[..index]);
                 ended_at = *at;
             }
             _ => {}

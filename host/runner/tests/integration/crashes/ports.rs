@@ -3,44 +3,44 @@
 //! These differ in kind from the scripted nodes of `fake`, which end each action as a test has set
 //! and answer with nodetool's text. Here an action is a message that may be lost or late, and the
 //! machine keeps its claim across processes: that is what shows whether anything runs twice.
-use super::world::{Claim, Event, Parcel, World};
-use crate::fake::SleepyClock;
+use super::world::{ActionClaim, ActionInTransit, World, WorldEvent};
+use crate::fake::FakeClock;
 use quorate_ports::{
-    Action, ActionEnd, ActionId, ActionWatch, Answer, Boot, BoxFuture, Clock, Cluster,
-    ClusterError, ClusterFault, ClusterMap, CommandLine, Exit, FaultKind, Fence, Gauge,
-    GivenReplications, Holder, JobId, Lease, LeaseAnswer, Leases, NodeHost, Nonce, OwnState,
-    PastAction, Program, Query, ReadyNode, RunningAction, SchemaTold, SharedPlace, Stream, Tenant,
-    Transport, TransportError,
+    Action, ActionEnd, ActionId, ActionListener, BootId, BoxFuture, Clock, Cluster, ClusterError,
+    ClusterErrorKind, CommandLine, DiscoveredTopology, Exit, Fence, Gauge, JobId, Lease,
+    LeaseHolder, LeaseIdentity, LeaseResponse, Leases, NodeHost, Nonce, OutputStream, OwnState,
+    PastAction, Program, Query, QueryOutput, ReadyNode, ReplicationOverrides, RunningAction,
+    SchemaReport, SharedDir, Transport, TransportError, TransportErrorKind,
 };
-use quorate_ring::{Member, NodeStatus, Topology};
+use quorate_ring::{NodeStatus, RingMember, Topology};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
 use tokio::{sync::Notify, time::sleep};
 
-/// How a process is gone.
+/// When a process crashes, relative to a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Crash {
+pub enum CrashPoint {
     /// Before the record was on disk.
     Before,
     /// The record is on disk, and nothing has followed from it.
     Unacknowledged,
     /// A moment later.
     After,
-    /// It sleeps, and wakes when another has the job.
+    /// The process is suspended, and resumes when another has the job.
     Sleeps,
 }
 
-/// What a process is and has.
+/// The state of one simulated process.
 pub struct Process {
     pub world: Arc<Mutex<World>>,
     pub topology: Arc<Topology>,
-    pub clock: Arc<SleepyClock>,
+    pub clock: Arc<FakeClock>,
     pub epoch: u64,
-    /// It is gone at this record of the journal.
-    pub crash: Option<(usize, Crash)>,
-    pub gone: Notify,
+    /// The record of the journal at which the process crashes.
+    pub crash: Option<(usize, CrashPoint)>,
+    pub crashed: Notify,
 }
 
 impl Process {
@@ -55,16 +55,16 @@ impl Process {
         world
     }
 
-    fn place(&self, node: &NodeHost) -> usize {
-        let is = |place: &usize| self.topology.nodes[*place].address.to_string() == node.key.0;
+    fn node_index(&self, node: &NodeHost) -> usize {
+        let is = |index: &usize| self.topology.nodes[*index].address.to_string() == node.key.0;
         (0..self.topology.nodes.len()).find(is).unwrap()
     }
 
     /// Connects; a machine that is dark isn't reached.
-    async fn connects(&self, target: &NodeHost) -> Result<usize, TransportError> {
+    async fn connect(&self, target: &NodeHost) -> Result<usize, TransportError> {
         sleep(Duration::from_millis(20)).await;
-        let node = self.place(target);
-        let (now, dark_until) = (self.now(), self.world().machines[node].dark_until);
+        let node = self.node_index(target);
+        let (now, dark_until) = (self.now(), self.world().machines[node].unreachable_until);
         if dark_until <= now {
             return Ok(node);
         }
@@ -73,32 +73,32 @@ impl Process {
     }
 
     /// Follows an action to its end. None: nobody has claimed it for a while.
-    async fn follows(
+    async fn follow_action(
         &self,
         node: usize,
         past: &PastAction,
-        watch: &dyn ActionWatch,
+        watch: &dyn ActionListener,
     ) -> Option<Result<ActionEnd, TransportError>> {
         let (id, began) = (past.id.to_string(), self.now());
         let mut half = false;
         loop {
             sleep(Duration::from_millis(100)).await;
-            let mut told = None;
+            let mut progress = None;
             {
                 let world = self.world();
                 let machine = &world.machines[node];
-                if machine.dark_until > world.now {
+                if machine.unreachable_until > world.now {
                     continue;
                 }
                 match machine.claims.get(&id) {
-                    Some(Claim::Unstarted) => return Some(Err(fault("it had not begun"))),
-                    Some(Claim::For(digest)) => assert_eq!(*digest, past.digest, "{id}"),
+                    Some(ActionClaim::Unstarted) => return Some(Err(fault("it had not begun"))),
+                    Some(ActionClaim::For(digest)) => assert_eq!(*digest, past.digest, "{id}"),
                     None if boot(machine.boot) != past.boot => return Some(Ok(lost("restarted"))),
                     None if past.claimed => panic!("{id} was claimed"),
                     None if world.now > began + 3_000 => return None,
                     None => continue,
                 }
-                watch.claimed();
+                watch.on_claimed();
                 let run = &machine.runs[&id];
                 let ended = run.ended && !run.forgotten;
                 if !ended && (run.killed || run.forgotten) {
@@ -106,16 +106,16 @@ impl Process {
                 }
                 // One half of what it prints comes early.
                 if !half || ended {
-                    told = Some((half, ended));
+                    progress = Some((half, ended));
                 }
             }
-            if let Some((had_half, ended)) = told {
+            if let Some((had_half, ended)) = progress {
                 let text = format!("{id}\n");
                 let (first, rest) = text.split_at(text.len() / 2);
-                if !had_half && watch.output(Stream::Stdout, first.as_bytes()).is_ok() {
+                if !had_half && watch.on_output(OutputStream::Stdout, first.as_bytes()).is_ok() {
                     half = true;
                 }
-                if half && ended && watch.output(Stream::Stdout, rest.as_bytes()).is_ok() {
+                if half && ended && watch.on_output(OutputStream::Stdout, rest.as_bytes()).is_ok() {
                     return Some(Ok(ActionEnd::Exited(Exit::Code(0))));
                 }
             }
@@ -123,8 +123,8 @@ impl Process {
     }
 }
 
-fn boot(number: u32) -> Boot {
-    Boot(number.to_string())
+fn boot(number: u32) -> BootId {
+    BootId(number.to_string())
 }
 
 fn lost(why: &str) -> ActionEnd {
@@ -133,26 +133,26 @@ fn lost(why: &str) -> ActionEnd {
 
 fn fault(message: &str) -> TransportError {
     let (host, hint) = (String::new(), String::new());
-    TransportError { host, kind: FaultKind::Unreachable, message: message.into(), hint }
+    TransportError { host, kind: TransportErrorKind::Unreachable, message: message.into(), hint }
 }
 
-pub struct Ports(pub Arc<Process>);
+pub struct FakePorts(pub Arc<Process>);
 
-struct Waiting<'a> {
+struct FakeReadyNode<'a> {
     process: &'a Process,
     node: usize,
-    boot: Boot,
+    boot: BootId,
 }
 
-impl ReadyNode for Waiting<'_> {
-    fn boot(&self) -> &Boot {
+impl ReadyNode for FakeReadyNode<'_> {
+    fn boot(&self) -> &BootId {
         &self.boot
     }
 
-    fn act<'a>(
+    fn run_action<'a>(
         self: Box<Self>,
         action: &'a Action,
-        watch: &'a dyn ActionWatch,
+        watch: &'a dyn ActionListener,
     ) -> BoxFuture<'a, Result<ActionEnd, TransportError>>
     where
         Self: 'a,
@@ -164,7 +164,7 @@ impl ReadyNode for Waiting<'_> {
                 id: action.id.clone(),
                 digest: action.digest.clone(),
                 boot,
-                outputs: [0; 2],
+                output_lengths: [0; 2],
                 claimed: false,
                 close: None,
             };
@@ -172,9 +172,9 @@ impl ReadyNode for Waiting<'_> {
                 {
                     let mut world = process.world();
                     if world.epoch == process.epoch {
-                        world.sends(node, &words[0]);
+                        world.check_send(node, &words[0]);
                     }
-                    let parcel = Parcel {
+                    let parcel = ActionInTransit {
                         id: action.id.to_string(),
                         digest: action.digest.clone(),
                         words: words.clone(),
@@ -187,16 +187,16 @@ impl ReadyNode for Waiting<'_> {
                         _ => Some(world.chance.below(200)),
                     };
                     if let Some(after) = after {
-                        world.later(after, Event::Arrives(node, parcel));
+                        world.schedule(after, WorldEvent::Arrives(node, parcel));
                     }
                 }
-                if let Some(end) = process.follows(node, &past, watch).await {
+                if let Some(end) = process.follow_action(node, &past, watch).await {
                     return end;
                 }
                 if !watch.may_deliver() {
                     let claims = &mut process.world().machines[node].claims;
-                    if *claims.entry(past.id.to_string()).or_insert(Claim::Unstarted)
-                        == Claim::Unstarted
+                    if *claims.entry(past.id.to_string()).or_insert(ActionClaim::Unstarted)
+                        == ActionClaim::Unstarted
                     {
                         return Err(fault("it had not begun"));
                     }
@@ -206,63 +206,63 @@ impl ReadyNode for Waiting<'_> {
     }
 }
 
-impl Transport for Ports {
+impl Transport for FakePorts {
     fn query<'a>(
         &'a self,
         _: &'a NodeHost,
         query: Query,
-    ) -> BoxFuture<'a, Result<Answer, TransportError>> {
+    ) -> BoxFuture<'a, Result<QueryOutput, TransportError>> {
         panic!("{query:?}")
     }
 
-    fn ready<'a>(
+    fn prepare_action<'a>(
         &'a self,
         target: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Box<dyn ReadyNode + 'a>, TransportError>> {
         Box::pin(async move {
-            let node = self.0.connects(target).await?;
+            let node = self.0.connect(target).await?;
             let boot = boot(self.0.world().machines[node].boot);
             let waiting: Box<dyn ReadyNode + 'a> =
-                Box::new(Waiting { process: &self.0, node, boot });
+                Box::new(FakeReadyNode { process: &self.0, node, boot });
             Ok(waiting)
         })
     }
 
-    fn take_up<'a>(
+    fn reattach<'a>(
         &'a self,
         target: &'a NodeHost,
         past: &'a PastAction,
-        watch: &'a dyn ActionWatch,
+        watch: &'a dyn ActionListener,
     ) -> BoxFuture<'a, Result<ActionEnd, TransportError>> {
         Box::pin(async move {
             loop {
-                let Ok(node) = self.0.connects(target).await else { continue };
+                let Ok(node) = self.0.connect(target).await else { continue };
                 {
                     let mut world = self.0.world();
                     let machine = &mut world.machines[node];
                     let id = past.id.to_string();
                     if boot(machine.boot) == past.boot {
-                        machine.claims.entry(id).or_insert(Claim::Unstarted);
+                        machine.claims.entry(id).or_insert(ActionClaim::Unstarted);
                     }
                 }
-                if let Some(end) = self.0.follows(node, past, watch).await {
+                if let Some(end) = self.0.follow_action(node, past, watch).await {
                     return end;
                 }
             }
         })
     }
 
-    fn end<'a>(
+    fn kill_action<'a>(
         &'a self,
         target: &'a NodeHost,
         past: &'a PastAction,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         Box::pin(async move {
-            let node = self.0.connects(target).await?;
+            let node = self.0.connect(target).await?;
             let mut world = self.0.world();
             let machine = &mut world.machines[node];
             let id = past.id.to_string();
-            machine.claims.entry(id.clone()).or_insert(Claim::Unstarted);
+            machine.claims.entry(id.clone()).or_insert(ActionClaim::Unstarted);
             if let Some(run) = machine.runs.get_mut(&id) {
                 run.killed |= !run.ended;
             }
@@ -270,13 +270,13 @@ impl Transport for Ports {
         })
     }
 
-    fn forget<'a>(
+    fn remove_action<'a>(
         &'a self,
         target: &'a NodeHost,
         id: &'a ActionId,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         Box::pin(async move {
-            let node = self.0.connects(target).await?;
+            let node = self.0.connect(target).await?;
             if let Some(run) = self.0.world().machines[node].runs.get_mut(&id.to_string()) {
                 run.forgotten = true;
             }
@@ -284,7 +284,7 @@ impl Transport for Ports {
         })
     }
 
-    fn forget_job<'a>(
+    fn remove_job<'a>(
         &'a self,
         _: &'a NodeHost,
         job: &'a JobId,
@@ -294,35 +294,37 @@ impl Transport for Ports {
     }
 }
 
-impl Cluster for Ports {
-    fn map<'a>(
+impl Cluster for FakePorts {
+    fn read_topology<'a>(
         &'a self,
         _: &'a NodeHost,
-        _: &'a GivenReplications,
-    ) -> BoxFuture<'a, Result<ClusterMap, ClusterError>> {
+        _: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
         let topology = (*self.0.topology).clone();
-        Box::pin(async { Ok(ClusterMap { topology, notes: Vec::new(), from_tables: false }) })
+        Box::pin(async {
+            Ok(DiscoveredTopology { topology, notes: Vec::new(), from_tables: false })
+        })
     }
 
-    fn view<'a>(
+    fn ring_members<'a>(
         &'a self,
         observer: &'a NodeHost,
-    ) -> BoxFuture<'a, Result<Vec<Member>, ClusterError>> {
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>> {
         Box::pin(async move {
-            self.answers(observer).await?;
+            self.query_node(observer).await?;
             let mut world = self.0.world();
             // Gossip may be wrong about one node.
             let wrong = world.chance.one_in(50).then(|| world.chance.below(6) as usize);
-            let members = self.0.topology.nodes.iter().enumerate().map(|(place, node)| {
-                let down = world.machines[place].down.is_some() || wrong == Some(place);
+            let members = self.0.topology.nodes.iter().enumerate().map(|(index, node)| {
+                let down = world.machines[index].down.is_some() || wrong == Some(index);
                 let status = if down { NodeStatus::DOWN_NORMAL } else { NodeStatus::UP_NORMAL };
-                Member {
+                RingMember {
                     status,
                     address: node.address,
                     host_id: node.host_id.clone(),
                     data_center: node.data_center.clone(),
                     rack: node.rack.clone(),
-                    tokens: Some(8),
+                    token_count: Some(8),
                     token: None,
                 }
             });
@@ -330,11 +332,14 @@ impl Cluster for Ports {
         })
     }
 
-    fn own<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+    fn own_state<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
         Box::pin(async move {
-            let place = self.answers(node).await?;
-            let host_id = self.0.topology.nodes[place].host_id.clone().unwrap();
-            let generation = self.0.world().machines[place].generation;
+            let index = self.query_node(node).await?;
+            let host_id = self.0.topology.nodes[index].host_id.clone().unwrap();
+            let generation = self.0.world().machines[index].generation;
             Ok(OwnState { host_id, serving: true, generation })
         })
     }
@@ -343,17 +348,20 @@ impl Cluster for Ports {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    fn schema<'a>(
+    fn schema_versions<'a>(
         &'a self,
         teller: &'a NodeHost,
-    ) -> BoxFuture<'a, Result<SchemaTold, ClusterError>> {
+    ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>> {
         Box::pin(async move {
-            self.answers(teller).await?;
+            self.query_node(teller).await?;
             let world = self.0.world();
             let up = self.0.topology.nodes.iter().zip(&world.machines);
             let up = up.filter(|(_, machine)| machine.down.is_none());
             let addresses = up.map(|(node, _)| node.address).collect();
-            Ok(SchemaTold { versions: [("v1".into(), addresses)].into(), ..SchemaTold::default() })
+            Ok(SchemaReport {
+                versions: [("v1".into(), addresses)].into(),
+                ..SchemaReport::default()
+            })
         })
     }
 
@@ -366,56 +374,56 @@ impl Cluster for Ports {
     }
 
     fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { self.answers(node).await.map(|_| "NORMAL".into()) })
+        Box::pin(async move { self.query_node(node).await.map(|_| "NORMAL".into()) })
     }
 
     fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
-        Box::pin(async move { self.answers(node).await.map(|_| "5.0.4".into()) })
+        Box::pin(async move { self.query_node(node).await.map(|_| "5.0.4".into()) })
     }
 
     fn program(&self) -> &str {
         "nodetool"
     }
 
-    fn asks_from_here(&self) -> bool {
+    fn runs_locally(&self) -> bool {
         false
     }
 
-    fn nodetool(&self, _: &str, args: &[String]) -> CommandLine {
-        CommandLine { argv: args.to_vec(), private: Vec::new() }
+    fn nodetool_command(&self, _: &str, args: &[String]) -> CommandLine {
+        CommandLine { argv: args.to_vec(), private_files: Vec::new() }
     }
 }
 
-impl Ports {
+impl FakePorts {
     /// A Cassandra that is down says so, and some answers never come.
-    async fn answers(&self, node: &NodeHost) -> Result<usize, ClusterError> {
-        let error = |fault, message: &str| ClusterError {
-            fault,
+    async fn query_node(&self, node: &NodeHost) -> Result<usize, ClusterError> {
+        let error = |kind, message: &str| ClusterError {
+            kind,
             message: message.into(),
             hint: String::new(),
         };
-        let reached = self.0.connects(node).await;
-        let place = reached.map_err(|e| error(ClusterFault::Unreached, &e.message))?;
+        let reached = self.0.connect(node).await;
+        let index = reached.map_err(|e| error(ClusterErrorKind::Unreachable, &e.message))?;
         sleep(Duration::from_millis(300)).await;
         let hangs = self.0.world().chance.one_in(200);
         if hangs {
             sleep(Duration::from_secs(60)).await;
-            return Err(error(ClusterFault::Failed, "no answer"));
+            return Err(error(ClusterErrorKind::Failed, "no answer"));
         }
-        match self.0.world().machines[place].down {
-            None => Ok(place),
-            Some(_) => Err(error(ClusterFault::Stopped, "connection refused")),
+        match self.0.world().machines[index].down {
+            None => Ok(index),
+            Some(_) => Err(error(ClusterErrorKind::Stopped, "connection refused")),
         }
     }
 }
 
 /// The job needs no lease here: it only looks for actions of other jobs.
-impl Leases for Ports {
-    fn hold<'a>(
+impl Leases for FakePorts {
+    fn acquire<'a>(
         &'a self,
         _: &'a NodeHost,
         lease: &'a Lease,
-    ) -> BoxFuture<'a, Result<LeaseAnswer, TransportError>> {
+    ) -> BoxFuture<'a, Result<LeaseResponse, TransportError>> {
         panic!("{lease:?} is asked for")
     }
 
@@ -430,29 +438,29 @@ impl Leases for Ports {
     fn holders<'a>(
         &'a self,
         _: &'a NodeHost,
-        place: &'a SharedPlace,
-    ) -> BoxFuture<'a, Result<Vec<Tenant>, TransportError>> {
-        panic!("leases are looked for in {place:?}")
+        index: &'a SharedDir,
+    ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>> {
+        panic!("leases are looked for in {index:?}")
     }
 
-    fn running<'a>(
+    fn running_actions<'a>(
         &'a self,
         target: &'a NodeHost,
-        _: &'a SharedPlace,
+        _: &'a SharedDir,
         _: &'a str,
         _: bool,
     ) -> BoxFuture<'a, Result<Vec<RunningAction>, TransportError>> {
         Box::pin(async move {
-            let node = self.0.connects(target).await?;
+            let node = self.0.connect(target).await?;
             let (owner, host, command) = ("ben".into(), "laptop".into(), "run".into());
-            let holder = Holder { job: JobId("other".into()), owner, host, command, since: 0 };
-            let tenant = Tenant { holder, nonce: Nonce(2), run: 0, robbed: None };
+            let holder = LeaseHolder { job: JobId("other".into()), owner, host, command, since: 0 };
+            let identity = LeaseIdentity { holder, nonce: Nonce(2), run: 0, preempted: None };
             let runs = self.0.world().machines[node].is_occupied;
-            Ok(runs.then_some(RunningAction { tenant, pid: 7 }).into_iter().collect())
+            Ok(runs.then_some(RunningAction { identity, pid: 7 }).into_iter().collect())
         })
     }
 
-    fn leave<'a>(
+    fn remove_fence<'a>(
         &'a self,
         _: &'a NodeHost,
         fence: &'a Fence,

@@ -1,9 +1,8 @@
-//! The world around the runner, as data: machines and what runs there, what is still on its way to
-//! them, the journal, the outputs. It goes on whoever looks at it: a process that is gone takes
-//! nothing of it along.
+//! The simulated world around the runner: machines and their programs, actions in transit, the
+//! journal and the outputs. It outlives every process, so a crash loses none of it.
 use crate::fake::OutputDisk;
-use quorate_fixtures::Chance;
-use quorate_journal::{Record, Stamped};
+use quorate_fixtures::TestRng;
+use quorate_journal::{JournalEntry, Record};
 use quorate_schedule::Transition;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,12 +18,12 @@ const UNNOTICED_MS: u64 = 30_000;
 
 pub struct World {
     pub now: u64,
-    pub chance: Chance,
+    pub chance: TestRng,
     pub machines: Vec<Machine>,
     /// What will happen, by its moment.
-    ahead: BTreeMap<(u64, u64), Event>,
-    counted: u64,
-    pub journal: Arc<Mutex<Vec<Stamped>>>,
+    scheduled: BTreeMap<(u64, u64), WorldEvent>,
+    event_count: u64,
+    pub journal: Arc<Mutex<Vec<JournalEntry>>>,
     /// Who may append to it.
     pub epoch: u64,
     pub outputs: Arc<OutputDisk>,
@@ -32,8 +31,8 @@ pub struct World {
     permits: BTreeMap<usize, Permit>,
     /// The nodes that the newest round of the present process showed as down.
     pub shown_down: BTreeSet<usize>,
-    /// What must never be.
-    pub broken: Vec<String>,
+    /// Violations of the invariants.
+    pub violations: Vec<String>,
 }
 
 /// Somebody decided that a node's command may touch it.
@@ -47,23 +46,23 @@ struct Permit {
 pub struct Machine {
     pub boot: u32,
     /// What actions left there is gone with each boot.
-    forgets: bool,
+    wipes_on_boot: bool,
     /// By the action's id.
-    pub claims: BTreeMap<String, Claim>,
-    pub runs: BTreeMap<String, Run>,
+    pub claims: BTreeMap<String, ActionClaim>,
+    pub runs: BTreeMap<String, ActionRun>,
     /// When its Cassandra last came up.
     pub up_since: u64,
     /// Since when its Cassandra is down, and whether the job did that.
     pub down: Option<(u64, bool)>,
     pub generation: u64,
     /// Nobody reaches it until then.
-    pub dark_until: u64,
+    pub unreachable_until: u64,
     /// An action of another job runs there.
     pub is_occupied: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Claim {
+pub enum ActionClaim {
     /// An action with this digest.
     For(String),
     /// Nobody starts it any more.
@@ -71,7 +70,7 @@ pub enum Claim {
 }
 
 #[derive(Clone, Debug)]
-pub struct Run {
+pub struct ActionRun {
     pub words: Vec<String>,
     pub ended: bool,
     /// Its supervisor is gone, or it was ended without a status.
@@ -84,22 +83,22 @@ pub struct Run {
 
 /// An action on its way to a node.
 #[derive(Clone, Debug)]
-pub struct Parcel {
+pub struct ActionInTransit {
     pub id: String,
     pub digest: String,
     pub words: Vec<String>,
     pub boot: u32,
 }
 
-pub enum Event {
-    Arrives(usize, Parcel),
+pub enum WorldEvent {
+    Arrives(usize, ActionInTransit),
     Ends(usize, String, u32),
     /// Its Cassandra is up, unless its generation is another one by then.
     Up(usize, u64),
     /// The machine starts anew.
     Reboots(usize),
     /// The same, because of this action in this boot.
-    Goes(usize, String, u32),
+    RebootsByAction(usize, String, u32),
     /// Its Cassandra dies, and comes back by itself.
     Dies(usize),
     /// The action of another job stops its Cassandra, and ends.
@@ -111,87 +110,87 @@ fn rack(node: usize) -> usize {
 }
 
 impl World {
-    pub fn new(seed: u64, first: Stamped) -> Self {
+    pub fn new(seed: u64, first: JournalEntry) -> Self {
         let machine = |node| Machine {
             boot: 1,
-            forgets: node % 2 == 1,
+            wipes_on_boot: node % 2 == 1,
             claims: BTreeMap::new(),
             runs: BTreeMap::new(),
             down: None,
             up_since: 0,
             generation: 1_000,
-            dark_until: 0,
+            unreachable_until: 0,
             is_occupied: false,
         };
         Self {
             now: 1_000_000,
-            chance: Chance(seed),
+            chance: TestRng(seed),
             machines: (0..NODES).map(machine).collect(),
-            ahead: BTreeMap::new(),
-            counted: 0,
+            scheduled: BTreeMap::new(),
+            event_count: 0,
             journal: Arc::new(Mutex::new(vec![first])),
             epoch: 0,
             outputs: Arc::default(),
             permits: BTreeMap::new(),
             shown_down: BTreeSet::new(),
-            broken: Vec::new(),
+            violations: Vec::new(),
         }
     }
 
-    pub fn later(&mut self, after: u64, event: Event) {
-        self.counted += 1;
-        self.ahead.insert((self.now + after, self.counted), event);
+    pub fn schedule(&mut self, after: u64, event: WorldEvent) {
+        self.event_count += 1;
+        self.scheduled.insert((self.now + after, self.event_count), event);
     }
 
     /// Lets everything happen that is due by then.
     pub fn advance(&mut self, to: u64) {
-        while let Some(entry) = self.ahead.first_entry().filter(|entry| entry.key().0 <= to) {
+        while let Some(entry) = self.scheduled.first_entry().filter(|entry| entry.key().0 <= to) {
             let (at, _) = *entry.key();
             let event = entry.remove();
             self.now = self.now.max(at);
-            self.happen(event);
+            self.apply(event);
         }
         self.now = self.now.max(to);
     }
 
-    fn happen(&mut self, event: Event) {
+    fn apply(&mut self, event: WorldEvent) {
         match event {
-            Event::Arrives(node, parcel) => self.arrives(node, parcel),
-            Event::Ends(node, id, boot) => {
+            WorldEvent::Arrives(node, action) => self.deliver(node, action),
+            WorldEvent::Ends(node, id, boot) => {
                 let machine = &mut self.machines[node];
                 let Some(run) = machine.runs.get_mut(&id) else { return };
                 if machine.boot == boot && !run.killed {
                     run.ended = true;
                     let words = run.words.clone();
-                    self.does(node, &words[0]);
+                    self.apply_program(node, &words[0]);
                     if words[0] == "reboot" {
                         let after = self.chance.below(60_000);
-                        self.later(after, Event::Goes(node, id, boot));
+                        self.schedule(after, WorldEvent::RebootsByAction(node, id, boot));
                     }
                 }
             }
-            Event::Goes(node, id, boot) => {
+            WorldEvent::RebootsByAction(node, id, boot) => {
                 let machine = &self.machines[node];
                 if machine.boot == boot && !machine.runs[&id].killed {
                     if machine.down.is_none() {
-                        self.judge(node);
+                        self.check_may_go_down(node);
                     }
-                    self.happen(Event::Reboots(node));
+                    self.apply(WorldEvent::Reboots(node));
                 }
             }
-            Event::Up(node, generation) => {
+            WorldEvent::Up(node, generation) => {
                 let machine = &mut self.machines[node];
                 if machine.generation == generation {
                     machine.down = None;
                     machine.up_since = self.now;
                 }
             }
-            Event::Reboots(node) => {
+            WorldEvent::Reboots(node) => {
                 let machine = &mut self.machines[node];
                 machine.boot += 1;
                 machine.is_occupied = false;
-                machine.dark_until = self.now + 15_000;
-                if machine.forgets {
+                machine.unreachable_until = self.now + 15_000;
+                if machine.wipes_on_boot {
                     machine.claims.clear();
                 }
                 machine
@@ -199,75 +198,78 @@ impl World {
                     .values_mut()
                     .filter(|run| !run.ended)
                     .for_each(|run| run.killed = true);
-                self.dies(node, 40_000);
+                self.kill_cassandra(node, 40_000);
             }
-            Event::OtherJobEnds(node) => {
+            WorldEvent::OtherJobEnds(node) => {
                 if std::mem::take(&mut self.machines[node].is_occupied) {
-                    self.dies(node, 60_000);
+                    self.kill_cassandra(node, 60_000);
                 }
             }
-            Event::Dies(node) => {
+            WorldEvent::Dies(node) => {
                 let away = 60_000 + self.chance.below(300_000);
-                self.dies(node, away);
+                self.kill_cassandra(node, away);
             }
         }
     }
 
-    fn dies(&mut self, node: usize, back_after: u64) {
+    fn kill_cassandra(&mut self, node: usize, back_after: u64) {
         let machine = &mut self.machines[node];
         machine.down.get_or_insert((self.now, false));
         machine.generation += 1;
         let generation = machine.generation;
-        self.later(back_after, Event::Up(node, generation));
+        self.schedule(back_after, WorldEvent::Up(node, generation));
     }
 
-    fn arrives(&mut self, node: usize, parcel: Parcel) {
+    fn deliver(&mut self, node: usize, action: ActionInTransit) {
         let now = self.now;
         let machine = &mut self.machines[node];
-        let Parcel { id, digest, words, boot } = parcel;
-        if machine.dark_until > now || machine.boot != boot || machine.claims.contains_key(&id) {
+        let ActionInTransit { id, digest, words, boot } = action;
+        if machine.unreachable_until > now
+            || machine.boot != boot
+            || machine.claims.contains_key(&id)
+        {
             return;
         }
-        machine.claims.insert(id.clone(), Claim::For(digest));
+        machine.claims.insert(id.clone(), ActionClaim::For(digest));
         let starts = machine.runs.get(&id).map_or(0, |run| run.starts) + 1;
-        let run = Run { words, ended: false, killed: false, forgotten: false, starts };
+        let run = ActionRun { words, ended: false, killed: false, forgotten: false, starts };
         machine.runs.insert(id.clone(), run);
         if !self.is_intended(&id) {
-            self.broken.push(format!("{id} runs, and the journal doesn't know of it"));
+            self.violations.push(format!("{id} runs, and the journal doesn't know of it"));
         }
-        self.is_alone(node, &id);
+        self.check_exclusive(node, &id);
         // A repair may outlast the time in which nobody runs the job.
         let repairs = self.machines[node].runs[&id].words[0] == "repair";
         let takes = 100 + self.chance.below(if repairs { 60_000 } else { 3_000 });
         // Some go before the action has ended, which takes its supervisor along.
         let goes = self.machines[node].runs[&id].words[0] == "reboot" && self.chance.one_in(2);
-        let end = if goes { Event::Goes } else { Event::Ends };
-        self.later(takes, end(node, id, boot));
+        let end = if goes { WorldEvent::RebootsByAction } else { WorldEvent::Ends };
+        self.schedule(takes, end(node, id, boot));
     }
 
     /// No action runs beside one of another stage, and no repair beside one on its replicas.
-    fn is_alone(&mut self, node: usize, id: &str) {
+    fn check_exclusive(&mut self, node: usize, id: &str) {
         let words = &self.machines[node].runs[id].words;
         let all = self.machines.iter().flat_map(|machine| &machine.runs);
         for (other, run) in all.filter(|(other, run)| *other != id && !run.ended && !run.killed) {
             let shares = words[0] == "repair" && words[1..].iter().any(|it| run.words.contains(it));
             if shares || other.split('/').nth(2) != id.split('/').nth(2) {
-                self.broken.push(format!("{id} runs beside {other}"));
+                self.violations.push(format!("{id} runs beside {other}"));
             }
         }
     }
 
     fn is_intended(&self, id: &str) -> bool {
-        let intends = |record: &Stamped| matches!(&record.record, Record::Intended { action, .. } if action.to_string() == id);
+        let intends = |record: &JournalEntry| matches!(&record.record, Record::Intended { action, .. } if action.to_string() == id);
         self.journal.lock().unwrap().iter().rev().any(intends)
     }
 
     /// What a program does to the node's Cassandra.
-    fn does(&mut self, node: usize, word: &str) {
+    fn apply_program(&mut self, node: usize, word: &str) {
         match word {
             "drain" | "stop" => {
                 if self.machines[node].down.is_none() {
-                    self.judge(node);
+                    self.check_may_go_down(node);
                 }
                 let machine = &mut self.machines[node];
                 // What is down already goes on being down because of something else.
@@ -277,14 +279,14 @@ impl World {
             "start" if self.machines[node].down.is_some() => {
                 self.machines[node].generation += 1;
                 let generation = self.machines[node].generation;
-                self.later(3_000, Event::Up(node, generation));
+                self.schedule(3_000, WorldEvent::Up(node, generation));
             }
             _ => {}
         }
     }
 
     /// The job takes a node down: no other rack may have one down that it could know of.
-    fn judge(&mut self, node: usize) {
+    fn check_may_go_down(&mut self, node: usize) {
         let Some(Permit { at: permit, was_down: false, .. }) = self.permits.get(&node) else {
             return;
         };
@@ -292,7 +294,7 @@ impl World {
             let Some((since, by_job)) = machine.down else { continue };
             let known = by_job || since + UNNOTICED_MS < *permit;
             if rack(other) != rack(node) && known {
-                self.broken.push(format!(
+                self.violations.push(format!(
                     "at {} node {node} is taken down, which was allowed at {permit}, and {other} is down since {since}",
                     self.now
                 ));
@@ -302,15 +304,15 @@ impl World {
 
     /// Another job leaves an action behind on a node, which runs for so long.
     pub fn occupy(&mut self, node: usize, takes: u64) {
-        if self.machines[node].dark_until <= self.now {
+        if self.machines[node].unreachable_until <= self.now {
             self.machines[node].is_occupied = true;
-            self.later(takes, Event::OtherJobEnds(node));
+            self.schedule(takes, WorldEvent::OtherJobEnds(node));
         }
     }
 
     /// The job sends an action. If it takes a live node down, no node of another rack may be known
     /// as down or run an action of another job, whenever the run was allowed.
-    pub fn sends(&mut self, node: usize, word: &str) {
+    pub fn check_send(&mut self, node: usize, word: &str) {
         let machine = &self.machines[node];
         let was_down = machine.down.is_some()
             || machine.up_since + UNNOTICED_MS > self.now
@@ -325,15 +327,15 @@ impl World {
                 (_, true) => "runs an action of another job",
                 _ => continue,
             };
-            self.broken
+            self.violations
                 .push(format!("at {} {word} is sent to {node}, and {other} {why}", self.now));
         }
     }
 
     /// Notes appended records: from then on what follows from them may happen.
-    pub fn appended(&mut self, epoch: u64, records: &[Stamped]) {
-        for Stamped { record, .. } in records {
-            if let Record::Step(Transition::Looked { down, .. }) = record {
+    pub fn appended(&mut self, epoch: u64, records: &[JournalEntry]) {
+        for JournalEntry { record, .. } in records {
+            if let Record::Step(Transition::RoundObserved { down, .. }) = record {
                 self.shown_down = down.iter().map(|node| node.index()).collect();
             }
             let node = match record {
@@ -355,7 +357,7 @@ impl World {
     }
 
     /// Returns a copy of the journal.
-    pub fn records(&self) -> Vec<Stamped> {
+    pub fn records(&self) -> Vec<JournalEntry> {
         self.journal.lock().unwrap().clone()
     }
 }

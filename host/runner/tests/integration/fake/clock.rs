@@ -10,20 +10,20 @@ use std::{
 use tokio::time::Instant;
 
 /// A clock that follows tokio's time, and jumps when the machine is suspended.
-pub struct SleepyClock {
+pub struct FakeClock {
     /// A reading of the clock in milliseconds, and tokio's time at that reading.
     base: Mutex<(u64, Instant)>,
     /// How far somebody has set the wall clock ahead, in milliseconds.
-    pub ahead: AtomicU64,
+    pub wall_offset_ms: AtomicU64,
 }
 
-impl SleepyClock {
+impl FakeClock {
     pub fn starting_at(now_ms: u64) -> Self {
-        Self { base: Mutex::new((now_ms, Instant::now())), ahead: AtomicU64::new(0) }
+        Self { base: Mutex::new((now_ms, Instant::now())), wall_offset_ms: AtomicU64::new(0) }
     }
 
-    /// The machine sleeps: no timer moves, nothing arrives, the clock goes on.
-    pub fn sleep(&self, time: Duration) {
+    /// Simulates a suspension: the clock advances, but no timer does.
+    pub fn suspend(&self, time: Duration) {
         self.base.lock().unwrap().0 += time.as_millis() as u64;
     }
 
@@ -33,9 +33,9 @@ impl SleepyClock {
     }
 }
 
-impl Clock for SleepyClock {
-    fn wall(&self) -> u64 {
-        self.now() + self.ahead.load(Ordering::Relaxed)
+impl Clock for FakeClock {
+    fn wall_now(&self) -> u64 {
+        self.now() + self.wall_offset_ms.load(Ordering::Relaxed)
     }
 
     fn now(&self) -> u64 {

@@ -1,7 +1,7 @@
 //! Scripted nodes: their state, the faults that a test sets, and the text of their nodetool.
-use super::tale::Tale;
-use quorate_fixtures::Cluster as Made;
-use quorate_ports::{Action, ActionEnd, NodeHost, Stream, TransportError};
+use super::trace::Trace;
+use quorate_fixtures::ClusterFixture as Made;
+use quorate_ports::{Action, ActionEnd, NodeHost, OutputStream, TransportError};
 use quorate_ring::{Address, HostId, Topology};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -28,31 +28,31 @@ fn host_id(n: u8) -> String {
     format!("00000000-0000-0000-0000-0000000000{n:02x}")
 }
 
-/// How long a node's answer to a command takes: before it looks at the cluster, and from then on.
-pub type Pace = Box<dyn Fn(u8, &str) -> [Duration; 2] + Send + Sync>;
+/// The latency of a node's answer to a command: before the cluster's state is read, and after.
+pub type LatencyFn = Box<dyn Fn(u8, &str) -> [Duration; 2] + Send + Sync>;
 
-/// What nodetool says on standard error in the place of a node's answer to a command.
-pub type Failure = Box<dyn Fn(u8, &str) -> Option<&'static str> + Send + Sync>;
+/// The standard error that nodetool prints instead of a node's answer to a command, if it fails.
+pub type FailureFn = Box<dyn Fn(u8, &str) -> Option<&'static str> + Send + Sync>;
 
-/// A node that is stopped and started: how long after its start nodetool answers, it serves, and
-/// the others show it up.
+/// The startup of a restarted node: how long until nodetool answers, it serves, and the others show
+/// it as up.
 #[derive(Clone, Copy)]
-pub struct Boot {
+pub struct StartupTimes {
     pub answers: Duration,
     pub serves: Duration,
     pub up: Duration,
 }
 
-/// Which boot a node is in so long after its last action ended; none: nobody gets in.
-pub type Machine = Box<dyn Fn(Duration) -> Option<&'static str> + Send + Sync>;
+/// A node's boot id at a given time after its last action ended; `None` while it is unreachable.
+pub type BootIdFn = Box<dyn Fn(Duration) -> Option<&'static str> + Send + Sync>;
 
 #[derive(Default)]
-pub struct Cluster {
+pub struct FakeCluster {
     pub nodes: u8,
-    /// 100 ms before a round, where absent.
-    pub pace: Mutex<Option<Pace>>,
+    /// If unset, each call takes 100 ms.
+    pub latency: Mutex<Option<LatencyFn>>,
     /// What `stop` and `start` among the actions do; nothing where absent.
-    pub boot: Option<Boot>,
+    pub boot: Option<StartupTimes>,
     /// Nodes that were stopped: when each was started again, if it was, and how often that was.
     pub stopped: Mutex<BTreeMap<u8, (Option<Instant>, u64)>>,
     /// Not `UN` for anyone.
@@ -61,37 +61,36 @@ pub struct Cluster {
     pub mute: Mutex<BTreeSet<u8>>,
     /// These start: they answer, and don't serve yet.
     pub starting: Mutex<BTreeSet<u8>>,
-    /// Nobody is at these hosts any more: to be told so takes as long as SSH waits for a
-    /// connection, twice.
-    pub deserted: Mutex<BTreeSet<String>>,
+    /// Hosts that no longer exist. Connecting fails after twice SSH's connect timeout.
+    pub dead_hosts: Mutex<BTreeSet<String>>,
     /// Single commands of nodetool that fail.
-    pub fails: Mutex<Option<Failure>>,
-    pub tale: Arc<Tale>,
+    pub fails: Mutex<Option<FailureFn>>,
+    pub trace: Arc<Trace>,
     /// How long an action takes and what it prints.
-    pub takes: Duration,
+    pub action_duration: Duration,
     /// Its connection breaks when it has begun.
-    pub breaks: bool,
-    pub prints: Vec<(Stream, Vec<u8>)>,
+    pub breaks_connection: bool,
+    pub prints: Vec<(OutputStream, Vec<u8>)>,
     pub ends: Mutex<Option<Result<ActionEnd, TransportError>>>,
     /// How the next actions end, before `ends` counts.
     pub queued: Mutex<VecDeque<Result<ActionEnd, TransportError>>>,
     /// The actions that came.
-    pub acted: Mutex<Vec<Action>>,
+    pub received_actions: Mutex<Vec<Action>>,
     /// How long a shell takes to open.
-    pub way: Duration,
-    /// These let nobody in.
-    pub locked: BTreeSet<u8>,
+    pub connect_delay: Duration,
+    /// Nodes that refuse the login.
+    pub refusing_login: BTreeSet<u8>,
     /// No shell opens.
-    pub shut: bool,
-    /// Always in the same boot, where absent.
-    pub machine: Option<Machine>,
+    pub is_unreachable: bool,
+    /// If unset, the boot id never changes.
+    pub boot_id: Option<BootIdFn>,
     /// When the last action ended.
     pub acted_at: Mutex<Option<Instant>>,
-    /// What still runs can't be ended.
-    pub unendable: bool,
+    /// Terminating an action fails.
+    pub fails_to_terminate: bool,
 }
 
-impl Cluster {
+impl FakeCluster {
     pub(super) fn number(target: &NodeHost) -> u8 {
         target.key.0.rsplit('.').next().unwrap().parse().unwrap()
     }
@@ -102,7 +101,7 @@ impl Cluster {
              --  Address    Load        Tokens  Owns  Host ID                               Rack\n",
         );
         for n in 1..=self.nodes {
-            let up = self.boot.is_none_or(|boot| self.has(n, boot.up));
+            let up = self.boot.is_none_or(|boot| self.has_run_for(n, boot.up));
             let state = if !up || self.down.lock().unwrap().contains(&n) { "DN" } else { "UN" };
             writeln!(text, "{state}  10.0.0.{n}  91.42 KiB   4       ?     {}  r1", host_id(n))
                 .unwrap();
@@ -121,7 +120,7 @@ impl Cluster {
     pub(super) fn info(&self, n: u8) -> String {
         let starts = self.stopped.lock().unwrap().get(&n).map_or(0, |(_, starts)| *starts);
         let starts_still = self.starting.lock().unwrap().contains(&n);
-        let serves = !starts_still && self.boot.is_none_or(|boot| self.has(n, boot.serves));
+        let serves = !starts_still && self.boot.is_none_or(|boot| self.has_run_for(n, boot.serves));
         include_str!("../../../../../tests/cassandra/samples/5.0.4/normal/info.txt")
             .replace("b32e66dd-00e9-4b4d-833d-d29c4a2ecb8e", &host_id(n))
             .replace(": 1795308475", &format!(": {}", 1_795_308_475 + starts))
@@ -129,7 +128,7 @@ impl Cluster {
     }
 
     /// Whether so long has passed since a stopped node was started.
-    fn has(&self, n: u8, after: Duration) -> bool {
+    fn has_run_for(&self, n: u8, after: Duration) -> bool {
         match self.stopped.lock().unwrap().get(&n) {
             None => true,
             Some((started, _)) => started.is_some_and(|at| at.elapsed() >= after),
@@ -137,7 +136,7 @@ impl Cluster {
     }
 
     pub(super) fn answers(&self, n: u8) -> bool {
-        let boots = self.boot.is_none_or(|boot| self.has(n, boot.answers));
+        let boots = self.boot.is_none_or(|boot| self.has_run_for(n, boot.answers));
         boots && !self.mute.lock().unwrap().contains(&n)
     }
 }

@@ -1,7 +1,8 @@
 //! The port `CommandHost`: a command that is a closure.
 use quorate_contract::{Impact, Manifest, PlanContext, PlanDocument};
 use quorate_ports::{
-    BoxFuture, CommandError, CommandHost, HostCalls, OnLost, Outcome, RunInput, Work, WorkKind,
+    ActionKind, ActionRequest, BoxFuture, CommandError, CommandHost, HostCalls, OnLost, Outcome,
+    RunInput,
 };
 use std::sync::Arc;
 
@@ -51,10 +52,10 @@ pub fn command(
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
 }
 
-/// Work that is these words, run by a shell.
-pub fn shell(words: &[&str]) -> Work {
-    Work {
-        kind: WorkKind::Shell(words.iter().map(|word| (*word).to_owned()).collect()),
+/// Returns a shell action with these words.
+pub fn shell(words: &[&str]) -> ActionRequest {
+    ActionRequest {
+        kind: ActionKind::Shell(words.iter().map(|word| (*word).to_owned()).collect()),
         stdin: Vec::new(),
         env: Vec::new(),
         timeout_ms: None,
@@ -64,10 +65,10 @@ pub fn shell(words: &[&str]) -> Work {
 }
 
 /// A command that runs `true` once and reports how that ended.
-pub fn once() -> Arc<dyn CommandHost> {
+pub fn run_true_once() -> Arc<dyn CommandHost> {
     command(|_, effects| {
         Box::pin(async move {
-            match effects.act(shell(&["true"])).await {
+            match effects.run_action(shell(&["true"])).await {
                 Ok(outcome) => Outcome::Done(outcome.exit.to_string()),
                 Err(error) => Outcome::Failed { code: "act".into(), message: error.to_string() },
             }

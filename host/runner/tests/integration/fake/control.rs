@@ -1,34 +1,34 @@
-//! The port `Control`: instructions that a test gives.
-use quorate_ports::{BoxFuture, Control, JobId, StoreError};
-use quorate_schedule::{Instructed, Instruction};
+//! The port `InstructionSource`: instructions that a test gives.
+use quorate_ports::{BoxFuture, InstructionSource, JobId, StoreError};
+use quorate_schedule::{Instruction, IssuedInstruction};
 use std::sync::Mutex;
 use tokio::sync::Notify;
 
-/// What people ask of the job.
+/// The operator's instructions for the job.
 #[derive(Default)]
-pub struct People {
-    given: Mutex<Vec<Instructed>>,
+pub struct FakeOperator {
+    instructions: Mutex<Vec<IssuedInstruction>>,
     more: Notify,
 }
 
-impl People {
-    pub fn ask(&self, what: Instruction) {
-        let mut given = self.given.lock().unwrap();
+impl FakeOperator {
+    pub fn instruct(&self, instruction: Instruction) {
+        let mut given = self.instructions.lock().unwrap();
         let id = given.len() as u64 + 1;
-        given.push(Instructed { id, at: 0, by: "anna@bastion".into(), what });
+        given.push(IssuedInstruction { id, at: 0, by: "anna@bastion".into(), instruction });
         self.more.notify_one();
     }
 }
 
-impl Control for People {
-    fn instructions<'a>(
+impl InstructionSource for FakeOperator {
+    fn next_instructions<'a>(
         &'a self,
         _: &'a JobId,
         above: u64,
-    ) -> BoxFuture<'a, Result<Vec<Instructed>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<IssuedInstruction>, StoreError>> {
         Box::pin(async move {
             loop {
-                let given = self.given.lock().unwrap()[above as usize..].to_vec();
+                let given = self.instructions.lock().unwrap()[above as usize..].to_vec();
                 if !given.is_empty() {
                     return Ok(given);
                 }

@@ -1,5 +1,5 @@
-//! Fake ports, one to a file, and [`Play`], which drives a job over them. Time is tokio's, which
-//! the tests pause.
+//! Fake ports, one to a file, and [`RunnerEnv`], which drives a job over them. Time is tokio's,
+//! which the tests pause.
 //!
 //! The crash simulation uses the same clock, control, command, store and outputs, and injects its
 //! faults through [`StoreFaults`] and [`OutputFaults`]. Only its nodes are a different model.
@@ -12,24 +12,24 @@ mod command;
 mod control;
 mod outputs;
 mod store;
-mod tale;
+mod trace;
 mod transport;
 
-pub use clock::SleepyClock;
-pub use cluster::{Boot, Cluster, Failure, Machine, Pace, topology};
-pub use command::{command, once, shell};
-pub use control::People;
+pub use clock::FakeClock;
+pub use cluster::{BootIdFn, FailureFn, FakeCluster, LatencyFn, StartupTimes, topology};
+pub use command::{command, run_true_once, shell};
+pub use control::FakeOperator;
 pub use outputs::{
     MemoryOutputs, OutputDisk, OutputFaults, OutputOperation, ScriptedOutputFaults, disk_full,
 };
 pub use store::{Append, MemoryStore, ScriptedStoreFaults, StoreFaults};
-pub use tale::Tale;
+pub use trace::Trace;
 pub use transport::fault;
 
-use quorate_journal::{JobView, Record, Stamped};
+use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_nodetool::{Nodetool, NodetoolCall};
 use quorate_ports::{CommandHost, Transport};
-use quorate_runner::{Deps, Live, Retry, Stop, TakeUp};
+use quorate_runner::{RecoveryPlan, RetryOptions, RunnerDeps, RunnerEvent, StopRequest};
 use quorate_schedule::{Job, Policy};
 use std::{
     collections::BTreeMap,
@@ -51,22 +51,22 @@ pub fn nodetool(
     Arc::new(Nodetool::new(transport, call, limit))
 }
 
-pub struct Play {
-    pub cluster: Arc<Cluster>,
+pub struct RunnerEnv {
+    pub cluster: Arc<FakeCluster>,
     pub store: Arc<MemoryStore<ScriptedStoreFaults>>,
     pub outputs: Arc<MemoryOutputs<ScriptedOutputFaults>>,
-    pub tale: Arc<Tale>,
+    pub trace: Arc<Trace>,
     pub view: JobView,
-    pub stop: watch::Sender<Stop>,
-    pub clock: Arc<SleepyClock>,
-    pub deps: Deps,
-    pub people: Arc<People>,
-    pub take_up: TakeUp,
-    /// What was told of a journal that couldn't be written, in order.
-    pub journal_waits: Mutex<Vec<Option<String>>>,
+    pub stop: watch::Sender<StopRequest>,
+    pub clock: Arc<FakeClock>,
+    pub deps: RunnerDeps,
+    pub operator: Arc<FakeOperator>,
+    pub recovery: RecoveryPlan,
+    /// The stalls of the journal that the runner reported, in order.
+    pub journal_stalls: Mutex<Vec<Option<String>>>,
 }
 
-impl Play {
+impl RunnerEnv {
     pub fn new(nodes: u8, policy: Policy, command: Arc<dyn CommandHost>) -> Self {
         Self::with(nodes, policy, command, |_| {}, usize::MAX)
     }
@@ -75,98 +75,98 @@ impl Play {
         nodes: u8,
         policy: Policy,
         command: Arc<dyn CommandHost>,
-        change: impl FnOnce(&mut Cluster),
+        change: impl FnOnce(&mut FakeCluster),
         appends_until_full: usize,
     ) -> Self {
-        let tale = Arc::new(Tale::default());
-        let mut cluster = Cluster {
+        let trace = Arc::new(Trace::default());
+        let mut cluster = FakeCluster {
             nodes,
-            tale: tale.clone(),
-            takes: Duration::from_secs(1),
-            ..Cluster::default()
+            trace: trace.clone(),
+            action_duration: Duration::from_secs(1),
+            ..FakeCluster::default()
         };
         change(&mut cluster);
         let topology = topology(nodes);
-        let created = quorate_fixtures::created(topology, policy);
-        let first = Stamped { at: 0, record: Record::Created(Box::new(created)) };
+        let created = quorate_fixtures::created_record(topology, policy);
+        let first = JournalEntry { at: 0, record: Record::Created(Box::new(created)) };
         let view = JobView::new(&first).unwrap();
         let records = Arc::new(Mutex::new(vec![first]));
-        let faults = ScriptedStoreFaults::new(tale.clone(), appends_until_full);
+        let faults = ScriptedStoreFaults::new(trace.clone(), appends_until_full);
         let store = Arc::new(MemoryStore { records, faults });
-        let faults = Arc::new(ScriptedOutputFaults { tale: tale.clone(), ..Default::default() });
+        let faults = Arc::new(ScriptedOutputFaults { trace: trace.clone(), ..Default::default() });
         let outputs = Arc::new(MemoryOutputs { disk: Arc::default(), faults });
         let cluster = Arc::new(cluster);
-        let clock = Arc::new(SleepyClock::starting_at(1_000_000));
-        let people = Arc::new(People::default());
-        let deps = Deps {
+        let clock = Arc::new(FakeClock::starting_at(1_000_000));
+        let operator = Arc::new(FakeOperator::default());
+        let deps = RunnerDeps {
             transport: cluster.clone(),
             store: store.clone(),
-            control: people.clone(),
+            control: operator.clone(),
             operator: "ben@laptop".into(),
             outputs: outputs.clone(),
             command,
             strategy: None,
             clock: clock.clone(),
-            cluster: nodetool(cluster.clone(), NodetoolCall::default(), &view.created.policy),
+            cluster: nodetool(cluster.clone(), NodetoolCall::default(), &view.definition.policy),
             variables: BTreeMap::new(),
             uploads: quorate_runner::Uploads::default(),
-            leased: None,
+            lease_config: None,
         };
-        let (stop, _) = watch::channel(Stop::No);
-        let journal_waits = Mutex::default();
-        let take_up = TakeUp::default();
+        let (stop, _) = watch::channel(StopRequest::Continue);
+        let journal_stalls = Mutex::default();
+        let recovery = RecoveryPlan::default();
         Self {
             cluster,
             store,
             outputs,
-            tale,
+            trace,
             view,
             stop,
             clock,
             deps,
-            people,
-            take_up,
-            journal_waits,
+            operator,
+            recovery,
+            journal_stalls,
         }
     }
 
-    /// The process that wrote these records is gone.
-    pub fn goes_on(&mut self, records: Vec<Stamped>, retry: Retry) {
+    /// Prepares to continue the job from the records of a process that is gone.
+    pub fn recover_from(&mut self, records: Vec<JournalEntry>, retry: RetryOptions) {
         self.view = JobView::fold(&records).unwrap();
-        self.take_up = TakeUp::of(&self.view, &records, retry).unwrap();
+        self.recovery = RecoveryPlan::from_journal(&self.view, &records, retry).unwrap();
         *self.store.records.lock().unwrap() = records;
     }
 
-    /// Another job over the same nodes.
-    pub fn takes(&mut self, job: Job) {
+    /// Replaces the job by another over the same nodes.
+    pub fn set_job(&mut self, job: Job) {
         self.view.roster.topology = job.topology().clone();
         self.view.job = job;
     }
 
-    /// nodetool is called otherwise.
-    pub fn calls(&mut self, call: NodetoolCall) {
-        self.deps.cluster = nodetool(self.cluster.clone(), call, &self.view.created.policy);
+    /// Changes how nodetool is called.
+    pub fn set_nodetool(&mut self, call: NodetoolCall) {
+        self.deps.cluster = nodetool(self.cluster.clone(), call, &self.view.definition.policy);
     }
 
     pub async fn drive(
         &self,
-    ) -> Result<Option<quorate_schedule::End>, quorate_runner::RunnerError> {
-        let (live, mut events) = mpsc::unbounded_channel::<Live>();
+    ) -> Result<Option<quorate_schedule::JobEnd>, quorate_runner::RunnerError> {
+        let (live, mut events) = mpsc::unbounded_channel::<RunnerEvent>();
         let limit = Duration::from_secs(3600);
         let driven = quorate_runner::drive(
             self.deps.clone(),
             self.view.clone(),
-            self.take_up.clone(),
+            self.recovery.clone(),
             live,
             self.stop.subscribe(),
         );
         let end = timeout(limit, driven).await.expect("an hour wasn't enough");
-        // Whoever shows the job waits until nobody is left who could tell more of it.
+        // The event channel must close: watchers of a job wait for that.
         let rest = Duration::from_secs(1);
         let mut next = async || timeout(rest, events.recv()).await.expect("somebody goes on");
         while let Some(event) = next().await {
-            if let Live::JournalWaits(why) = event {
-                self.journal_waits.lock().unwrap().push(why);
+            if let RunnerEvent::JournalStalled(why) = event {
+                self.journal_stalls.lock().unwrap().push(why);
             }
         }
         end

@@ -1,6 +1,6 @@
 //! The ports `Outputs` and `NodeOutput`: files in memory, with a hook for faults.
-use super::tale::Tale;
-use quorate_ports::{Exit, JobId, NodeKey, NodeOutput, Outputs, OutputsError, Stream};
+use super::trace::Trace;
+use quorate_ports::{Exit, JobId, NodeKey, NodeOutput, OutputStream, Outputs, OutputsError};
 use std::{
     collections::BTreeMap,
     sync::{
@@ -9,7 +9,7 @@ use std::{
     },
 };
 
-const STREAMS: [Stream; 2] = [Stream::Stdout, Stream::Stderr];
+const STREAMS: [OutputStream; 2] = [OutputStream::Stdout, OutputStream::Stderr];
 
 /// An operation on the outputs of a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,12 +47,12 @@ impl OutputDisk {
     }
 
     /// Returns the stored part of a stream; empty if nothing was written.
-    pub fn read(&self, node: &str, stream: Stream) -> Vec<u8> {
+    pub fn read(&self, node: &str, stream: OutputStream) -> Vec<u8> {
         self.files.lock().unwrap().get(&path(node, stream)).cloned().unwrap_or_default()
     }
 }
 
-fn path(node: &str, stream: Stream) -> String {
+fn path(node: &str, stream: OutputStream) -> String {
     format!("{node}/{stream:?}")
 }
 
@@ -83,7 +83,7 @@ struct NodeFiles<F> {
 }
 
 impl<F: OutputFaults> NodeOutput for NodeFiles<F> {
-    fn append(&self, stream: Stream, bytes: &[u8]) -> Result<(), OutputsError> {
+    fn append(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), OutputsError> {
         self.faults.before(OutputOperation::Append, &self.node)?;
         if self.cuts.load(Ordering::Relaxed) == self.disk.cuts(&self.node) {
             let mut files = self.disk.files.lock().unwrap();
@@ -97,7 +97,7 @@ impl<F: OutputFaults> NodeOutput for NodeFiles<F> {
         Ok(STREAMS.map(|stream| self.disk.read(&self.node, stream).len() as u64))
     }
 
-    fn cut(&self, lengths: [u64; 2]) -> Result<(), OutputsError> {
+    fn truncate(&self, lengths: [u64; 2]) -> Result<(), OutputsError> {
         self.faults.before(OutputOperation::Cut, &self.node)?;
         let cuts = self.disk.cuts(&self.node) + 1;
         self.disk.cuts.lock().unwrap().insert(self.node.clone(), cuts);
@@ -115,7 +115,7 @@ impl<F: OutputFaults> NodeOutput for NodeFiles<F> {
         self.faults.before(OutputOperation::Sync, &self.node)
     }
 
-    fn status(&self, exit: Exit) -> Result<(), OutputsError> {
+    fn set_status(&self, exit: Exit) -> Result<(), OutputsError> {
         self.faults.before(OutputOperation::Status, &self.node)?;
         let mut files = self.disk.files.lock().unwrap();
         files.insert(format!("{}/status", self.node), exit.to_string().into());
@@ -132,19 +132,19 @@ pub struct ScriptedOutputFaults {
     pub failing_opens: AtomicU32,
     /// So many pieces of output can't be written.
     pub unwritable_pieces: AtomicU32,
-    pub tale: Arc<Tale>,
+    pub trace: Arc<Trace>,
 }
 
 impl OutputFaults for ScriptedOutputFaults {
     fn before(&self, operation: OutputOperation, node: &str) -> Result<(), OutputsError> {
         match operation {
-            OutputOperation::Open => refused(&self.failing_opens, "out")?,
-            OutputOperation::Status => refused(&self.unwritable_statuses, "status")?,
+            OutputOperation::Open => fail_while_counted(&self.failing_opens, "out")?,
+            OutputOperation::Status => fail_while_counted(&self.unwritable_statuses, "status")?,
             OutputOperation::Append => {
-                refused(&self.unwritable_pieces, "out")?;
-                self.tale.tell(format!("output {node}"));
+                fail_while_counted(&self.unwritable_pieces, "out")?;
+                self.trace.push(format!("output {node}"));
             }
-            OutputOperation::Sync => self.tale.tell(format!("synced {node}")),
+            OutputOperation::Sync => self.trace.push(format!("synced {node}")),
             OutputOperation::Lengths | OutputOperation::Cut => {}
         }
         Ok(())
@@ -152,7 +152,7 @@ impl OutputFaults for ScriptedOutputFaults {
 }
 
 /// Counts `left` down, and fails unless it was 0.
-fn refused(left: &AtomicU32, path: &str) -> Result<(), OutputsError> {
+fn fail_while_counted(left: &AtomicU32, path: &str) -> Result<(), OutputsError> {
     let less = |left: u32| left.checked_sub(1);
     match left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less) {
         Err(_) => Ok(()),

@@ -1,6 +1,6 @@
 //! The port `Store`: a journal in memory, with hooks for faults.
-use super::tale::Tale;
-use quorate_journal::Stamped;
+use super::trace::Trace;
+use quorate_journal::JournalEntry;
 use quorate_ports::{BoxFuture, JobId, Store, StoreError};
 use std::{
     future::ready,
@@ -13,7 +13,7 @@ pub struct Append<'a> {
     pub job: &'a JobId,
     /// The index in the journal of the first record.
     pub index: usize,
-    pub records: &'a [Stamped],
+    pub records: &'a [JournalEntry],
 }
 
 /// Hooks around each append. One whose future never completes models a process that died there.
@@ -33,7 +33,7 @@ pub trait StoreFaults: Send + Sync {
 #[derive(Default)]
 pub struct MemoryStore<F> {
     /// The journal, which the stores of several processes may share.
-    pub records: Arc<Mutex<Vec<Stamped>>>,
+    pub records: Arc<Mutex<Vec<JournalEntry>>>,
     pub faults: F,
 }
 
@@ -41,7 +41,7 @@ impl<F: StoreFaults> Store for MemoryStore<F> {
     fn append<'a>(
         &'a self,
         job: &'a JobId,
-        records: Vec<Stamped>,
+        records: Vec<JournalEntry>,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
             if !F::LATENCY.is_zero() {
@@ -59,7 +59,7 @@ impl<F: StoreFaults> Store for MemoryStore<F> {
 
 /// Faults that a test switches on and off. Accepted records are logged.
 pub struct ScriptedStoreFaults {
-    tale: Arc<Tale>,
+    trace: Arc<Trace>,
     /// Appends fail once the journal has this many records.
     appends_until_full: usize,
     /// Appends of a record with this text fail, for a reason that passes.
@@ -69,8 +69,8 @@ pub struct ScriptedStoreFaults {
 }
 
 impl ScriptedStoreFaults {
-    pub fn new(tale: Arc<Tale>, appends_until_full: usize) -> Self {
-        Self { tale, appends_until_full, busy: Mutex::default(), deposed: Mutex::default() }
+    pub fn new(trace: Arc<Trace>, appends_until_full: usize) -> Self {
+        Self { trace, appends_until_full, busy: Mutex::default(), deposed: Mutex::default() }
     }
 }
 
@@ -82,7 +82,7 @@ impl StoreFaults for ScriptedStoreFaults {
             on.lock().unwrap().is_some_and(|text| lines.iter().any(|line| line.contains(text)))
         };
         if fails(&self.deposed) {
-            return Err(StoreError::Deposed(append.job.clone()));
+            return Err(StoreError::OwnershipLost(append.job.clone()));
         }
         if fails(&self.busy) {
             let message = "database is locked".into();
@@ -93,7 +93,7 @@ impl StoreFaults for ScriptedStoreFaults {
             return Err(StoreError::Storage { path: "state.db".into(), message });
         }
         for line in &lines {
-            self.tale.tell(format!("record {}", line.split_once("\"record\":").unwrap().1));
+            self.trace.push(format!("record {}", line.split_once("\"record\":").unwrap().1));
         }
         Ok(())
     }

@@ -2,13 +2,13 @@
 mod node;
 mod script;
 
-use crate::fake::{Play, command};
+use crate::fake::{RunnerEnv, command};
 use quorate_contract::WriteOptions;
-use quorate_journal::{Record, Stamped, encode};
-use quorate_ports::{Boot, CommandHost, FileCall, FileOperation, Outcome, Secret, UploadFile};
+use quorate_journal::{JournalEntry, Record, encode};
+use quorate_ports::{BootId, CommandHost, FileCall, FileOperation, Outcome, Secret, UploadFile};
 use quorate_ring::NodeId;
-use quorate_runner::Retry;
-use quorate_schedule::{End, Policy};
+use quorate_runner::RetryOptions;
+use quorate_schedule::{JobEnd, Policy};
 use sha2::{Digest, Sha256};
 use std::{fs, path::Path, sync::Arc};
 
@@ -16,19 +16,19 @@ fn sha256(bytes: &[u8]) -> String {
     format!("{:x}", Sha256::digest(bytes))
 }
 
-fn play(root: &Path, command: Arc<dyn CommandHost>) -> Play {
-    let mut play = Play::new(1, Policy::default(), command);
-    let (boot, rest) = (Boot("b1".into()), play.cluster.clone());
-    play.deps.transport = Arc::new(node::Node { root: root.into(), boot, rest });
-    play
+fn env_in(root: &Path, command: Arc<dyn CommandHost>) -> RunnerEnv {
+    let mut env = RunnerEnv::new(1, Policy::default(), command);
+    let (boot, rest) = (BootId("b1".into()), env.cluster.clone());
+    env.deps.transport = Arc::new(node::DirectoryNode { root: root.into(), boot, rest });
+    env
 }
 
-fn journal(play: &Play) -> String {
-    play.store.records.lock().unwrap().iter().map(|r| encode(r).unwrap()).collect()
+fn journal(env: &RunnerEnv) -> String {
+    env.store.records.lock().unwrap().iter().map(|r| encode(r).unwrap()).collect()
 }
 
 /// A job that reads `file` and adds a line to it.
-fn appends(root: &Path) -> Play {
+fn appending_job(root: &Path) -> RunnerEnv {
     let path = root.join("file").display().to_string();
     let command = command(move |_, calls| {
         let path = path.clone();
@@ -42,42 +42,42 @@ fn appends(root: &Path) -> Play {
             Outcome::Done(String::new())
         })
     });
-    play(root, command)
+    env_in(root, command)
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_repeated_run_reads_what_it_read_although_no_record_holds_it() {
+async fn replay_rereads_content_that_is_not_journalled() {
     let root = tempfile::tempdir().unwrap();
     let (root, old) = (root.path(), "password: hunter2\n".repeat(6_000));
     fs::write(root.join("file"), &old).unwrap();
-    let first = appends(root);
-    assert_eq!(first.drive().await.unwrap(), Some(End::Completed));
+    let first = appending_job(root);
+    assert_eq!(first.drive().await.unwrap(), Some(JobEnd::Completed));
     assert!(journal(&first).contains(&sha256(old.as_bytes())));
     assert!(!journal(&first).contains("hunter2") && journal(&first).len() < old.len() / 4);
     let mut records = first.store.records.lock().unwrap().clone();
     let writes =
-        |r: &Stamped| matches!(&r.record, Record::Intended { action, .. } if action.seq == 2);
+        |r: &JournalEntry| matches!(&r.record, Record::Intended { action, .. } if action.seq == 2);
     records.truncate(records.iter().position(writes).unwrap() + 1);
 
     // The write is lost: once after the file was replaced, once before.
     for _ in 0..2 {
-        let mut again = appends(root);
-        again.goes_on(records.clone(), Retry::default());
-        assert_eq!(again.drive().await.unwrap(), Some(End::Completed));
+        let mut resumed = appending_job(root);
+        resumed.recover_from(records.clone(), RetryOptions::default());
+        assert_eq!(resumed.drive().await.unwrap(), Some(JobEnd::Completed));
         assert!(fs::read_to_string(root.join("file")).unwrap() == format!("{old}more\n"));
         fs::write(root.join("file"), &old).unwrap();
     }
 
     fs::write(root.join("job/files,n1").join(sha256(old.as_bytes())), "other").unwrap();
-    let mut again = appends(root);
-    again.goes_on(records, Retry::default());
-    assert!(matches!(again.drive().await.unwrap(), Some(End::Failed { .. })));
-    assert!(journal(&again).contains("copy-gone"));
+    let mut resumed = appending_job(root);
+    resumed.recover_from(records, RetryOptions::default());
+    assert!(matches!(resumed.drive().await.unwrap(), Some(JobEnd::Failed { .. })));
+    assert!(journal(&resumed).contains("copy-gone"));
 }
 
-struct Local(Vec<u8>);
+struct MemoryFile(Vec<u8>);
 
-impl UploadFile for Local {
+impl UploadFile for MemoryFile {
     fn size(&self) -> u64 {
         self.0.len() as u64
     }
@@ -88,7 +88,7 @@ impl UploadFile for Local {
 }
 
 /// A job that puts these bytes at `file`.
-fn puts(root: &Path, bytes: &[u8], render: bool) -> Play {
+fn uploading_job(root: &Path, bytes: &[u8], render: bool) -> RunnerEnv {
     let digest = sha256(bytes);
     let operation =
         FileOperation::Put(digest.clone(), WriteOptions { render, ..Default::default() });
@@ -97,32 +97,33 @@ fn puts(root: &Path, bytes: &[u8], render: bool) -> Play {
         let call = call.clone();
         Box::pin(async move { Outcome::Done(format!("{:?}", calls.files(call).await)) })
     });
-    let mut play = play(root, command);
-    play.deps.uploads.add(digest, Arc::new(Local(bytes.into())));
-    play
+    let mut env = env_in(root, command);
+    env.deps.uploads.add(digest, Arc::new(MemoryFile(bytes.into())));
+    env
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_long_file_goes_in_parts_and_only_where_it_is_missing() {
+async fn large_upload_is_chunked_and_skipped_if_present() {
     let root = tempfile::tempdir().unwrap();
     let bytes = b"1234567".repeat(700_000);
     for parts in [2, 0] {
-        let play = puts(root.path(), &bytes, false);
-        play.drive().await.unwrap();
+        let env = uploading_job(root.path(), &bytes, false);
+        env.drive().await.unwrap();
         assert!(fs::read(root.path().join("file")).unwrap() == bytes);
-        assert_eq!(journal(&play).matches("files send").count(), parts);
+        assert_eq!(journal(&env).matches("files send").count(), parts);
         assert!(!root.path().join("job/files,n1/upload").exists());
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_template_must_be_the_operators_and_needs_the_values_of_its_node() {
+async fn template_needs_named_file_and_node_variables() {
     let root = tempfile::tempdir().unwrap();
-    let [mut unnamed, unknown, mut good] = [(); 3].map(|()| puts(root.path(), b"a: {{A}}", true));
+    let [mut unnamed, unknown, mut good] =
+        [(); 3].map(|()| uploading_job(root.path(), b"a: {{A}}", true));
     unnamed.deps.uploads = quorate_runner::Uploads::default();
-    for (play, why) in [(unnamed, "named no file"), (unknown, "names A,")] {
-        play.drive().await.unwrap();
-        assert!(journal(&play).contains(why) && !root.path().join("file").exists());
+    for (env, why) in [(unnamed, "named no file"), (unknown, "names A,")] {
+        env.drive().await.unwrap();
+        assert!(journal(&env).contains(why) && !root.path().join("file").exists());
     }
     good.deps.variables.insert(NodeId(0), vec![("A".into(), "hunter2".into())]);
     good.drive().await.unwrap();
@@ -131,26 +132,26 @@ async fn a_template_must_be_the_operators_and_needs_the_values_of_its_node() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_repeated_run_with_other_values_goes_on_and_writes_no_other_text() {
+async fn replay_with_changed_variables_writes_no_new_text() {
     let root = tempfile::tempdir().unwrap();
     let (root, file) = (root.path(), root.path().join("file"));
     let with = |value: &str| {
-        let mut play = puts(root, b"a: {{A}}", true);
-        play.deps.variables.insert(NodeId(0), vec![("A".into(), value.into())]);
-        play
+        let mut env = uploading_job(root, b"a: {{A}}", true);
+        env.deps.variables.insert(NodeId(0), vec![("A".into(), value.into())]);
+        env
     };
     let first = with("old");
     first.drive().await.unwrap();
     let mut records = first.store.records.lock().unwrap().clone();
-    let writes = |r: &Stamped| matches!(&r.record, Record::Intended { .. });
+    let writes = |r: &JournalEntry| matches!(&r.record, Record::Intended { .. });
     records.truncate(records.iter().position(writes).unwrap() + 1);
     // The write is lost: once after the file was made, once before.
     for wanted in [Some("a: old"), None] {
-        let mut again = with("new");
-        again.goes_on(records.clone(), Retry::default());
-        assert_eq!(again.drive().await.unwrap(), Some(End::Completed));
+        let mut resumed = with("new");
+        resumed.recover_from(records.clone(), RetryOptions::default());
+        assert_eq!(resumed.drive().await.unwrap(), Some(JobEnd::Completed));
         assert_eq!(fs::read_to_string(&file).ok().as_deref(), wanted);
-        assert_eq!(journal(&again).contains("changed on its way"), wanted.is_none());
+        assert_eq!(journal(&resumed).contains("changed on its way"), wanted.is_none());
         wanted.iter().for_each(|_| fs::remove_file(&file).unwrap());
     }
 }

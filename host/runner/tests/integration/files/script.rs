@@ -1,5 +1,6 @@
-//! The script by itself: what it keeps, what it refuses, and what it leaves when it is killed.
-use super::{node::staged, sha256};
+//! Tests `files.sh` by itself: what it preserves, what it refuses, and what it leaves when it is
+//! killed.
+use super::{node::script_command, sha256};
 use std::{
     fs::{self, Permissions},
     os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink},
@@ -10,15 +11,15 @@ const SCRIPT: &str = include_str!("../../../src/host_calls/files.sh");
 const ODD: &str = "-a 'b' $(c) *\\é";
 
 /// A directory `conf` with a file that holds `old`, and a link to that file.
-struct Conf(tempfile::TempDir);
+struct ConfDir(tempfile::TempDir);
 
-impl Conf {
+impl ConfDir {
     fn new() -> Self {
         let conf = Self(tempfile::tempdir().unwrap());
         fs::create_dir(conf.path("")).unwrap();
         fs::write(conf.path(ODD), "old").unwrap();
         fs::set_permissions(conf.path(ODD), Permissions::from_mode(0o640)).unwrap();
-        if conf.rights(ODD).0 == 0 {
+        if conf.ownership_and_mode(ODD).0 == 0 {
             chown(conf.path(ODD), Some(12), Some(34)).unwrap();
         }
         symlink(ODD, conf.path("link")).unwrap();
@@ -33,7 +34,7 @@ impl Conf {
         fs::read_to_string(self.path(name)).ok()
     }
 
-    fn rights(&self, name: &str) -> (u32, u32, u32) {
+    fn ownership_and_mode(&self, name: &str) -> (u32, u32, u32) {
         let file = fs::metadata(self.path(name)).unwrap();
         (file.uid(), file.gid(), file.mode() & 0o7777)
     }
@@ -43,14 +44,14 @@ impl Conf {
     }
 
     fn call(&self, verb: &str, name: &str, option: &str) -> Option<i32> {
-        let mut script = staged(self.0.path(), SCRIPT.as_bytes(), b"");
+        let mut script = script_command(self.0.path(), SCRIPT.as_bytes(), b"");
         script.arg(verb).arg(self.path(name)).arg(option).output().unwrap().status.code()
     }
 
     /// Has `new` replace `old`, with a backup. `before` runs in the script's shell.
     fn write(&self, before: &str, input: &str, more: &[&str]) -> Option<i32> {
         let mut script =
-            staged(self.0.path(), [before, SCRIPT].concat().as_bytes(), input.as_bytes());
+            script_command(self.0.path(), [before, SCRIPT].concat().as_bytes(), input.as_bytes());
         script.arg("write").arg(self.path("link")).arg("size=3").args(more);
         script
             .arg(format!("sha256={}", sha256(b"new")))
@@ -61,7 +62,7 @@ impl Conf {
 }
 
 /// Kills the script before the program of this number.
-fn killer(at: usize) -> String {
+fn kill_prelude(at: usize) -> String {
     let mut text = format!(
         "echo 0 >\"$0.n\"\ntick() {{ read -r n <\"$0.n\"; echo $((n + 1)) >\"$0.n\"; \
          [ $n != {at} ] || {{ kill -9 $$; exit 1; }}; }}\n"
@@ -73,21 +74,21 @@ fn killer(at: usize) -> String {
 }
 
 #[test]
-fn a_write_that_is_killed_anywhere_leaves_old_or_new_and_the_next_try_ends_it() {
+fn killed_write_is_atomic_and_resumable() {
     for at in 0.. {
-        let conf = Conf::new();
-        let rights = conf.rights(ODD);
-        let end = conf.write(&killer(at), "new", &[]);
+        let conf = ConfDir::new();
+        let rights = conf.ownership_and_mode(ODD);
+        let end = conf.write(&kill_prelude(at), "new", &[]);
         match (conf.text(ODD).as_deref(), conf.text("backup").as_deref()) {
             (Some("old"), None) | (Some("old" | "new"), Some("old")) => {}
             left => panic!("killed at {at}: {left:?}"),
         }
-        assert_eq!(conf.rights(ODD), rights);
+        assert_eq!(conf.ownership_and_mode(ODD), rights);
         let work = ".quorate-job,n1";
-        assert!(!conf.path(work).exists() || conf.rights(work).2 == 0o700);
+        assert!(!conf.path(work).exists() || conf.ownership_and_mode(work).2 == 0o700);
         assert_eq!(conf.write("", "new", &[]), Some(0));
         assert_eq!([ODD, "backup"].map(|name| conf.text(name).unwrap()), ["new", "old"]);
-        assert_eq!([conf.rights(ODD), conf.rights("backup")], [rights; 2]);
+        assert_eq!([conf.ownership_and_mode(ODD), conf.ownership_and_mode("backup")], [rights; 2]);
         assert!(conf.path("link").is_symlink());
         assert_eq!(conf.entries(), 3, "killed at {at}");
         if end.is_some() {
@@ -98,8 +99,8 @@ fn a_write_that_is_killed_anywhere_leaves_old_or_new_and_the_next_try_ends_it() 
 }
 
 #[test]
-fn a_dry_run_a_short_input_and_another_backup_leave_the_file_alone() {
-    let conf = Conf::new();
+fn dry_run_and_refused_writes_change_nothing() {
+    let conf = ConfDir::new();
     assert_eq!((conf.write("", "", &["dry-run"]), conf.entries()), (Some(0), 2));
     assert_eq!((conf.write("", "ne", &[]), conf.entries()), (Some(1), 3));
     fs::write(conf.path("backup"), "older").unwrap();
@@ -108,8 +109,8 @@ fn a_dry_run_a_short_input_and_another_backup_leave_the_file_alone() {
 }
 
 #[test]
-fn what_somebody_else_writes_meanwhile_is_neither_replaced_nor_removed() {
-    let conf = Conf::new();
+fn concurrent_change_is_neither_replaced_nor_removed() {
+    let conf = ConfDir::new();
     let chef = "chmod() { printf chef >\"$given\"; command chmod \"$@\"; }\n";
     assert_eq!(conf.write(chef, "new", &[]), Some(5));
     assert_eq!(conf.call("remove", ODD, &format!("replaces={}", sha256(b"old"))), Some(5));
@@ -121,11 +122,14 @@ fn what_somebody_else_writes_meanwhile_is_neither_replaced_nor_removed() {
 }
 
 #[test]
-fn a_copy_is_like_its_source_and_a_read_tells_why_it_fails() {
-    let conf = Conf::new();
+fn copy_matches_source_and_read_reports_failures() {
+    let conf = ConfDir::new();
     let source = format!("source={}", conf.path("link").display());
     assert_eq!(conf.call("copy", "copy", &source), Some(0));
-    assert_eq!((conf.text("copy"), conf.rights("copy")), (conf.text(ODD), conf.rights(ODD)));
+    assert_eq!(
+        (conf.text("copy"), conf.ownership_and_mode("copy")),
+        (conf.text(ODD), conf.ownership_and_mode(ODD))
+    );
     assert_eq!(conf.call("copy", "no/copy", &source), Some(1));
     assert_eq!(conf.call("read", "no/file", "most=3"), Some(3));
     assert_eq!(conf.call("read", ODD, "most=2"), Some(4));
@@ -133,8 +137,8 @@ fn a_copy_is_like_its_source_and_a_read_tells_why_it_fails() {
 }
 
 #[test]
-fn root_follows_no_link_whose_target_the_shell_would_cut() {
-    let conf = Conf::new();
+fn root_refuses_link_target_with_trailing_newline() {
+    let conf = ConfDir::new();
     fs::rename(conf.path("link"), conf.path("between\n")).unwrap();
     symlink("between\n", conf.path("link")).unwrap();
     // Every link seems to be root's own, so that the name alone refuses it.
@@ -145,15 +149,15 @@ fn root_follows_no_link_whose_target_the_shell_would_cut() {
 }
 
 #[test]
-fn root_follows_the_link_of_another_account_only_to_what_is_that_accounts() {
-    let conf = Conf::new();
+fn root_follows_foreign_link_only_to_its_owners_file() {
+    let conf = ConfDir::new();
     let made_by = |account: u32| {
         format!(
             "id() {{ echo 0; }}\n\
              stat() {{ [ \"$2\" = %u ] && echo {account} || command stat \"$@\"; }}\n"
         )
     };
-    let owner = conf.rights(ODD).0;
+    let owner = conf.ownership_and_mode(ODD).0;
     assert_eq!(conf.write(&made_by(owner + 1), "new", &[]), Some(1));
     assert_eq!(conf.text(ODD).unwrap(), "old");
     assert_eq!(conf.write(&made_by(owner), "new", &[]), Some(0));

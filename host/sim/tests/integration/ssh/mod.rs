@@ -13,13 +13,13 @@ use russh::{Channel, ChannelMsg};
 pub const LIMIT: Duration = Duration::from_secs(20);
 
 /// Accepts the host key that `known_hosts` has, and no other.
-pub struct Verifier {
+pub struct HostKeyVerifier {
     sim_port: u16,
     address: Ipv4Addr,
     known_hosts: std::path::PathBuf,
 }
 
-impl client::Handler for Verifier {
+impl client::Handler for HostKeyVerifier {
     type Error = russh::Error;
 
     async fn check_server_key(
@@ -35,12 +35,12 @@ impl client::Handler for Verifier {
     }
 }
 
-pub struct Node {
-    pub handle: Handle<Verifier>,
+pub struct NodeClient {
+    pub handle: Handle<HostKeyVerifier>,
 }
 
 #[derive(Debug, Default)]
-pub struct Ran {
+pub struct ExecResult {
     pub code: Option<u32>,
     /// Its name.
     pub signal: Option<String>,
@@ -48,7 +48,7 @@ pub struct Ran {
     pub err: Vec<u8>,
 }
 
-impl Ran {
+impl ExecResult {
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.out).into_owned()
     }
@@ -62,10 +62,10 @@ pub fn fast(spec: SimSpec) -> SimSpec {
     SimSpec { timings: Timings::fast(), ..spec }
 }
 
-async fn reach(sim: &Sim, node: usize) -> Result<Handle<Verifier>, russh::Error> {
+async fn reach(sim: &Sim, node: usize) -> Result<Handle<HostKeyVerifier>, russh::Error> {
     let address = sim.nodes()[node].address;
     let known_hosts = sim.ssh_config().with_file_name("known_hosts");
-    let verifier = Verifier { sim_port: sim.port(), address, known_hosts };
+    let verifier = HostKeyVerifier { sim_port: sim.port(), address, known_hosts };
     client::connect(Arc::new(client::Config::default()), (address, sim.port()), verifier).await
 }
 
@@ -74,31 +74,31 @@ pub async fn password_accepted(sim: &Sim, node: usize, user: &str, password: &st
     handle.authenticate_password(user, password).await.unwrap().success()
 }
 
-pub async fn connect(sim: &Sim, node: usize) -> Result<Node, russh::Error> {
+pub async fn connect(sim: &Sim, node: usize) -> Result<NodeClient, russh::Error> {
     let mut handle = reach(sim, node).await?;
     let key = load_secret_key(sim.identity_file(), None).unwrap();
     let key = PrivateKeyWithHashAlg::new(Arc::new(key), None);
     let accepted = handle.authenticate_publickey(sim.spec().ssh_user.clone(), key).await?;
     assert!(accepted.success(), "the client's key is accepted");
-    Ok(Node { handle })
+    Ok(NodeClient { handle })
 }
 
-impl Node {
+impl NodeClient {
     pub async fn start(&self, command: &str) -> Channel<Msg> {
         let channel = self.handle.channel_open_session().await.unwrap();
         channel.exec(true, command).await.unwrap();
         channel
     }
 
-    pub async fn run(&self, command: &str) -> Ran {
+    pub async fn run(&self, command: &str) -> ExecResult {
         let channel = self.start(command).await;
         channel.eof().await.unwrap();
         tokio::time::timeout(LIMIT, collect(channel)).await.expect(command)
     }
 }
 
-pub async fn collect(mut channel: Channel<Msg>) -> Ran {
-    let mut ran = Ran::default();
+pub async fn collect(mut channel: Channel<Msg>) -> ExecResult {
+    let mut ran = ExecResult::default();
     while let Some(message) = channel.wait().await {
         match message {
             ChannelMsg::Data { data } => ran.out.extend_from_slice(&data),
@@ -114,7 +114,7 @@ pub async fn collect(mut channel: Channel<Msg>) -> Ran {
 }
 
 /// Runs one command on a node over a connection of its own.
-pub async fn run(sim: &Sim, node: usize, command: &str) -> Ran {
+pub async fn run(sim: &Sim, node: usize, command: &str) -> ExecResult {
     connect(sim, node).await.unwrap().run(command).await
 }
 

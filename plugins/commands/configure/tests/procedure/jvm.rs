@@ -1,5 +1,5 @@
 //! The order and the combinations of JVM options.
-use crate::{count, file, machine, machine::Machine, says};
+use crate::{assert_contains, count, file, machine, machine::MockNode};
 use serde_json::json;
 
 const MAIN: &str = "/c/jvm-server.options";
@@ -11,7 +11,7 @@ const ENV: &str = "[ $DEFINED_XMX = $DEFINED_XMS ] || exit 1\n\
                    [ $DEFINED_XMN -ge $DEFINED_XMX ] || exit 1\n\
                    JVM_OPTS=\"$JVM_OPTS -Xms${MAX_HEAP_SIZE}\"\n";
 
-fn with(files: &[(&str, &str)]) -> Machine {
+fn machine_with(files: &[(&str, &str)]) -> MockNode {
     let node = machine();
     for (path, text) in [(JAVA_17, ""), ("/c/cassandra-env.sh", ENV)].iter().chain(files) {
         node.state().set(path, text);
@@ -20,7 +20,7 @@ fn with(files: &[(&str, &str)]) -> Machine {
 }
 
 /// Sets options, and returns those that a Java gets afterwards.
-fn set(node: &Machine, options: &[&str], java: u32) -> String {
+fn set(node: &MockNode, options: &[&str], java: u32) -> String {
     let end = node.run("roll", &json!({"jvm": options}));
     assert!(end.starts_with("done") || end.starts_with("skipped"), "{end}");
     let texts = node.state().texts();
@@ -31,12 +31,15 @@ fn set(node: &Machine, options: &[&str], java: u32) -> String {
 #[test]
 fn locked_option_stays_behind_its_unlock() {
     let unlock = "-XX:+UnlockDiagnosticVMOptions";
-    let node = with(&[("/c/jvm21-server.options", &format!("{unlock}\n-XX:Rare=1\n"))]);
-    says(
+    let node = machine_with(&[("/c/jvm21-server.options", &format!("{unlock}\n-XX:Rare=1\n"))]);
+    assert_contains(
         &node.run("check", &json!({"jvm": ["-XX:Rare=2"]})),
         "done: jvm21-server.options: -XX:Rare=2",
     );
-    says(&node.state().warnings[0], "jvm17-server.options lacks -XX:+UnlockDiagnosticVMOptions");
+    assert_contains(
+        &node.state().warnings[0],
+        "jvm17-server.options lacks -XX:+UnlockDiagnosticVMOptions",
+    );
     assert_eq!(set(&node, &["-XX:Rare=2"], 21), format!("-ea {unlock} -XX:Rare=2"));
     assert_eq!(node.state().texts()[JAVA_17], "");
 }
@@ -45,7 +48,7 @@ fn locked_option_stays_behind_its_unlock() {
 fn new_option_follows_the_unlock_of_each_java() {
     for option in [YOUNG, "-XX:Rare=2"] {
         let text = format!("#{option}\n{UNLOCK}\n");
-        let node = with(&[(JAVA_17, &text), ("/c/jvm25-server.options", &text)]);
+        let node = machine_with(&[(JAVA_17, &text), ("/c/jvm25-server.options", &text)]);
         for java in [17, 25] {
             assert_eq!(set(&node, &[option], java), format!("-ea {UNLOCK} {option}"));
         }
@@ -54,13 +57,13 @@ fn new_option_follows_the_unlock_of_each_java() {
 
 #[test]
 fn unlock_comes_first_in_any_order_of_flags() {
-    let node = with(&[(MAIN, &format!("#{YOUNG}\n-XX:+UseG1GC\n"))]);
+    let node = machine_with(&[(MAIN, &format!("#{YOUNG}\n-XX:+UseG1GC\n"))]);
     assert_eq!(set(&node, &[YOUNG, UNLOCK], 17), format!("{UNLOCK} -XX:+UseG1GC {YOUNG}"));
 }
 
 #[test]
 fn file_of_any_java_loses_its_old_value() {
-    let node = with(&[("/c/jvm21-server.options", "-Da=1\n")]);
+    let node = machine_with(&[("/c/jvm21-server.options", "-Da=1\n")]);
     assert_eq!(set(&node, &["-Da=2"], 21), "-ea -Da=2 -Da=2");
 }
 
@@ -78,13 +81,13 @@ fn options_that_prevent_a_start_are_refused() {
         ("", json!({"jvm": [YOUNG]}), "needs -XX:+UnlockExperimentalVMOptions"),
         (&unlocked, json!({"unset": [UNLOCK]}), "needs -XX:+UnlockExperimentalVMOptions"),
     ] {
-        let node = with(&[(MAIN, main)]);
+        let node = machine_with(&[(MAIN, main)]);
         let end = node.run("check", &args);
-        says(&end, "refused: the node wouldn't start");
-        says(&end, why);
+        assert_contains(&end, "refused: the node wouldn't start");
+        assert_contains(&end, why);
         args["skip-jvm-check"] = true.into();
-        says(&node.run("check", &args), "done");
-        says(&node.state().warnings.join("\n"), why);
+        assert_contains(&node.run("check", &args), "done");
+        assert_contains(&node.state().warnings.join("\n"), why);
     }
 }
 
@@ -94,16 +97,19 @@ fn fault_that_may_not_apply_only_warns() {
     for file in
         [("/c/cassandra-env.sh", own_heap.as_str()), ("/c/jvm11-server.options", "-Xms1G\n")]
     {
-        let node = with(&[file]);
-        says(&node.run("check", &json!({"jvm": ["-Xmx8G"]})), "done");
-        says(&node.state().warnings[0], "the node may not start");
+        let node = machine_with(&[file]);
+        assert_contains(&node.run("check", &json!({"jvm": ["-Xmx8G"]})), "done");
+        assert_contains(&node.state().warnings[0], "the node may not start");
     }
 }
 
 #[test]
 fn sent_options_are_checked_before_the_drain() {
-    let node = with(&[]);
-    says(&node.run("roll", &json!({"file": file("-Xmx8G\n", MAIN)})), "-Xms and -Xmx together");
+    let node = machine_with(&[]);
+    assert_contains(
+        &node.run("roll", &json!({"file": file("-Xmx8G\n", MAIN)})),
+        "-Xms and -Xmx together",
+    );
     assert_eq!(node.state().texts()[MAIN], "-ea\n");
     assert_eq!(count(&node, "drain"), 0);
 }
@@ -111,13 +117,19 @@ fn sent_options_are_checked_before_the_drain() {
 #[test]
 fn untouched_file_of_a_java_can_be_sent_too() {
     let args = json!({"jvm": ["-Da=1"], "file": file("-Db=1\n", JAVA_17)});
-    says(&with(&[]).run("roll", &args), "done");
-    says(&with(&[(JAVA_17, "-Da=1\n")]).run("roll", &args), "two arguments concern");
+    assert_contains(&machine_with(&[]).run("roll", &args), "done");
+    assert_contains(
+        &machine_with(&[(JAVA_17, "-Da=1\n")]).run("roll", &args),
+        "two arguments concern",
+    );
 }
 
 #[test]
 fn indented_option_is_reported_with_file_and_line() {
-    let node = with(&[(JAVA_17, "# heap\n -Xss1M\n")]);
-    says(&node.run("check", &json!({"jvm": ["-Da=1"]})), "done");
-    says(&node.state().warnings[0], "/c/jvm17-server.options: line 2: Cassandra ignores the line");
+    let node = machine_with(&[(JAVA_17, "# heap\n -Xss1M\n")]);
+    assert_contains(&node.run("check", &json!({"jvm": ["-Da=1"]})), "done");
+    assert_contains(
+        &node.state().warnings[0],
+        "/c/jvm17-server.options: line 2: Cassandra ignores the line",
+    );
 }

@@ -1,5 +1,5 @@
 //! Keys that the node's release doesn't accept.
-use crate::{OLD, YAML, count, file, machine, says, settled};
+use crate::{OLD, YAML, assert_contains, count, file, machine, settled};
 use serde_json::json;
 
 #[test]
@@ -15,9 +15,9 @@ fn rejected_key_is_refused_with_a_hint() {
             let node = machine();
             node.state().version = version;
             let end = node.run(stage, &json!({"set": [set]}));
-            says(&end, &format!("refused: {version} doesn't start with"));
+            assert_contains(&end, &format!("refused: {version} doesn't start with"));
             let cure = "start a new job with the corrected setting, or with";
-            says(&end, &format!("{hint} ({cure} --allow-unknown-settings)"));
+            assert_contains(&end, &format!("{hint} ({cure} --allow-unknown-settings)"));
             assert_eq!(count(&node, "write"), 0);
         }
     }
@@ -27,26 +27,29 @@ fn rejected_key_is_refused_with_a_hint() {
 fn key_that_may_work_only_warns() {
     let node = machine();
     node.state().version = "4.1.99";
-    says(&node.run("check", &json!({"set": ["a_later_key=1"]})), "done");
-    says(&node.state().warnings[0], "a_later_key is no known setting of 4.1");
+    assert_contains(&node.run("check", &json!({"set": ["a_later_key=1"]})), "done");
+    assert_contains(&node.state().warnings[0], "a_later_key is no known setting of 4.1");
 
     let node = machine();
     node.state().set(YAML, &format!("{OLD}patched_in: 1\n"));
-    says(&node.run("check", &json!({"set": ["patched_in=2"]})), "done");
-    says(&node.state().warnings[0], "cassandra.yaml: line 4: patched_in is no known setting");
+    assert_contains(&node.run("check", &json!({"set": ["patched_in=2"]})), "done");
+    assert_contains(
+        &node.state().warnings[0],
+        "cassandra.yaml: line 4: patched_in is no known setting",
+    );
 }
 
 #[test]
 fn misspelt_unset_is_reported() {
     let node = machine();
-    says(&node.run("check", &json!({"unset": ["concurent_reads"]})), "equal already");
-    says(&node.state().warnings[0], "did you mean concurrent_reads?");
+    assert_contains(&node.run("check", &json!({"unset": ["concurent_reads"]})), "equal already");
+    assert_contains(&node.state().warnings[0], "did you mean concurrent_reads?");
 }
 
 #[test]
 fn sent_yaml_with_rejected_key_is_taken_back() {
     let (node, sent) = (machine(), file(&format!("{OLD}concurent_writes: 1\n"), YAML));
-    says(&node.run("roll", &json!({"file": sent})), "did you mean concurrent_writes?");
+    assert_contains(&node.run("roll", &json!({"file": sent})), "did you mean concurrent_writes?");
     assert_eq!((settled(&node), count(&node, "drain")), (settled(&machine()), 0));
 }
 
@@ -54,6 +57,9 @@ fn sent_yaml_with_rejected_key_is_taken_back() {
 fn sent_properties_report_a_near_miss() {
     let (node, sent) =
         (machine(), file("dc=a\nPrefer_Local=true\n", "cassandra-rackdc.properties"));
-    says(&node.run("roll", &json!({"file": sent})), "done");
-    says(&node.state().warnings[0], "cassandra-rackdc.properties: line 2: Cassandra ignores");
+    assert_contains(&node.run("roll", &json!({"file": sent})), "done");
+    assert_contains(
+        &node.state().warnings[0],
+        "cassandra-rackdc.properties: line 2: Cassandra ignores",
+    );
 }

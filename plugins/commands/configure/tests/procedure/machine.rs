@@ -13,13 +13,13 @@ use std::{
 };
 
 pub(crate) type Texts = BTreeMap<String, String>;
-type Answer<T> = Result<T, CallError>;
+type CallResult<T> = Result<T, CallError>;
 
 #[derive(Clone, Default)]
-pub(crate) struct Machine(Rc<RefCell<State>>);
+pub(crate) struct MockNode(Rc<RefCell<MockState>>);
 
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct MockState {
     /// A file's text stands for its digest, and so does an upload's.
     pub(crate) files: BTreeMap<String, FileFacts>,
     /// The second of Cassandra's start, and the files that it read.
@@ -42,7 +42,7 @@ pub(crate) struct State {
     now: u64,
 }
 
-impl State {
+impl MockState {
     pub(crate) fn set(&mut self, path: &str, text: &str) {
         self.now += 10;
         self.files.insert(path.into(), self.file(path, text));
@@ -76,8 +76,8 @@ impl State {
     }
 }
 
-impl Machine {
-    pub(crate) fn state(&self) -> RefMut<'_, State> {
+impl MockNode {
+    pub(crate) fn state(&self) -> RefMut<'_, MockState> {
         self.0.borrow_mut()
     }
 
@@ -96,7 +96,7 @@ impl Machine {
         }
     }
 
-    fn call(&self, call: &str) -> Answer<RefMut<'_, State>> {
+    fn call(&self, call: &str) -> CallResult<RefMut<'_, MockState>> {
         let mut state = self.state();
         if state.cut_after == Some(state.calls.len()) || state.failing_call == call {
             return Err(CallError::new("transport", "no way through"));
@@ -106,7 +106,7 @@ impl Machine {
     }
 }
 
-fn ended(code: i32, stdout: &str) -> Answer<Finished> {
+fn finished(code: i32, stdout: &str) -> CallResult<Finished> {
     Ok(Finished {
         exit: Exit::Code(code),
         stdout: Output::whole(stdout),
@@ -114,7 +114,7 @@ fn ended(code: i32, stdout: &str) -> Answer<Finished> {
     })
 }
 
-impl Host for Machine {
+impl Host for MockNode {
     fn log(&self, _: Level, text: &str) {
         self.state().warnings.push(text.into());
     }
@@ -131,15 +131,15 @@ impl Host for Machine {
         unreachable!("configure leaves nothing to chance")
     }
 
-    fn topology(&self) -> Answer<Topology> {
+    fn topology(&self) -> CallResult<Topology> {
         unreachable!("configure looks at its own node alone")
     }
 
-    fn refresh(&self, _: &str) -> Answer<NodeFacts> {
+    fn refresh(&self, _: &str) -> CallResult<NodeFacts> {
         Ok(facts(if self.state().running.is_some() { "UN" } else { "DN" }))
     }
 
-    fn wait(&self, condition: &Condition, limit_ms: Option<u64>) -> Answer<WaitResult> {
+    fn wait(&self, condition: &Condition, limit_ms: Option<u64>) -> CallResult<WaitResult> {
         let state = self.call("wait")?;
         if *condition == (Condition::ServiceControllable {}) {
             return match state.is_unprivileged {
@@ -161,17 +161,17 @@ impl Host for Machine {
     }
 }
 
-impl Nodetool for Machine {
-    fn run_nodetool(&self, args: &[String], _: &Request) -> Answer<Finished> {
+impl Nodetool for MockNode {
+    fn run_nodetool(&self, args: &[String], _: &Request) -> CallResult<Finished> {
         let state = self.call(&args.join(" "))?;
-        let Some((started, _)) = state.running else { return ended(1, "") };
+        let Some((started, _)) = state.running else { return finished(1, "") };
         let serves = "Gossip active          : true\nNative Transport active: true";
-        ended(0, &format!("{serves}\nUptime (seconds)       : {}\n", state.now - started))
+        finished(0, &format!("{serves}\nUptime (seconds)       : {}\n", state.now - started))
     }
 }
 
-impl Shell for Machine {
-    fn run_shell(&self, argv: &[String], _: &Request) -> Answer<Finished> {
+impl Shell for MockNode {
+    fn run_shell(&self, argv: &[String], _: &Request) -> CallResult<Finished> {
         let verb = argv.last().unwrap().as_str();
         let mut state = self.call(verb)?;
         match verb {
@@ -179,12 +179,12 @@ impl Shell for Machine {
             "start" if state.running.is_none() => state.start(),
             _ => assert_eq!(argv, ["date", "+%s"]),
         }
-        ended(0, &state.now.to_string())
+        finished(0, &state.now.to_string())
     }
 }
 
-impl Script for Machine {
-    fn run_script(&self, _: &[u8], args: &[String], _: &Request) -> Answer<Finished> {
+impl Script for MockNode {
+    fn run_script(&self, _: &[u8], args: &[String], _: &Request) -> CallResult<Finished> {
         let mut state = self.call(&args[0])?;
         let output = match Vec::from_iter(args.iter().map(String::as_str))[..] {
             ["paths", ..] => "conf /c\nyaml /c/cassandra.yaml\nlog /l/system.log\n".into(),
@@ -206,25 +206,30 @@ impl Script for Machine {
             }
             _ => state.error.clone(),
         };
-        ended(0, &output)
+        finished(0, &output)
     }
 }
 
-impl Files for Machine {
-    fn stat(&self, path: &str) -> Answer<Option<FileFacts>> {
+impl Files for MockNode {
+    fn stat(&self, path: &str) -> CallResult<Option<FileFacts>> {
         Ok(self.call("stat")?.files.get(path).cloned())
     }
 
-    fn read(&self, path: &str, _: u64) -> Answer<Content> {
+    fn read(&self, path: &str, _: u64) -> CallResult<Content> {
         let facts = self.stat(path)?.unwrap();
         Ok(Content { bytes: facts.sha256.clone().unwrap().into(), facts })
     }
 
-    fn write_atomic(&self, path: &str, bytes: &[u8], options: &WriteOptions) -> Answer<FileFacts> {
+    fn write_atomic(
+        &self,
+        path: &str,
+        bytes: &[u8],
+        options: &WriteOptions,
+    ) -> CallResult<FileFacts> {
         self.put(str::from_utf8(bytes).unwrap(), path, options)
     }
 
-    fn put(&self, text: &str, path: &str, options: &WriteOptions) -> Answer<FileFacts> {
+    fn put(&self, text: &str, path: &str, options: &WriteOptions) -> CallResult<FileFacts> {
         if options.dry_run {
             let file = self.call("dry run")?.file(path, text);
             return Ok(FileFacts {
@@ -242,7 +247,7 @@ impl Files for Machine {
         Ok(state.file(path, text))
     }
 
-    fn copy(&self, source: &str, path: &str, options: &WriteOptions) -> Answer<FileFacts> {
+    fn copy(&self, source: &str, path: &str, options: &WriteOptions) -> CallResult<FileFacts> {
         let text = self.state().text(source).unwrap();
         if self.state().text(path).is_none() {
             let owner = self.state().owner(source);
@@ -251,7 +256,7 @@ impl Files for Machine {
         self.put(&text, path, options)
     }
 
-    fn remove(&self, path: &str, sha256: &str) -> Answer<()> {
+    fn remove(&self, path: &str, sha256: &str) -> CallResult<()> {
         assert_eq!(self.call("remove")?.files.remove(path).unwrap().sha256.unwrap(), sha256);
         Ok(())
     }

@@ -6,15 +6,15 @@ mod keys;
 mod machine;
 mod owners;
 
-use machine::{Machine, Texts};
+use machine::{MockNode, Texts};
 use quorate_sdk::{Failure, PlanContext, Stage};
 use serde_json::{Value, json};
 
 const YAML: &str = "/c/cassandra.yaml";
 const OLD: &str = "num_tokens: 16\nconcurrent_reads: 32\nread_request_timeout_in_ms: 5000\n";
 
-fn machine() -> Machine {
-    let machine = Machine::default();
+fn machine() -> MockNode {
+    let machine = MockNode::default();
     machine.state().set(YAML, OLD);
     machine.state().set("/c/jvm-server.options", "-ea\n");
     machine.state().set("/c/jvm17-server.options", "-Xmx1G\n");
@@ -29,25 +29,25 @@ fn file(text: &str, rest: &str) -> Value {
 }
 
 /// A change of four files, one of them new. The key may be unknown, to force a roll-back.
-fn several(set: &str) -> Value {
+fn four_file_change(set: &str) -> Value {
     let file = file("keys", "store");
     json!({"set": [set], "jvm": ["-Xmx8G"], "file": file, "allow-unknown-settings": true})
 }
 
 /// The files of a node that runs with them and has no marker left.
-fn settled(machine: &Machine) -> Texts {
+fn settled(machine: &MockNode) -> Texts {
     let state = machine.state();
     assert_eq!(state.running.as_ref().unwrap().1, state.texts());
     assert_eq!(state.files.keys().find(|path| path.contains("quorate-was")), None);
     state.texts()
 }
 
-fn count(machine: &Machine, call: &str) -> usize {
+fn count(machine: &MockNode, call: &str) -> usize {
     machine.state().calls.iter().filter(|made| made.starts_with(call)).count()
 }
 
 #[track_caller]
-fn says(text: &str, part: &str) {
+fn assert_contains(text: &str, part: &str) {
     assert!(text.contains(part), "{text}");
 }
 
@@ -57,15 +57,15 @@ fn plan(arguments: Value) -> Result<Vec<Stage>, Failure> {
 }
 
 #[test]
-fn check_tells_the_edits_and_a_change_is_made_once() {
-    let (node, args) = (machine(), several("concurrent_reads=64"));
+fn check_reports_edits_and_change_applies_once() {
+    let (node, args) = (machine(), four_file_change("concurrent_reads=64"));
     assert_eq!(
         node.run("check", &args),
         "done: cassandra.yaml: concurrent_reads 32 -> 64; jvm-server.options: -Xmx8G; \
          jvm17-server.options: -Xmx8G; store: new, mode 644"
     );
     assert_eq!(count(&node, "write"), 0);
-    says(&node.run("canary", &args), "done: configured");
+    assert_contains(&node.run("canary", &args), "done: configured");
     assert_eq!(settled(&node)[YAML], OLD.replace("32", "64"));
     assert_eq!(settled(&node)["/c/jvm17-server.options"], "-Xmx8G\n");
     assert_eq!(node.state().text("/c/cassandra.yaml.quorate-job").unwrap(), OLD);
@@ -74,25 +74,28 @@ fn check_tells_the_edits_and_a_change_is_made_once() {
 }
 
 #[test]
-fn an_unknown_key_warns_and_is_rolled_back_with_every_file() {
-    let (node, args) = (machine(), several("bad=1"));
-    says(&node.run("check", &args), "done");
-    says(&node.state().warnings[0], "bad is no known setting of 4.1");
-    says(&node.run("canary", &args), "rolled-back: rolled back, healthy: the log says \"ERROR");
+fn unknown_key_warns_and_rolls_back_all_files() {
+    let (node, args) = (machine(), four_file_change("bad=1"));
+    assert_contains(&node.run("check", &args), "done");
+    assert_contains(&node.state().warnings[0], "bad is no known setting of 4.1");
+    assert_contains(
+        &node.run("canary", &args),
+        "rolled-back: rolled back, healthy: the log says \"ERROR",
+    );
     assert_eq!(settled(&node), settled(&machine()));
 }
 
 #[test]
-fn a_new_attempt_after_a_cut_at_any_call_ends_as_an_unbroken_run_does() {
-    for args in [several("concurrent_reads=64"), several("bad=1")] {
+fn retry_after_any_interruption_reaches_same_state() {
+    for args in [four_file_change("concurrent_reads=64"), four_file_change("bad=1")] {
         let whole = machine();
         whole.run("roll", &args);
         for calls in 0..count(&whole, "") {
             let node = machine();
             node.state().cut_after = Some(calls);
-            says(&node.run("roll", &args), "transport");
+            assert_contains(&node.run("roll", &args), "transport");
             node.state().cut_after = None;
-            says(&node.run("check", &args), "done");
+            assert_contains(&node.run("check", &args), "done");
             let end = node.run("roll", &args);
             assert_eq!(settled(&node), settled(&whole), "after {calls} calls");
             assert!(end.starts_with("rolled-back") || count(&node, "start") == 1, "{end}");
@@ -101,18 +104,21 @@ fn a_new_attempt_after_a_cut_at_any_call_ends_as_an_unbroken_run_does() {
 }
 
 #[test]
-fn a_failed_write_or_drain_takes_the_other_files_back() {
+fn failed_write_or_drain_restores_files() {
     for call in ["write /c/store", "drain"] {
         let node = machine();
         node.state().failing_call = call;
-        says(&node.run("roll", &several("concurrent_reads=64")), "the files are as before");
+        assert_contains(
+            &node.run("roll", &four_file_change("concurrent_reads=64")),
+            "the files are as before",
+        );
         assert_eq!(settled(&node), settled(&machine()));
     }
 }
 
 #[test]
-fn a_node_that_serves_is_rolled_back_only_for_its_own_faults() {
-    let args = several("concurrent_reads=64");
+fn serving_node_rolls_back_only_for_own_faults() {
+    let args = four_file_change("concurrent_reads=64");
     for gate in ["pending-compactions", "blind", "schema-versions", "no-round"] {
         let node = machine();
         node.state().gate = Some(gate);
@@ -122,32 +128,38 @@ fn a_node_that_serves_is_rolled_back_only_for_its_own_faults() {
     }
     let node = machine();
     node.state().gate = Some("not-up");
-    says(&node.run("roll", &args), "rolled back, healthy");
+    assert_contains(&node.run("roll", &args), "rolled back, healthy");
     assert_eq!(count(&node, "drain"), 2);
 }
 
 #[test]
-fn a_node_that_starts_with_neither_configuration_is_told_as_down() {
+fn node_failing_both_configurations_is_reported_down() {
     let node = machine();
     node.state().set("/c/other", "bad");
-    says(&node.run("roll", &several("a=1")), "down: down with the old configuration: the log");
+    assert_contains(
+        &node.run("roll", &four_file_change("a=1")),
+        "down: down with the old configuration: the log",
+    );
     assert_eq!(node.state().texts()[YAML], OLD);
 }
 
 #[test]
-fn a_file_that_is_newer_than_the_process_is_not_equal_already() {
+fn file_newer_than_process_needs_restart() {
     let node = machine();
     node.state().set(YAML, "concurrent_reads: 64\n");
-    says(&node.run("roll", &json!({"set": ["concurrent_reads=64"]})), "done: configured");
+    assert_contains(
+        &node.run("roll", &json!({"set": ["concurrent_reads=64"]})),
+        "done: configured",
+    );
     assert_eq!(settled(&node)[YAML], "concurrent_reads: 64\n");
 }
 
 #[test]
-fn a_marker_from_before_the_last_start_is_never_restored() {
+fn outdated_marker_is_never_restored() {
     let node = machine();
     node.state().set("/c/cassandra.yaml.quorate-was", "ancient: 1\n");
     node.state().start();
-    says(&node.run("roll", &several("bad=1")), "rolled back, healthy");
+    assert_contains(&node.run("roll", &four_file_change("bad=1")), "rolled back, healthy");
     assert_eq!(settled(&node)[YAML], OLD);
 }
 
@@ -161,55 +173,61 @@ fn a_new_name_replaces_the_old_one() {
 }
 
 #[test]
-fn a_sent_file_may_change_anything_but_the_identity() {
+fn uploaded_file_may_not_change_identity() {
     for sent in [file("num_tokens: 4\n", YAML), file("dc=b\n", "cassandra-rackdc.properties")] {
         let node = machine();
-        says(&node.run("roll", &json!({"file": sent})), "mustn't change");
+        assert_contains(&node.run("roll", &json!({"file": sent})), "mustn't change");
         assert_eq!((settled(&node), count(&node, "stop")), (settled(&machine()), 0));
     }
-    says(&machine().run("roll", &json!({"file": file("num_tokens: 16\n", YAML)})), "done");
+    assert_contains(
+        &machine().run("roll", &json!({"file": file("num_tokens: 16\n", YAML)})),
+        "done",
+    );
 }
 
 #[test]
-fn a_key_without_a_way_back_is_planned_so_and_stays() {
+fn irreversible_key_is_flagged_and_kept() {
     let args = json!({"set": ["storage_compatibility_mode=bad"], "canary": true});
     let node = machine();
-    says(&node.run("check", &args), "refused: 4.1.9 doesn't start with");
+    assert_contains(&node.run("check", &args), "refused: 4.1.9 doesn't start with");
     node.state().version = "5.0.4";
-    says(&node.run("canary", &args), "not rolled back");
-    says(&node.state().texts()[YAML], "bad");
+    assert_contains(&node.run("canary", &args), "not rolled back");
+    assert_contains(&node.state().texts()[YAML], "bad");
     let stages = plan(args).unwrap();
     assert!(stages[1].no_way_back.is_some() && stages[2].pause.is_some());
     assert_eq!(stages[2].gates, ["new-process"]);
 }
 
 #[test]
-fn a_later_job_does_not_take_back_a_key_without_a_way_back() {
+fn later_job_keeps_irreversible_key() {
     for key in ["storage_compatibility_mode", "uuid_sstable_identifiers_enabled"] {
         let node = machine();
         node.state().version = "5.0.4";
-        says(&node.run("roll", &json!({"set": [format!("{key}=bad")]})), "not rolled back");
-        says(&node.run("roll", &json!({"set": ["concurrent_reads=64"]})), "down");
+        assert_contains(
+            &node.run("roll", &json!({"set": [format!("{key}=bad")]})),
+            "not rolled back",
+        );
+        assert_contains(&node.run("roll", &json!({"set": ["concurrent_reads=64"]})), "down");
         assert_eq!(node.state().texts()[YAML], format!("{OLD}{key}: bad\n"));
     }
 }
 
 #[test]
-fn to_turn_uuids_off_is_rolled_back() {
+fn disabling_uuids_is_rolled_back() {
     let set = ["uuid_sstable_identifiers_enabled=false", "bad=1"];
     let args = json!({"set": set, "allow-unknown-settings": true});
-    says(&machine().run("roll", &args), "rolled back, healthy");
+    assert_contains(&machine().run("roll", &args), "rolled back, healthy");
 }
 
 #[test]
-fn a_retry_starts_a_node_that_was_stopped_although_no_file_differed() {
+fn retry_starts_stopped_node_without_differences() {
     let (node, args) = (machine(), json!({"set": ["concurrent_reads=64"]}));
     node.state().set(YAML, "concurrent_reads: 64\n");
     node.state().failing_call = "start";
-    says(&node.run("roll", &args), "transport");
+    assert_contains(&node.run("roll", &args), "transport");
     node.state().failing_call = "";
     node.state().retries = 1;
-    says(&node.run("roll", &args), "done: configured");
+    assert_contains(&node.run("roll", &args), "done: configured");
     assert_eq!(settled(&node)[YAML], "concurrent_reads: 64\n");
 }
 
@@ -218,19 +236,19 @@ fn jmx_sets_the_running_node_and_then_the_file() {
     let args = json!({"set": ["compaction_throughput=32MiB/s"], "apply": "jmx"});
     let node = machine();
     node.state().failing_call = "setcompactionthroughput 32";
-    says(&node.run("roll", &args), "transport");
+    assert_contains(&node.run("roll", &args), "transport");
     assert_eq!(settled(&node)[YAML], OLD);
     node.state().failing_call = "";
-    says(&node.run("roll", &args), "without a restart");
-    says(&node.state().texts()[YAML], "compaction_throughput: 32MiB/s");
+    assert_contains(&node.run("roll", &args), "without a restart");
+    assert_contains(&node.state().texts()[YAML], "compaction_throughput: 32MiB/s");
     assert_eq!(count(&node, "stop"), 0);
     node.state().version = "4.0.17";
-    says(&node.run("check", &args), "is called compaction_throughput_mb_per_sec");
+    assert_contains(&node.run("check", &args), "is called compaction_throughput_mb_per_sec");
     assert!(plan(args).unwrap()[2].gates.is_empty());
 }
 
 #[test]
-fn senseless_and_dangerous_arguments_are_refused_without_their_values() {
+fn rejects_bad_arguments_without_echoing_values() {
     for (args, why) in [
         (json!({}), "name a change"),
         (json!({"set": ["hunter2"]}), "KEY=VALUE"),
@@ -253,7 +271,7 @@ fn senseless_and_dangerous_arguments_are_refused_without_their_values() {
         (json!({"set": ["compaction_throughput=32"], "apply": "jmx"}), "64MiB/s"),
     ] {
         let message = plan(args).unwrap_err().message;
-        says(&message, why);
+        assert_contains(&message, why);
         assert!(!message.contains("hunter2"));
     }
     let harmless = ["-Dcom.sun.management.jmxremote.password.file=/p"];
@@ -264,9 +282,9 @@ fn senseless_and_dangerous_arguments_are_refused_without_their_values() {
 fn the_commit_log_moves_only_after_a_drain() {
     let (node, args) = (machine(), json!({"set": ["commitlog_directory=/new"]}));
     node.state().running = None;
-    says(&node.run("roll", &args), "would lose the writes");
+    assert_contains(&node.run("roll", &args), "would lose the writes");
     node.state().start();
-    says(&node.run("roll", &args), "done");
+    assert_contains(&node.run("roll", &args), "done");
 }
 
 #[test]
@@ -274,7 +292,10 @@ fn uncontrollable_service_is_refused_before_any_write() {
     for stage in ["check", "roll"] {
         let node = machine();
         node.state().is_unprivileged = true;
-        says(&node.run(stage, &several("concurrent_reads=64")), "service: add --sudo");
+        assert_contains(
+            &node.run(stage, &four_file_change("concurrent_reads=64")),
+            "service: add --sudo",
+        );
         assert_eq!((count(&node, "write"), count(&node, "drain")), (0, 0));
     }
 }

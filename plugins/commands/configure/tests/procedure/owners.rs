@@ -1,5 +1,5 @@
 //! Owners of sent files, and `node.sh` on real files.
-use crate::{file, machine, says};
+use crate::{assert_contains, file, machine};
 use serde_json::json;
 use std::{fs, os::unix::fs::MetadataExt, process::Command};
 
@@ -13,9 +13,9 @@ fn new_file_is_readable_by_cassandra() {
         ("/etc/cron.d/job:600", "/etc/cron.d/job", "0:0"),
     ] {
         let (node, args) = (machine(), json!({"file": file("keys", rest)}));
-        says(&node.run("check", &args), "done");
+        assert_contains(&node.run("check", &args), "done");
         assert_eq!(node.state().warnings.len(), usize::from(path.contains("cron")), "{rest}");
-        says(&node.run("roll", &args), "done");
+        assert_contains(&node.run("roll", &args), "done");
         assert_eq!(node.state().owner(path), owner, "{rest}");
     }
 }
@@ -25,7 +25,7 @@ fn retry_sets_the_owner_of_a_created_file() {
     let node = machine();
     node.state().set("/c/store.quorate-was-absent", "");
     node.state().set("/c/store", "keys");
-    says(&node.run("roll", &json!({"file": file("keys", "store:600")})), "done");
+    assert_contains(&node.run("roll", &json!({"file": file("keys", "store:600")})), "done");
     assert_eq!(node.state().owner("/c/store"), "7:8");
 }
 
@@ -33,8 +33,8 @@ fn retry_sets_the_owner_of_a_created_file() {
 fn roll_back_restores_the_owner() {
     let (node, args) = (machine(), json!({"file": file("bad", "store:644:5:6")}));
     node.state().set("/c/store", "keys");
-    says(&node.run("check", &args), "owner 0:0 -> 5:6");
-    says(&node.run("roll", &args), "rolled back, healthy");
+    assert_contains(&node.run("check", &args), "owner 0:0 -> 5:6");
+    assert_contains(&node.run("roll", &args), "rolled back, healthy");
     assert_eq!(node.state().owner("/c/store"), "0:0");
 }
 
@@ -61,10 +61,13 @@ fn script_resolves_and_sets_owners() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap();
     let owner = || fs::metadata(path).map(|it| format!("{}:{}", it.uid(), it.gid())).unwrap();
-    says(&sh(&["owner", path, "no-such-user", ""]).unwrap_err(), "no user no-such-user");
-    says(&sh(&["owner", path, "root", "no-such-group"]).unwrap_err(), "no group no-such-group");
+    assert_contains(&sh(&["owner", path, "no-such-user", ""]).unwrap_err(), "no user no-such-user");
+    assert_contains(
+        &sh(&["owner", path, "root", "no-such-group"]).unwrap_err(),
+        "no group no-such-group",
+    );
     if !owner().starts_with("0:") {
-        return says(&sh(&["owner", path, "root", ""]).unwrap_err(), "--sudo");
+        return assert_contains(&sh(&["owner", path, "root", ""]).unwrap_err(), "--sudo");
     }
     sh(&["chown", path, "1:2"]).unwrap();
     assert_eq!(sh(&["account", "/absent", path]).unwrap(), "1:2");

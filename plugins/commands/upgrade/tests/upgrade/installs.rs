@@ -1,5 +1,5 @@
 //! Packages, with stand-ins for their tools, and tarballs.
-use crate::machine::Machine;
+use crate::machine::MockNode;
 use serde_json::json;
 
 const APT: &str = r#"for last; do :; done
@@ -17,8 +17,8 @@ case $* in
 esac"#;
 
 #[test]
-fn apt_has_the_old_package_at_hand_and_starts_no_service() {
-    let (machine, args) = (Machine::on("4.0.17"), json!({"to": "4.1.9", "install": "apt"}));
+fn apt_caches_old_package_and_starts_no_service() {
+    let (machine, args) = (MockNode::on("4.0.17"), json!({"to": "4.1.9", "install": "apt"}));
     machine.program("apt-get", APT);
     machine.program("apt-mark", "echo $1 $2 >>calls");
     machine.sh("mkdir -p usr/sbin; echo own >usr/sbin/policy-rc.d; touch lacks-4.0.17");
@@ -36,7 +36,7 @@ fn apt_has_the_old_package_at_hand_and_starts_no_service() {
 
 #[test]
 fn dnf_installs_what_it_has_fetched() {
-    let (machine, args) = (Machine::on("4.0.17"), json!({"to": "4.1.9", "install": "dnf"}));
+    let (machine, args) = (MockNode::on("4.0.17"), json!({"to": "4.1.9", "install": "dnf"}));
     machine.program("dnf", DNF);
     machine.run("fetch", &args).unwrap();
     assert_eq!(machine.sh("cat installed"), "4.0.17");
@@ -45,8 +45,8 @@ fn dnf_installs_what_it_has_fetched() {
 }
 
 #[test]
-fn a_tarball_is_checked_unpacked_beside_the_old_one_and_taken_back() {
-    let machine = Machine::on("4.0.17");
+fn tarball_is_verified_unpacked_and_rolled_back() {
+    let machine = MockNode::on("4.0.17");
     let sha256 =
         machine.sh("mkdir -p first new/lib new/conf; mv conf installed first; ln -s first 'c d'
          ln -s 'c d/conf' 'c d/installed' .; echo 4.1.9 >new/installed

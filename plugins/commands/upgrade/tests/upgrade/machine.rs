@@ -29,9 +29,9 @@ elif grep -q unknown conf/cassandra.yaml; then echo 'ERROR Invalid yaml' >logs/s
 else [ -f running ] || cp installed running; fi"#;
 
 #[derive(Clone)]
-pub(crate) struct Machine(Rc<tempfile::TempDir>);
+pub(crate) struct MockNode(Rc<tempfile::TempDir>);
 
-impl Machine {
+impl MockNode {
     pub(crate) fn on(release: &str) -> Self {
         let machine = Self(Rc::new(tempfile::tempdir().unwrap()));
         assert!(machine.execute(SETUP, &[release.into()], &Request::default()).succeeded());
@@ -85,12 +85,12 @@ impl Machine {
         machine
     }
 
-    /// The messages since the last look.
-    pub(crate) fn said(&self) -> String {
+    /// Returns and clears the logged messages.
+    pub(crate) fn take_messages(&self) -> String {
         self.sh("touch said; cat said; rm said")
     }
 
-    /// The calls since the last look.
+    /// Returns and clears the recorded calls.
     pub(crate) fn calls(&self) -> String {
         self.sh("touch calls; cat calls; rm calls")
     }
@@ -120,7 +120,7 @@ impl Machine {
     }
 }
 
-impl Host for Machine {
+impl Host for MockNode {
     fn log(&self, _: Level, text: &str) {
         self.execute("echo \"$1\" >>said", &[text.into()], &Request::default());
     }
@@ -153,19 +153,19 @@ impl Host for Machine {
     }
 }
 
-impl Nodetool for Machine {
+impl Nodetool for MockNode {
     fn run_nodetool(&self, words: &[String], request: &Request) -> Result<Finished, CallError> {
         Ok(self.execute(NODETOOL, words, request))
     }
 }
 
-impl Shell for Machine {
+impl Shell for MockNode {
     fn run_shell(&self, words: &[String], request: &Request) -> Result<Finished, CallError> {
         Ok(self.execute(SERVICE, words, request))
     }
 }
 
-impl Script for Machine {
+impl Script for MockNode {
     fn run_script(
         &self,
         text: &[u8],
@@ -176,7 +176,7 @@ impl Script for Machine {
     }
 }
 
-impl Files for Machine {
+impl Files for MockNode {
     fn read(&self, path: &str, _: u64) -> Result<Content, CallError> {
         let modified_ms = if self.file("edited-since-start").is_some() { 20_000 } else { 0 };
         let facts = FileFacts { modified_ms, replaceable: true, ..FileFacts::default() };
@@ -208,7 +208,7 @@ impl Files for Machine {
     }
 }
 
-impl Replicas for Machine {
+impl Replicas for MockNode {
     fn keyspaces(&self) -> Result<Vec<Keyspace>, CallError> {
         Ok(vec![Keyspace { name: self.file("keyspace").unwrap_or("shop".into()), replicas: 3 }])
     }

@@ -5,5 +5,5 @@ mod installs;
 mod machine;
 mod nodes;
 mod plans;
+mod rollback;
 mod startup;
-mod way_back;

@@ -1,5 +1,5 @@
-//! What happens to one node.
-use crate::machine::Machine;
+//! Tests of the upgrade and rollback of one node.
+use crate::machine::MockNode;
 use quorate_sdk::{Outcome, STAYS_OUT};
 use serde_json::{Value, json};
 
@@ -7,44 +7,44 @@ const INSTALL: &str = "echo install $VERSION >>calls; echo $VERSION >installed";
 const BREAK: &str = "echo 'unknown: 1' >>$CONF_DIR/cassandra.yaml";
 
 /// Arguments whose install does something more for the new release.
-pub(crate) fn to(release: &str, more: &str) -> Value {
+pub(crate) fn upgrade_args(release: &str, more: &str) -> Value {
     let script = format!("{INSTALL}; [ $VERSION = {release} ] || exit 0; {more}");
     json!({"to": release, "install-script": script})
 }
 
-pub(crate) fn back(release: &str, from_snapshot: bool) -> Value {
+pub(crate) fn rollback_args(release: &str, from_snapshot: bool) -> Value {
     json!({"to": release, "install-script": INSTALL, "back": true, "from-snapshot": from_snapshot})
 }
 
 #[test]
-fn a_node_is_stopped_before_the_install_and_upgraded_once() {
-    let (machine, args) = (Machine::on("4.0.17"), to("4.1.9", ""));
+fn stops_before_install_and_upgrades_once() {
+    let (machine, args) = (MockNode::on("4.0.17"), upgrade_args("4.1.9", ""));
     machine.run("canary", &args).unwrap();
     assert_eq!(machine.run("canary", &args), Ok(Outcome::skipped("runs 4.1.9 already")));
     assert_eq!(machine.calls(), "drain, stop, install 4.1.9, stop, start");
 }
 
 #[test]
-fn a_drain_that_fails_keeps_every_attempt_from_stopping_the_node() {
-    let machine = Machine::on("4.0.17");
+fn failed_drain_never_stops_the_node() {
+    let machine = MockNode::on("4.0.17");
     machine.sh("touch refuses-drain");
     for _ in 0..2 {
-        machine.run("canary", &to("4.1.9", "")).unwrap_err();
+        machine.run("canary", &upgrade_args("4.1.9", "")).unwrap_err();
     }
     assert_eq!(machine.calls(), "");
 }
 
 #[test]
-fn a_service_that_the_install_starts_is_stopped_before_it_is_configured() {
-    let mut args = to("4.1.9", "cp installed running");
+fn service_started_by_install_is_stopped_first() {
+    let mut args = upgrade_args("4.1.9", "cp installed running");
     args["config-script"] = json!("[ ! -f running ] && echo configure $FROM_VERSION >>calls");
-    let machine = Machine::on("4.0.17");
+    let machine = MockNode::on("4.0.17");
     machine.run("roll", &args).unwrap();
     assert!(machine.calls().ends_with("stop, configure 4.0.17, start"));
 }
 
 #[test]
-fn a_node_is_taken_back_with_its_configuration() {
+fn rollback_restores_configuration() {
     for (fault, told) in [
         ("rm -r conf; exit 7", "installing 5.0.4: exit status 7"),
         (BREAK, "ERROR Invalid yaml"),
@@ -52,73 +52,88 @@ fn a_node_is_taken_back_with_its_configuration() {
         ("echo 'hints_directory: /h' >conf/cassandra.yaml", "directories have changed"),
         ("echo 'storage_compatibility_mode: NONE' >conf/cassandra.yaml", "CASSANDRA_4 at first"),
     ] {
-        let machine = Machine::on("4.1.9");
-        let failure = machine.run("canary", &to("5.0.4", fault)).unwrap_err();
+        let machine = MockNode::on("4.1.9");
+        let failure = machine.run("canary", &upgrade_args("5.0.4", fault)).unwrap_err();
         assert!(failure.code == "rolled-back" && failure.message.contains(told), "{failure}");
         assert_eq!(machine.sh("cat running conf/cassandra.yaml"), "4.1.9, num_tokens: 16");
     }
 }
 
 #[test]
-fn a_node_that_serves_is_not_taken_back_for_another_gate() {
-    let machine = Machine::on("4.0.17");
-    machine.run("canary", &to("4.1.9", "echo hints >not-healthy")).unwrap_err();
+fn serving_node_is_not_rolled_back() {
+    let machine = MockNode::on("4.0.17");
+    machine.run("canary", &upgrade_args("4.1.9", "echo hints >not-healthy")).unwrap_err();
     assert_eq!(machine.running().unwrap(), "4.1.9");
 }
 
 #[test]
-fn a_node_that_was_left_stopped_knows_its_old_release() {
-    let machine = Machine::on("4.0.17");
+fn stopped_node_remembers_old_release() {
+    let machine = MockNode::on("4.0.17");
     let broken = json!({"to": "4.1.9", "install-script": "rm -rf conf installed; exit 1"});
     let failure = machine.run("canary", &broken).unwrap_err();
     assert!(failure.message.starts_with("the node is stopped"), "{failure}");
-    assert_eq!(machine.run("canary", &to("4.1.9", BREAK)).unwrap_err().code, "rolled-back");
+    assert_eq!(
+        machine.run("canary", &upgrade_args("4.1.9", BREAK)).unwrap_err().code,
+        "rolled-back"
+    );
     assert_eq!(machine.running().unwrap(), "4.0.17");
 }
 
 #[test]
 fn back_leads_only_to_the_release_before() {
-    let machine = Machine::on("4.0.17");
-    machine.run("canary", &to("4.1.9", "echo 'a: 1' >conf/cassandra.yaml")).unwrap();
-    assert_eq!(machine.run("check", &back("4.0.1", false)).unwrap_err().code, "record");
-    machine.run("back", &back("4.0.17", false)).unwrap();
+    let machine = MockNode::on("4.0.17");
+    machine.run("canary", &upgrade_args("4.1.9", "echo 'a: 1' >conf/cassandra.yaml")).unwrap();
+    assert_eq!(machine.run("check", &rollback_args("4.0.1", false)).unwrap_err().code, "record");
+    machine.run("back", &rollback_args("4.0.17", false)).unwrap();
     assert_eq!(machine.sh("cat running conf/cassandra.yaml"), "4.0.17, num_tokens: 16");
     assert_eq!(machine.sh("cat .quorate-upgrade/*/*/replaced/*"), "a: 1");
 }
 
 #[test]
-fn back_leaves_a_node_running_that_has_no_way_back() {
-    let machine = Machine::on("4.0.17");
-    machine.run("canary", &to("4.1.9", "")).unwrap();
+fn impossible_rollback_leaves_node_running() {
+    let machine = MockNode::on("4.0.17");
+    machine.run("canary", &upgrade_args("4.1.9", "")).unwrap();
     machine.sh("touch data/data/shop/t-1/nb-3fw2_0tj4_2w3ma2cpyegc8l3wdd-big-Data.db; rm calls");
     machine.sh("rm -r data/data/*/*/snapshots");
-    assert!(machine.run("back", &back("4.0.17", false)).unwrap_err().message.contains("nb+uuid"));
-    assert!(machine.run("back", &back("4.0.17", true)).unwrap_err().message.contains("is gone"));
+    assert!(
+        machine
+            .run("back", &rollback_args("4.0.17", false))
+            .unwrap_err()
+            .message
+            .contains("nb+uuid")
+    );
+    assert!(
+        machine
+            .run("back", &rollback_args("4.0.17", true))
+            .unwrap_err()
+            .message
+            .contains("is gone")
+    );
     assert_eq!(machine.calls(), "");
 }
 
 #[test]
-fn back_leaves_a_node_running_that_would_lack_a_disk_or_not_start() {
+fn unsafe_rollback_leaves_node_running() {
     let uuids = "echo 'uuid_sstable_identifiers_enabled: true' >>conf/cassandra.yaml; \
                  touch data/data/shop/t-1/nb-3fw2_0tj4_2w3ma2cpyegc8l3wdd-big-Data.db";
     let disk = "echo \"data_file_directories: [$PWD/data/data, /new]\" >>conf/cassandra.yaml";
     for (change, why) in [(uuids, "UUIDs in their names"), (disk, "doesn't name /new")] {
-        let machine = Machine::on("4.1.8");
-        machine.run("canary", &to("4.1.9", "")).unwrap();
+        let machine = MockNode::on("4.1.8");
+        machine.run("canary", &upgrade_args("4.1.9", "")).unwrap();
         machine.sh(&format!("{change}; rm calls"));
-        let failure = machine.run("back", &back("4.1.8", true)).unwrap_err();
+        let failure = machine.run("back", &rollback_args("4.1.8", true)).unwrap_err();
         assert!(failure.message.contains(why) && machine.calls().is_empty(), "{failure}");
     }
-    let machine = Machine::on("4.1.8");
+    let machine = MockNode::on("4.1.8");
     machine.sh(uuids);
-    machine.run("canary", &to("4.1.9", "")).unwrap();
+    machine.run("canary", &upgrade_args("4.1.9", "")).unwrap();
     machine.sh("echo 'saved_caches_directory: /caches' >>conf/cassandra.yaml");
-    machine.run("back", &back("4.1.8", false)).unwrap();
+    machine.run("back", &rollback_args("4.1.8", false)).unwrap();
 }
 
 #[test]
-fn a_later_job_takes_no_upgraded_node_back_that_is_down() {
-    let (machine, args) = (Machine::on("4.0.17"), to("4.1.9", ""));
+fn later_job_does_not_roll_back_down_node() {
+    let (machine, args) = (MockNode::on("4.0.17"), upgrade_args("4.1.9", ""));
     machine.run("canary", &args).unwrap();
     machine.sh("rm running calls; echo later >job; echo 'unknown: 1' >>conf/cassandra.yaml");
     assert_eq!(machine.run("canary", &args).unwrap_err().code, "down");
@@ -126,8 +141,8 @@ fn a_later_job_takes_no_upgraded_node_back_that_is_down() {
 }
 
 #[test]
-fn a_snapshot_that_was_cleared_during_the_pause_is_taken_again() {
-    let (machine, args) = (Machine::on("4.0.17"), to("4.1.9", ""));
+fn cleared_snapshot_is_taken_again() {
+    let (machine, args) = (MockNode::on("4.0.17"), upgrade_args("4.1.9", ""));
     machine.run("snapshot", &args).unwrap();
     machine.sh("rm -r data/data/*/*/snapshots");
     machine.run("roll", &args).unwrap();
@@ -135,16 +150,16 @@ fn a_snapshot_that_was_cleared_during_the_pause_is_taken_again() {
 }
 
 #[test]
-fn a_node_from_its_snapshot_loses_no_file_and_stays_out_until_it_is_repaired() {
-    let machine = Machine::on("3.11.17");
+fn snapshot_rollback_stays_out_until_repaired() {
+    let machine = MockNode::on("3.11.17");
     let writes =
         "cd data; echo log >commitlog/1; cd data/shop/t-1; rm me-*; echo new >nb-2-big-Data.db";
-    let args = to("4.0.17", &format!("{BREAK}; {writes}"));
+    let args = upgrade_args("4.0.17", &format!("{BREAK}; {writes}"));
     machine.run("snapshot", &args).unwrap();
     assert_eq!(machine.run("canary", &args).unwrap_err().code, "no-way-back");
     assert!(machine.running().is_none() && !machine.calls().contains("install 3"));
 
-    let args = back("3.11.17", true);
+    let args = rollback_args("3.11.17", true);
     assert_eq!(machine.run("back", &args).unwrap_err().code, STAYS_OUT);
     let files = "cd data; cat commitlog/after*/1; cd data/shop/t-1; cat *.db .index/* s*/after*/*";
     assert_eq!(machine.sh(files), "log, old, old, new");
@@ -162,7 +177,7 @@ fn a_node_from_its_snapshot_loses_no_file_and_stays_out_until_it_is_repaired() {
 
 #[test]
 fn the_check_names_every_obstacle() {
-    let (machine, args) = (Machine::on("3.11.17"), to("4.1.9", ""));
+    let (machine, args) = (MockNode::on("3.11.17"), upgrade_args("4.1.9", ""));
     machine.program("java", "echo 'openjdk version \"1.8.0_402\"' >&2");
     machine.program("df", "echo; echo 'disk 9 9 9000000 1% /'");
     machine.sh("mkdir -p data/data/system_auth/users-1/snapshots");
@@ -181,8 +196,8 @@ fn the_check_names_every_obstacle() {
 }
 
 #[test]
-fn storage_modes_follow_each_other_in_a_cluster_of_one_release() {
-    let (machine, args) = (Machine::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
+fn storage_modes_need_order_and_one_release() {
+    let (machine, args) = (MockNode::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
     assert!(machine.run("scm-2", &args).unwrap_err().message.contains("can't follow"));
     for stage in ["settle", "scm-1", "scm-1", "scm-2", "scm-1"] {
         machine.run(stage, &args).unwrap();
@@ -197,16 +212,16 @@ fn storage_modes_follow_each_other_in_a_cluster_of_one_release() {
 
 #[test]
 fn the_check_warns_of_reaper_and_of_auto_repair() {
-    let machine = Machine::on("5.0.8");
+    let machine = MockNode::on("5.0.8");
     machine.program("df", "echo; echo 'disk 9 9 9000000 1% /'");
     machine.sh("echo reaper_db >keyspace");
-    machine.run("check", &to("5.0.9", "")).unwrap();
+    machine.run("check", &upgrade_args("5.0.9", "")).unwrap();
     assert_eq!(machine.sh("grep -oE 'Reaper|auto repair' said"), "Reaper, auto repair");
 }
 
 #[test]
-fn a_retry_keeps_what_was_configured_since_a_failed_drain() {
-    let (machine, args) = (Machine::on("4.0.17"), to("4.1.9", ""));
+fn retry_keeps_configuration_after_failed_drain() {
+    let (machine, args) = (MockNode::on("4.0.17"), upgrade_args("4.1.9", ""));
     machine.sh("touch refuses-drain");
     machine.run("canary", &args).unwrap_err();
     machine.sh("rm refuses-drain; echo 'a: 1' >conf/cassandra.yaml");
@@ -215,21 +230,21 @@ fn a_retry_keeps_what_was_configured_since_a_failed_drain() {
 }
 
 #[test]
-fn back_names_later_changes_and_brings_no_marker_of_configure_back() {
-    let machine = Machine::on("4.0.17");
+fn rollback_reports_later_changes_and_omits_markers() {
+    let machine = MockNode::on("4.0.17");
     machine.sh("touch conf/keys conf/keys.quorate-was");
-    machine.run("canary", &to("4.1.9", "echo 'a: 1' >conf/cassandra.yaml")).unwrap();
+    machine.run("canary", &upgrade_args("4.1.9", "echo 'a: 1' >conf/cassandra.yaml")).unwrap();
     machine.sh("rm conf/*-was; echo new >conf/keys; touch -d tomorrow conf/keys");
     for stage in ["check", "back"] {
-        machine.run(stage, &back("4.0.17", false)).unwrap();
+        machine.run(stage, &rollback_args("4.0.17", false)).unwrap();
     }
     assert!(machine.sh("cat said").ends_with("since the upgrade in keys"));
     assert_eq!(machine.sh("ls conf"), "cassandra.yaml, keys");
 }
 
 #[test]
-fn a_mode_counts_only_if_the_node_was_started_with_it() {
-    let (machine, args) = (Machine::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
+fn storage_mode_counts_only_after_restart() {
+    let (machine, args) = (MockNode::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
     machine.sh("echo 'storage_compatibility_mode: NONE' | tee conf/*.yaml >edited-since-start");
     assert!(machine.run("scm-1", &args).unwrap_err().message.contains("isn't known to run"));
     machine.sh("sed -i s/NONE/UPGRADING/ conf/cassandra.yaml");
@@ -238,16 +253,16 @@ fn a_mode_counts_only_if_the_node_was_started_with_it() {
 }
 
 #[test]
-fn a_mode_that_can_not_be_written_leaves_the_node_running() {
-    let machine = Machine::on("5.0.4");
+fn failed_mode_write_leaves_node_running() {
+    let machine = MockNode::on("5.0.4");
     machine.sh("touch full");
     machine.run("scm-1", &json!({"to": "5.0.4", "storage-mode": "NONE"})).unwrap_err();
     assert!(machine.calls().ends_with("stop, start"));
 }
 
 #[test]
-fn nothing_final_happens_once_a_node_was_skipped() {
-    let machine = Machine::on("5.0.4");
+fn skipped_node_blocks_irreversible_stages() {
+    let machine = MockNode::on("5.0.4");
     machine.sh("touch skipped");
     for stage in ["scm-1", "scm-2", "sstables"] {
         let failure = machine.run(stage, &json!({"to": "5.0.4"})).unwrap_err();

@@ -1,4 +1,4 @@
-//! The stages, and what is refused before a job begins.
+//! Tests of the planned stages and of the checks before a job starts.
 use quorate_sdk::{Failure, NodeFacts, PlanContext, Stage, testing::facts};
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ fn plan(releases: &str, arguments: Value) -> Result<Vec<Stage>, Failure> {
 }
 
 #[test]
-fn the_job_stops_after_the_canary_and_before_what_can_not_be_taken_back() {
+fn pauses_after_canary_and_before_irreversible_stages() {
     let all = json!({"to": "5.0.4", "install": "apt", "storage-mode": "NONE", "sstables": true, "soak-time": 5});
     let stages = plan("4.1.9", all.clone()).unwrap();
     let names = |keep: fn(&Stage) -> bool| {
@@ -37,7 +37,7 @@ fn the_job_stops_after_the_canary_and_before_what_can_not_be_taken_back() {
 }
 
 #[test]
-fn what_can_not_work_is_refused() {
+fn rejects_impossible_upgrades() {
     for (releases, arguments, told) in [
         ("", json!({"to": "5.0"}), "isn't a release"),
         ("", json!({"to": "6.0.0"}), "and not 6.0.0"),

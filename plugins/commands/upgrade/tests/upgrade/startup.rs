@@ -1,5 +1,5 @@
-//! What is found out about the new release's start-up before any node is stopped.
-use crate::{machine::Machine, nodes::to};
+//! Tests of the start-up checks that run before any node is stopped.
+use crate::{machine::MockNode, nodes::upgrade_args};
 use serde_json::{Value, json};
 
 const YAML: &str = "conf/cassandra.yaml";
@@ -12,27 +12,27 @@ fn with(mut args: Value, name: &str, value: impl Into<Value>) -> Value {
 }
 
 /// Runs a stage that has to refuse the node, and returns its message.
-fn refusal(machine: &Machine, stage: &str, args: &Value) -> String {
+fn refusal(machine: &MockNode, stage: &str, args: &Value) -> String {
     let failure = machine.run(stage, args).expect_err(stage);
     assert_eq!((&*failure.code, &*machine.calls()), ("not-ready", ""), "{failure}");
     failure.message
 }
 
 /// Runs a stage that has to pass, and returns its warnings.
-fn warnings(machine: &Machine, stage: &str, args: &Value) -> String {
-    machine.said();
+fn warnings(machine: &MockNode, stage: &str, args: &Value) -> String {
+    machine.take_messages();
     machine.run(stage, args).unwrap();
-    machine.said()
+    machine.take_messages()
 }
 
 /// Without namespaces a config script isn't tried, and what remains is a warning.
-fn can_isolate(machine: &Machine) -> bool {
+fn can_isolate(machine: &MockNode) -> bool {
     let unshare = "unshare $([ $(id -u) = 0 ] || echo -r) -mnpf --mount-proc setpriv -d >&2";
     machine.sh(&format!("if {unshare}; then echo yes; fi")) == "yes"
 }
 
 /// Turns a node of 4.1 into one that runs from the link `c`, and returns the upgrade to 5.0.
-fn tarball(machine: &Machine) -> Value {
+fn tarball(machine: &MockNode) -> Value {
     let sha256 = machine.sh("mkdir -p old/lib new/lib new/conf; mv conf installed old; ln -s old c
          ln -s c/conf c/installed .; touch old/lib/jamm-0.3.2.jar; echo 5.0.4 >new/installed
          touch new/lib/apache-cassandra-5.0.4.jar new/lib/jamm-0.4.0.jar
@@ -50,23 +50,23 @@ fn check_refuses_keys_that_the_release_lacks() {
         ("4.0.17", "5.0.99", REMOVED),
         ("3.11.17", "4.1.9", "thrift_max_message_length_in_mb"),
     ] {
-        let (machine, args) = (Machine::ready(from, "11"), to(release, ""));
+        let (machine, args) = (MockNode::ready(from, "11"), upgrade_args(release, ""));
         machine.write(YAML, &format!("\"{key}\": 2\n"));
         assert!(refusal(&machine, "check", &args).contains(key));
         assert!(
             warnings(&machine, "check", &with(args, "ignore-startup-check", true)).contains(key)
         );
-        let converts = to(release, "sed -i /_in_/d $CONF_DIR/cassandra.yaml");
+        let converts = upgrade_args(release, "sed -i /_in_/d $CONF_DIR/cassandra.yaml");
         assert!(warnings(&machine, "check", &converts).contains(key));
     }
 }
 
 #[test]
 fn config_script_is_tried_and_changes_nothing_live() {
-    let machine = Machine::ready("4.1.9", "11");
+    let machine = MockNode::ready("4.1.9", "11");
     let yaml = format!("{REMOVED}: 2\nnum_tokens: 16");
     machine.write(YAML, &yaml);
-    let script = |text: &str| with(to("5.0.4", ""), "config-script", text);
+    let script = |text: &str| with(upgrade_args("5.0.4", ""), "config-script", text);
     let careless = script("touch ~/touched; echo 'a: 1' >~/conf/cassandra.yaml");
     assert!(warnings(&machine, "check", &careless).contains("couldn't be tried"));
     if can_isolate(&machine) {
@@ -84,16 +84,16 @@ fn config_script_is_tried_and_changes_nothing_live() {
 
 #[test]
 fn config_script_cannot_make_live_files_writable() {
-    let machine = Machine::ready("4.1.9", "11");
+    let machine = MockNode::ready("4.1.9", "11");
     let remounts = "mount -o remount,bind,rw $(findmnt -nT ~ -o TARGET | tail -n 1); touch ~/new";
-    let args = with(to("5.0.4", ""), "config-script", remounts);
+    let args = with(upgrade_args("5.0.4", ""), "config-script", remounts);
     assert!(warnings(&machine, "check", &args).contains("couldn't be tried"));
     machine.sh("[ ! -e new ]");
 }
 
 #[test]
 fn rpm_with_absolute_names_leaves_live_files_alone() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     for release in ["4.1.9", "5.0.4"] {
         machine.write(&format!("var/cache/quorate/{release}/c.rpm"), release);
     }
@@ -112,7 +112,7 @@ fn rpm_with_absolute_names_leaves_live_files_alone() {
 
 #[test]
 fn jar_beside_the_installation_is_not_missing() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     machine.write("agents/own.jar", "");
     machine.write("conf/cassandra-env.sh", &AGENT.replace("lib/jamm-0.3.2", "../agents/own"));
     let args = tarball(&machine);
@@ -124,7 +124,7 @@ fn jar_beside_the_installation_is_not_missing() {
 
 #[test]
 fn fetch_refuses_a_jar_that_the_tarball_lacks() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     machine.write("conf/cassandra-env.sh", AGENT);
     let args = tarball(&machine);
     assert!(refusal(&machine, "fetch", &args).contains("c/lib/jamm-0.3.2.jar"));
@@ -137,7 +137,7 @@ fn fetch_refuses_a_jar_that_the_tarball_lacks() {
 
 #[test]
 fn fetch_refuses_options_that_end_the_start() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     let args = tarball(&machine);
     machine.write("conf/jvm11-server.options", "-XX:+UseConcMarkSweepGC\n");
     assert_eq!(warnings(&machine, "fetch", &args), "");
@@ -151,7 +151,7 @@ fn fetch_refuses_options_that_end_the_start() {
 
 #[test]
 fn packages_keep_edited_files_and_may_bring_java() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     for (release, jamm) in [("4.1.9", "0.3.2"), ("5.0.4", "0.4.0")] {
         let root = format!("var/cache/quorate/{release}/c.deb");
         machine.write(&format!("{root}/usr/share/cassandra/lib/jamm-{jamm}.jar"), "");
@@ -170,13 +170,13 @@ fn packages_keep_edited_files_and_may_bring_java() {
     machine.program("apt-get", "echo 'Inst openjdk-17-jre-headless (17.0.2 Debian [amd64])'");
     machine.sh("echo '# mine' | tee -a conf/cassandra-env.sh usr/share/cassandra/cassandra.in.sh");
     assert!(refusal(&machine, "fetch", &args).contains("jamm-0.3.2.jar"));
-    let said = machine.said();
+    let said = machine.take_messages();
     assert!(said.contains("openjdk-17-jre-headless") && said.contains("cassandra.in.sh"), "{said}");
 }
 
 #[test]
 fn changed_heap_is_named_before_and_after() {
-    let machine = Machine::ready("3.11.17", "1.8.0_402");
+    let machine = MockNode::ready("3.11.17", "1.8.0_402");
     machine.write("conf/jvm.options", "-Xms31G\n-Xmx31G\n");
     let process = |heap| {
         let words = format!(
@@ -184,7 +184,7 @@ fn changed_heap_is_named_before_and_after() {
         );
         format!("mkdir -p 7; printf '%s\\0' {words} >7/cmdline")
     };
-    let args = to("4.0.17", &process("8G"));
+    let args = upgrade_args("4.0.17", &process("8G"));
     assert!(warnings(&machine, "check", &args).contains("from 31G to a default"));
     machine.write("conf/jvm-server.options", "-Xmx31744M\n");
     machine.sh(&process("31G"));
@@ -194,7 +194,7 @@ fn changed_heap_is_named_before_and_after() {
 
 #[test]
 fn encrypted_peers_on_3_need_the_legacy_port() {
-    let (machine, args) = (Machine::ready("3.11.17", "1.8.0_402"), to("4.0.17", ""));
+    let (machine, args) = (MockNode::ready("3.11.17", "1.8.0_402"), upgrade_args("4.0.17", ""));
     let encrypts = |scope, more| {
         let yaml = format!("server_encryption_options:\n  internode_encryption: {scope}\n{more}");
         machine.write(YAML, &yaml);
@@ -220,7 +220,7 @@ fn encrypted_peers_on_3_need_the_legacy_port() {
 
 #[test]
 fn snapshot_refuses_date_tiered_tables_for_5_0() {
-    let (machine, args) = (Machine::on("4.1.9"), to("5.0.4", ""));
+    let (machine, args) = (MockNode::on("4.1.9"), upgrade_args("5.0.4", ""));
     let schema = |text| machine.write("data/data/shop/t-1/schema.cql", text);
     schema("AND comment = 'was {''class'': ''DateTieredCompactionStrategy''}'");
     machine.run("snapshot", &args).unwrap();
@@ -231,7 +231,7 @@ fn snapshot_refuses_date_tiered_tables_for_5_0() {
 
 #[test]
 fn tarball_carries_a_data_link_over() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     let args = tarball(&machine);
     machine.sh("ln -s ../data old/data
          echo \"data_file_directories: [$HOME/c/data/data]\" >conf/cassandra.yaml");
@@ -243,7 +243,7 @@ fn tarball_carries_a_data_link_over() {
 
 #[test]
 fn check_resolves_paths_into_the_installation() {
-    let machine = Machine::ready("4.1.9", "17.0.2");
+    let machine = MockNode::ready("4.1.9", "17.0.2");
     let args = tarball(&machine);
     machine
         .sh("mkdir old/hints; ln -s c/hints alias; ln -s ../data old/disk; ln -s hints old/data");

@@ -1,4 +1,4 @@
-//! An HTTP server on this machine that answers as a test wants it to.
+//! A local mock HTTP server with scripted responses.
 use std::{
     io::{BufRead, BufReader, Read, Write},
     net::{TcpListener, TcpStream},
@@ -9,27 +9,27 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-/// A request as it came.
+/// A received request.
 #[derive(Clone, Debug)]
-pub(crate) struct Request {
+pub(crate) struct MockRequest {
     pub(crate) method: String,
-    /// With what stands behind the question mark.
+    /// The path, with its query.
     pub(crate) path: String,
     pub(crate) authorization: Option<String>,
     pub(crate) body: Vec<u8>,
 }
 
-/// What is answered.
+/// A scripted response.
 #[derive(Clone, Debug)]
-pub(crate) struct Answer {
+pub(crate) struct MockResponse {
     status: u16,
     headers: Vec<String>,
     body: Vec<u8>,
-    /// The body comes again and again.
+    /// The body is repeated for ever.
     is_endless: bool,
 }
 
-impl Answer {
+impl MockResponse {
     pub(crate) fn new(status: u16, body: impl Into<Vec<u8>>) -> Self {
         Self { status, headers: Vec::new(), body: body.into(), is_endless: false }
     }
@@ -56,30 +56,32 @@ impl Answer {
         if !self.is_endless {
             return Ok(());
         }
-        // Until the other end has enough of it.
+        // Until the client closes the connection.
         loop {
             stream.write_all(&self.body)?;
         }
     }
 }
 
-/// Runs until it is dropped.
-pub(crate) struct Server {
-    /// Where it is: `127.0.0.1:PORT`.
+/// A server that runs until it is dropped.
+pub(crate) struct MockServer {
+    /// Its address: `127.0.0.1:PORT`.
     pub(crate) host: String,
-    seen: Arc<Mutex<Vec<Request>>>,
-    is_over: Arc<AtomicBool>,
+    seen: Arc<Mutex<Vec<MockRequest>>>,
+    is_stopped: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Server {
+impl MockServer {
     /// Answers each request as `answer` says. `None` is no answer, for as long as the other end
     /// waits.
-    pub(crate) fn new(answer: impl Fn(&Request) -> Option<Answer> + Send + 'static) -> Self {
+    pub(crate) fn new(
+        answer: impl Fn(&MockRequest) -> Option<MockResponse> + Send + 'static,
+    ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let host = listener.local_addr().unwrap().to_string();
-        let (seen, is_over) = (Arc::default(), Arc::new(AtomicBool::new(false)));
-        let (sees, ends) = (Arc::clone(&seen), Arc::clone(&is_over));
+        let (seen, is_stopped) = (Arc::default(), Arc::new(AtomicBool::new(false)));
+        let (sees, ends) = (Arc::clone(&seen), Arc::clone(&is_stopped));
         let thread = thread::spawn(move || {
             for stream in listener.incoming() {
                 if ends.load(Ordering::SeqCst) {
@@ -88,19 +90,19 @@ impl Server {
                 serve(stream.unwrap(), &sees, &answer);
             }
         });
-        Self { host, seen, is_over, thread: Some(thread) }
+        Self { host, seen, is_stopped, thread: Some(thread) }
     }
 
     /// All requests so far.
-    pub(crate) fn seen(&self) -> Vec<Request> {
+    pub(crate) fn seen(&self) -> Vec<MockRequest> {
         self.seen.lock().unwrap().clone()
     }
 }
 
-impl Drop for Server {
+impl Drop for MockServer {
     fn drop(&mut self) {
-        self.is_over.store(true, Ordering::SeqCst);
-        // It waits for one more.
+        self.is_stopped.store(true, Ordering::SeqCst);
+        // Wake the thread, which waits for one more connection.
         let _ = TcpStream::connect(&self.host);
         if let Some(Err(panic)) = self.thread.take().map(JoinHandle::join)
             && !thread::panicking()
@@ -112,8 +114,8 @@ impl Drop for Server {
 
 fn serve(
     stream: TcpStream,
-    seen: &Mutex<Vec<Request>>,
-    answer: &impl Fn(&Request) -> Option<Answer>,
+    seen: &Mutex<Vec<MockRequest>>,
+    answer: &impl Fn(&MockRequest) -> Option<MockResponse>,
 ) {
     let mut stream = BufReader::new(stream);
     let (mut head, mut length, mut authorization) = (String::new(), 0, None);
@@ -134,10 +136,10 @@ fn serve(
     stream.read_exact(&mut body).unwrap();
     let mut words = head.split(' ').map(str::to_owned);
     let (method, path) = (words.next().unwrap(), words.next().unwrap());
-    let request = Request { method, path, authorization, body };
+    let request = MockRequest { method, path, authorization, body };
     seen.lock().unwrap().push(request.clone());
     match answer(&request) {
-        // The other end may have enough before all was sent.
+        // The client may close the connection before everything is sent.
         Some(answer) => drop(answer.write(stream.get_mut(), request.method != "HEAD")),
         None => drop(stream.read(&mut [0])),
     }

@@ -1,12 +1,12 @@
-//! The criteria of `Match` lines.
-use super::Values;
+//! Evaluates the criteria of `Match` lines, including `Match exec`.
+use super::EffectiveDirectives;
 use crate::{
     config::{
-        expand::{Tokens, host_name, plain_words},
-        lines::Line,
+        expand::{ConfigTokens, check_shell_safe, expand_host_name},
+        parser::ConfigLine,
         pattern::{list_matches, list_matches_with_case},
     },
-    fault::Fault,
+    fault::TransportFault,
 };
 use std::{
     collections::HashMap,
@@ -16,53 +16,53 @@ use std::{
     sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
-/// What the lines of a configuration are held against.
+/// The facts that `Host` and `Match` lines are evaluated against.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::config) struct Circumstances<'a> {
+pub(in crate::config) struct MatchContext<'a> {
     /// The host as it was given, without a user.
     pub(in crate::config) original: &'a str,
-    /// What `Host` lines are held against: the host as given; in the last pass its `HostName`, in
+    /// The name that `Host` lines match: the host as given, or in the final pass its `HostName` in
     /// lower case.
     pub(in crate::config) host: &'a str,
-    /// The second reading, which `Match final` asks for.
-    pub(in crate::config) last: bool,
-    /// The user, where something that wins over the file names one.
+    /// This is the second pass, which `Match final` requests.
+    pub(in crate::config) is_final_pass: bool,
+    /// The user, if an override names one.
     pub(in crate::config) user: Option<&'a str>,
-    /// The port, where something that wins over the file names one.
+    /// The port, if an override names one.
     pub(in crate::config) port: Option<u16>,
-    /// The user here.
+    /// The local user.
     pub(in crate::config) local_user: &'a str,
     /// `~`
     pub(in crate::config) home: &'a Path,
     /// `Match exec`
-    pub(in crate::config) commands: &'a Commands,
+    pub(in crate::config) exec_cache: &'a MatchExecCache,
 }
 
-/// Whether a command succeeded, once somebody has run it; or why it couldn't be run.
-type Ran = Arc<OnceLock<Result<bool, String>>>;
+/// Whether a command succeeded, once it has run; or why it could not be run.
+type ExecResult = Arc<OnceLock<Result<bool, String>>>;
 
-/// The commands of `Match exec` and what came of them: each runs once.
+/// Runs the commands of `Match exec` and caches their results, so that each runs once.
 #[derive(Debug, Default)]
-pub(crate) struct Commands {
-    ran: Mutex<HashMap<String, Ran>>,
-    forbidden: bool,
+pub(crate) struct MatchExecCache {
+    results: Mutex<HashMap<String, ExecResult>>,
+    disabled: bool,
 }
 
-impl Commands {
-    /// None are run: each counts as failed.
-    pub(crate) fn forbidden() -> Self {
-        Self { forbidden: true, ..Self::default() }
+impl MatchExecCache {
+    /// Returns a cache that runs nothing: every command counts as failed.
+    pub(crate) fn disabled() -> Self {
+        Self { disabled: true, ..Self::default() }
     }
 
-    /// Whether a command succeeds. It runs in `sh`, with nothing to read and nobody who sees what
-    /// it prints, in a process group of its own: Ctrl-C on the terminal is for us. One that a
-    /// signal ended has said neither yes nor no.
+    /// Whether a command succeeds. It runs in `sh` with no input or output, in its own process
+    /// group, so that Ctrl-C on the terminal reaches only quorate. A command that a signal ended is
+    /// an error.
     fn succeeds(&self, command: &str) -> Result<bool, String> {
-        if self.forbidden {
+        if self.disabled {
             return Ok(false);
         }
         let known = {
-            let mut known = self.ran.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut known = self.results.lock().unwrap_or_else(PoisonError::into_inner);
             known.entry(command.to_owned()).or_default().clone()
         };
         let ran = known.get_or_init(|| {
@@ -84,14 +84,13 @@ impl Commands {
     }
 }
 
-/// Whether a `Match` line applies. Criteria that can't be judged here only matter where the others
-/// hold.
+/// Whether a `Match` line applies. An unsupported criterion is an error only if all others hold.
 pub(super) fn matches(
-    line: &Line,
-    at: &Circumstances<'_>,
-    values: &mut Values<'_>,
-) -> Result<bool, Fault> {
-    let mut unjudged = None;
+    line: &ConfigLine,
+    context: &MatchContext<'_>,
+    values: &mut EffectiveDirectives<'_>,
+) -> Result<bool, TransportFault> {
+    let mut unsupported = None;
     let mut all_hold = true;
     let mut arguments = line.arguments.iter();
     while let Some(criterion) = arguments.next() {
@@ -102,24 +101,24 @@ pub(super) fn matches(
             .map_or((name, None), |(name, value)| (name, Some(value.to_owned())));
         let name = name.to_lowercase();
         if name == "final" {
-            values.wants_last_pass = true;
+            values.needs_final_pass = true;
         }
         let holds = match name.as_str() {
             "all" => true,
             // No name is made canonical here, so that both hold in the second pass, as in OpenSSH.
-            "canonical" | "final" => at.last,
+            "canonical" | "final" => context.is_final_pass,
             _ => {
                 let value = inline
                     .or_else(|| arguments.next().cloned())
                     .ok_or_else(|| line.fault(format!("Match {name} has no value")))?;
-                // What comes behind a criterion that fails is read, for its form, and not run.
+                // After a criterion has failed, the rest are checked for syntax but not run.
                 if !all_hold {
                     continue;
                 }
-                match judge(line, &name, &value, at, values)? {
+                match evaluate(line, &name, &value, context, values)? {
                     Some(holds) => holds,
                     None => {
-                        unjudged.get_or_insert(name);
+                        unsupported.get_or_insert(name);
                         continue;
                     }
                 }
@@ -127,30 +126,30 @@ pub(super) fn matches(
         };
         all_hold &= holds != negated;
     }
-    match unjudged {
+    match unsupported {
         Some(name) if all_hold => Err(line
-            .fault(format!("Match {name} can't be judged for {}; all, final, host, originalhost, user, localuser, tagged, sessiontype and exec are supported", at.original))
+            .fault(format!("Match {name} can't be judged for {}; all, final, host, originalhost, user, localuser, tagged, sessiontype and exec are supported", context.original))
             .hint("use Host, or name another file with -F")),
         _ => Ok(all_hold),
     }
 }
 
-/// Whether a criterion with a value holds; `None`: it isn't known here.
-fn judge(
-    line: &Line,
+/// Whether a criterion with a value holds; `None` if it is not supported.
+fn evaluate(
+    line: &ConfigLine,
     name: &str,
     value: &str,
-    at: &Circumstances<'_>,
-    values: &Values<'_>,
-) -> Result<Option<bool>, Fault> {
+    context: &MatchContext<'_>,
+    values: &EffectiveDirectives<'_>,
+) -> Result<Option<bool>, TransportFault> {
     let list = |text: &str| list_matches_with_case(value.split(','), text);
     // As in OpenSSH, case counts for all but these two; for `Host` lines it does.
     let host = |text: &str| list_matches(value.split(','), text);
     Ok(Some(match name {
-        "host" => host(&name_so_far(at, values)?),
-        "originalhost" => host(at.original),
-        "user" => list(at.user.or_else(|| values.text("user")).unwrap_or(at.local_user)),
-        "localuser" => list(at.local_user),
+        "host" => host(&current_host_name(context, values)?),
+        "originalhost" => host(context.original),
+        "user" => list(context.user.or_else(|| values.text("user")).unwrap_or(context.local_user)),
+        "localuser" => list(context.local_user),
         // As in OpenSSH: no tag matches nothing but the empty list.
         "tagged" => match values.text("tag").unwrap_or_default() {
             "" => value.is_empty(),
@@ -159,11 +158,11 @@ fn judge(
         // What runs is always a command.
         "sessiontype" => list("exec"),
         "exec" => {
-            if !line.exact && value.contains(char::REPLACEMENT_CHARACTER) {
+            if !line.is_utf8 && value.contains(char::REPLACEMENT_CHARACTER) {
                 return Err(line.fault("the command of Match exec isn't UTF-8"));
             }
-            let command = expanded(line, value, at, values)?;
-            at.commands.succeeds(&command).map_err(|error| {
+            let command = expand_command(line, value, context, values)?;
+            context.exec_cache.succeeds(&command).map_err(|error| {
                 line.fault(format!("Match exec: {command:?} can't be run: {error}"))
             })?
         }
@@ -171,37 +170,39 @@ fn judge(
     }))
 }
 
-/// The name after `HostName`, as far as it has been read.
-fn name_so_far(at: &Circumstances<'_>, values: &Values<'_>) -> Result<String, Fault> {
+/// Returns the host's name after any `HostName` read so far.
+fn current_host_name(
+    context: &MatchContext<'_>,
+    values: &EffectiveDirectives<'_>,
+) -> Result<String, TransportFault> {
     match values.first.get("hostname") {
-        Some(line) => {
-            host_name(&line.arguments[0], at.original).map_err(|message| line.fault(message))
-        }
-        None => Ok(at.host.to_owned()),
+        Some(line) => expand_host_name(&line.arguments[0], context.original)
+            .map_err(|message| line.fault(message)),
+        None => Ok(context.host.to_owned()),
     }
 }
 
-fn expanded(
-    line: &Line,
+fn expand_command(
+    line: &ConfigLine,
     command: &str,
-    at: &Circumstances<'_>,
-    values: &Values<'_>,
-) -> Result<String, Fault> {
-    let host = name_so_far(at, values)?;
-    let port = match (at.port, values.text("port")) {
+    context: &MatchContext<'_>,
+    values: &EffectiveDirectives<'_>,
+) -> Result<String, TransportFault> {
+    let host = current_host_name(context, values)?;
+    let port = match (context.port, values.text("port")) {
         (Some(port), _) => port,
         (None, Some(text)) => text.parse().unwrap_or(22),
         (None, None) => 22,
     };
-    let tokens = Tokens {
+    let tokens = ConfigTokens {
         host: &host,
-        original: at.original,
+        original: context.original,
         port,
-        user: at.user.or_else(|| values.text("user")).unwrap_or(at.local_user),
-        local_user: at.local_user,
-        home: at.home,
+        user: context.user.or_else(|| values.text("user")).unwrap_or(context.local_user),
+        local_user: context.local_user,
+        home: context.home,
         key_alias: values.text("hostkeyalias").unwrap_or(&host),
     };
-    plain_words(&tokens).map_err(|message| line.fault(message))?;
-    tokens.command(command).map_err(|message| line.fault(message))
+    check_shell_safe(&tokens).map_err(|message| line.fault(message))?;
+    tokens.expand_command(command).map_err(|message| line.fault(message))
 }

@@ -1,7 +1,7 @@
 //! An SSH server within a test's own process, and a client that knows nothing but its port and a
 //! password.
 use quorate_ports::Secret;
-use quorate_ssh::{Connections, SshOptions};
+use quorate_ssh::{SshConnectionPool, SshOptions};
 use russh::{
     MethodKind, MethodSet,
     keys::{
@@ -37,10 +37,10 @@ where
 }
 
 /// A client, and its home directory.
-pub(crate) fn client(port: u16) -> (Connections, tempfile::TempDir) {
+pub(crate) fn client(port: u16) -> (SshConnectionPool, tempfile::TempDir) {
     let home = tempfile::tempdir().unwrap();
     let mut options = SshOptions::new(home.path(), "operator");
     options.port = Some(port);
     options.password = Some(Secret::new("the password"));
-    (Connections::new(options).unwrap(), home)
+    (SshConnectionPool::new(options).unwrap(), home)
 }

@@ -2,7 +2,7 @@
 #[path = "../../../../../../tests/golden/samples.rs"]
 mod samples;
 
-use quorate_journal::{Asked, JobView, Record, Stamped, decode, encode};
+use quorate_journal::{JobView, JournalEntry, Record, StoredSpec, decode, encode};
 use quorate_spec::Spec;
 use samples::{differences, journals, json_lines, text};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ const SPEC: &str = "/record/created/spec";
 #[test]
 fn released_journals_open_and_lose_no_member() {
     for path in journals() {
-        let mut records: Vec<Stamped> = Vec::new();
+        let mut records: Vec<JournalEntry> = Vec::new();
         for (index, old) in json_lines(&text(&path)).iter().enumerate() {
             let at = format!("{}:{}", path.display(), index + 1);
             let record = decode(&old.to_string()).unwrap_or_else(|error| panic!("{at}: {error}"));
@@ -21,7 +21,7 @@ fn released_journals_open_and_lose_no_member() {
             assert_eq!(differences(old, &new, &[]), [""; 0], "{at}");
             // A spec that isn't understood survives a round trip, but its job can't continue.
             if let Record::Created(created) = &record.record {
-                assert!(!matches!(created.spec, Some(Asked::Newer(_))), "{at}: unknown spec");
+                assert!(!matches!(created.spec, Some(StoredSpec::Newer(_))), "{at}: unknown spec");
             }
             records.push(record);
         }

@@ -1,20 +1,20 @@
 //! Commands that take their nodes down some time after their start, as the runner plays them.
-use super::{Batch, World};
+use super::{StartBatch, World};
 use quorate_ring::NodeId;
-use quorate_schedule::Event;
+use quorate_schedule::JobEvent;
 use std::collections::BTreeSet;
 
 impl World {
     /// Tells the job on which nodes actions of other jobs run from now on.
     pub fn occupy(&mut self, nodes: BTreeSet<NodeId>) {
         self.occupied.clone_from(&nodes);
-        self.tell(Event::OtherActions(nodes));
+        self.handle(JobEvent::OtherActions(nodes));
     }
 
     /// Lets a command prepare until then.
     pub(super) fn prepare(&mut self, node: NodeId, until: u64) {
         self.preparing.insert(node, until);
-        self.allowed_beside.insert(node, self.shown_out());
+        self.out_when_allowed.insert(node, self.observed_out());
     }
 
     pub(super) fn end_command(&mut self, node: NodeId) {
@@ -24,8 +24,8 @@ impl World {
     }
 
     /// Returns the nodes that the job has been told are out.
-    fn shown_out(&self) -> BTreeSet<NodeId> {
-        &self.seen.1 | &self.occupied
+    fn observed_out(&self) -> BTreeSet<NodeId> {
+        &self.last_observed.1 | &self.occupied
     }
 
     /// Has each command that is prepared take its node down, or ask the guard if the job says so.
@@ -34,20 +34,26 @@ impl World {
         let due: Vec<_> = self.preparing.extract_if(.., |_, at| *at <= now).collect();
         for (node, _) in due {
             let is_up = self.status(node).is_up_normal();
-            if is_up && self.job.must_ask().contains(&node) {
+            if is_up && self.job.needs_readmission().contains(&node) {
                 self.held.insert(node);
-                self.tell(Event::AsksToGoOn(node));
+                self.handle(JobEvent::ReadmitRequested(node));
                 continue;
             }
-            self.running.insert(node, now + self.of(node).takes);
+            self.running.insert(node, now + self.behaviour_of(node).duration_ms);
             // Only an outage that began after the permit is judged here; starts are judged too.
             let by_job = &self.out_before - &self.held;
-            let news = &(&self.shown_out() - &self.allowed_beside[&node]) - &by_job;
-            if is_up && !news.is_empty() {
-                let (seen, down_before) = self.seen.clone();
-                let out_before = &(&by_job | &self.shown_out()) - &[node].into();
+            let new_outages = &(&self.observed_out() - &self.out_when_allowed[&node]) - &by_job;
+            if is_up && !new_outages.is_empty() {
+                let (observed_cluster, down_before) = self.last_observed.clone();
+                let out_before = &(&by_job | &self.observed_out()) - &[node].into();
                 let starts = [node].into();
-                self.take_downs.push(Batch { starts, out_before, down_before, seen, news });
+                self.take_downs.push(StartBatch {
+                    starts,
+                    out_before,
+                    down_before,
+                    observed_cluster,
+                    new_outages,
+                });
             }
         }
     }

@@ -1,8 +1,8 @@
-//! Texts held against the files of `tests/expected`.
+//! Compares texts with the snapshot files in `tests/expected`.
 use std::path::PathBuf;
 
-/// Fails unless the file holds this text; `UPDATE_EXPECTED=1` writes it anew.
-pub(crate) fn check(name: &str, text: &str) {
+/// Fails unless the file holds this text. `UPDATE_EXPECTED=1` rewrites the file.
+pub(crate) fn assert_snapshot(name: &str, text: &str) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/expected").join(name);
     if std::env::var_os("UPDATE_EXPECTED").is_some() {
         std::fs::write(&path, text).unwrap();

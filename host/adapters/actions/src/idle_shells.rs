@@ -1,0 +1,119 @@
+//! Keeps shells open briefly to save the node another session: after an action ends, for removing
+//! its files, and then for the next action.
+use crate::shell::Shell;
+use quorate_ports::ActionId;
+use std::{
+    collections::HashMap,
+    fmt,
+    hash::Hash,
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+use tokio::{
+    sync::oneshot,
+    time::{sleep, timeout},
+};
+
+/// How long a shell is kept for removing its action's files. The action's end is journalled at
+/// once; a later removal opens a channel of its own.
+const KEEP_FOR_REMOVAL: Duration = Duration::from_secs(5);
+/// How long a shell is kept for the next action, which usually follows at once. A server that
+/// allows few channels may refuse one meanwhile; that request is retried for longer than this.
+const KEEP_FOR_NEXT_ACTION: Duration = Duration::from_secs(2);
+/// How long the next action waits for the removal before it opens its own shell.
+const REMOVAL_WAIT: Duration = Duration::from_millis(300);
+
+/// The shells of finished actions. Each still occupies one of its host's channels.
+#[derive(Default)]
+pub(crate) struct IdleShells {
+    finished: ExpiringMap<ActionId, FinishedShell>,
+    /// Shells for the next action, by host.
+    next: ExpiringMap<String, oneshot::Receiver<Shell>>,
+}
+
+/// The shell of a finished action.
+pub(crate) struct FinishedShell {
+    pub(crate) shell: Shell,
+    next: oneshot::Sender<Shell>,
+}
+
+impl FinishedShell {
+    /// Offers the shell to the next action, if it can take one. Call this once the action's files
+    /// are removed.
+    pub(crate) fn offer_for_reuse(self) {
+        if self.shell.is_reusable() {
+            // The receiver may have expired.
+            let _ = self.next.send(self.shell);
+        }
+    }
+}
+
+impl IdleShells {
+    /// Keeps the shell of an action that has ended on this host.
+    pub(crate) fn keep(&self, host: &str, id: &ActionId, shell: Shell) {
+        let (next, removed) = oneshot::channel();
+        self.next.insert(host.to_owned(), removed, KEEP_FOR_NEXT_ACTION);
+        self.finished.insert(id.clone(), FinishedShell { shell, next }, KEEP_FOR_REMOVAL);
+    }
+
+    /// Takes the shell of a finished action, if it is still kept.
+    pub(crate) fn take(&self, id: &ActionId) -> Option<FinishedShell> {
+        self.finished.take(id)
+    }
+
+    /// Takes the shell of the newest action on this host, once that action's files are removed. The
+    /// shell may have exited.
+    pub(crate) async fn next(&self, host: &str) -> Option<Shell> {
+        timeout(REMOVAL_WAIT, self.next.take(host)?).await.ok()?.ok()
+    }
+}
+
+impl fmt::Debug for IdleShells {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Lingering")
+    }
+}
+
+/// A map whose entries expire. Each has a generation number, so that a timer removes only its own
+/// entry.
+struct ExpiringMap<K, V>(Arc<Mutex<HashMap<K, (u64, V)>>>);
+
+impl<K: Clone + Eq + Hash + Send + 'static, V: Send + 'static> ExpiringMap<K, V> {
+    /// Inserts a value that expires after `ttl`, replacing any value under the same key.
+    fn insert(&self, key: K, value: V, ttl: Duration) {
+        static NUMBERS: AtomicU64 = AtomicU64::new(0);
+        let generation = NUMBERS.fetch_add(1, Ordering::Relaxed);
+        lock(&self.0).insert(key.clone(), (generation, value));
+        let entries = Arc::downgrade(&self.0);
+        tokio::spawn(async move {
+            sleep(ttl).await;
+            let Some(entries) = entries.upgrade() else { return };
+            let mut entries = lock(&entries);
+            if entries.get(&key).is_some_and(|(newest, _)| *newest == generation) {
+                let old = entries.remove(&key);
+                drop(entries);
+                drop(old);
+            }
+        });
+    }
+
+    fn take<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<V>
+    where
+        K: std::borrow::Borrow<Q>,
+    {
+        lock(&self.0).remove(key).map(|(_, value)| value)
+    }
+}
+
+impl<K, V> Default for ExpiringMap<K, V> {
+    fn default() -> Self {
+        Self(Arc::default())
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,222 @@
+//! Compares a plugin's update with the installed version, to find what the operator must approve
+//! again.
+use crate::plugins::{LockEntry, PluginManifest, Signature};
+use std::collections::BTreeSet;
+
+/// The capability by which programs run.
+const SHELL: &str = "shell";
+
+/// The permissions and other changes that an update adds. All fields are empty if it needs no
+/// approval.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PermissionDiff {
+    /// The capabilities that have to be granted, by name: the new ones, and `shell` if the update
+    /// runs further programs, sets further variables, or takes a program in a further argument.
+    pub capabilities: BTreeSet<String>,
+    /// The reasons for those grants, one phrase each.
+    pub reasons: Vec<String>,
+    /// Other changes, which no grant covers, one phrase each.
+    pub changes: Vec<String>,
+}
+
+/// The old or the new version of a plugin in a comparison.
+#[derive(Clone, Copy, Debug)]
+pub struct PluginRevision<'a> {
+    /// Its actual or future entry in `plugins.lock`.
+    pub entry: &'a LockEntry,
+    /// Its manifest, if that is known.
+    pub manifest: Option<&'a PluginManifest>,
+    /// Its signature, whoever made it.
+    pub signature: Option<&'a Signature>,
+}
+
+/// Compares a new component with the old one.
+pub fn diff_permissions(old: PluginRevision<'_>, new: PluginRevision<'_>) -> PermissionDiff {
+    let (old_entry, new_entry) = (old.entry, new.entry);
+    let missing = new_entry.capabilities.difference(&old_entry.capabilities).cloned();
+    let mut capabilities: BTreeSet<String> = missing.collect();
+    let mut reasons: Vec<String> = capabilities
+        .iter()
+        .map(|capability| format!("it wants {capability}, which it wasn't granted"))
+        .collect();
+    if new_entry.capabilities.contains(SHELL) && !old_entry.programs.is_empty() {
+        let before = reasons.len();
+        match new_entry.programs.is_empty() {
+            true => reasons.push("it may run any program now, for it declares none".into()),
+            false => reasons.extend(
+                new_entry
+                    .programs
+                    .difference(&old_entry.programs)
+                    .map(|program| format!("it runs {program}, which it didn't")),
+            ),
+        }
+        let variables = new_entry.variables.difference(&old_entry.variables);
+        reasons
+            .extend(variables.map(|name| format!("it sets the variable {name}, which it didn't")));
+        let arguments = new_entry.program_arguments.difference(&old_entry.program_arguments);
+        reasons.extend(arguments.map(|name| {
+            format!("it runs the program that you name in its argument {name}, which it didn't")
+        }));
+        if reasons.len() > before {
+            capabilities.insert(SHELL.to_owned());
+        }
+    }
+    PermissionDiff { capabilities, reasons, changes: changes(old, new) }
+}
+
+/// Lists the changes other than permissions that need approval.
+fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
+    let mut changes = Vec::new();
+    let impact = |described: &PluginManifest| match described {
+        PluginManifest::Command(manifest) => Some(manifest.impact),
+        PluginManifest::Strategy(_) => None,
+    };
+    if let (Some(was), Some(is)) = (old.manifest.and_then(impact), new.manifest.and_then(impact))
+        && is < was
+    {
+        changes.push(
+            "it says that it does less to its node than before, so that it is guarded less".into(),
+        );
+    }
+    if let (Some(PluginManifest::Command(old)), Some(PluginManifest::Command(new))) =
+        (old.manifest, new.manifest)
+    {
+        let more = new.lighter_stages.iter().filter(|name| !old.lighter_stages.contains(name));
+        changes.extend(more.map(|name| format!("its stage {name} may run without the guard now")));
+    }
+    match (old.manifest, new.manifest) {
+        (Some(old), Some(new)) if old.name() != new.name() => {
+            changes.push(format!("it calls itself {}, and was {}", new.name(), old.name()));
+        }
+        (None, _) => changes.push(
+            "what the old one said of itself isn't known any more: nobody can tell whether this \
+             one is guarded less"
+                .into(),
+        ),
+        _ => {}
+    }
+    changes.extend(signer_changed(old, new));
+    changes
+}
+
+/// Describes a change of the signer. Compares by name if a policy knew the old signer, and
+/// otherwise by key.
+fn signer_changed(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Option<String> {
+    if let Some(signer) = &old.entry.signer {
+        return match &new.entry.signer {
+            Some(same) if same == signer => None,
+            Some(other) => Some(format!("{other} signed it, and {signer} did before")),
+            None => Some(format!("{signer} signed the old one, and nobody who is known this one")),
+        };
+    }
+    let before = old.signature?.to_string();
+    match new.signature.map(Signature::to_string) {
+        Some(same) if same == before => None,
+        Some(other) => Some(format!("the key {other} signed it, and {before} did before")),
+        None => Some(format!("the key {before} signed the old one, and nobody this one")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plugins::ComponentDigest;
+    use quorate_ports::ComponentKind;
+    use serde_json::json;
+
+    type Plugin = (LockEntry, PluginManifest);
+
+    /// Builds a plugin from capabilities, programs, impact, signer and name.
+    fn plugin([capabilities, programs, impact, signer, name]: [&str; 5]) -> Plugin {
+        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+        let entry = LockEntry {
+            kind: ComponentKind::Command,
+            version: "1.0.0".parse().unwrap(),
+            own_name: None,
+            source: String::new(),
+            sha256: ComponentDigest::from_bytes(b""),
+            capabilities: words(capabilities),
+            programs: words(programs),
+            variables: BTreeSet::new(),
+            program_arguments: BTreeSet::new(),
+            signer: Some(signer.to_owned()).filter(|signer| !signer.is_empty()),
+            by: String::new(),
+            at: 0,
+        };
+        let manifest = json!({"name": name, "version": "1.0.0", "summary": "s", "impact": impact});
+        (entry, PluginManifest::from_json(ComponentKind::Command, &manifest).unwrap())
+    }
+
+    fn revision((entry, described): &Plugin) -> PluginRevision<'_> {
+        PluginRevision { entry, manifest: Some(described), signature: None }
+    }
+
+    #[test]
+    fn approval_is_needed_only_for_wider_permissions() {
+        let usual = ["shell", "rm ls", "load", "anna", "clear"];
+        // Each case ends with the required grants and the expected text.
+        for (old, new, grants, expected) in [
+            (usual, usual, "", ""),
+            (usual, ["", "", "load", "anna", "clear"], "", ""),
+            (usual, ["shell", "rm", "down", "anna", "clear"], "", ""),
+            (usual, ["shell script", "rm ls", "load", "anna", "clear"], "script", "wants script"),
+            (usual, ["shell", "rm dd", "load", "anna", "clear"], "shell", "runs dd"),
+            (usual, ["shell", "", "load", "anna", "clear"], "shell", "any program"),
+            (["shell", "", "load", "anna", "clear"], usual, "", ""),
+            (usual, ["shell", "rm ls", "none", "anna", "clear"], "", "guarded less"),
+            (usual, ["shell", "rm ls", "load", "bob", "clear"], "", "bob signed it"),
+            (usual, ["shell", "rm ls", "load", "", "clear"], "", "nobody who is known"),
+            (["shell", "rm ls", "load", "", "clear"], usual, "", ""),
+            (usual, ["shell", "rm ls", "load", "anna", "other"], "", "calls itself other"),
+        ] {
+            let (old, new) = (plugin(old), plugin(new));
+            let PermissionDiff { capabilities, reasons, changes } =
+                diff_permissions(revision(&old), revision(&new));
+            let granted = capabilities.into_iter().collect::<Vec<_>>().join(" ");
+            assert_eq!((granted.as_str(), reasons.is_empty()), (grants, grants.is_empty()));
+            let text = [reasons, changes].concat().join("; ");
+            assert!(
+                text.contains(expected) && text.is_empty() == expected.is_empty(),
+                "{new:?}: {text}"
+            );
+        }
+    }
+
+    #[test]
+    fn new_variables_and_program_arguments_need_shell_again() {
+        let old = plugin(["shell", "rm", "none", "", "clear"]);
+        let (mut sets, mut takes) = (old.clone(), old.clone());
+        sets.0.variables.insert("PATH".into());
+        takes.0.program_arguments.insert("tool".into());
+        for (new, text) in [(sets, "the variable PATH"), (takes, "its argument tool")] {
+            let expected = diff_permissions(revision(&old), revision(&new));
+            assert!(expected.capabilities.contains(SHELL) && expected.reasons[0].contains(text));
+            assert_eq!(diff_permissions(revision(&new), revision(&new)), PermissionDiff::default());
+            assert_eq!(diff_permissions(revision(&new), revision(&old)), PermissionDiff::default());
+        }
+    }
+
+    #[test]
+    fn unknown_manifest_or_changed_key_needs_approval() {
+        let both = plugin(["shell", "rm", "none", "", "clear"]);
+        let (one, other) = crate::plugins::signature_tests::two_signatures();
+        let (one, other) = (Some(&one), Some(&other));
+        for (before, now, expected) in [
+            (None, None, ""),
+            (None, one, ""),
+            (one, one, ""),
+            (one, other, "did before"),
+            (one, None, "nobody this one"),
+        ] {
+            let old = PluginRevision { signature: before, ..revision(&both) };
+            let text = diff_permissions(old, PluginRevision { signature: now, ..revision(&both) })
+                .changes
+                .join("; ");
+            assert!(text.contains(expected) && text.is_empty() == expected.is_empty(), "{text}");
+        }
+        let unknown = PluginRevision { manifest: None, ..revision(&both) };
+        assert!(
+            diff_permissions(unknown, revision(&both)).changes[0].contains("isn't known any more")
+        );
+    }
+}

@@ -1,0 +1,6 @@
+//! Operator control of running jobs: instructions, signals and detaching.
+
+pub(crate) mod detach;
+pub(crate) mod instruction_thread;
+pub(crate) mod instructions;
+pub(crate) mod signals;

@@ -1,0 +1,267 @@
+//! The interactive board: redraws running jobs in place and handles keys.
+use crate::{
+    control::{
+        instruction_thread::send_instruction,
+        signals::{self, SignalReceiver, StopSignal},
+    },
+    ui::{
+        monitor::JobMonitor,
+        printing::print_raw,
+        screen::{Key, Screen},
+    },
+};
+use quorate_engine::{JobEvents, RunnerEvent, StopRequest};
+use quorate_journal::JobView;
+use quorate_ports::{Clock, Instruction, OutputStream};
+use quorate_ring::{NodeId, parse::is_unprintable};
+use quorate_store::output_path;
+use quorate_views::{Board, Palette, board_summary};
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+use tokio::time::{MissedTickBehavior, interval};
+
+/// Pause between two drawings of the board.
+const FRAME_INTERVAL: Duration = Duration::from_millis(100);
+/// Boards are stacked if each gets this many lines. Otherwise one board is drawn, with a summary
+/// line for each other job.
+const MIN_STACKED_HEIGHT: usize = 14;
+
+/// The board of one job, or of several.
+pub(crate) struct LiveBoard<C> {
+    monitor: JobMonitor<C>,
+    screen: Screen,
+    paint: Palette,
+    /// The index of the job that keys apply to.
+    focus: usize,
+    picked: Option<NodeId>,
+    /// The output stream that is displayed instead of the board, if any.
+    open_stream: Option<OutputStream>,
+    /// The result of the last key, displayed until the next key.
+    note: Arc<Mutex<String>>,
+    /// Whether the operator has stopped watching.
+    should_quit: bool,
+}
+
+impl<C: Clock> LiveBoard<C> {
+    pub(crate) fn new(monitor: JobMonitor<C>, screen: Screen, paint: Palette) -> Self {
+        let (picked, open_stream, note) = (None, None, Arc::default());
+        Self { monitor, screen, paint, focus: 0, picked, open_stream, note, should_quit: false }
+    }
+
+    /// Draws until the runners have ended.
+    pub(crate) async fn run(
+        mut self,
+        mut events: JobEvents,
+        mut signals: SignalReceiver,
+    ) -> Vec<JobView> {
+        let mut frames = interval(FRAME_INTERVAL);
+        frames.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        while !self.should_quit {
+            tokio::select! {
+                event = events.recv() => match event {
+                    None => break,
+                    Some((index, event)) => self.apply_event(index, event),
+                },
+                _ = frames.tick() => {
+                    let lines = match (self.picked, self.open_stream) {
+                        (Some(node), Some(stream)) => self.output_page(node, stream),
+                        _ => self.page(),
+                    };
+                    self.screen.draw(&lines);
+                }
+                key = self.screen.next_key() => self.handle_key(key),
+                // The result appears in the last line of the page.
+                signal = signals.next() => self.should_quit = self.monitor.handle_signal(signal).is_none(),
+                why = self.monitor.wait_for_detach() => self.set_note(why.unwrap_or_default()),
+            }
+        }
+        self.close()
+    }
+
+    fn apply_event(&mut self, index: usize, event: RunnerEvent) {
+        let job = &mut self.monitor.jobs[index];
+        match event {
+            RunnerEvent::Record(record) => job.apply(&record),
+            RunnerEvent::Output { node, stream, skipped, bytes } => {
+                job.push_output(node, stream, skipped, &bytes);
+            }
+            RunnerEvent::Holds(holds) => job.live.holds = holds,
+            RunnerEvent::JournalStalled(why) => job.live.journal_error = why,
+        }
+    }
+
+    fn set_note(&self, note: String) {
+        *self.note.lock().unwrap_or_else(PoisonError::into_inner) = note;
+    }
+
+    /// Pauses or resumes the focused job.
+    fn toggle_pause(&self) {
+        let view = &self.monitor.jobs[self.focus].view;
+        let (job, note) = (view.definition.job.clone(), self.note.clone());
+        let instruction = match view.job.paused() {
+            None => Instruction::Pause,
+            Some(_) => Instruction::Resume,
+        };
+        let home = self.monitor.home.clone();
+        tokio::spawn(async move {
+            // Success is visible on the board.
+            if let Err(error) = send_instruction(home, job, instruction).await {
+                *note.lock().unwrap_or_else(PoisonError::into_inner) = error.message;
+            }
+        });
+    }
+
+    fn handle_key(&mut self, key: Key) {
+        self.set_note(String::new());
+        match (key, self.picked) {
+            (Key::Interrupt, _) if self.monitor.is_spectator => self.should_quit = true,
+            // In raw mode the terminal sends no SIGINT, so dispatch one. This board then receives
+            // it.
+            (Key::Interrupt, _) => drop(signals::dispatch(StopSignal::Interrupt)),
+            (Key::Output, Some(_)) if self.open_stream.is_none() => {
+                self.open_stream = Some(OutputStream::Stdout);
+            }
+            (Key::Errors, Some(_)) => self.open_stream = Some(OutputStream::Stderr),
+            (Key::Output | Key::Back | Key::Quit, _) if self.open_stream.is_some() => {
+                self.open_stream = None;
+            }
+            (Key::Quit, _) if self.monitor.is_spectator => self.should_quit = true,
+            (Key::Quit, _) => {
+                let why = self.monitor.detach();
+                self.set_note(why.unwrap_or_default().into());
+            }
+            (Key::Pause, _) => self.toggle_pause(),
+            (Key::Back, _) => self.picked = None,
+            (Key::Move(step), _) => {
+                self.picked = self.monitor.jobs[self.focus].move_selection(self.picked, step);
+            }
+            (Key::NextJob, _) if self.monitor.jobs.len() > 1 => {
+                self.focus = (self.focus + 1) % self.monitor.jobs.len();
+                (self.picked, self.open_stream) = (None, None);
+            }
+            _ => {}
+        }
+    }
+
+    /// Closes the screen and prints the final boards to the terminal.
+    fn close(mut self) -> Vec<JobView> {
+        let (width, height) = self.screen.size();
+        self.screen.close();
+        let now = self.monitor.clock.now();
+        for job in &self.monitor.jobs {
+            let board = Board { width, height, paint: self.paint, selected: None };
+            let last = board.draw(&job.view, &job.live, now);
+            let written = last.iter().rposition(|line| !line.is_empty()).map_or(0, |end| end + 1);
+            last[..written].iter().for_each(|line| print_raw(format!("{line}\n").into_bytes()));
+        }
+        self.monitor.into_views()
+    }
+
+    fn page(&self) -> Vec<String> {
+        let (width, height) = self.screen.size();
+        let room = height.saturating_sub(1);
+        let mut lines = self.boards(width, room);
+        lines.resize(room, String::new());
+        let note = self.note.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let is_paused = self.monitor.jobs[self.focus].view.job.paused().is_some();
+        let pause = if is_paused { "p: resume" } else { "p: pause" };
+        let mut keys = match (self.monitor.requests.stop(), self.picked) {
+            _ if !note.is_empty() => note,
+            _ if self.monitor.is_detaching() => {
+                "another process takes over; this one leaves once it has".to_owned()
+            }
+            (_, None) if self.monitor.is_spectator => {
+                format!("arrows: pick a node   {pause}   q: leave it alone")
+            }
+            (StopRequest::Continue, None) => {
+                let leave = if self.monitor.can_detach() { "q: leave it running   " } else { "" };
+                format!("arrows: pick a node   {pause}   {leave}Ctrl-C: start no more")
+            }
+            (StopRequest::Continue, Some(_)) => {
+                "arrows: another node   l: its output   e: its errors   Esc".to_owned()
+            }
+            _ => {
+                let leaving = self.monitor.immediate_stop_hint();
+                format!("starting no further node; {leaving} leaves at once   arrows, l, e, Esc")
+            }
+        };
+        if self.monitor.jobs.len() > 1 {
+            keys.push_str("   Tab: next cluster");
+        }
+        lines.push(keys.chars().take(width).collect());
+        lines
+    }
+
+    /// Renders all boards stacked, or the focused board with a summary line for each other job.
+    fn boards(&self, width: usize, room: usize) -> Vec<String> {
+        let now = self.monitor.clock.now();
+        let jobs = &self.monitor.jobs;
+        let stacked = room / jobs.len() >= MIN_STACKED_HEIGHT || jobs.len() == 1;
+        let height = match stacked {
+            true => room / jobs.len(),
+            false => room.saturating_sub(jobs.len() - 1),
+        };
+        let mut lines = Vec::new();
+        for (index, job) in jobs.iter().enumerate() {
+            let focused = index == self.focus;
+            if !stacked && !focused {
+                lines.push(board_summary(&job.view).chars().take(width).collect());
+                continue;
+            }
+            let selected = self.picked.filter(|_| focused);
+            let board = Board { width, height, paint: self.paint, selected };
+            let mut drawn = board.draw(&job.view, &job.live, now);
+            drawn.resize(height, String::new());
+            lines.append(&mut drawn);
+        }
+        lines
+    }
+
+    /// Renders as much of the end of a node's output as fits.
+    fn output_page(&self, node: NodeId, stream: OutputStream) -> Vec<String> {
+        let (width, height) = self.screen.size();
+        let job = &self.monitor.jobs[self.focus];
+        let key = job.view.key(node);
+        let path = output_path(&self.monitor.home, &job.view.definition.job, key, stream);
+        let text = tail(&path, 64 << 10);
+        let clean = |line: &str| -> String {
+            line.chars().filter(|c| !is_unprintable(*c)).take(width).collect()
+        };
+        let mut all: Vec<String> = text.lines().map(clean).collect();
+        if all.is_empty() {
+            let over = job.view.job.nodes().get(&node).is_some_and(|run| run.ended_at.is_some());
+            all.push(if over { "(it printed nothing here)" } else { "(nothing yet)" }.into());
+        }
+        let from = all.len().saturating_sub(height.saturating_sub(2));
+        let mut lines = vec![clean(&format!("{key}  {}", path.display()))];
+        lines.extend_from_slice(&all[from..]);
+        lines.resize(height.saturating_sub(1), String::new());
+        lines.push(clean("l or Esc: back to the board   e: standard error   arrows: another node"));
+        lines
+    }
+}
+
+/// Reads the last bytes of a file, starting at the first complete line.
+fn tail(path: &std::path::Path, max_bytes: u64) -> String {
+    use std::io::{Read, Seek, SeekFrom};
+    let read = || -> std::io::Result<Vec<u8>> {
+        let mut file = std::fs::File::open(path)?;
+        let length = file.metadata()?.len();
+        file.seek(SeekFrom::Start(length.saturating_sub(max_bytes)))?;
+        let mut bytes = Vec::new();
+        file.take(max_bytes).read_to_end(&mut bytes)?;
+        if length > max_bytes {
+            let line = bytes.iter().position(|b| *b == b'\n').map_or(0, |end| end + 1);
+            bytes.drain(..line);
+        }
+        Ok(bytes)
+    };
+    match read() {
+        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        // Nothing has run there, or it printed nothing.
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
+        Err(error) => format!("({error})"),
+    }
+}

@@ -1,0 +1,33 @@
+//! Buffers messages for the operator while the board occupies the screen.
+use crate::ui::printing::eprint_line;
+use std::sync::{Mutex, PoisonError};
+
+/// Prints messages at once, or buffers them while the board occupies the screen.
+#[derive(Default)]
+pub(crate) struct MessageBuffer(Mutex<Option<Vec<String>>>);
+
+impl MessageBuffer {
+    /// Prints or buffers a line.
+    pub(crate) fn report(&self, line: &str) {
+        match &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner) {
+            Some(lines) => lines.push(line.to_owned()),
+            None => eprint_line(&format!("quorate: {line}")),
+        }
+    }
+
+    /// Buffers lines from now on.
+    pub(crate) fn start_buffering(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Vec::new());
+    }
+
+    /// Prints the buffered lines and stops buffering.
+    pub(crate) fn flush(&self) {
+        let lines = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        lines.unwrap_or_default().iter().for_each(|line| self.report(line));
+    }
+
+    /// Returns whether lines are being buffered.
+    pub(crate) fn is_buffering(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_some()
+    }
+}

@@ -1,0 +1,484 @@
+//! Renders a job's events as JSON objects. `docs/json.md` describes each.
+use crate::{
+    forecast::windows_json,
+    lines::call_texts,
+    node_output::OutputLine,
+    plan::{guarantee_text, strategy_name},
+    progress::{count_phases, end_line},
+    reasons::reason_json,
+    stages::planned_json,
+    time::timestamp,
+};
+use quorate_journal::{
+    ActionClose, ActionId, Exit, JobDefinition, JobView, JournalEntry, LogLevel, Record,
+};
+use quorate_ring::{NodeId, Topology};
+use quorate_schedule::{
+    CheckedProposal, FailureBudget, GateFailure, Impact, JobEnd, MaxOut, NodePhase, Outcome,
+    StopCause, Transition,
+};
+use serde_json::{Value, json};
+
+/// The version of the objects. Members are only ever added to it.
+const FORMAT: u32 = 1;
+
+/// Returns the event for a record, or `None` if it has none at this verbosity. The record must
+/// already be applied to `view`.
+pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option<Value> {
+    let at = |node: &NodeId, name, extra| Some(event(view, entry.at, name, Some(*node), extra));
+    match &entry.record {
+        Record::Created(created) => {
+            Some(event(view, entry.at, "created", None, created_json(created)))
+        }
+        Record::Step(step) => Some(step_event(view, step, entry.at)),
+        Record::Intended { action, node, summary, .. } => {
+            let mut extra = action_json(action);
+            extra["summary"] = json!(summary);
+            at(node, "action-intended", extra)
+        }
+        Record::Claimed { .. } => None,
+        Record::Finished { action, node, close } => {
+            let mut extra = action_json(action);
+            add_close_members(close, &mut extra);
+            at(node, "action-finished", extra)
+        }
+        Record::Connection { node, text, .. } => at(node, "connection", json!({ "text": text })),
+        Record::Observed { node, request, answer } => match verbosity {
+            0 | 1 => None,
+            _ => at(node, "observed", json!({ "request": request, "answer": answer })),
+        },
+        Record::Answered { node, request: Some(request), answer, .. } if verbosity >= 2 => {
+            let (request, answer) = call_texts(request, answer);
+            at(node, "observed", json!({ "request": request, "answer": answer }))
+        }
+        Record::Diverged { node, call, before, now } => {
+            at(node, "diverged", json!({ "call": call, "before": before, "now": now }))
+        }
+        Record::Run { .. } | Record::Answered { .. } | Record::Blob(_) => None,
+        Record::Log { level: LogLevel::Debug, .. } if verbosity < 1 => None,
+        Record::Log { node, level, text } => {
+            let extra = json!({ "level": level_word(*level), "text": text });
+            Some(event(view, entry.at, "log", *node, extra))
+        }
+        Record::Progress { node, text, count } => {
+            let mut fields = json!({ "text": text });
+            set_if_some(&mut fields, "done", count.map(|count| count.done));
+            set_if_some(&mut fields, "total", count.map(|count| count.total));
+            at(node, "progress", fields)
+        }
+        Record::NodeLocated { node, address, host } => {
+            at(node, "found", json!({ "address": address.to_string(), "host": host }))
+        }
+        // Reported through their consequences, and by `plugin why`.
+        Record::Addresses(_) | Record::Granted(_) => None,
+        // A warning follows it.
+        Record::ComponentReplaced(_) | Record::Corrected(_) => None,
+        // Nothing is running at that point.
+        Record::HandedOver | Record::Adopted { .. } => None,
+        // Meant for notice receivers.
+        Record::ReceiversChanged(_) | Record::Notice(_) | Record::Delivered { .. } => None,
+        Record::Warning { text } => {
+            Some(event(view, entry.at, "warning", None, json!({ "text": text })))
+        }
+    }
+}
+
+fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
+    let topology = view.job.topology();
+    let of = |node: &NodeId, name, extra| event(view, at, name, Some(*node), extra);
+    let all = |name, extra| event(view, at, name, None, extra);
+    match step {
+        Transition::RunnerStarted { stop_after, same_run } => {
+            let mut extra = json!({
+                "summary": view.definition.command.summary,
+                "counts": counts_json(view),
+            });
+            set_if_some(&mut extra, "stop_after", *stop_after);
+            set_if_some(&mut extra, "same_run", same_run.then_some(true));
+            all("taken-up", extra)
+        }
+        Transition::Started { node, attempt, generation } => {
+            let mut extra = json!({ "attempt": attempt });
+            set_if_some(&mut extra, "generation", *generation);
+            of(node, "started", extra)
+        }
+        Transition::Ended { node, outcome } => {
+            let mut extra = outcome_json(outcome);
+            set_if_some(&mut extra, "after_ms", ms_since_start(view, *node, at));
+            of(node, "command-ended", extra)
+        }
+        Transition::Confirmed { node } => {
+            let mut extra = json!({});
+            set_if_some(&mut extra, "after_ms", ms_since_start(view, *node, at));
+            of(node, "confirmed", extra)
+        }
+        Transition::TimedOut { node, limit_ms, gate } => {
+            let mut extra = json!({ "limit_ms": limit_ms });
+            set_if_some(&mut extra, "gate", gate.as_ref().map(|gate| gate_json(topology, gate)));
+            of(node, "timed-out", extra)
+        }
+        Transition::StageStarted { nodes } => {
+            let nodes: Vec<&str> = nodes.iter().map(|id| view.key(*id).0.as_str()).collect();
+            all("stage-begun", json!({ "nodes": nodes }))
+        }
+        Transition::StageEnded => {
+            all("stage-ended", json!({ "soaks_until": view.job.soaks_until().map(timestamp) }))
+        }
+        Transition::StageReassigned { node, other } => {
+            of(node, "elsewhere", json!({ "other": view.key(*other).0 }))
+        }
+        Transition::GivenUp { node } => of(node, "given-up", json!({})),
+        Transition::Requeued { node } => of(node, "put-back", json!({})),
+        Transition::Retried { node } => of(node, "retried", json!({})),
+        Transition::SkippedDown { node } => of(node, "left-down", json!({})),
+        Transition::LeftCluster { node } => of(node, "left-cluster", json!({})),
+        Transition::RoundObserved { not_up, down } => {
+            let shown = not_up.iter().map(|(node, status)| {
+                let shown = status.map(|status| status.to_string());
+                json!({ "node": view.key(*node).0, "shown": shown, "down": down.contains(node) })
+            });
+            all("looked", json!({ "not_up": shown.collect::<Vec<_>>() }))
+        }
+        Transition::Suspected { nodes } => {
+            let suspects =
+                nodes.iter().map(|(id, sign)| json!({ "node": view.key(*id).0, "sign": sign }));
+            all("suspected", json!({ "suspects": suspects.collect::<Vec<_>>() }))
+        }
+        Transition::TopologyRead(_) | Transition::TopologyChanged(_) => {
+            // The view's latest message describes the change.
+            let text = view.messages.last().map(|message| message.text.clone());
+            all("map", json!({ "text": text, "nodes": topology.nodes.len() }))
+        }
+        Transition::Proposed(proposed) => all("proposed", proposed_json(view, proposed)),
+        Transition::Held { node, reason } => {
+            of(node, "held", json!({ "reason": reason_json(topology, reason) }))
+        }
+        Transition::Unconfirmed { node, gate } => {
+            of(node, "unconfirmed", json!({ "gate": gate_json(topology, gate) }))
+        }
+        Transition::Healthy { node } => {
+            of(node, "healthy", json!({ "stable_ms": view.job.policy().stable_ms }))
+        }
+        Transition::Instructed { issued, refused } => {
+            let (what, by) = (issued.instruction.to_string(), &issued.by);
+            let asked = timestamp(issued.at);
+            let extra = json!({ "what": what, "by": by, "asked": asked, "refused": refused });
+            event(view, at, "instructed", issued.instruction.node(), extra)
+        }
+        Transition::Stopping { cause } => all("stopping", json!({ "cause": cause_json(cause) })),
+        Transition::Finished { end } => all("finished", json!({ "result": end_word(Some(end)) })),
+    }
+}
+
+/// Returns the event for a line that a node printed on `stdout` or `stderr`. `skipped` bytes were
+/// dropped before it.
+pub fn output_json(
+    view: &JobView,
+    at: u64,
+    node: NodeId,
+    stream: &str,
+    skipped: usize,
+    line: &OutputLine,
+) -> Value {
+    let mut extra = json!({ "stream": stream, "text": line.text });
+    for (name, set) in [("lossy", line.lossy), ("partial", line.partial)] {
+        if set {
+            extra[name] = json!(true);
+        }
+    }
+    if skipped > 0 {
+        extra["skipped_bytes"] = json!(skipped);
+    }
+    event(view, at, "output", Some(node), extra)
+}
+
+/// Returns the event for a stop request: no further node starts, or (`at_once`) the job is left
+/// with nodes running.
+pub fn stop_requested_json(view: &JobView, at: u64, at_once: bool) -> Value {
+    event(view, at, "asked-to-stop", None, json!({ "at_once": at_once }))
+}
+
+/// Returns the event for a journal that cannot be written; nothing starts until it can. If `why` is
+/// `None`, it can be written again.
+pub fn journal_status_json(view: &JobView, at: u64, why: Option<&str>) -> Value {
+    match why {
+        Some(why) => event(view, at, "journal-waits", None, json!({ "text": why })),
+        None => event(view, at, "journal-written", None, json!({})),
+    }
+}
+
+/// Returns the event for a period without news, with the node counts.
+pub fn waiting_json(view: &JobView, at: u64) -> Value {
+    event(view, at, "waiting", None, json!({ "counts": counts_json(view) }))
+}
+
+/// Returns the last event of a job in this process.
+pub fn ended_json(view: &JobView, at: u64, end: Option<&JobEnd>, exit_code: u8) -> Value {
+    let left = view.job.in_phase(NodePhase::Running).map(|node| {
+        let mut entry = json!({ "node": view.key(node).0 });
+        set_if_some(&mut entry, "progress", view.progress.get(&node).map(String::as_str));
+        entry
+    });
+    let mut extra = json!({
+        "result": end_word(end),
+        "exit_code": exit_code,
+        "counts": counts_json(view),
+        "text": end_line(view, end),
+    });
+    if end.is_none() {
+        extra["left_running"] = left.collect();
+    }
+    event(view, at, "ended", None, extra)
+}
+
+/// Returns the last event of a job in this process if the process `pid` continues it.
+pub fn detached_json(view: &JobView, at: u64, pid: u32) -> Value {
+    event(view, at, "left", None, json!({ "pid": pid, "counts": counts_json(view) }))
+}
+
+/// An error that ended a call, for rendering.
+#[derive(Clone, Copy, Debug)]
+pub struct ErrorView<'a> {
+    /// The error message.
+    pub text: &'a str,
+    /// The location; may be empty.
+    pub at: &'a str,
+    /// The suggested next step; may be empty.
+    pub hint: &'a str,
+    /// The exit code.
+    pub exit_code: u8,
+    /// Whether the call failed before it changed anything.
+    pub nothing_touched: bool,
+}
+
+/// Returns the event for an error, for the same stream as the other events.
+pub fn error_json(time: u64, error: &ErrorView<'_>) -> Value {
+    let mut value = json!({
+        "format": FORMAT,
+        "time": timestamp(time),
+        "event": "error",
+        "text": error.text,
+        "exit_code": error.exit_code,
+        "nothing_touched": error.nothing_touched,
+    });
+    set_if_some(&mut value, "at", Some(error.at).filter(|at| !at.is_empty()));
+    set_if_some(&mut value, "hint", Some(error.hint).filter(|hint| !hint.is_empty()));
+    value
+}
+
+/// Returns the event for clusters whose jobs did not start because of how an earlier cluster's job
+/// ended.
+pub fn not_started_json(time: u64, clusters: &[String]) -> Value {
+    json!({
+        "format": FORMAT,
+        "time": timestamp(time),
+        "event": "not-begun",
+        "clusters": clusters,
+    })
+}
+
+/// Returns the event that stands for lines dropped because the reader was too far behind.
+pub fn dropped_lines_json(time: u64, lines: usize) -> Value {
+    json!({
+        "format": FORMAT,
+        "time": timestamp(time),
+        "event": "left-out",
+        "lines": lines,
+    })
+}
+
+/// Builds an event from the common members and its own.
+fn event(view: &JobView, at: u64, name: &str, node: Option<NodeId>, extra: Value) -> Value {
+    let mut value = json!({
+        "format": FORMAT,
+        "time": timestamp(at),
+        "event": name,
+        "job": view.definition.job.0,
+        "cluster": view.definition.topology.cluster.as_str(),
+    });
+    set_if_some(&mut value, "stage", view.job.stage().map(|stage| stage.planned.name.as_str()));
+    if let Some(node) = node {
+        value["node"] = json!(view.key(node).0);
+        if let Some(run) = view.job.nodes().get(&node) {
+            value["state"] = json!(run.phase.as_str());
+            value["out"] = json!(run.out);
+        }
+    }
+    if let (Some(all), Value::Object(extra)) = (value.as_object_mut(), extra) {
+        all.extend(extra);
+    }
+    value
+}
+
+/// Sets a member if there is a value for it.
+fn set_if_some(object: &mut Value, name: &str, value: Option<impl Into<Value>>) {
+    if let Some(value) = value {
+        object[name] = value.into();
+    }
+}
+
+fn created_json(created: &JobDefinition) -> Value {
+    let policy = &created.policy;
+    let targets = created.targets.iter().map(|id| {
+        let (host, node) = (&created.hosts[id.index()], created.topology.node(*id));
+        json!({
+            "node": host.key.0,
+            "host": host.host,
+            "data_center": node.data_center.as_str(),
+            "rack": node.rack.as_str(),
+        })
+    });
+    let mut value = json!({
+        "command": {
+            "name": created.command.name,
+            "version": created.command.version,
+            "stage": created.command.stage,
+            "summary": created.command.summary,
+        },
+        "nodes": created.topology.nodes.len(),
+        "targets": targets.collect::<Vec<_>>(),
+        "policy": {
+            "strategy": strategy_name(created),
+            "impact": impact_word(policy.impact),
+            "guarded": policy.is_guarded(),
+            "keeps": guarantee_text(created),
+            "max_out": max_out_json(policy.guarantee.max_out),
+            "dc_parallel": policy.dc_parallel,
+            "max_concurrency": policy.max_concurrency,
+            "max_failures": max_failures_text(policy.max_failures),
+            "ignore_down_nodes": policy.ignore_down_nodes,
+            "node_done_pause_ms": policy.node_done_pause_ms,
+            "stable_ms": policy.stable_ms,
+            "timeout_ms": policy.timeout_ms,
+        },
+    });
+    if !policy.stages.is_empty() {
+        value["stages"] = policy.stages.iter().map(planned_json).collect();
+    }
+    if !policy.windows.is_empty() {
+        value["policy"]["windows"] = windows_json(&policy.windows);
+    }
+    value
+}
+
+/// Returns the number of targets in each phase.
+pub(crate) fn counts_json(view: &JobView) -> Value {
+    let sum = count_phases(view);
+    json!({
+        "targets": sum.targets,
+        "waiting": sum.waiting,
+        "running": sum.running,
+        "confirming": sum.confirming,
+        "done": sum.done,
+        "skipped": sum.skipped,
+        "failed": sum.failed,
+    })
+}
+
+pub(crate) fn gate_json(topology: &Topology, gate: &GateFailure) -> Value {
+    json!({ "kind": gate.kind(), "text": gate.text(topology) })
+}
+
+pub(crate) fn outcome_json(outcome: &Outcome) -> Value {
+    match outcome {
+        Outcome::Done(text) => json!({ "outcome": "done", "text": text }),
+        Outcome::Skipped(text) => json!({ "outcome": "skipped", "text": text }),
+        Outcome::Failed { code, message } => {
+            json!({ "outcome": "failed", "code": code, "text": message })
+        }
+    }
+}
+
+fn action_json(action: &ActionId) -> Value {
+    json!({ "action": action.to_string(), "seq": action.seq })
+}
+
+fn add_close_members(close: &ActionClose, into: &mut Value) {
+    match close {
+        ActionClose::Exited(Exit::Code(code)) => {
+            into["result"] = json!("exited");
+            into["exit_status"] = json!(code);
+        }
+        ActionClose::Exited(Exit::Signal(signal)) => {
+            into["result"] = json!("signalled");
+            into["signal"] = json!(signal);
+        }
+        ActionClose::TimedOut(limit_ms) => {
+            into["result"] = json!("timed-out");
+            into["limit_ms"] = json!(limit_ms);
+        }
+        ActionClose::Lost(why) => {
+            into["result"] = json!("lost");
+            into["text"] = json!(why);
+        }
+        ActionClose::NotStarted(why) => {
+            into["result"] = json!("not-started");
+            into["text"] = json!(why);
+        }
+        ActionClose::Terminated => into["result"] = json!("ended"),
+        ActionClose::TookNodeDown => into["result"] = json!("took-down"),
+    }
+}
+
+fn proposed_json(view: &JobView, proposed: &CheckedProposal) -> Value {
+    let groups = proposed.groups.iter().map(|group| {
+        let nodes: Vec<&str> = group.nodes.iter().map(|id| view.key(*id).0.as_str()).collect();
+        json!({ "nodes": nodes, "max_out": group.max_out, "pause_after": group.pause_after })
+    });
+    json!({ "groups": groups.collect::<Vec<_>>(), "dropped": proposed.dropped })
+}
+
+fn cause_json(cause: &StopCause) -> Value {
+    let mut value = json!({ "kind": cause.kind(), "text": cause.to_string() });
+    if let StopCause::BeforeStage { stage, text } | StopCause::NoWayBack { stage, text } = cause {
+        (value["stage"], value["why"]) = (json!(stage), json!(text));
+    }
+    value
+}
+
+fn ms_since_start(view: &JobView, node: NodeId, at: u64) -> Option<u64> {
+    let start = view.job.nodes().get(&node)?.started_at?;
+    Some(at.saturating_sub(start))
+}
+
+/// Returns the word for how a job, or this run of it, ended.
+pub(crate) fn end_word(end: Option<&JobEnd>) -> &'static str {
+    match end {
+        Some(JobEnd::Completed) => "completed",
+        Some(JobEnd::Failed { .. }) => "failed",
+        Some(JobEnd::Stopped { .. }) => "stopped",
+        None => "left",
+    }
+}
+
+fn level_word(level: LogLevel) -> &'static str {
+    match level {
+        LogLevel::Debug => "debug",
+        LogLevel::Info => "info",
+        LogLevel::Warn => "warn",
+        LogLevel::Error => "error",
+    }
+}
+
+fn impact_word(impact: Impact) -> &'static str {
+    match impact {
+        Impact::None => "none",
+        Impact::Load => "load",
+        Impact::Down => "down",
+    }
+}
+
+fn max_out_json(max_out: MaxOut) -> Value {
+    match max_out {
+        MaxOut::Default => Value::Null,
+        MaxOut::Nodes(n) => json!(n.to_string()),
+        MaxOut::Percent(percent) => json!(format!("{percent}%")),
+    }
+}
+
+fn max_failures_text(budget: FailureBudget) -> String {
+    match budget {
+        FailureBudget::Nodes(n) => n.to_string(),
+        FailureBudget::Percent(percent) => format!("{percent}%"),
+    }
+}

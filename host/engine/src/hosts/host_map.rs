@@ -1,0 +1,684 @@
+//! The host map: SSH destinations for nodes that are not reached at their gossip addresses. Read
+//! from `--host-map` or an inventory.
+use crate::{
+    Caller, EngineError,
+    hosts::{
+        inventory::{
+            self, InventoryHost,
+            variables::{HostRefusal, LoginFlags},
+        },
+        resolve::{resolve_host, try_resolve_host},
+    },
+};
+use quorate_journal::NodeHost;
+use quorate_ports::{Cluster, LoginTransport};
+use quorate_ring::{Address, NodeId, NodeStatus, Topology};
+use quorate_spec::{Addressing, Targets};
+use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    marker::PhantomData,
+    net::IpAddr,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+use tokio::{sync::Semaphore, task::JoinSet};
+
+/// The maximum number of hosts that are asked for their host id at a time.
+const MAX_CONCURRENT_QUERIES: usize = 64;
+
+/// A map from nodes to SSH destinations.
+#[derive(Debug)]
+pub(crate) struct HostMap {
+    caller: Caller,
+    entries: Vec<HostMapEntry>,
+    /// Indices of the entries that matched a node.
+    used: Mutex<BTreeSet<usize>>,
+    /// Indices of the entries that were already reported as having no address.
+    warned: Mutex<BTreeSet<usize>>,
+}
+
+/// The names, host ids and addresses that may identify a named node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NodeIdentifiers {
+    texts: Vec<String>,
+    addresses: Vec<IpAddr>,
+}
+
+impl NodeIdentifiers {
+    /// Returns the matching node of `topology`, if there is one.
+    pub(crate) fn find_node(&self, topology: &Topology) -> Option<NodeId> {
+        let plain = self.texts.iter().find_map(|text| node_by_id_or_address(topology, text));
+        plain.or_else(|| self.addresses.iter().find_map(|ip| topology.by_address(Address(*ip))))
+    }
+
+    /// Returns `true` if the addresses belong to several nodes, so that SSH could reach any of
+    /// them.
+    pub(crate) fn is_ambiguous(&self, topology: &Topology) -> bool {
+        let nodes: BTreeSet<NodeId> =
+            self.addresses.iter().filter_map(|ip| topology.by_address(Address(*ip))).collect();
+        nodes.len() > 1
+    }
+
+    /// Adds the addresses of `names`. Returns an error text if no name has an address and none is a
+    /// host id, so that the node cannot be identified.
+    async fn resolve_names(
+        &mut self,
+        logins: &dyn LoginTransport,
+        names: &[String],
+    ) -> Result<Option<String>, EngineError> {
+        let mut missing = None;
+        for name in names.iter().filter(|name| !is_host_id(name)) {
+            match try_resolve_host(logins, name).await? {
+                Ok(found) => self.addresses.extend(found),
+                Err(error) => {
+                    missing.get_or_insert(format!("{name} has no address: {error}"));
+                }
+            }
+        }
+        let is_known = !self.addresses.is_empty() || names.iter().any(|name| is_host_id(name));
+        Ok(missing.filter(|_| !is_known))
+    }
+}
+
+/// The name, and the addresses that it has.
+impl fmt::Display for NodeIdentifiers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.texts.first().map(String::as_str).unwrap_or_default();
+        let rendered: Vec<String> = self.addresses.iter().map(ToString::to_string).collect();
+        match rendered.is_empty() || rendered.join(", ") == name {
+            true => f.write_str(name),
+            false => write!(f, "{name} ({})", rendered.join(", ")),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct HostMapEntry {
+    /// Host ids, addresses or names; the first that matches a node counts.
+    nodes: Vec<String>,
+    /// The SSH destination.
+    host: String,
+    /// The entry's file and position, for errors.
+    location: String,
+    /// The entry must match a node. Those of an inventory need not: it may list other machines.
+    must_match: bool,
+    /// The entry says how its host is reached, so it must not be ignored.
+    has_connection_settings: bool,
+    /// The reason why the host cannot be reached as its inventory says.
+    refused: Option<HostRefusal>,
+}
+
+impl HostMapEntry {
+    /// Fails if the host cannot be reached as its inventory says. Called only for hosts that are
+    /// needed.
+    fn check_usable(&self) -> Result<(), EngineError> {
+        match &self.refused {
+            None => Ok(()),
+            Some(refusal) => Err(refusal.to_error(&self.location)),
+        }
+    }
+
+    /// Builds the error for an entry whose node cannot be identified.
+    fn unresolved_error(&self, what: &str) -> EngineError {
+        EngineError::not_started(format!("{}: {what}", self.location)).hint(match self.must_match {
+            true => "NODE is a host id, an address that `nodetool status` shows, or a name of that address",
+            false => "give the host ansible_host=ADDRESS, or quorate_node=ADDRESS where the node has another one, or take it out",
+        })
+    }
+}
+
+impl HostMap {
+    /// Reads the host map and the inventory that the spec names.
+    ///
+    /// # Errors
+    /// A file, or a line in it, cannot be read.
+    pub(crate) fn read(
+        caller: &Caller,
+        targets: &Targets,
+        reach: &Addressing,
+        login_flags: LoginFlags,
+    ) -> Result<Self, EngineError> {
+        let (used, warned) = (Mutex::default(), Mutex::default());
+        let mut map = Self { caller: caller.clone(), entries: Vec::new(), used, warned };
+        if let Some(path) = &reach.host_map {
+            let text = caller.read_file("--host-map", path)?;
+            map.entries.extend(entries(&text, &path.display().to_string())?);
+        }
+        if let Some(path) = &targets.inventory {
+            let place = path.display().to_string();
+            let hosts = inventory::read(caller, path, None, login_flags)?;
+            inventory::report_overridden(caller, &hosts, &place);
+            inventory::warn_of_misspellings(caller, path)?;
+            map.entries.extend(hosts.into_iter().map(|host| entry_from_inventory(host, &place)));
+        }
+        Ok(map)
+    }
+
+    /// Returns the SSH destination of a named node; the name itself if no entry matches.
+    pub(crate) fn ssh_host<'a>(&'a self, name: &'a str, identifiers: &NodeIdentifiers) -> &'a str {
+        let is = |node: &String| {
+            node.parse().is_ok_and(|ip: IpAddr| identifiers.addresses.contains(&ip))
+        };
+        let by_address = || self.entries.iter().find(|entry| entry.nodes.iter().any(is));
+        self.entry(name).or_else(by_address).map_or(name, |entry| &entry.host)
+    }
+
+    /// Finds the entry whose node, or else whose host, is `name`.
+    fn entry(&self, name: &str) -> Option<&HostMapEntry> {
+        let same = |node: &String| node == name || same_address(node, name);
+        let of_node = self.entries.iter().find(|entry| entry.nodes.iter().any(same));
+        of_node.or_else(|| self.entries.iter().find(|entry| entry.host == name))
+    }
+
+    /// Refuses a name whose host can't be reached as its inventory says.
+    pub(crate) fn check_usable(&self, name: &str) -> Result<(), EngineError> {
+        self.entry(name).map_or(Ok(()), HostMapEntry::check_usable)
+    }
+
+    /// Collects the identifiers of the node that `name` may mean.
+    ///
+    /// # Errors
+    /// Neither the name nor its entry has an address or is a host id.
+    pub(crate) async fn identify(
+        &self,
+        logins: &dyn LoginTransport,
+        name: &str,
+    ) -> Result<NodeIdentifiers, EngineError> {
+        let mut identifiers =
+            NodeIdentifiers { texts: vec![name.to_owned()], addresses: Vec::new() };
+        match self.entry(name) {
+            Some(entry) => {
+                entry.check_usable()?;
+                identifiers.texts.extend(entry.nodes.iter().cloned());
+                if let Some(what) = identifiers.resolve_names(logins, &entry.nodes).await? {
+                    return Err(entry.unresolved_error(&what));
+                }
+            }
+            None if is_host_id(name) => {}
+            None => identifiers.addresses = resolve_host(logins, name).await?,
+        }
+        Ok(identifiers)
+    }
+
+    /// Sets the SSH destination of each mapped node in `hosts`.
+    ///
+    /// # Errors
+    /// Two entries match one node; one host would be two nodes; or an entry has connection
+    /// settings, and its node cannot be identified.
+    pub(crate) async fn apply(
+        &self,
+        logins: &Arc<dyn LoginTransport>,
+        topology: &Topology,
+        hosts: &mut [NodeHost],
+    ) -> Result<(), EngineError> {
+        let mut of_node: BTreeMap<NodeId, usize> = BTreeMap::new();
+        for (place, node) in self.locate_entries(logins, topology).await?.into_iter().enumerate() {
+            let Some(node) = node else { continue };
+            let (entry, address) = (&self.entries[place], topology.node(node).address);
+            entry.check_usable()?;
+            if let Some(earlier) = of_node.insert(node, place) {
+                let what = format!(
+                    "{} and {} are both of node {address}",
+                    self.entries[earlier].location, entry.location
+                );
+                return Err(EngineError::usage(what).hint("leave one line for each node"));
+            }
+            hosts[node.index()].host.clone_from(&entry.host);
+            self.used().insert(place);
+        }
+        let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+        for (place, host) in hosts.iter().enumerate() {
+            if let Some(other) = seen.insert(&host.host, place) {
+                let name = |place: usize| topology.nodes[place].address;
+                let what = format!(
+                    "{} would be two nodes, {} and {}",
+                    host.host,
+                    name(other),
+                    name(place)
+                );
+                return Err(EngineError::usage(what)
+                    .hint("a host is one node: look at --host-map or the inventory"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if an entry of the map says how `node` is reached.
+    pub(crate) fn has_entry_for(&self, node: NodeId, hosts: &[NodeHost]) -> bool {
+        let host = &hosts[node.index()].host;
+        self.used().iter().any(|place| self.entries[*place].host == *host)
+    }
+
+    /// Checks, after all clusters were read, that each line of `--host-map` was used.
+    ///
+    /// # Errors
+    /// A line matches no node.
+    pub(crate) fn check_all_used(&self) -> Result<(), EngineError> {
+        let used = self.used();
+        let unused =
+            |(place, entry): &(usize, &HostMapEntry)| entry.must_match && !used.contains(place);
+        let left: Vec<_> = self.entries.iter().enumerate().filter(unused).collect();
+        let Some((_, first)) = left.first() else { return Ok(()) };
+        let more = match left.len() {
+            1 => String::new(),
+            2 => ", nor is that of another line".to_owned(),
+            n => format!(", nor are those of {} other lines", n - 1),
+        };
+        let what =
+            format!("{}: {} isn't a node of the cluster{more}", first.location, first.nodes[0]);
+        Err(EngineError::usage(what)
+            .hint("a line is NODE HOST: NODE is a host id, an address that `nodetool status` shows, or a name of that address"))
+    }
+
+    /// Returns the entries that a job stores for nodes that join or move later, by host id or
+    /// address.
+    pub(crate) fn entries_to_store(&self) -> BTreeMap<String, String> {
+        let key = |node: &String| match node.parse::<IpAddr>() {
+            Ok(ip) => Some(ip.to_string()),
+            Err(_) => is_host_id(node).then(|| node.to_ascii_lowercase()),
+        };
+        let entries = self.entries.iter();
+        let pairs =
+            entries.flat_map(|entry| entry.nodes.iter().map(move |node| (node, &entry.host)));
+        pairs.filter_map(|(node, host)| Some((key(node)?, host.clone()))).collect()
+    }
+
+    /// Verifies the host id of each target that is not reached at its gossip address. Otherwise a
+    /// wrong line, `HostName` or DNS record could run a command on the wrong node. Returns a
+    /// warning that lists the down nodes which could not be verified.
+    ///
+    /// # Errors
+    /// A host is another node, or does not answer although gossip shows it up.
+    pub(crate) async fn verify_host_ids(
+        &self,
+        logins: &dyn LoginTransport,
+        cluster: &Arc<dyn Cluster>,
+        topology: &Topology,
+        hosts: &[NodeHost],
+        targets: &BTreeSet<NodeId>,
+    ) -> Result<Option<String>, EngineError> {
+        let mut elsewhere = Vec::new();
+        for node in targets.iter().copied() {
+            let name = logins.host_name(&hosts[node.index()].host);
+            let name = name?;
+            let itself = name.parse() == Ok(topology.node(node).address.0);
+            if self.has_entry_for(node, hosts) || !itself {
+                elsewhere.push(node);
+            }
+        }
+        let limit = Arc::new(Semaphore::new(MAX_CONCURRENT_QUERIES));
+        let mut tasks = JoinSet::new();
+        for node in elsewhere {
+            let target = hosts[node.index()].clone();
+            let (cluster, limit) = (cluster.clone(), limit.clone());
+            tasks.spawn(async move {
+                let _permit = limit.acquire_owned().await;
+                (node, cluster.own_state(&target).await)
+            });
+        }
+        let mut unverified = BTreeSet::new();
+        while let Some(answer) = tasks.join_next().await {
+            let (node, own) = match answer {
+                Ok(answer) => answer,
+                Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+                Err(error) => return Err(EngineError::not_started(error)),
+            };
+            let (meant, host) = (topology.node(node), &hosts[node.index()].host);
+            match (own, &meant.host_id) {
+                (Ok(own), Some(id)) if own.host_id != *id => {
+                    let what = format!(
+                        "{host} is the node with the host id {}, not {} ({id})",
+                        own.host_id, meant.address
+                    );
+                    return Err(EngineError::not_started(what)
+                        .hint("look at its line in --host-map or the inventory, at HostName in the ssh_config, or at the name's address"));
+                }
+                (Ok(_), _) => {}
+                (Err(error), _) if meant.status == NodeStatus::UP_NORMAL => {
+                    return Err(EngineError::not_started(&error).hint(&error.hint));
+                }
+                (Err(_), _) => drop(unverified.insert(meant.address.to_string())),
+            }
+        }
+        let names: Vec<String> = unverified.into_iter().collect();
+        Ok((!names.is_empty()).then(|| {
+            format!(
+                "down, so that nobody could ask whether the map is right for: {}",
+                names.join(", ")
+            )
+        }))
+    }
+
+    fn used(&self) -> MutexGuard<'_, BTreeSet<usize>> {
+        self.used.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the node of each entry.
+    async fn locate_entries(
+        &self,
+        logins: &Arc<dyn LoginTransport>,
+        topology: &Topology,
+    ) -> Result<Vec<Option<NodeId>>, EngineError> {
+        let mut found: Vec<Option<NodeId>> = Vec::new();
+        let mut tasks = JoinSet::new();
+        for (place, entry) in self.entries.iter().enumerate() {
+            let mut identifiers =
+                NodeIdentifiers { texts: entry.nodes.clone(), addresses: Vec::new() };
+            found.push(identifiers.find_node(topology));
+            if found[place].is_none() {
+                let (logins, names) = (logins.clone(), entry.nodes.clone());
+                tasks.spawn(async move {
+                    let missing = identifiers.resolve_names(&*logins, &names).await;
+                    (place, identifiers, missing)
+                });
+            }
+        }
+        // Ordered by entry, whichever lookup finishes first.
+        let mut missing = BTreeMap::new();
+        while let Some(answer) = tasks.join_next().await {
+            match answer {
+                Ok((place, identifiers, lacks)) => {
+                    found[place] = identifiers.find_node(topology);
+                    missing.insert(place, lacks);
+                }
+                Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+                Err(error) => return Err(EngineError::not_started(error)),
+            }
+        }
+        let mut unknown = Vec::new();
+        for (place, lacks) in missing {
+            if let Some(what) = lacks? {
+                unknown.push((place, what));
+            }
+        }
+        self.report_unresolved(&unknown)?;
+        Ok(found)
+    }
+
+    /// Handles entries that could not be resolved, and so may be nodes. One with connection
+    /// settings is an error. The others are ignored, with one warning.
+    fn report_unresolved(&self, unknown: &[(usize, String)]) -> Result<(), EngineError> {
+        for (place, what) in unknown {
+            if self.entries[*place].has_connection_settings {
+                return Err(self.entries[*place].unresolved_error(what));
+            }
+        }
+        let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        let new: Vec<_> = unknown.iter().filter(|(place, _)| warned.insert(*place)).collect();
+        if let Some((place, what)) = new.first() {
+            let more = match new.len() {
+                1 => String::new(),
+                2 => ", nor has another host".to_owned(),
+                n => format!(", nor have {} other hosts", n - 1),
+            };
+            let place = &self.entries[*place].location;
+            self.caller.report(&format!("{place}: {what}{more}: taken for no node"));
+        }
+        Ok(())
+    }
+}
+
+/// Returns `true` if `text` has the form of a host id, which must not be resolved as a name.
+pub(crate) fn is_host_id(text: &str) -> bool {
+    let dash = |place: usize| [8, 13, 18, 23].contains(&place);
+    let fits = |(place, byte): (usize, u8)| match dash(place) {
+        true => byte == b'-',
+        false => byte.is_ascii_hexdigit(),
+    };
+    text.len() == 36 && text.bytes().enumerate().all(fits)
+}
+
+/// Finds a node by host id or address, without a DNS lookup.
+pub(crate) fn node_by_id_or_address(topology: &Topology, text: &str) -> Option<NodeId> {
+    if let Ok(ip) = text.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>() {
+        return topology.by_address(Address(ip));
+    }
+    let is = |id: &NodeId| {
+        topology
+            .node(*id)
+            .host_id
+            .as_ref()
+            .is_some_and(|own| own.as_str().eq_ignore_ascii_case(text))
+    };
+    topology.ids().find(is)
+}
+
+fn same_address(one: &str, other: &str) -> bool {
+    match (one.parse::<IpAddr>(), other.parse::<IpAddr>()) {
+        (Ok(one), Ok(other)) => one == other,
+        _ => false,
+    }
+}
+
+/// Converts `[USER@]HOST[:PORT]` to a destination for SSH.
+///
+/// # Errors
+/// The text does not have that form.
+pub(crate) fn parse_destination(text: &str) -> Result<String, String> {
+    let wrong = || format!("{text:?} is no host: [USER@]HOST[:PORT]");
+    if text.starts_with("ssh://") {
+        return Ok(text.to_owned());
+    }
+    let (user, place) = match text.rsplit_once('@') {
+        Some((user, place)) => (format!("{user}@"), place),
+        None => (String::new(), text),
+    };
+    let (host, port) =
+        match place.strip_prefix('[').map(|rest| rest.split_once(']').ok_or_else(wrong)) {
+            Some(split) => match split? {
+                (host, "") => (host, None),
+                (host, rest) => (host, Some(rest.strip_prefix(':').ok_or_else(wrong)?)),
+            },
+            // An address of IPv6 has more than one colon.
+            None => match place.split_once(':') {
+                Some((host, port)) if !port.contains(':') => (host, Some(port)),
+                _ => (place, None),
+            },
+        };
+    let spaced = |text: &str| text.contains(char::is_whitespace);
+    if host.is_empty() || host.starts_with('-') || spaced(host) || spaced(&user) {
+        return Err(wrong());
+    }
+    match port.map(str::parse::<u16>) {
+        None => Ok(format!("{user}{host}")),
+        Some(Ok(port @ 1..)) if host.contains(':') => Ok(format!("ssh://{user}[{host}]:{port}")),
+        Some(Ok(port @ 1..)) => Ok(format!("ssh://{user}{host}:{port}")),
+        Some(_) => Err(wrong()),
+    }
+}
+
+/// Parses a host map: lines `NODE HOST`, or a JSON object.
+fn entries(text: &str, file: &str) -> Result<Vec<HostMapEntry>, EngineError> {
+    let entry = |location: String, node: &str, host: &str| match parse_destination(host) {
+        Ok(host) => {
+            let nodes = vec![node.to_owned()];
+            Ok(HostMapEntry {
+                nodes,
+                host,
+                location,
+                must_match: true,
+                has_connection_settings: true,
+                refused: None,
+            })
+        }
+        Err(what) => Err(EngineError::usage(format!("{location}: {what}"))),
+    };
+    let mut found = Vec::new();
+    if text.trim_start().starts_with('{') {
+        let UniquePairs::<String>(pairs) = serde_json::from_str(text)
+            .map_err(|error| EngineError::usage(format!("--host-map {file}: {error}")))?;
+        for (node, host) in &pairs {
+            found.push(entry(format!("--host-map {file}: {node:?}"), node, host)?);
+        }
+    } else {
+        for (number, line) in (1..).zip(text.lines()) {
+            let location = format!("--host-map {file}:{number}");
+            let words: Vec<&str> =
+                line.split('#').next().unwrap_or_default().split_whitespace().collect();
+            match words.as_slice() {
+                [] => {}
+                [node, host] => found.push(entry(location, node, host)?),
+                _ => {
+                    return Err(EngineError::usage(format!("{location}: a line is NODE HOST"))
+                        .hint(
+                            "NODE is a host id, an address or a name; HOST is what ssh is given",
+                        ));
+                }
+            }
+        }
+    }
+    match found.is_empty() {
+        true => Err(EngineError::usage(format!("--host-map {file}: it maps no node"))),
+        false => Ok(found),
+    }
+}
+
+/// The members of a JSON object, in order. A duplicate name is an error; plain JSON would let the
+/// last one win.
+pub(crate) struct UniquePairs<T>(pub(crate) Vec<(String, T)>);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for UniquePairs<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Members<T>(PhantomData<T>);
+        impl<'de, T: Deserialize<'de>> Visitor<'de> for Members<T> {
+            type Value = UniquePairs<T>;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("an object of nodes and hosts")
+            }
+            fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<UniquePairs<T>, M::Error> {
+                let mut pairs: Vec<(String, T)> = Vec::new();
+                while let Some((node, host)) = map.next_entry::<String, T>()? {
+                    if pairs.iter().any(|(earlier, _)| *earlier == node) {
+                        let what = format!("{node:?} is there twice");
+                        return Err(serde::de::Error::custom(what));
+                    }
+                    pairs.push((node, host));
+                }
+                Ok(UniquePairs(pairs))
+            }
+        }
+        deserializer.deserialize_map(Members(PhantomData))
+    }
+}
+
+/// Converts a host of an inventory to an entry.
+fn entry_from_inventory(host: InventoryHost, file: &str) -> HostMapEntry {
+    let location = format!("--inventory {file}: {}", host.name);
+    let (reached, refused) = match inventory_destination(&host) {
+        Ok(reached) => (reached, host.refused),
+        Err(refusal) => (host.name.clone(), Some(refusal)),
+    };
+    let has_connection_settings = refused.is_some()
+        || host.port.is_some()
+        || [&host.node, &host.host, &host.user].into_iter().any(Option::is_some);
+    let nodes = match host.node {
+        Some(node) => vec![node],
+        None => [Some(host.name), host.host].into_iter().flatten().collect(),
+    };
+    HostMapEntry {
+        nodes,
+        host: reached,
+        location,
+        must_match: false,
+        has_connection_settings,
+        refused,
+    }
+}
+
+/// Returns the SSH destination of an inventory's host, with its user and port.
+///
+/// # Errors
+/// The host's variables do not form a valid destination.
+pub(crate) fn inventory_destination(host: &InventoryHost) -> Result<String, HostRefusal> {
+    let user = host.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
+    let name = host.host.as_ref().unwrap_or(&host.name);
+    let port = host.port.map(|port| format!(":{port}")).unwrap_or_default();
+    let name =
+        if name.contains(':') && host.port.is_some() { format!("[{name}]") } else { name.clone() };
+    let hint = "look at ansible_host, ansible_user and ansible_port";
+    parse_destination(&format!("{user}{name}{port}"))
+        .map_err(|message| HostRefusal { message, hint })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::session::client::tests::silent_caller;
+
+    #[test]
+    fn destination_may_have_user_and_port() {
+        for (text, login_flags) in [
+            ("n1", "n1"),
+            ("ann@n1", "ann@n1"),
+            ("n1:2222", "ssh://n1:2222"),
+            ("ann@n1:2222", "ssh://ann@n1:2222"),
+            ("::1", "::1"),
+            ("[::1]", "::1"),
+            ("ann@[fe80::1]:22", "ssh://ann@[fe80::1]:22"),
+            ("ssh://ann@n1:22", "ssh://ann@n1:22"),
+        ] {
+            assert_eq!(parse_destination(text).as_deref(), Ok(login_flags), "{text}");
+        }
+        for text in [
+            "",
+            "ann@",
+            "n1:",
+            "n1:0",
+            "n1:x",
+            "-oProxyCommand=x",
+            "[::1",
+            "[::1]22",
+            "a b",
+            "a b@n1",
+        ] {
+            assert!(parse_destination(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn parses_lines_and_json_object() {
+        let pairs = |text: &str| {
+            let entries = entries(text, "map").unwrap();
+            entries
+                .into_iter()
+                .map(|e| format!("{} {} {}", e.location, e.nodes[0], e.host))
+                .collect::<Vec<_>>()
+        };
+        let lines = pairs("# nodes\n\n10.0.0.1 n1 # the first\n 10.0.0.2\tann@n2:22\n");
+        assert_eq!(
+            lines,
+            ["--host-map map:3 10.0.0.1 n1", "--host-map map:4 10.0.0.2 ssh://ann@n2:22"]
+        );
+        assert_eq!(pairs(r#" {"a": "n1"}"#), [r#"--host-map map: "a" a n1"#]);
+        for (text, error) in [
+            ("10.0.0.1\n", "map:1: a line is NODE HOST"),
+            ("a b c\n", "map:1: a line is NODE HOST"),
+            ("a b:0\n", "map:1: \"b:0\" is no host"),
+            ("# none\n", "it maps no node"),
+            (r#"{"a": 1}"#, "expected a string"),
+            (r#"{"a": "x", "a": "y"}"#, "\"a\" is there twice"),
+        ] {
+            let rendered = entries(text, "map").unwrap_err().to_string();
+            assert!(rendered.contains(error), "{text:?}: {rendered}");
+        }
+    }
+
+    #[test]
+    fn seed_matches_any_spelling_of_its_address() {
+        let entries = entries("fe80:0::1 n1\nid-2 n2:22\n", "map").unwrap();
+        let (caller, used, warned) = (silent_caller(), Mutex::default(), Mutex::default());
+        let map = HostMap { caller, entries, used, warned };
+        let nothing = NodeIdentifiers::default();
+        assert_eq!(map.ssh_host("fe80::1", &nothing), "n1");
+        assert_eq!(map.ssh_host("id-2", &nothing), "ssh://n2:22");
+        assert_eq!(map.ssh_host("n3", &nothing), "n3");
+        let identifiers = NodeIdentifiers {
+            addresses: vec!["fe80::1".parse().unwrap()],
+            ..NodeIdentifiers::default()
+        };
+        assert_eq!(map.ssh_host("by-name", &identifiers), "n1");
+        // Named by its SSH destination.
+        assert_eq!(map.entry("n1").unwrap().nodes, ["fe80:0::1"]);
+    }
+}

@@ -1,0 +1,116 @@
+//! `plan`: previews the waves of a job. Reads the topology and starts nothing.
+use crate::{
+    Caller, EngineError, Session,
+    prepare::build_jobs::{LaunchRequest, PreparedJob, prepare_jobs},
+};
+use quorate_journal::JobDefinition;
+use quorate_ports::{Cluster, LogLevel, NodeHost, NodeKey};
+use quorate_ring::RingDispute;
+use quorate_runner::{proposal_groups, second_view, strategy_view};
+use quorate_schedule::{Job, Policy, SecondView, WavePlan};
+use quorate_spec::Spec;
+use std::collections::BTreeSet;
+
+/// The maximum number of disputed ring members that an error lists.
+const MAX_LISTED_DISPUTES: usize = 5;
+
+/// The preview of one cluster's job.
+#[derive(Clone, Debug)]
+pub struct JobPreview {
+    /// The job, as its first record would hold it.
+    pub created: JobDefinition,
+    /// Its waves.
+    pub waves: WavePlan,
+    /// Warnings for the operator.
+    pub warnings: Vec<String>,
+    /// The log lines of the strategy's component.
+    pub strategy_lines: Vec<(LogLevel, String)>,
+}
+
+impl Session {
+    /// Previews the jobs of `spec`, and passes them to `each` one after the other.
+    ///
+    /// # Errors
+    /// Those of [`Session::launch`] before anything is started.
+    pub async fn plan(&self, spec: Spec, each: impl FnMut(JobPreview)) -> Result<(), EngineError> {
+        self.for_next_request().prepare_and_preview(spec, each).await
+    }
+
+    async fn prepare_and_preview(
+        &self,
+        spec: Spec,
+        mut each: impl FnMut(JobPreview),
+    ) -> Result<(), EngineError> {
+        let request = LaunchRequest::new(self, spec).await?;
+        request.check_id_is_free(self)?;
+        let access = request.open_access(self)?;
+        let all = prepare_jobs(&request, self, &access).await?;
+        for mut prepared in all {
+            check_second_view(&*access.cluster, &mut prepared).await?;
+            each(build_preview(prepared, &self.caller).await?);
+        }
+        Ok(())
+    }
+}
+
+/// Compares the topology with another node's view of the ring. While observers disagree, a job
+/// starts no node and the true ring is unknown, so a preview would mislead.
+async fn check_second_view(
+    cluster: &dyn Cluster,
+    prepared: &mut PreparedJob,
+) -> Result<(), EngineError> {
+    let PreparedJob { created, seed, warnings, .. } = prepared;
+    if !created.policy.observes() {
+        return Ok(());
+    }
+    let seed = NodeHost { key: NodeKey(seed.clone()), host: seed.clone() };
+    let second = second_view(cluster, &created.topology, &seed, &created.hosts).await;
+    match &second {
+        SecondView::Differs(disputes) if created.policy.is_guarded() => {
+            Err(disputed_ring_error(disputes))
+        }
+        _ => {
+            warnings.extend(second.findings());
+            Ok(())
+        }
+    }
+}
+
+fn disputed_ring_error(disputes: &[RingDispute]) -> EngineError {
+    let what = "no plan can be drawn while nodes show different rings, and no job starts a node";
+    let mut causes: Vec<String> =
+        disputes.iter().take(MAX_LISTED_DISPUTES).map(RingDispute::describe).collect();
+    if disputes.len() > MAX_LISTED_DISPUTES {
+        causes.push(format!("and so it is with {} more", disputes.len() - MAX_LISTED_DISPUTES));
+    }
+    let hints: BTreeSet<String> =
+        disputes.iter().map(RingDispute::hint).take(MAX_LISTED_DISPUTES).collect();
+    EngineError::not_started(what)
+        .causes(causes)
+        .hints(hints)
+        .hint("--seed-host with another node reads the ring from there")
+}
+
+/// Computes the waves of one cluster.
+async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPreview, EngineError> {
+    let PreparedJob { created, guard, mut warnings, strategy, .. } = prepared;
+    let (topology, policy) = (&created.topology, &created.policy);
+    let Some(strategy) = strategy else {
+        let waves = WavePlan::plan(topology, &guard, policy, &created.targets);
+        return Ok(JobPreview { created, waves, warnings, strategy_lines: Vec::new() });
+    };
+    let one_pass = Policy { stages: Vec::new(), ..policy.clone() };
+    let mut job =
+        Job::new(topology.clone(), &created.targets, one_pass).map_err(EngineError::not_started)?;
+    let answer = strategy.propose(strategy_view(&created, &created.hosts, &mut job)).await;
+    let proposal = answer.proposal.inspect_err(|_| {
+        // There is no preview to carry these lines, so report them now.
+        answer.lines.iter().for_each(|(_, text)| caller.report(&format!("the strategy: {text}")));
+    })?;
+    let groups = proposal_groups(proposal);
+    let (waves, proposed) =
+        WavePlan::for_groups(topology, &guard, policy, &created.targets, groups);
+    let dropped = proposed.dropped.iter().map(|what| format!("the strategy's answer: {what}"));
+    warnings.extend(dropped);
+    Ok(JobPreview { created, waves, warnings, strategy_lines: answer.lines })
+}

@@ -1,0 +1,50 @@
+//! The topology of the simulated nodes: one token each, and one keyspace.
+use crate::EngineError;
+use quorate_contract::NodeFacts;
+use quorate_ring::{
+    Address, ClusterName, DataCenter, Keyspace, KeyspaceName, Node, NodeId, NodeStatus,
+    Partitioner, Rack, Replication, ReplicationFactor, RingShape, Token, TokenRing, Topology,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Spreads the nodes evenly over the ring, with a keyspace `shop` of three replicas in each data
+/// center.
+pub(super) fn build_topology(facts: &[NodeFacts]) -> Result<Topology, EngineError> {
+    let node = |facts: &NodeFacts| {
+        let (state, address) = (&facts.state.0, &facts.address);
+        Ok(Node {
+            host_id: None,
+            address: address
+                .parse()
+                .map(Address)
+                .map_err(|_| EngineError::usage(format!("{address} is no address")))?,
+            data_center: DataCenter::new(&facts.data_center),
+            rack: Rack::new(&facts.rack),
+            status: NodeStatus::from_letters(state)
+                .ok_or_else(|| EngineError::usage(format!("--state {state}: UN, DN, UJ, …")))?,
+            version: facts.version.clone(),
+        })
+    };
+    let nodes: Vec<Node> = facts.iter().map(node).collect::<Result<_, EngineError>>()?;
+    let step = u64::MAX / (nodes.len() as u64 + 1);
+    let token = |id: u32| Token::Number(i64::MIN.wrapping_add_unsigned(step * (u64::from(id) + 1)));
+    let owned = (0..nodes.len() as u32).map(|id| (token(id), NodeId(id))).collect();
+    let three = ReplicationFactor { total: 3, ..ReplicationFactor::default() };
+    let factors = nodes.iter().map(|node| (node.data_center.clone(), three)).collect();
+    let replication = Replication::NetworkTopology(factors);
+    Ok(Topology {
+        cluster: ClusterName::new("test"),
+        partitioner: Partitioner::Murmur3,
+        gone: BTreeSet::new(),
+        keyspaces: vec![Keyspace { name: KeyspaceName::new("shop"), replication }],
+        inferred: Vec::new(),
+        schema_versions: BTreeMap::new(),
+        ring: TokenRing::new(owned, Vec::new())
+            .map_err(|_| EngineError::usage("too many nodes"))?,
+        mismatches: Vec::new(),
+        metadata_service: Vec::new(),
+        gossip_only: BTreeSet::new(),
+        shape: RingShape::from_members(&[]),
+        nodes,
+    })
+}

@@ -1,0 +1,233 @@
+//! Checks the lease on a cluster before a job starts, and builds the lease request for its runner.
+use crate::{EngineError, Session, session::operator::current_operator};
+use quorate_journal::{ExecutionSite, JobDefinition, JobView, NodeHost};
+use quorate_ports::{
+    Cluster, Lease, LeaseIdentity, LoginTransport, Nonce, PreemptedHolder, SharedDir,
+};
+use quorate_ring::Topology;
+use quorate_runner::{FenceConfig, LeaseConfig, lease_holders, other_lease_holders};
+use quorate_schedule::{LeaseHolder, NodePhase, Policy, lease_nodes};
+use quorate_spec::LeaseOptions;
+use quorate_store::JobLock;
+use quorate_views::date_time;
+use std::sync::Arc;
+
+/// Returns the nonce that identifies a job in leases. An imported copy has its own, because the
+/// first machine may come back.
+pub(crate) fn job_nonce(view: &JobView) -> Nonce {
+    // Jobs that were made before there were nonces have none.
+    view.copy_nonce.or(view.definition.nonce).unwrap_or(Nonce(0))
+}
+
+/// The lease settings that the jobs of one run share.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LeaseSettings {
+    /// The directory of leases on nodes (`--lease-dir`).
+    pub(crate) dir: Option<String>,
+    pub(crate) options: LeaseOptions,
+}
+
+/// Returns `true` if a job needs the lease: it may take nodes down, or claims replicas.
+fn needs_lease(created: &JobDefinition) -> bool {
+    created.policy.needs_lease() && created.execution_site == ExecutionSite::Node
+}
+
+/// Returns the directory on nodes in which the jobs of a cluster see each other. `dir` is
+/// `--lease-dir`.
+pub(crate) fn shared_directory(topology: &Topology, dir: Option<&str>) -> SharedDir {
+    SharedDir { cluster: topology.cluster.to_string(), dir: dir.map(str::to_owned) }
+}
+
+/// Returns the hosts of the nodes that store the lease.
+fn lease_hosts(topology: &Topology, hosts: &[NodeHost]) -> Vec<NodeHost> {
+    lease_nodes(topology).iter().map(|id| hosts[id.index()].clone()).collect()
+}
+
+impl LeaseSettings {
+    /// Refuses a job if another has the lease, before anything is changed. Returns the holders to
+    /// preempt: the one that `--steal-lease` names, and those that no process runs any more.
+    ///
+    /// # Errors
+    /// Another job has the lease, and may not be preempted.
+    pub(crate) async fn check_holders(
+        &self,
+        session: &Session,
+        logins: &Arc<dyn LoginTransport>,
+        (created, own): (&JobDefinition, Nonce),
+        former: &[Nonce],
+        topology: &Topology,
+        hosts: &[NodeHost],
+    ) -> Result<Vec<PreemptedHolder>, EngineError> {
+        if !needs_lease(created) {
+            return match &self.options.steal {
+                None => Ok(Vec::new()),
+                // Such a job needed the lease in earlier releases, so command lines have the flag.
+                Some(_)
+                    if created.policy.affects_clients()
+                        && created.execution_site == ExecutionSite::Node =>
+                {
+                    session
+                        .caller
+                        .report("warning: --steal-lease is ignored: the job needs no lease");
+                    Ok(Vec::new())
+                }
+                Some(_) => Err(EngineError::usage(
+                    "--steal-lease: a job that leaves its nodes serving, or runs here, needs no lease",
+                )),
+            };
+        }
+        let nodes = lease_hosts(topology, hosts);
+        let place = shared_directory(topology, self.dir.as_deref());
+        let mut preempted_earlier = Vec::new();
+        let mut preempt = |tenant: LeaseIdentity| {
+            if former.contains(&tenant.nonce) {
+                return Ok(PreemptedHolder { nonce: tenant.nonce, run: tenant.run, is_gone: true });
+            }
+            let steals = self.options.steal.as_ref() == Some(&tenant.holder.job.0);
+            let left = abandoned_job(session, &tenant);
+            let is_gone = left.is_some();
+            match left.and_then(|view| interrupted_job_error(&view)) {
+                Some(refusal) if !steals => Err(refusal),
+                None if !steals && !is_gone => {
+                    Err(lease_held_error(topology, &tenant.holder, self.options.steal.as_deref()))
+                }
+                _ => {
+                    // A holder that the dead job preempted may not have noticed yet.
+                    preempted_earlier.extend(tenant.preempted.filter(|_| is_gone));
+                    Ok(PreemptedHolder { nonce: tenant.nonce, run: tenant.run, is_gone })
+                }
+            }
+        };
+        let (others, robbed) = other_lease_holders(logins.clone(), nodes, place, own).await;
+        let mut preempted: Vec<PreemptedHolder> =
+            others.into_iter().map(&mut preempt).collect::<Result<_, _>>()?;
+        // Nor may a holder that an earlier run of this job preempted.
+        for victim in preempted_earlier.into_iter().chain(robbed) {
+            if !preempted.contains(&victim) {
+                preempted.push(victim);
+            }
+        }
+        Ok(preempted)
+    }
+
+    /// Returns `true` if another job's lease does not refuse this job: its window is closed.
+    /// The job asks for the lease when the window opens, and waits for it then.
+    pub(crate) fn can_wait(&self, session: &Session, policy: &Policy) -> bool {
+        self.options.steal.is_none() && !policy.windows.is_open(session.clock.wall_now())
+    }
+
+    /// Returns where a job sees actions of other jobs; `None` if it never logs in to a node.
+    pub(crate) fn fences(
+        &self,
+        logins: &Arc<dyn LoginTransport>,
+        cluster: &dyn Cluster,
+        view: &JobView,
+    ) -> Option<FenceConfig> {
+        (view.definition.execution_site == ExecutionSite::Node || !cluster.runs_locally()).then(
+            || FenceConfig {
+                leases: logins.clone(),
+                shared_dir: shared_directory(&view.definition.topology, self.dir.as_deref()),
+                own_nonce: job_nonce(view),
+            },
+        )
+    }
+
+    /// Builds the lease request for a job's runner; `None` if the job needs no lease.
+    pub(crate) fn lease_request(
+        &self,
+        logins: &Arc<dyn LoginTransport>,
+        view: &JobView,
+        preempted: Vec<PreemptedHolder>,
+    ) -> Option<LeaseConfig> {
+        let created = &view.definition;
+        needs_lease(created).then(|| {
+            let by = current_operator();
+            let (owner, host) = by.split_once('@').unwrap_or((by.as_str(), ""));
+            let holder = LeaseHolder {
+                job: created.job.clone(),
+                owner: owner.into(),
+                host: host.into(),
+                command: created.command.name.clone(),
+                since: view.created_at / 1000,
+            };
+            // The runner fills in the number of the run.
+            let identity =
+                LeaseIdentity { holder, nonce: job_nonce(view), run: 0, preempted: None };
+            let shared_dir = shared_directory(&created.topology, self.dir.as_deref());
+            LeaseConfig {
+                leases: logins.clone(),
+                lease: Lease { shared_dir, identity, preempted, release_count: 0 },
+                accepts_missing: self.options.accept_missing,
+            }
+        })
+    }
+}
+
+/// Returns the holder's job if it last ran on this machine and no process runs it now. Its lease
+/// may stay on nodes for a while, and blocks nobody.
+fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
+    let LeaseHolder { job, host, .. } = &tenant.holder;
+    let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
+    // Long host names are truncated.
+    let is_here =
+        current_operator().split_once('@').is_some_and(|(_, here)| here.starts_with(&**host));
+    let is_left = is_here && matches!(JobLock::is_held(&session.home, job), Ok(false));
+    is_left.then(|| session.view(job).ok().filter(is_same)).flatten()
+}
+
+/// Returns an error if the job was interrupted in the middle of its command. That command may take
+/// its node down at any time, and no round shows this in advance.
+fn interrupted_job_error(view: &JobView) -> Option<EngineError> {
+    let job = &view.definition.job;
+    let node = view.key(view.job.in_phase(NodePhase::Running).next()?);
+    let what = format!("job {job} was cut off in the middle of its command, which may go on there");
+    Some(
+        EngineError::not_started(what)
+            .at(node)
+            .hint(format!("quorate continue {job} goes on with it"))
+            .hint(format!("--steal-lease {job} begins all the same")),
+    )
+}
+
+fn lease_held_error(
+    topology: &Topology,
+    holder: &LeaseHolder,
+    victim: Option<&str>,
+) -> EngineError {
+    let job = &holder.job;
+    let of_another = match victim {
+        Some(victim) => format!("--steal-lease {victim}: it isn't job {victim} that has it; "),
+        None => String::new(),
+    };
+    let since = date_time(holder.since * 1000);
+    EngineError::not_started(format!(
+        "{of_another}{holder} has run on {} since {since} UTC, and one job at a time may take nodes down there",
+        topology.cluster
+    ))
+    .hint("wait until it has ended")
+    .hint(format!(
+        "--steal-lease {job} begins at once: that job starts no further node then, and those that run there now go on to their end"
+    ))
+}
+
+/// Describes, for `doctor`, the holders of a cluster's lease and the nodes that cannot store one.
+pub(crate) async fn lease_notes(
+    logins: &Arc<dyn LoginTransport>,
+    dir: Option<String>,
+    topology: &Topology,
+    hosts: &[NodeHost],
+) -> Vec<String> {
+    let place = shared_directory(topology, dir.as_deref());
+    let nodes = lease_hosts(topology, hosts);
+    let (found, faults) = lease_holders(logins.clone(), nodes, place).await;
+    let held = found.into_iter().map(|LeaseIdentity { holder, .. }| {
+        let since = date_time(holder.since * 1000);
+        format!(
+            "{holder} has the lease on the cluster since {since} UTC: no other job may take nodes down there"
+        )
+    });
+    // The preflight reports unreachable nodes itself.
+    let unfit =
+        faults.into_iter().filter(|fault| fault.kind == quorate_ports::TransportErrorKind::Node);
+    held.chain(unfit.map(|fault| format!("no lease can lie on {fault}"))).collect()
+}

@@ -1,0 +1,528 @@
+//! Builds one [`PreparedJob`] per cluster from a spec: targets, policy, command and warnings.
+//! Changes nothing on a node or in a journal.
+use crate::{
+    EngineError, Session,
+    access::{
+        adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
+        nodetool_call,
+        passwords::PasswordNeed,
+    },
+    execute::notices,
+    hosts::{host_map::HostMap, inventory::variables::LoginFlags, reverse_dns::use_dns_names},
+    plugins::{bundled, limits::parse_plugin_limits},
+    preflight::lease::LeaseSettings,
+    prepare::{
+        arguments,
+        clusters::{TargetCluster, check_data_centers, read_clusters},
+        gates,
+        host_variables::{HostVariables, NodeVariables},
+        policy::{self, ClusterPolicy, PolicyDraft},
+        stages,
+        targets::{default_host, filter_data_centers, named_hosts, resolve_targets, seed_hosts},
+        uploads,
+    },
+};
+use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
+use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
+use quorate_nodetool::NodetoolCall;
+use quorate_ports::{
+    CommandError, CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost,
+};
+use quorate_ring::{HostId, NodeId, Topology};
+use quorate_runner::node_facts;
+use quorate_schedule::{Guard, ReplicationGroup};
+use quorate_spec::{ArgumentValue, ExecutionSite, JmxPassword, Spec};
+use quorate_store::new_nonce;
+use quorate_views::findings;
+use serde_json::Value;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// The number of past jobs that are searched for durations.
+const MAX_PAST_JOBS: usize = 20;
+
+/// Words which suggest that a command takes its node down.
+const RESTART_WORDS: [&str; 3] = ["reboot", "restart", "shutdown"];
+
+/// A validated spec, with the command and the files that it names already loaded.
+pub(crate) struct LaunchRequest {
+    pub(crate) spec: Spec,
+    /// The hosts to query for the topology.
+    seeds: Vec<String>,
+    /// The hosts to run on; empty means all.
+    named_hosts: Vec<String>,
+    pub(crate) command: Arc<dyn CommandHost>,
+    arguments: BTreeMap<String, Value>,
+    nodetool_call: NodetoolCall,
+    host_map: HostMap,
+    variables: HostVariables,
+    /// The files that the command may put on nodes.
+    pub(crate) uploads: quorate_runner::Uploads,
+}
+
+impl LaunchRequest {
+    /// Loads what a spec names, and makes the checks that need no cluster. Those come before any
+    /// password prompt and before a topology is read.
+    ///
+    /// # Errors
+    /// Options are invalid or conflict, or a file cannot be read.
+    pub(crate) async fn new(session: &Session, spec: Spec) -> Result<Self, EngineError> {
+        spec.validate()?;
+        session.check_windows(&spec.order.windows)?;
+        let caller = &session.caller;
+        let given = LoginFlags::from_login(&spec.login);
+        let command = session.components.load_command(&spec.command, &spec.limits.plugin).await?;
+        let mut request = Self {
+            host_map: HostMap::read(caller, &spec.targets, &spec.addressing, given)?,
+            variables: HostVariables::read(caller, spec.hosts_variables.as_deref())?,
+            seeds: seed_hosts(&spec.targets)?,
+            named_hosts: named_hosts(caller, &spec.targets, given)?,
+            arguments: arguments::parse_command_arguments(command.manifest(), &spec)?,
+            nodetool_call: NodetoolCall::default(),
+            uploads: quorate_runner::Uploads::default(),
+            command,
+            spec,
+        };
+        request.uploads =
+            uploads::open(request.command.manifest(), &request.spec, &request.arguments)?;
+        if matches!(request.spec.site, ExecutionSite::Local { nodetool: true, .. })
+            && request.spec.login.sudo.is_some()
+        {
+            let what = "--sudo is for what runs on nodes; with --local-nodetool nothing does";
+            return Err(EngineError::usage(what));
+        }
+        request.check_keyspace_flag()?;
+        // The cluster is not known yet.
+        let plan =
+            request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
+        request.draft_policy(session, &request.validate_stages(plan)?).await?;
+        request.spec.output_directory.as_deref().map_or(Ok(()), check_output_directory)?;
+        // Last, because it may prompt the operator.
+        request.nodetool_call =
+            nodetool_call::build_call(caller, &request.spec.nodetool, &request.spec.site)?;
+        Ok(request)
+    }
+
+    /// Refuses `--keyspace` if the operator could mistake it for a limit on a bundled command's
+    /// work. For cstar's scripts the flag keeps its meaning.
+    fn check_keyspace_flag(&self) -> Result<(), EngineError> {
+        const OWN: &str = "keyspace-name";
+        let Manifest { name, arguments, impact, .. } = self.command.manifest();
+        let has_own = arguments.iter().any(|argument| argument.name == OWN);
+        let misleads = !self.spec.guarantee.keyspaces.is_empty()
+            && !self.spec.arguments.contains_key(OWN)
+            && (has_own || *impact == Impact::None)
+            && bundled::by_digest(name, ComponentKind::Command, self.command.digest()).is_some();
+        if !misleads {
+            return Ok(());
+        }
+        let what =
+            format!("--keyspace names what the guard keeps: `{name}` would work on all keyspaces");
+        Err(EngineError::usage(what).hint(if has_own {
+            "--keyspace-name limits the work"
+        } else {
+            "leave it out"
+        }))
+    }
+
+    /// Returns the lease settings of the request's jobs.
+    pub(crate) fn lease_settings(&self) -> LeaseSettings {
+        LeaseSettings { dir: self.spec.login.lease_dir.clone(), options: self.spec.lease.clone() }
+    }
+
+    /// Returns `true` if clusters run in parallel. If only the manifest asks for that,
+    /// `--stop-after` makes them serial, because it cannot count across parallel clusters.
+    pub(crate) fn clusters_in_parallel(&self) -> bool {
+        let order = &self.spec.order;
+        let usual = self.command.manifest().cluster_parallel && order.stop_after.is_none();
+        order.clusters_in_parallel.unwrap_or(usual)
+    }
+
+    /// Returns the command's name as the operator typed it.
+    fn display_name(&self) -> &str {
+        match self.spec.site {
+            ExecutionSite::Local { .. } => arguments::LOCAL_COMMAND_NAME,
+            ExecutionSite::Node => &self.command.manifest().name,
+        }
+    }
+
+    async fn draft_policy(
+        &self,
+        session: &Session,
+        stages: &[Stage],
+    ) -> Result<PolicyDraft, EngineError> {
+        policy::draft_policy(&session.components, &self.spec, self.command.manifest(), stages).await
+    }
+
+    /// Refuses an id that another job has.
+    pub(crate) fn check_id_is_free(&self, session: &Session) -> Result<(), EngineError> {
+        let Some(id) = self.spec.job.clone().map(JobId) else { return Ok(()) };
+        match session.store.contains(&id)? {
+            false => Ok(()),
+            true => Err(id_taken_error(&id)),
+        }
+    }
+
+    /// Opens access to the nodes. May ask for passwords.
+    pub(crate) fn open_access(&self, session: &Session) -> Result<ClusterAccess, EngineError> {
+        let Spec { login, nodetool, cql, site, .. } = &self.spec;
+        let ssh = open_ssh(&session.caller, login, PasswordNeed::IfNamed)?;
+        let transport = open_transport(session, &ssh, site)?;
+        let asking = QueryOptions {
+            call: &self.nodetool_call,
+            nodetool_timeout_ms: nodetool.timeout_ms,
+            cql,
+            place: site,
+        };
+        ClusterAccess::new(&session.caller, ssh, transport, asking)
+    }
+
+    /// Returns a warning if a local command seems to restart nodes and has no gate.
+    fn restart_warning(&self) -> Option<String> {
+        let is_local = matches!(self.spec.site, ExecutionSite::Local { .. });
+        (is_local && self.spec.gates.is_empty() && mentions_restart(&self.arguments)).then(|| {
+            "the command seems to take nodes down and back, and whether they went isn't looked at: \
+             --gate new-process waits until each has another process"
+                .into()
+        })
+    }
+
+    /// Calls the command's `plan` with the request's arguments.
+    async fn plan_command(&self, context: PlanContext) -> Result<PlanDocument, CommandError> {
+        let context = PlanContext { arguments: self.arguments.clone(), ..context };
+        let planned = self.command.plan(context).await;
+        planned.map_err(|error| CommandError { command: self.display_name().to_owned(), ..error })
+    }
+
+    fn validate_stages(&self, plan: PlanDocument) -> Result<Vec<Stage>, EngineError> {
+        let checked = stages::validate_plan(self.command.manifest(), plan);
+        checked.map_err(|what| EngineError::not_started(what).at(self.display_name()))
+    }
+}
+
+/// A job that is fully decided and not yet journalled.
+pub(crate) struct PreparedJob {
+    pub(crate) created: JobDefinition,
+    pub(crate) guard: Guard,
+    /// Warnings for the operator.
+    pub(crate) warnings: Vec<String>,
+    pub(crate) strategy: Option<Arc<dyn StrategyHost>>,
+    /// The variables of single nodes.
+    pub(crate) variables: NodeVariables,
+    /// A keyspace loses its consistency level in any order of nodes, so the client has to confirm.
+    pub(crate) causes_outage: bool,
+    /// The lease holders that this job preempts.
+    pub(crate) preempted: Vec<PreemptedHolder>,
+    /// The host from which the topology was read.
+    pub(crate) seed: String,
+    /// The hosts that were named to run on; empty means all.
+    pub(crate) named_hosts: Vec<String>,
+}
+
+/// Reads the clusters, and prepares one job for each. Changes nothing.
+pub(crate) async fn prepare_jobs(
+    request: &LaunchRequest,
+    session: &Session,
+    access: &ClusterAccess,
+) -> Result<Vec<PreparedJob>, EngineError> {
+    let (seeds, named) = (&request.seeds, &request.named_hosts);
+    let prepared = prepare_jobs_from(request, session, access, seeds, named).await?;
+    request.host_map.check_all_used()?;
+    request.variables.check_all_used()?;
+    Ok(prepared)
+}
+
+/// Prepares jobs from these seeds and named hosts instead of the request's.
+pub(crate) async fn prepare_jobs_from(
+    request: &LaunchRequest,
+    session: &Session,
+    access: &ClusterAccess,
+    seeds: &[String],
+    named: &[String],
+) -> Result<Vec<PreparedJob>, EngineError> {
+    let given = request.spec.guarantee.replications();
+    let clusters = read_clusters(
+        &session.caller,
+        &access.logins,
+        &*access.cluster,
+        seeds,
+        named,
+        &given,
+        &request.host_map,
+    )
+    .await?;
+    check_data_centers(&clusters, &request.spec.targets.data_centers)?;
+    let mut prepared = Vec::new();
+    for found in clusters {
+        prepared.extend(prepare_job(request, session, access, found).await?);
+    }
+    if prepared.is_empty() {
+        return Err(EngineError::not_started("no node is left to run on"));
+    }
+    enforce_id(request, session, &mut prepared)?;
+    Ok(prepared)
+}
+
+/// Prepares the job of one cluster; `None` if the cluster has no target.
+async fn prepare_job(
+    request: &LaunchRequest,
+    session: &Session,
+    access: &ClusterAccess,
+    TargetCluster { discovered: found, named_hosts }: TargetCluster,
+) -> Result<Option<PreparedJob>, EngineError> {
+    let ResolvedHosts { hosts, targets, mut warnings } =
+        resolve_hosts(request, access, &found.topology, &named_hosts).await?;
+    if targets.is_empty() {
+        return Ok(None);
+    }
+    let variables = request.variables.by_node(&*access.logins, &found.topology, &hosts).await?;
+    let context = PlanContext {
+        cluster: found.topology.cluster.to_string(),
+        nodes: found.topology.nodes.iter().zip(&hosts).map(|(a, b)| node_facts(a, b)).collect(),
+        targets: targets.iter().map(|id| hosts[id.index()].key.0.clone()).collect(),
+        ..PlanContext::default()
+    };
+    let stages = request.validate_stages(request.plan_command(context).await?)?;
+    let draft = request.draft_policy(session, &stages).await?;
+    let ClusterPolicy { policy, component, strategy } =
+        policy::finalize_policy(draft, &request.spec, &found.topology, &hosts)?;
+    let cluster = found.topology.cluster.as_str();
+    session.components.check_policies(&*request.command, component.as_ref(), cluster)?;
+    session.components.check_named_programs(&*request.command, &request.arguments, cluster)?;
+    let guard = Guard::new(&found.topology, &policy);
+    let is_unaccepted = |(family, _): &(&ReplicationGroup, usize)| !family.is_outage_accepted;
+    // A keyspace with an unknown replication factor counts as an outage only with `--strict`.
+    let unsure =
+        request.spec.guarantee.strict && guard.groups_with_unknown_rf().iter().any(is_unaccepted);
+    let causes_outage = policy.is_guarded()
+        && (unsure || guard.groups_tolerating_no_outage().iter().any(is_unaccepted));
+    warnings.extend(found.skipped_seeds.iter().map(|why| format!("a seed was passed over: {why}")));
+    warnings.extend(found.notes);
+    if policy.observes() {
+        warnings.extend(request.restart_warning());
+        warnings.extend(findings(&found.topology, &guard, &policy));
+    }
+    if policy.unguarded && policy.observes() {
+        warnings.extend(shared_ranges_warning(&found.topology, &guard, &targets));
+    }
+    let command = JobCommand {
+        name: request.command.manifest().name.clone(),
+        version: request.command.manifest().version.clone(),
+        digest: request.command.digest().to_owned(),
+        stage: stages[0].name.clone(),
+        arguments: request.arguments.clone(),
+        limits: parse_plugin_limits(&request.spec.limits.plugin)?.assignments(),
+        summary: arguments::command_summary(request.command.manifest(), &request.spec),
+    };
+    let created = JobDefinition {
+        format: FORMAT,
+        spec: Some(StoredSpec::Known(Box::new(spec_to_store(
+            &request.spec,
+            request.command.manifest(),
+        )?))),
+        job: session.unused_job_id()?,
+        nonce: Some(new_nonce()?),
+        durations: past_durations(session, &command.name, &found.topology)?,
+        command,
+        topology: found.topology,
+        hosts,
+        targets,
+        policy,
+        strategy: component,
+        ssh: BTreeMap::new(),
+        execution_site: request.spec.site.clone(),
+        nodetool: BTreeMap::new(),
+        variables: request.variables.names(),
+        addresses: request.host_map.entries_to_store(),
+    };
+    gates::check_satisfiable(&*access.cluster, &created).await?;
+    let seed = found.seed.host;
+    Ok(Some(PreparedJob {
+        created,
+        guard,
+        warnings,
+        strategy,
+        variables,
+        causes_outage,
+        preempted: Vec::new(),
+        seed,
+        named_hosts,
+    }))
+}
+
+/// The key and the SSH destination of each node of a cluster, and the targets among them.
+struct ResolvedHosts {
+    hosts: Vec<NodeHost>,
+    targets: BTreeSet<NodeId>,
+    warnings: Vec<String>,
+}
+
+async fn resolve_hosts(
+    request: &LaunchRequest,
+    access: &ClusterAccess,
+    topology: &Topology,
+    named: &[String],
+) -> Result<ResolvedHosts, EngineError> {
+    let mut hosts: Vec<NodeHost> = topology.nodes.iter().map(default_host).collect();
+    let mut warnings = Vec::new();
+    if request.spec.addressing.resolve_hostnames {
+        warnings.extend(use_dns_names(&mut hosts).await);
+    }
+    request.host_map.apply(&access.logins, topology, &mut hosts).await?;
+    let mut targets: BTreeSet<NodeId> = topology.ids().collect();
+    if !named.is_empty() {
+        targets = resolve_targets(&*access.logins, topology, named, &request.host_map, &mut hosts)
+            .await?;
+    }
+    filter_data_centers(topology, &request.spec.targets.data_centers, &mut targets);
+    warnings.extend(
+        request
+            .host_map
+            .verify_host_ids(&*access.logins, &access.cluster, topology, &hosts, &targets)
+            .await?,
+    );
+    Ok(ResolvedHosts { hosts, targets, warnings })
+}
+
+/// Gives the job the id of `--enforced-job-id`, if no other job has it.
+fn enforce_id(
+    request: &LaunchRequest,
+    session: &Session,
+    prepared: &mut [PreparedJob],
+) -> Result<(), EngineError> {
+    let Some(id) = request.spec.job.clone().map(JobId) else { return Ok(()) };
+    let [only] = prepared else {
+        let what = format!("--enforced-job-id: {id} can't be the id of {} jobs", prepared.len());
+        return Err(EngineError::usage(what)
+            .hint("each cluster has a job of its own: start them one by one"));
+    };
+    request.check_id_is_free(session)?;
+    only.created.job = id;
+    Ok(())
+}
+
+/// Builds the error for a requested id that another job has.
+pub(crate) fn id_taken_error(id: &JobId) -> EngineError {
+    EngineError::not_started(format!("--enforced-job-id: there is a job {id} already"))
+        .hint(format!("quorate show {id}; `quorate cleanup-jobs` removes old ones"))
+}
+
+/// Checks that the longest existing part of the path is a directory.
+fn check_output_directory(dir: &Path) -> Result<(), EngineError> {
+    match dir.ancestors().find(|part| part.exists()) {
+        Some(part) if !part.is_dir() => {
+            let (dir, part) = (dir.display(), part.display());
+            let what = format!("--output-directory {dir}: {part} isn't a directory");
+            Err(EngineError::usage(what).hint(
+                "outputs go to DIR/NODE/{out,err,status}: name a directory, or one to be made",
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns a warning if `--strategy all` runs nodes together that share token ranges.
+fn shared_ranges_warning(
+    topology: &Topology,
+    guard: &Guard,
+    targets: &BTreeSet<NodeId>,
+) -> Option<String> {
+    let (keyspace, one, other) = guard.find_shared_range(targets)?;
+    let name = |id: NodeId| topology.node(id).address;
+    Some(format!(
+        "strategy all runs nodes together that share ranges, {} and {} of {keyspace} among them: \
+         if the command takes them down, requests fail",
+        name(one),
+        name(other)
+    ))
+}
+
+/// Returns the spec as a job stores it: with absolute paths, and without JMX or CQL password files
+/// that are pipes, since those can be read only once.
+fn spec_to_store(spec: &Spec, manifest: &Manifest) -> Result<Spec, EngineError> {
+    let mut stored = spec.clone();
+    if let Some(JmxPassword::File(path)) = &stored.nodetool.password
+        && !path.is_file()
+    {
+        stored.nodetool.password = Some(JmxPassword::Prompt);
+    }
+    stored.cql.password_file.take_if(|path| !path.is_file());
+    for path in stored.paths_mut() {
+        *path = absolute_path(path)?;
+    }
+    stored.notify = notices::with_absolute_paths(&stored.notify)?;
+    for argument in manifest.arguments.iter().filter(|a| a.kind == ArgumentKind::File) {
+        if let Some(ArgumentValue::Texts(paths)) = stored.arguments.get_mut(&argument.name) {
+            for path in paths {
+                *path = absolute_path(Path::new(path))?.display().to_string();
+            }
+        }
+    }
+    uploads::make_absolute(manifest, &mut stored)?;
+    Ok(stored)
+}
+
+fn absolute_path(path: &Path) -> Result<PathBuf, EngineError> {
+    // These two name no file.
+    if path == Path::new("-") || path == Path::new("none") {
+        return Ok(path.to_owned());
+    }
+    std::path::absolute(path)
+        .map_err(|error| EngineError::usage(format!("{}: {error}", path.display())))
+}
+
+/// Returns each node's duration in milliseconds, from the newest job of this command that confirmed
+/// the node. Nodes are matched by host id.
+fn past_durations(
+    session: &Session,
+    command: &str,
+    topology: &Topology,
+) -> Result<BTreeMap<NodeId, u64>, EngineError> {
+    let mut durations = BTreeMap::new();
+    let known: BTreeMap<&HostId, NodeId> =
+        topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
+    // The newest first.
+    for job in session.store.jobs()?.into_iter().rev().take(MAX_PAST_JOBS) {
+        // Skip a job that this version cannot read.
+        let Ok(past) = session.view(&job) else { continue };
+        if past.definition.command.name != command
+            || past.definition.topology.cluster != topology.cluster
+        {
+            continue;
+        }
+        for (id, run) in past.job.nodes() {
+            let host = past.job.topology().node(*id).host_id.as_ref();
+            let Some(node) = host.and_then(|host| known.get(host)) else { continue };
+            if let (Some(start), Some(end)) = (run.started_at, run.confirmed_at) {
+                durations.entry(*node).or_insert(end.saturating_sub(start));
+            }
+        }
+    }
+    Ok(durations)
+}
+
+fn mentions_restart(arguments: &BTreeMap<String, Value>) -> bool {
+    let text = |value: &Value| {
+        RESTART_WORDS.iter().any(|word| value.as_str().is_some_and(|t| t.contains(word)))
+    };
+    arguments.values().any(|value| match value {
+        Value::Array(words) => words.iter().any(text),
+        value => text(value),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn detects_restart_words_in_arguments() {
+        let of = |name: &str, value: Value| mentions_restart(&[(name.to_owned(), value)].into());
+        assert!(of("argv", serde_json::json!(["ssh", "{}", "sudo reboot"])));
+        assert!(of("command", "aws ec2 reboot-instances --instance-ids $(id_of {})".into()));
+        assert!(!of("argv", serde_json::json!(["ping", "{}"])));
+    }
+}

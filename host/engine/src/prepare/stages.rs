@@ -1,0 +1,129 @@
+//! Validates a command's plan: its stages must be consistent, and stay within the manifest.
+use quorate_contract::{Impact, Manifest, PlanDocument, Stage};
+use quorate_ring::parse::is_unprintable;
+use quorate_schedule::Strategy;
+
+/// The maximum number of stages in a plan.
+const MAX_STAGES: usize = 100;
+/// The length limits of a stage's name, which becomes part of a file name on nodes, and of its
+/// texts.
+const MAX_NAME_CHARS: usize = 64;
+const MAX_TEXT_BYTES: usize = 1_000;
+/// The longest soak, in milliseconds: a year.
+const MAX_SOAK_MS: u64 = 365 * 86_400_000;
+
+/// Validates a plan, and returns its stages: at least one.
+///
+/// # Errors
+/// Describes the plan's first problem for the operator.
+pub(crate) fn validate_plan(manifest: &Manifest, plan: PlanDocument) -> Result<Vec<Stage>, String> {
+    let stages = plan.stages;
+    if stages.len() > MAX_STAGES {
+        return Err(format!("its plan has {} stages, {MAX_STAGES} are the most", stages.len()));
+    }
+    for (index, stage) in stages.iter().enumerate() {
+        let usable = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
+        if !(1..=MAX_NAME_CHARS).contains(&stage.name.len()) || !stage.name.chars().all(usable) {
+            let name: String = stage.name.chars().take(MAX_NAME_CHARS).collect();
+            return Err(format!("its stage is called {name:?}: letters, digits, - and _"));
+        }
+        if let Some(problem) = stage_problem(manifest, stage, &stages[..index]) {
+            return Err(format!("its stage {} {problem}", stage.name));
+        }
+    }
+    Ok(if stages.is_empty() { vec![Stage::new("main", "")] } else { stages })
+}
+
+/// Returns `true` if the plan is one pass over all targets, which a job runs without stages.
+pub(crate) fn is_single_pass(stages: &[Stage]) -> bool {
+    matches!(stages, [only] if *only == Stage { impact: only.impact, ..Stage::new(&only.name, "") })
+}
+
+fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option<&'static str> {
+    let (impact, select) = (stage.impact.unwrap_or(manifest.impact), &stage.select);
+    let is_before = |name: &String| before.iter().any(|earlier| earlier.name == *name);
+    let mut named = [&select.done_of, &select.failed_of, &select.rest_of].into_iter().flatten();
+    let texts = [&stage.summary].into_iter().chain(&stage.pause).chain(&stage.no_way_back);
+    let is_unfit = |text: &String| text.len() > MAX_TEXT_BYTES || text.chars().any(is_unprintable);
+    let has_impact = impact != Impact::None;
+    let checks = [
+        (is_before(&stage.name), "comes twice"),
+        (
+            (impact < manifest.impact || stage.keeps_serving)
+                && !manifest.lighter_stages.contains(&stage.name),
+            "makes less of what it does to nodes than its manifest, which is what was agreed to: \
+             the manifest's lighter-stages have to name it",
+        ),
+        (!named.all(is_before), "selects by a stage that doesn't come before it"),
+        (
+            texts.chain(&stage.gates).chain(select.keys.iter().flatten()).any(is_unfit),
+            "has a text that isn't one printable line of at most 1,000 bytes",
+        ),
+        (
+            stage
+                .strategy
+                .as_deref()
+                .is_some_and(|name| Strategy::from_native_name(name).is_none()),
+            "names another strategy than one, topology, quorum and all",
+        ),
+        ([stage.max_concurrency, select.first].contains(&Some(0)), "allows 0 nodes"),
+        (
+            stage.again_elsewhere && (has_impact || !stage.once),
+            "has again-elsewhere, which needs once and the impact none",
+        ),
+        (stage.claims && has_impact, "has claims, which need the impact none"),
+        (
+            stage.keeps_serving && (impact != Impact::Load || stage.risks_data),
+            "has keeps-serving, which needs the impact load and excludes risks-data",
+        ),
+        (stage.read_only && !stage.keeps_serving, "has read-only, which needs keeps-serving"),
+        (stage.risks_data && !has_impact, "has risks-data, and no impact: no node would stay out"),
+        (
+            !stage.gates.is_empty() && !has_impact,
+            "has gates, and no impact: nobody would look at them",
+        ),
+        (stage.soak_ms > 0 && before.is_empty(), "has a soak, and no stage before it"),
+        (stage.soak_ms > MAX_SOAK_MS, "has a soak of more than a year"),
+    ];
+    checks.into_iter().find(|(fails, _)| *fails).map(|(_, problem)| problem)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn rejects_inconsistent_or_overreaching_plans() {
+        let manifest = json!({"name": "a", "version": "1", "summary": "s", "impact": "down", "lighter-stages": ["look", "b"]});
+        let manifest = from_value(manifest).unwrap();
+        let after_look = |stage| {
+            let plan = json!({"stages": [{"name": "look", "impact": "none"}, stage]});
+            validate_plan(&manifest, from_value(plan).unwrap())
+        };
+        assert!(after_look(json!({"name": "c", "select": {"done-of": "look"}})).is_ok());
+        let load = json!({"name": "a", "version": "1", "summary": "s", "impact": "load"});
+        let unguarded = json!({"stages": [{"name": "c", "keeps-serving": true}]});
+        let refusal = validate_plan(&from_value(load).unwrap(), from_value(unguarded).unwrap());
+        assert!(refusal.unwrap_err().contains("lighter-stages"));
+        for (stage, expected) in [
+            (json!({"name": "c", "impact": "none"}), "lighter-stages"),
+            (json!({"name": "b", "keeps-serving": true}), "needs the impact load"),
+            (json!({"name": "b", "read-only": true}), "needs keeps-serving"),
+            (json!({"name": "look"}), "comes twice"),
+            (json!({"name": "../x"}), "letters"),
+            (json!({"name": "b", "select": {"rest-of": "b"}}), "doesn't come before"),
+            (json!({"name": "b", "pause": "\u{1b}[2J"}), "printable"),
+            (json!({"name": "b", "strategy": "rack"}), "another strategy"),
+            (json!({"name": "b", "max-concurrency": 0}), "0 nodes"),
+            (json!({"name": "b", "once": true, "again-elsewhere": true}), "again-elsewhere"),
+            (json!({"name": "b", "claims": true}), "claims"),
+            (json!({"name": "b", "impact": "none", "risks-data": true}), "risks-data"),
+            (json!({"name": "b", "impact": "none", "gates": ["new-process"]}), "gates"),
+            (json!({"name": "b", "soak-ms": u64::MAX}), "a year"),
+        ] {
+            let message = after_look(stage).unwrap_err();
+            assert!(message.contains(expected), "{message}");
+        }
+    }
+}

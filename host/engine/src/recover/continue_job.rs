@@ -1,0 +1,633 @@
+//! Continues a job from its journal: reattaches to interrupted runs, and starts the nodes that are
+//! left.
+mod correction;
+mod node_checks;
+
+use crate::{
+    EngineError, HandoverState, JobOutcome, Session,
+    access::{
+        adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
+        nodetool_call,
+        passwords::PasswordNeed,
+        stored_spec::{stored_login, stored_nodetool, stored_spec},
+    },
+    execute::{
+        executor::{JobExecutor, LockedJob},
+        notices,
+    },
+    plugins::check_job_plugins,
+    preflight::lease::{LeaseSettings, job_nonce},
+    prepare::{
+        host_variables::{HostVariables, NodeVariables},
+        uploads,
+    },
+    recover::{
+        moved_nodes::{NodeSearch, NodeSearchResult, carry_over_locations},
+        pending_records::PendingRecords,
+    },
+};
+use node_checks::block_new_starts;
+use quorate_journal::{JobDefinition, JobView, JournalEntry, NotifySettings, Record};
+use quorate_ports::{
+    CommandHost, JobId, LoginTransport, PreemptedHolder, StoreError, StrategyHost,
+};
+use quorate_ring::NodeId;
+use quorate_runner::{RecoveryError, RecoveryPlan, RetryOptions};
+use quorate_schedule::{JobEnd, NodePhase};
+use quorate_spec::{
+    CqlSettings, LeaseOptions, NodetoolSettings, NotifyChanges, PasswordSource, SudoSettings,
+};
+use quorate_store::JobLock;
+use quorate_views::{counted, duration};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// The options of `continue`. Unset options keep the job's original values, except `stop_after`.
+#[derive(Clone, Debug, Default)]
+pub struct ContinueRequest {
+    /// The job's id, or a prefix of it.
+    pub job: String,
+    /// The maximum number of nodes that this run starts.
+    pub stop_after: Option<u32>,
+    /// The job does not pause before any stage up to this one.
+    pub yes_through: Option<String>,
+    /// Nodes that failed are run again.
+    pub retry_failed: bool,
+    /// Nodes whose command has an unknown outcome are run again; anything still running there is
+    /// ended first.
+    pub retry_lost: bool,
+    /// These nodes are run again, whatever became of them; what still runs there is ended first.
+    pub retry: Vec<String>,
+    /// How sudo is called from now on.
+    pub sudo: Option<SudoSettings>,
+    /// The command's `--service` from now on.
+    pub service: Option<String>,
+    /// This time, nodes may start that have been down longer than `gc_grace_seconds`.
+    pub allow_long_down: bool,
+    /// Continue the job although it was cancelled.
+    pub reopen: bool,
+    /// Take the job from the process that holds it, which may be suspended.
+    pub take_over: bool,
+    /// Continue that process's run, with its limits.
+    pub same_run: bool,
+    /// The lease options for this run.
+    pub lease: LeaseOptions,
+    /// The maximum age of the job, in milliseconds; an older job is refused.
+    pub max_age_ms: Option<u64>,
+    /// A host map for nodes that are no longer reached as before.
+    pub host_map: Option<PathBuf>,
+    /// The SSH password, if the job needed one.
+    pub password: Option<PasswordSource>,
+    /// New nodetool options; the timeout stays the job's.
+    pub nodetool: NodetoolSettings,
+    /// New CQL options.
+    pub cql: CqlSettings,
+    /// The file of host variables, whose values the job does not store.
+    pub hosts_variables: Option<PathBuf>,
+    /// Changes to the receivers of the job's notices.
+    pub notify: NotifyChanges,
+}
+
+impl Session {
+    /// Continues a job, and waits until its run is finished.
+    ///
+    /// # Errors
+    /// The job does not exist, has nothing left to run, or cannot be recovered; its nodes are not
+    /// found, or fail the preflight.
+    pub async fn continue_job(
+        &self,
+        request: &ContinueRequest,
+    ) -> Result<Vec<JobOutcome>, EngineError> {
+        let session = self.for_next_request();
+        let ended = session.recover_and_execute(request).await;
+        session.flush_notices(ended.iter().flatten()).await;
+        ended
+    }
+
+    async fn recover_and_execute(
+        &self,
+        request: &ContinueRequest,
+    ) -> Result<Vec<JobOutcome>, EngineError> {
+        let started_at = self.clock.now();
+        let job = self.store.find(&request.job)?;
+        // Validate before any takeover, so that a mistake here cannot end a healthy job.
+        let notify = self.updated_receivers(&job, &request.notify)?;
+        let mut earlier = None;
+        let lock = match JobLock::take(&self.home, &job) {
+            Err(StoreError::Busy { .. }) if request.take_over => {
+                // The other process may be healthy: take the job from it only if the job can
+                // continue here.
+                match self.prepare_recovery(request, &job, None, started_at).await? {
+                    // Pending instructions must be journalled in place of that process.
+                    RecoveryOutcome::Finished(finished)
+                        if !finished.pending.0.is_empty() && !request.same_run => {}
+                    RecoveryOutcome::Finished(finished) => return self.report_finished(*finished),
+                    RecoveryOutcome::RecoveredJob(ready) => earlier = Some(*ready),
+                }
+                // The database first: if it cannot be written, that process keeps the job.
+                self.store.take_over(&job)?;
+                JobLock::take_over(&self.home, &job)?
+            }
+            Err(StoreError::Busy { .. }) if request.has_only_instructions() => {
+                return self.instruct_running_job(&job, request).await;
+            }
+            Err(busy @ StoreError::Busy { .. }) => {
+                return Err(request.busy_error(&job, &busy));
+            }
+            lock => lock?,
+        };
+        // From here on the previous owner can journal nothing, and therefore sends nothing.
+        if earlier.is_none() {
+            self.store.take_over(&job)?;
+        }
+        self.reclaim_if_exported(&job, request.take_over).await?;
+        if let Some(notify) = notify {
+            let record = Record::ReceiversChanged(Box::new(notify));
+            self.append(&job, &[JournalEntry { at: self.clock.now(), record }]).await?;
+        }
+        let prepared = match earlier {
+            // The previous owner was healthy a moment ago, so reuse what was found. No node is
+            // queried while the job has no runner.
+            Some(earlier) if request.same_run => {
+                self.refresh_after_handover(request, &job, earlier, started_at)
+            }
+            earlier => {
+                self.prepare_recovery(
+                    request,
+                    &job,
+                    earlier.map(|earlier| earlier.access),
+                    started_at,
+                )
+                .await
+            }
+        };
+        let ready = match prepared {
+            Ok(RecoveryOutcome::RecoveredJob(ready)) => *ready,
+            Ok(RecoveryOutcome::Finished(finished)) => {
+                self.journal_pending(&finished.view, &finished.pending).await?;
+                self.deliver_missed_notices(&finished.view);
+                return self.report_finished(*finished);
+            }
+            Err(error) => {
+                self.view(&job).iter().for_each(|view| self.deliver_missed_notices(view));
+                return Err(error);
+            }
+        };
+        let RecoveredJob {
+            view, pending, recovery, command, strategy, host_variables, access, ..
+        } = ready;
+        recovery_summary(&view, &recovery).iter().for_each(|line| self.caller.report(line));
+        self.journal_pending(&view, &pending).await?;
+        let ClusterAccess { logins, transport, cluster } = access;
+        let (lease_settings, preempted, uploads) = (ready.terms, ready.preempted, ready.uploads);
+        let run = JobExecutor {
+            session: self,
+            transport,
+            cluster,
+            logins,
+            command,
+            recovery,
+            lease_settings,
+            uploads,
+        };
+        run.execute(vec![LockedJob { view, strategy, variables: host_variables, lock, preempted }])
+            .await
+    }
+
+    /// Returns the job's new receivers; `None` if the request does not change them.
+    fn updated_receivers(
+        &self,
+        job: &JobId,
+        now: &NotifyChanges,
+    ) -> Result<Option<NotifySettings>, EngineError> {
+        if *now == NotifyChanges::default() {
+            return Ok(None);
+        }
+        notices::check_receivers(&NotifySettings::default().with_changes(now.clone()))?;
+        notices::with_absolute_paths(&self.view(job)?.notices.settings().with_changes(now.clone()))
+            .map(Some)
+    }
+
+    /// Updates a job that was prepared while another process still ran it, with the records which
+    /// that process wrote since.
+    fn refresh_after_handover(
+        &self,
+        request: &ContinueRequest,
+        job: &JobId,
+        earlier: RecoveredJob,
+        started_at: u64,
+    ) -> Result<RecoveryOutcome, EngineError> {
+        let records = self.store.read(job)?;
+        let mut view = JobView::fold(&records).map_err(|error| EngineError::from(error).at(job))?;
+        let mut pending = PendingRecords::default();
+        self.apply_continue_instructions(request, &mut view, &mut pending, started_at)?;
+        carry_over_locations(&earlier.view, &earlier.pending, &mut view, &mut pending)?;
+        match RecoveryPlan::for_handover(&view, &records) {
+            Err(RecoveryError::NothingLeft) => {
+                self.conclude_job(view, pending, RecoveryError::NothingLeft)
+            }
+            Err(why) => Err(recovery_error(&view, why)),
+            Ok(recovery) => Ok(RecoveryOutcome::RecoveredJob(Box::new(RecoveredJob {
+                view,
+                pending,
+                recovery,
+                ..earlier
+            }))),
+        }
+    }
+
+    /// Handles a job with nothing left to run. Its end may not be journalled yet: the last runner
+    /// died before it, or the remaining nodes were skipped or cancelled.
+    fn conclude_job(
+        &self,
+        mut view: JobView,
+        mut pending: PendingRecords,
+        why: RecoveryError,
+    ) -> Result<RecoveryOutcome, EngineError> {
+        let now = self.clock.now();
+        let end = view.job.clone().finish_offline(now);
+        pending.apply(now, &mut view, end.into_iter().map(Record::Step).collect())?;
+        Ok(RecoveryOutcome::Finished(Box::new(FinishedJob { view, pending, why })))
+    }
+
+    /// Reports a completed job as done. For any other job, returns the reason why it cannot
+    /// continue.
+    fn report_finished(
+        &self,
+        FinishedJob { view, why, .. }: FinishedJob,
+    ) -> Result<Vec<JobOutcome>, EngineError> {
+        let end = view.job.end().cloned();
+        if why != RecoveryError::NothingLeft || end != Some(JobEnd::Completed) {
+            return Err(recovery_error(&view, why));
+        }
+        let job = &view.definition.job;
+        self.caller.report(&format!("job {job} is done; see `quorate show {job}`"));
+        Ok(vec![JobOutcome { view, end, is_handed_over: false }])
+    }
+
+    /// Appends the pending records to the journal, and passes them to the client.
+    async fn journal_pending(
+        &self,
+        view: &JobView,
+        pending: &PendingRecords,
+    ) -> Result<(), EngineError> {
+        if !pending.0.is_empty() {
+            self.append(&view.definition.job, &pending.0).await?;
+            pending.0.iter().for_each(|record| self.caller.on_record(view, record));
+        }
+        Ok(())
+    }
+
+    /// Takes a job over from the process that runs it, with that process's handover state. Waits
+    /// until the run is finished.
+    ///
+    /// # Errors
+    /// As [`continue_job`](Self::continue_job). The other process then keeps the job, unless it is
+    /// gone.
+    pub async fn accept_handover(
+        &self,
+        job: &JobId,
+        handover: HandoverState,
+    ) -> Result<Vec<JobOutcome>, EngineError> {
+        let request = ContinueRequest {
+            job: job.0.clone(),
+            same_run: true,
+            take_over: true,
+            nodetool: handover.nodetool().unwrap_or_default(),
+            cql: handover.cql(),
+            lease: handover.lease(),
+            ..ContinueRequest::default()
+        };
+        let session = self.with_handover(handover);
+        let ended = session.recover_and_execute(&request).await;
+        session.flush_notices(ended.iter().flatten()).await;
+        ended
+    }
+
+    /// Reads a job and checks that it can continue. Journals nothing.
+    ///
+    /// `access` comes from an earlier call, if there was one. `started_at` is the time of the
+    /// request.
+    async fn prepare_recovery(
+        &self,
+        request: &ContinueRequest,
+        job: &JobId,
+        access: Option<ClusterAccess>,
+        started_at: u64,
+    ) -> Result<RecoveryOutcome, EngineError> {
+        let records = self.store.read(job)?;
+        let mut view = JobView::fold(&records).map_err(|error| EngineError::from(error).at(job))?;
+        let mut pending = PendingRecords::default();
+        self.apply_continue_instructions(request, &mut view, &mut pending, started_at)?;
+        let age = self.clock.now().saturating_sub(view.created_at);
+        if let Some(max_age) = request.max_age_ms.filter(|max_age| age > *max_age) {
+            let (age, max_age) = (duration(age), duration(max_age));
+            let what = format!("job {job} was made {age} ago, --max-job-age allows {max_age}");
+            return Err(EngineError::unreadable(what));
+        }
+        let retry = RetryOptions { failed: request.retry_failed, lost: request.retry_lost };
+        let recovery = match request.same_run {
+            true => RecoveryPlan::for_handover(&view, &records),
+            false => RecoveryPlan::from_journal(&view, &records, retry),
+        };
+        let recovery = match recovery {
+            // A refused request must not change earlier decisions.
+            Err(why @ (RecoveryError::NothingLeft | RecoveryError::Cancelled(_)))
+                if request.retry.is_empty() =>
+            {
+                if request.yes_through.is_some() {
+                    let request = ContinueRequest { yes_through: None, ..request.clone() };
+                    return Box::pin(self.prepare_recovery(&request, job, access, started_at))
+                        .await;
+                }
+                return self.conclude_job(view, pending, why);
+            }
+            recovery => recovery.map_err(|why| recovery_error(&view, why))?,
+        };
+        let mut recovery =
+            RecoveryPlan { stop_after: recovery.stop_after.or(request.stop_after), ..recovery };
+        drop(records);
+        self.replace_lost_components(&recovery, &mut view, &mut pending).await?;
+        let corrected = correction::correction_records(self, request, &view, &recovery).await?;
+        pending.apply(self.clock.now(), &mut view, corrected)?;
+        // In a handover, the run was already allowed when it started.
+        if !request.same_run {
+            check_job_plugins(self, &mut recovery, &view)?;
+        }
+        let permissions = self.components.job_permissions(&view)?;
+        let command = self.components.load_job_command_with(&view.definition, permissions).await?;
+        let strategy = self.components.load_job_strategy(&view.definition).await?;
+        let (manifest, values) = (command.manifest(), &view.definition.command.arguments);
+        let uploads =
+            stored_spec(&view.definition)?.map(|spec| uploads::reopen(manifest, spec, values));
+        let (uploads, gone) = uploads.unwrap_or_default();
+        match gone {
+            // The process that hands the job over still has the file open.
+            Some(error) if request.same_run => return Err(error),
+            Some(error) => self.caller.report(&block_new_starts(&mut recovery, error)?),
+            None => {}
+        }
+        let access = access.map_or_else(|| self.open_job_access(request, &view.definition), Ok)?;
+        let ClusterAccess { logins, cluster, .. } = &access;
+        let variables =
+            host_variables(self, request.hosts_variables.as_deref(), &view, &**logins).await?;
+        let again = NodeSearch {
+            session: self,
+            logins,
+            cluster,
+            host_map: request.host_map.as_deref(),
+            retried: &recovery.retry_nodes,
+            interrupted: &recovery.interrupted,
+            same_run: request.same_run,
+        };
+        let NodeSearchResult { down, blocks_starts } =
+            again.locate_nodes(&mut view, &mut pending).await?;
+        if blocks_starts {
+            recovery.finish_interrupted_only();
+        }
+        let dir = stored_login(&view.definition)?.lease_dir;
+        let terms = LeaseSettings { dir, options: request.lease.clone() };
+        self.caller.handover.set_lease(&request.lease);
+        // In a handover, the previous process has checked the remaining nodes and holds the lease.
+        let mut preempted = self.caller.handover.preempted();
+        if !request.same_run {
+            preempted = check_lease(self, &access, &terms, &mut recovery, &view).await?;
+            node_checks::run_preflight(
+                self,
+                request,
+                &access,
+                &mut recovery,
+                down,
+                &mut view,
+                &mut pending,
+            )
+            .await?;
+        }
+        Ok(RecoveryOutcome::RecoveredJob(Box::new(RecoveredJob {
+            view,
+            pending,
+            recovery,
+            command,
+            strategy,
+            host_variables: variables,
+            uploads,
+            access,
+            terms,
+            preempted,
+        })))
+    }
+
+    /// Opens access to a job's nodes with the current options. May ask for passwords.
+    fn open_job_access(
+        &self,
+        request: &ContinueRequest,
+        created: &JobDefinition,
+    ) -> Result<ClusterAccess, EngineError> {
+        let mut login = stored_login(created)?;
+        let needed =
+            if login.password.is_some() { PasswordNeed::Required } else { PasswordNeed::IfNamed };
+        login.password.clone_from(&request.password);
+        let logins = open_ssh(&self.caller, &login, needed)?;
+        self.caller.handover.set_nodetool(&request.nodetool);
+        let nodetool = stored_nodetool(created, &request.nodetool)?;
+        let call = nodetool_call::build_call(&self.caller, &nodetool, &created.execution_site)?;
+        // A handover carries all CQL options, including those read from files.
+        let before =
+            stored_spec(created)?.filter(|_| !request.same_run).map(|spec| spec.cql.clone());
+        let cql = &request.cql.clone().or_fallback(before.unwrap_or_default());
+        let (place, nodetool_timeout_ms) = (&created.execution_site, nodetool.timeout_ms);
+        let transport = open_transport(self, &logins, place)?;
+        let query_options = QueryOptions { call: &call, nodetool_timeout_ms, cql, place };
+        ClusterAccess::new(&self.caller, logins, transport, query_options)
+    }
+}
+
+/// The result of preparing a job for `continue`.
+enum RecoveryOutcome {
+    /// Nothing is left to run.
+    Finished(Box<FinishedJob>),
+    /// The job can continue.
+    RecoveredJob(Box<RecoveredJob>),
+}
+
+/// A job with nothing left to run.
+struct FinishedJob {
+    view: JobView,
+    /// Records that are in the view and not yet in the journal.
+    pending: PendingRecords,
+    why: RecoveryError,
+}
+
+/// A job that can continue, with everything that its run needs.
+struct RecoveredJob {
+    view: JobView,
+    /// Records that are in the view and not yet in the journal.
+    pending: PendingRecords,
+    recovery: RecoveryPlan,
+    command: Arc<dyn CommandHost>,
+    strategy: Option<Arc<dyn StrategyHost>>,
+    host_variables: NodeVariables,
+    uploads: quorate_runner::Uploads,
+    access: ClusterAccess,
+    terms: LeaseSettings,
+    /// The lease holders that this job preempts.
+    preempted: Vec<PreemptedHolder>,
+}
+
+/// Checks the lease, and returns the holders to preempt. While another job has the lease, no node
+/// starts. An interrupted node, which may be stopped, still continues.
+async fn check_lease(
+    session: &Session,
+    access: &ClusterAccess,
+    terms: &LeaseSettings,
+    recovery: &mut RecoveryPlan,
+    view: &JobView,
+) -> Result<Vec<PreemptedHolder>, EngineError> {
+    let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
+    let own = (&view.definition, job_nonce(view));
+    match terms
+        .check_holders(session, &access.logins, own, &view.former_nonces, topology, hosts)
+        .await
+    {
+        Err(_) if terms.can_wait(session, view.job.policy()) => Ok(Vec::new()),
+        Err(error) => {
+            session.caller.report(&block_new_starts(recovery, error)?);
+            Ok(Vec::new())
+        }
+        preempted => preempted,
+    }
+}
+
+/// Reads the host variables again, because a job stores only their names.
+async fn host_variables(
+    session: &Session,
+    file: Option<&Path>,
+    view: &JobView,
+    transport: &dyn LoginTransport,
+) -> Result<NodeVariables, EngineError> {
+    let inherited = session.caller.handover.inherited_variables();
+    if let (None, None, Some(name)) = (file, &inherited, view.definition.variables.first()) {
+        let job = &view.definition.job;
+        let what = format!(
+            "job {job} gives single nodes variables, {name} among them; their values aren't kept"
+        );
+        return Err(EngineError::usage(what).hint("add --hosts-variables FILE again"));
+    }
+    let variables = match (file, inherited) {
+        (None, Some(text)) => HostVariables::parse("as before".into(), &text)?,
+        (file, _) => HostVariables::read(&session.caller, file)?,
+    };
+    let names = variables.names();
+    if let Some(name) = view.definition.variables.iter().find(|name| !names.contains(*name)) {
+        let what = format!("--hosts-variables gives no node {name}, which some had before");
+        return Err(EngineError::usage(what).hint("a command would run without it"));
+    }
+    let of_nodes = variables.by_node(transport, view.job.topology(), &view.roster.hosts).await?;
+    // Unused hosts may belong to other clusters of the original request.
+    if let Err(unused) = variables.check_all_used() {
+        session.caller.report(&unused.message);
+    }
+    Ok(of_nodes)
+}
+
+/// Describes for the operator what happens next.
+fn recovery_summary(view: &JobView, recovery: &RecoveryPlan) -> Vec<String> {
+    let mut lines = Vec::new();
+    let mut say = |nodes: Vec<NodeId>, what: &str| {
+        if !nodes.is_empty() {
+            lines.push(format!("{}: {what}", node_list(view, &nodes)));
+        }
+    };
+    let open = |id: &NodeId| view.unsettled.get(id).and_then(|actions| actions.last());
+    let (attached, between): (Vec<_>, Vec<_>) =
+        recovery.interrupted.keys().copied().partition(|id| open(id).is_some());
+    for id in attached {
+        let action = open(&id).map(|action| action.summary.as_str()).unwrap_or_default();
+        say(vec![id], &format!("goes on where it was cut off, with `{action}`"));
+    }
+    say(between, "goes on where it was cut off");
+    say(view.job.in_phase(NodePhase::Confirming).collect(), "is looked at until it is healthy");
+    say(recovery.retry_nodes.iter().copied().collect(), "failed before, and runs again");
+    let lost = view.lost_nodes().difference(&recovery.retry_nodes).copied().collect();
+    say(lost, "it isn't known what its command did; stays as it is until --retry-lost");
+    let waiting = view.job.in_phase(NodePhase::Waiting).count();
+    if waiting > 0 && !lines.is_empty() {
+        lines.push(format!("{} not started yet", counted(waiting, "node")));
+    }
+    lines
+}
+
+/// Builds the error for a job that cannot continue, with hints.
+fn recovery_error(view: &JobView, why: RecoveryError) -> EngineError {
+    let job = &view.definition.job;
+    let show = format!("quorate show {job}");
+    let failed = view.job.in_phase(NodePhase::Failed).any(|node| view.job.may_retry(node));
+    let again = format!("quorate continue {job} --retry-failed runs the failed nodes again");
+    let or_again = |error: EngineError| if failed { error.hint(&again) } else { error };
+    match why {
+        RecoveryError::Lost(node) => lost_action_error(view, node),
+        RecoveryError::NothingLost => {
+            let what = format!("--retry-lost: nothing of job {job} was lost");
+            or_again(EngineError::usage(what).hint(show))
+        }
+        RecoveryError::NothingLeft if view.job.next_stage().is_some() => {
+            let what = format!("job {job} begins no further stage, since a node has failed");
+            or_again(EngineError::unreadable(what).hint(show))
+                .hint(format!("quorate skip {job} NODE lets the job go on without that node"))
+        }
+        RecoveryError::NothingLeft => or_again(
+            EngineError::unreadable(format!("nothing of job {job} is left to run")).hint(show),
+        ),
+        RecoveryError::Cancelled(by) => {
+            EngineError::unreadable(format!("job {job} was cancelled by {by}"))
+                .hint(format!("quorate continue {job} --reopen goes on with it all the same"))
+        }
+        RecoveryError::OtherVersion(node) => {
+            let what = "another version of quorate was cut off in the middle of its command \
+                        there, and this one can't repeat what it wrote down";
+            let key = view.key(node);
+            EngineError::unreadable(what).at(key).hint(format!(
+                "look at {key}, and start a new job with --host for what is left ({show})"
+            ))
+        }
+        RecoveryError::History(error) => EngineError::unreadable(format!(
+            "the journal of job {job} can't be gone on with: {error}"
+        ))
+        .with_source(error),
+    }
+}
+
+/// The maximum number of nodes that one line names.
+const MAX_LISTED_NODES: usize = 10;
+
+/// Formats nodes as a list for the operator.
+fn node_list(view: &JobView, nodes: &[NodeId]) -> String {
+    let named = nodes.iter().take(MAX_LISTED_NODES).map(|id| view.key(*id).0.as_str());
+    let named = named.collect::<Vec<_>>().join(", ");
+    match nodes.len().saturating_sub(MAX_LISTED_NODES) {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    }
+}
+
+/// Builds the error for a node whose command has an unknown outcome. The hints cover all such
+/// nodes.
+fn lost_action_error(view: &JobView, node: NodeId) -> EngineError {
+    let (job, key) = (&view.definition.job, view.key(node));
+    let lost: Vec<NodeId> = view.lost_nodes().into_iter().collect();
+    let there = if lost.len() > 1 { "on all of them" } else { "there" };
+    let what = match view.unsettled.get(&node).and_then(|actions| actions.first()) {
+        Some(action) => format!(
+            "it isn't known how the action {} ({}) ended; it may still run there",
+            action.id, action.summary
+        ),
+        None => {
+            "its command can't go on: it asks for something else than before it was cut off".into()
+        }
+    };
+    EngineError::unreadable(what).at(key).hint(format!("look at {}", node_list(view, &lost))).hint(format!(
+        "quorate continue {job} --retry-lost ends what still runs {there}, and runs the command from its beginning"
+    ))
+}

@@ -1,0 +1,186 @@
+//! The [`Client`] trait, through which the engine talks to a command line, a server or a test.
+use crate::{EngineError, HandoverState, SecretRequest, session::input_files::InputFiles};
+use quorate_journal::{JobView, JournalEntry};
+use quorate_ports::{BoxFuture, JobId, Secret};
+use quorate_runner::{RunnerEvent, StopRequest};
+use quorate_schedule::JobEnd;
+use std::{fmt, future::ready, io::Read, path::Path, sync::Arc};
+use tokio::sync::{mpsc::UnboundedReceiver, watch};
+
+/// Events from the runners of several jobs, each with the index of its job.
+pub type JobEvents = UnboundedReceiver<(usize, RunnerEvent)>;
+
+/// The handles of a client's display of running jobs.
+pub struct JobDisplay {
+    /// The client's stop requests.
+    pub stop: watch::Receiver<StopRequest>,
+    /// The final views, ready after the last event.
+    pub views: BoxFuture<'static, Vec<JobView>>,
+}
+
+/// The reason why some jobs of a request were not started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NotStartedReason {
+    /// The limit of `--stop-after` was reached.
+    StopAfter,
+    /// The operator asked to stop or to detach.
+    Requested,
+    /// An earlier job did not end well.
+    Failed,
+}
+
+/// The process that has a job after an attempt to detach from it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JobOwner {
+    /// This process.
+    ThisProcess,
+    /// Another process, which continues the job.
+    OtherProcess,
+    /// No process: the one that took the job over is gone.
+    SilentClient,
+}
+
+/// The front end of an engine: receives progress, answers questions, and displays running jobs. The
+/// default methods print nothing, know no secret, and confirm everything.
+pub trait Client: Send + Sync {
+    /// Reports one line of progress or advice to the operator.
+    fn report(&self, _line: &str) {}
+
+    /// Reports an error that does not end the request.
+    fn warn(&self, error: &EngineError) {
+        self.report(&error.to_string());
+    }
+
+    /// Asks for a secret. Returns `None` if there is nobody to ask, or the operator declines.
+    fn ask_secret(&self, _request: SecretRequest<'_>) -> Option<Secret> {
+        None
+    }
+
+    /// Returns the input that the file name `-` means, if the client has one.
+    fn standard_input(&self) -> Option<Box<dyn Read>> {
+        None
+    }
+
+    /// Asks whether a job may start although a keyspace loses its consistency level in any order of
+    /// nodes.
+    fn confirm_outage<'a>(&'a self, _warnings: &'a [String]) -> BoxFuture<'a, bool> {
+        Box::pin(ready(true))
+    }
+
+    /// Called for each record that is journalled before the job runs.
+    fn on_record(&self, _view: &JobView, _record: &JournalEntry) {}
+
+    /// Starts to display jobs that are about to run. A process that takes one of them over needs
+    /// the handover state.
+    fn display_jobs(
+        &self,
+        views: Vec<JobView>,
+        events: JobEvents,
+        _handover: HandoverState,
+    ) -> JobDisplay {
+        JobDisplay {
+            stop: watch::channel(StopRequest::Continue).1,
+            views: Box::pin(apply_events(views, events)),
+        }
+    }
+
+    /// Waits until it is known which process has a job that may have been detached.
+    fn job_owner<'a>(&'a self, _job: &'a JobId) -> BoxFuture<'a, JobOwner> {
+        Box::pin(ready(JobOwner::ThisProcess))
+    }
+
+    /// Called when a job's run is finished. The end is `None` if the job was detached while nodes
+    /// ran.
+    fn on_job_end(&self, _view: &JobView, _end: Option<&JobEnd>) {}
+
+    /// Called with the clusters whose jobs were not started.
+    fn on_not_started(&self, _clusters: &[String], _why: NotStartedReason) {}
+
+    /// Completes when the operator asks to stop while no job runs.
+    fn wait_for_stop(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::pending())
+    }
+
+    /// Returns `true` if the operator has ever asked to stop.
+    fn stop_was_requested(&self) -> bool {
+        false
+    }
+}
+
+/// Applies all events to the views, and returns the views.
+async fn apply_events(mut views: Vec<JobView>, mut events: JobEvents) -> Vec<JobView> {
+    while let Some((index, event)) = events.recv().await {
+        if let RunnerEvent::Record(record) = event {
+            // The runner's records are consistent with its earlier ones, so this cannot fail.
+            let _ = views[index].apply(&record);
+        }
+    }
+    views
+}
+
+/// A client for the duration of one request, with the files and secrets that the request has read.
+#[derive(Clone)]
+pub struct Caller {
+    client: Arc<dyn Client>,
+    files: Arc<InputFiles>,
+    /// The secrets and settings that this process, or the one before it, was given.
+    pub(crate) handover: HandoverState,
+}
+
+impl Caller {
+    /// Starts a request of `client`.
+    pub fn new(client: Arc<dyn Client>) -> Self {
+        Self { client, files: Arc::default(), handover: HandoverState::default() }
+    }
+
+    /// Returns a caller that takes jobs over with the state of another process.
+    pub(crate) fn with_handover(&self, handover: HandoverState) -> Self {
+        Self { client: self.client.clone(), files: Arc::default(), handover }
+    }
+
+    /// Returns a secret from the handover state, or else asks the client for it.
+    pub(crate) fn secret(&self, request: SecretRequest<'_>) -> Option<Secret> {
+        let known = self.handover.inherited_secret(request);
+        known.or_else(|| {
+            self.client.ask_secret(request).inspect(|it| self.handover.set_secret(request, it))
+        })
+    }
+
+    /// Starts the next request of the same client, which reads all files again.
+    pub(crate) fn for_next_request(&self) -> Self {
+        Self::new(self.client.clone())
+    }
+
+    /// Reads the file that a flag names; see [`InputFiles::read`].
+    pub(crate) fn read_file(&self, flag: &str, path: &Path) -> Result<Arc<str>, EngineError> {
+        self.files.read(flag, path, || self.client.standard_input())
+    }
+}
+
+impl std::ops::Deref for Caller {
+    type Target = dyn Client;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.client
+    }
+}
+
+impl fmt::Debug for Caller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Caller")
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    pub(crate) struct SilentClient;
+
+    impl Client for SilentClient {}
+
+    /// Returns a caller whose client prints nothing and knows no secret.
+    pub(crate) fn silent_caller() -> Caller {
+        Caller::new(Arc::new(SilentClient))
+    }
+}

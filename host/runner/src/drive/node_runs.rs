@@ -1,0 +1,265 @@
+//! Starts, replays and ends the runs of the job's command on nodes.
+//!
+//! Each run is a task that executes the component. Its host calls go through `Replay` to
+//! `NodeCalls`, and it reports its outcome to the driver as a message.
+use super::{Driver, instructions::ABORT_POLL_INTERVAL};
+use crate::{
+    action_io::run_outputs::RunOutputs,
+    host_calls::{
+        ActionBuilder, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess, NodeCalls,
+        NodeRunConfig, RunState,
+    },
+    observe::claim_readings::ClaimReadings,
+    replay::Replay,
+};
+use quorate_contract::{NodeFacts, NodeState, RunContext};
+use quorate_journal::{ExecutionSite, Record, RunHistory, RunSettings, RunStart};
+use quorate_ports::{Outcome, RunInput, STUBS_VERSION};
+use quorate_ring::NodeId;
+use quorate_schedule::{JobEvent, Policy, Transition};
+use sha2::{Digest, Sha256};
+use std::sync::{Arc, atomic::Ordering};
+use tokio::task::AbortHandle;
+
+impl Driver {
+    /// If this transition starts a run, returns the record of its start values, to be journalled
+    /// together with the transition.
+    pub(super) fn run_record(&mut self, transition: &Transition, at: u64) -> Option<Record> {
+        let Transition::Started { node, attempt, .. } = *transition else { return None };
+        let start = self.run_start(node, attempt, at);
+        self.pending_starts.insert(node, start.clone());
+        Some(Record::Run { node, attempt, start: Box::new(start) })
+    }
+
+    /// Aborts a run's task without touching its node. Returns the task's handle; the task may not
+    /// have finished yet.
+    pub(super) fn abort_run(&mut self, node: NodeId) -> Option<AbortHandle> {
+        self.health_waiters.remove(&node);
+        self.grant_waiters.remove(&node);
+        let (run, _) = self.handles.remove(&node)?;
+        run.abort();
+        Some(run)
+    }
+
+    /// Aborts a run, and terminates whatever its command still runs on the node.
+    pub(super) fn kill_run(&mut self, node: NodeId) {
+        let run = self.abort_run(node);
+        let attempt = self.job.nodes()[&node].attempt;
+        let facts = self.locator.facts()[node.index()].clone();
+        let (calls, messages) = (self.node_calls(node, attempt, &facts), self.messages.clone());
+        self.runs.spawn(async move {
+            while run.as_ref().is_some_and(|run| !run.is_finished()) {
+                tokio::time::sleep(ABORT_POLL_INTERVAL).await;
+            }
+            calls.actions.handed_on.end_run();
+            let killed = calls.kill().await;
+            let unknown = killed.is_err();
+            let message = match killed {
+                Ok(state) => format!("it was ended in the middle of its command{state}"),
+                Err(error) => format!("its command was to be ended: {error}"),
+            };
+            let outcome = Outcome::Failed { code: "killed".into(), message };
+            let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
+        });
+    }
+
+    /// Returns the values for a component that starts on a node now.
+    fn run_start(&self, node: NodeId, attempt: u32, now_ms: u64) -> RunStart {
+        let mut node_facts = self.locator.facts()[node.index()].clone();
+        if let Some(status) = self.job.not_up().get(&node) {
+            node_facts.state = NodeState(status.map_or("??".into(), |status| status.to_string()));
+        } else if self.job.policy().observes() {
+            // The topology may have been read while an earlier stage had the node down.
+            node_facts.state = NodeState("UN".into());
+        }
+        let stage = self.job.stage().map(|it| format!("/{}", it.planned.name)).unwrap_or_default();
+        let seed =
+            random_seed(&format!("{}{stage}", self.definition.job), &node_facts.key, attempt);
+        let settings = Some(RunSettings { timeout_ms: self.job.policy().timeout_ms });
+        RunStart { stubs_version: STUBS_VERSION, seed, now_ms, node: node_facts, settings }
+    }
+
+    pub(super) fn start_run(&mut self, node: NodeId, attempt: u32) {
+        self.unsettled.entry(node).or_default().end_run();
+        let start = self.pending_starts.remove(&node);
+        let start = start.unwrap_or_else(|| self.run_start(node, attempt, self.now()));
+        let calls = self.node_calls(node, attempt, &start.node);
+        self.run_component(node, attempt, start, Replay::new(calls));
+    }
+
+    /// Replays an interrupted run from its history, then lets it continue.
+    pub(super) fn replay_run(&mut self, node: NodeId, history: RunHistory) {
+        let (attempt, start) = (history.attempt, history.start.clone());
+        if let Some(unsettled) = self.unsettled.get(&node) {
+            unsettled.begin_replay(attempt);
+        }
+        let calls = self.node_calls(node, attempt, &start.node);
+        if let Some(Ok(replicas)) =
+            history.held_claim().map(|claim| calls.claims.register_claim(claim))
+        {
+            self.job.restore_claim(node, &replicas);
+        }
+        self.run_component(node, attempt, start, Replay::from_history(calls, history));
+    }
+
+    fn run_component(&mut self, node: NodeId, attempt: u32, start: RunStart, calls: Replay) {
+        let RunStart { stubs_version: _, seed, now_ms, node: facts, settings } = start;
+        let timeout_ms =
+            settings.map_or(self.job.policy().timeout_ms, |settings| settings.timeout_ms);
+        let outputs = calls.outputs();
+        let input = RunInput {
+            seed,
+            now_ms,
+            node: facts,
+            context: RunContext {
+                job: self.definition.job.0.clone(),
+                stage: self.stage_name(),
+                attempt,
+                // From the first topology: later ones describe the same cluster.
+                cluster: self.definition.topology.cluster.to_string(),
+                arguments: self.definition.command.arguments.clone(),
+                timeout_ms,
+                left_out: self.job.left_out_of_stage(),
+            },
+        };
+        let (command, messages) = (self.deps.command.clone(), self.messages.clone());
+        let handle = self.runs.spawn(async move {
+            let calls = Arc::new(calls);
+            let outcome = command.run(input, calls.clone()).await;
+            calls.finish().await;
+            let unknown = calls.has_unknown_effects();
+            // The job must learn that the claim has ended before another run on the node can make
+            // one.
+            drop(calls);
+            let outcome = if unknown { lost_outcome(outcome) } else { outcome };
+            // The loop may be gone after a detach.
+            let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
+        });
+        self.handles.insert(node, (handle, outputs));
+    }
+
+    /// Returns `true` if an action of an earlier attempt may still run on a node.
+    pub(super) fn may_still_run(&self, node: NodeId) -> bool {
+        self.unsettled.get(&node).is_some_and(|unsettled| unsettled.has_leftover())
+    }
+
+    /// Keeps a node counted as out, however healthy it looks: an action that still runs there may
+    /// take it down at any time. The node stays out until its command runs again, which first
+    /// terminates that action.
+    pub(super) fn keep_out(&mut self, node: NodeId) {
+        if self.job.nodes().get(&node).is_some_and(|run| run.out) {
+            self.job.handle(JobEvent::Lost(node), self.now());
+        }
+    }
+
+    fn stage_name(&self) -> String {
+        self.job.stage().map_or(&self.definition.command.stage, |stage| &stage.planned.name).clone()
+    }
+
+    /// Builds the handler of a run's host calls.
+    fn node_calls(&mut self, node: NodeId, attempt: u32, facts: &NodeFacts) -> NodeCalls {
+        let key = self.locator.targets()[node.index()].key.clone();
+        let outputs = RunOutputs::new(node, key, self.deps.outputs.clone(), self.journal.clone());
+        let tells = match self.definition.execution_site {
+            ExecutionSite::Node => None,
+            ExecutionSite::Local { .. } => Some(facts.clone()),
+        };
+        let unsettled = self.unsettled.entry(node).or_default().clone();
+        if self.readings.is_none() && self.job.stage().is_some_and(|stage| stage.planned.claims) {
+            let (cluster, clock) = (self.deps.cluster.clone(), self.deps.clock.clone());
+            self.readings =
+                Some(Arc::new(ClaimReadings::new(cluster, self.locator.clone(), clock)));
+        }
+        let policy = self.job.policy();
+        let state = RunState::new(
+            self.suspend_count.load(Ordering::Relaxed),
+            policy.timeout_ms.map(|limit| self.now().saturating_add(limit)),
+            self.job.retried_after(node),
+        );
+        let access = NodeAccess {
+            node,
+            whereabouts: self.locator.clone(),
+            transport: self.deps.transport.clone(),
+            cluster: self.deps.cluster.clone(),
+            clock: self.journal.clock.clone(),
+            kept: Arc::new(outputs),
+            is_local: tells.is_some(),
+            state: Arc::new(state),
+        };
+        let link = DriverLink {
+            notes: self.messages.clone(),
+            suspects: self.suspects.subscribe(),
+            must_ask: self.must_ask.subscribe(),
+            slept: self.suspend_count.clone(),
+        };
+        let settings = NodeRunConfig {
+            observes: policy.observes(),
+            most_age: max_round_age_ms(policy),
+            windows: policy.windows.clone(),
+            round_pause_ms: policy.round_pause_ms,
+            limit: policy.timeout_ms,
+            service: (self.definition.command.arguments.get("service"))
+                .and_then(|value| value.as_str().map(str::to_owned)),
+        };
+        let builder = ActionBuilder {
+            job: self.journal.job.clone(),
+            stage: self.stage_name(),
+            attempt,
+            nonce: self.definition.nonce,
+            mark: self.copy_nonce,
+            fence: self.fence(node).filter(|_| policy.observes()),
+            variables: self.deps.variables.get(&node).cloned().unwrap_or_default(),
+            tells,
+            cluster_name: self.job.topology().cluster.to_string(),
+        };
+        let resources = JobResources {
+            journal: self.journal.clone(),
+            ranges: self.ranges.clone(),
+            readings: self.readings.clone(),
+            uploads: self.deps.uploads.clone(),
+            forgets: self.cleanup_tasks.clone(),
+            handed_on: unsettled,
+        };
+        NodeCalls::new(access, link, settings, builder, resources)
+    }
+
+    /// Aborts a run that has timed out, once its action has had time to end and report that.
+    pub(super) fn cancel_run(&mut self, node: NodeId) {
+        self.health_waiters.remove(&node);
+        self.grant_waiters.remove(&node);
+        if let Some((run, outputs)) = self.handles.remove(&node) {
+            self.cancelled_runs.insert(node, run.clone());
+            let messages = self.messages.clone();
+            tokio::spawn(async move {
+                tokio::select! {
+                    () = outputs.wait_unblocked_for(EXIT_GRACE + EXIT_GRACE / 3) => {}
+                    // The loop is over, and all runs with it.
+                    () = messages.closed() => {}
+                }
+                run.abort();
+            });
+        }
+    }
+}
+
+/// Returns the maximum age of the round that allows a start, or `None` if no round is needed.
+pub(super) fn max_round_age_ms(policy: &Policy) -> Option<u64> {
+    policy.observes().then_some(policy.max_round_age_ms)
+}
+
+/// Turns a success into a failure, for a run with a lost action. The component may continue and
+/// report success, but it cannot know the action's result either.
+fn lost_outcome(outcome: Outcome) -> Outcome {
+    let (Outcome::Done(summary) | Outcome::Skipped(summary)) = outcome else { return outcome };
+    let message =
+        format!("it isn't known how one of its actions ended; the command says: {summary}");
+    Outcome::Failed { code: "lost".into(), message }
+}
+
+/// Returns the seed of a run's randomness, which is the same in every replay.
+fn random_seed(job: &str, node: &str, attempt: u32) -> u64 {
+    let hash = Sha256::digest(format!("{job}/{node}/{attempt}").as_bytes());
+    let mut bytes = [0; 8];
+    bytes.copy_from_slice(&hash[..8]);
+    u64::from_le_bytes(bytes)
+}

@@ -1,0 +1,47 @@
+//! Finds a node whose address has changed, by asking candidate hosts for their host id.
+use quorate_ports::{Cluster, ClusterErrorKind, NodeHost, NodeKey};
+use quorate_ring::HostId;
+
+/// Returns the first of `hosts` that reports `host_id`.
+///
+/// If `is_named`, the operator named the first host for this node. That host is accepted without
+/// proof if nodetool says that no Cassandra runs there, whether JMX refuses or the container is
+/// stopped: neither case identifies the node. It is not accepted if `is_shown_up` says that the
+/// node runs: then the node runs elsewhere, or nodetool is wrong and the running node may be
+/// another one. `is_shown_up` is awaited only for a named host on which nothing runs.
+pub(crate) async fn find_host(
+    cluster: &dyn Cluster,
+    node: &NodeKey,
+    hosts: &[String],
+    host_id: &HostId,
+    is_named: bool,
+    is_shown_up: impl Future<Output = bool>,
+) -> Result<String, String> {
+    let mut is_shown_up = Some(is_shown_up);
+    let mut failures = Vec::new();
+    for (index, host) in hosts.iter().enumerate() {
+        let target = NodeHost { key: node.clone(), host: host.clone() };
+        match cluster.own_state(&target).await {
+            Ok(own) if own.host_id == *host_id => return Ok(host.clone()),
+            Ok(own) => {
+                failures.push(format!("{host} is the node with the host id {}", own.host_id));
+                if is_named && index == 0 {
+                    break; // Whoever said so must know of it.
+                }
+            }
+            Err(error) => {
+                let stopped = error.kind == ClusterErrorKind::Stopped;
+                let up_check =
+                    if is_named && stopped && index == 0 { is_shown_up.take() } else { None };
+                failures.push(match up_check {
+                    None => error.waiting_text(),
+                    Some(up) => match up.await {
+                        false => return Ok(host.clone()),
+                        true => format!("{}, and the node is shown as up", error.waiting_text()),
+                    },
+                });
+            }
+        }
+    }
+    Err(failures.join("; "))
+}

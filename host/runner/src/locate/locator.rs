@@ -1,0 +1,396 @@
+//! Tracks the host at which each node of a running job is reached.
+//!
+//! A node that comes back at another address is recognised by its host id. Nothing else is asked or
+//! run at the new address until the node there has reported that id, because the address may belong
+//! to another node by now.
+use crate::{
+    clock_wait::SuspendDetector,
+    journal::RunnerJournal,
+    locate::{find_host::find_host, moved_nodes::read_gossip_addresses},
+};
+use quorate_contract::{NodeFacts, NodeState};
+use quorate_journal::{NodeHost, Record, Roster};
+use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, CqlNode, StoreError};
+use quorate_ring::{Address, HostId, Node, NodeId, RingMember, Topology};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError, Weak,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+use tokio::{sync::watch, task::AbortHandle};
+
+/// How often an observer is asked for the address of a node that seems to be starting.
+const ADDRESS_CHECK_INTERVAL_MS: u64 = 30_000;
+
+/// The error for a node that is not at its old address, or not yet found at its new one.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum MovedNodeError {
+    /// Another node answers there.
+    #[error("{host} is the node with the host id {told} now, not {meant}")]
+    WrongNode {
+        /// Where it was asked.
+        host: String,
+        /// The host id that was reported.
+        told: HostId,
+        /// The expected host id.
+        meant: HostId,
+    },
+    /// It can't be asked at the address that gossip has or had for it.
+    #[error(
+        "gossip showed it last at {address}, and it couldn't be asked there for its host id: {why}; where it is \
+         reached otherwise, end this job with Ctrl-C and `continue` it with --host-map FILE, which has the line `{host_id} HOST`"
+    )]
+    Unreachable {
+        /// Its newest address.
+        address: Address,
+        /// Its host id.
+        host_id: HostId,
+        /// What was tried, and what came of it.
+        why: String,
+    },
+}
+
+impl From<MovedNodeError> for ClusterError {
+    fn from(error: MovedNodeError) -> Self {
+        // The message says what to do.
+        let (message, hint) = (error.to_string(), String::new());
+        Self { kind: ClusterErrorKind::Unreachable, message, hint }
+    }
+}
+
+/// The current host of each node. Shared by everything that queries nodes or runs actions on them.
+pub(crate) struct NodeLocator {
+    cluster: Arc<dyn Cluster>,
+    journal: RunnerJournal,
+    /// Limits how often observers are asked for the address of a starting node.
+    address_check: AddressCheckTimer,
+    /// The latest search for each node. At most one runs at a time.
+    searches: Mutex<BTreeMap<NodeId, NodeSearch>>,
+    state: Mutex<LocatorState>,
+}
+
+struct LocatorState {
+    roster: Roster,
+    /// Derived from the roster, as is `facts`.
+    targets: Arc<[NodeHost]>,
+    facts: Arc<[NodeFacts]>,
+    /// The error of the last failed search for each node.
+    search_errors: BTreeMap<NodeId, String>,
+}
+
+/// A search for a node. It continues if its caller stops waiting, and ends with the job.
+struct NodeSearch {
+    result: SearchResult,
+    task: AbortHandle,
+}
+
+/// The host at which a node was found, or the error; `None` while the search runs.
+type SearchResult = watch::Receiver<Option<Result<String, ClusterError>>>;
+
+impl Drop for NodeSearch {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl NodeLocator {
+    /// Creates a locator from the job's roster, in which some nodes may be unverified.
+    pub(crate) fn new(cluster: Arc<dyn Cluster>, journal: RunnerJournal, roster: Roster) -> Self {
+        let address_check = AddressCheckTimer(AtomicU64::new(journal.clock.now()));
+        let (targets, facts) = targets_and_facts(&roster);
+        let state =
+            Mutex::new(LocatorState { roster, targets, facts, search_errors: BTreeMap::new() });
+        Self { cluster, journal, address_check, searches: Mutex::default(), state }
+    }
+
+    fn state(&self) -> MutexGuard<'_, LocatorState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the name and host of each node.
+    pub(crate) fn targets(&self) -> Arc<[NodeHost]> {
+        self.state().targets.clone()
+    }
+
+    /// Returns a node's CQL endpoint at its last known host.
+    pub(crate) fn cql_node(&self, node: NodeId) -> CqlNode {
+        CqlNode::new(&self.target(node), self.topology().node(node))
+    }
+
+    /// Returns the latest topology.
+    pub(crate) fn topology(&self) -> Arc<Topology> {
+        self.state().roster.topology.clone()
+    }
+
+    /// Returns the facts that components get about the nodes.
+    pub(crate) fn facts(&self) -> Arc<[NodeFacts]> {
+        self.state().facts.clone()
+    }
+
+    /// Applies a later topology. Nodes whose address changed must be verified there.
+    pub(crate) fn update_topology(&self, topology: Arc<Topology>) {
+        let mut now = self.state();
+        now.roster.update_topology(topology);
+        now.search_errors.clear();
+        now.refresh();
+    }
+
+    /// Returns the node's verified host, searching for it if necessary.
+    ///
+    /// # Errors
+    /// The node's address has changed, and it is not found there.
+    pub(crate) async fn locate(self: &Arc<Self>, node: NodeId) -> Result<NodeHost, ClusterError> {
+        if !self.is_verified(node) {
+            let mut end = self.search(node);
+            let end = end.wait_for(Option::is_some).await.map(|end| end.clone());
+            let broken = || Err(self.unreachable_error(node, "the search for it broke off".into()));
+            let host = end.ok().flatten().unwrap_or_else(broken)?;
+            return Ok(NodeHost { host, ..self.target(node) });
+        }
+        Ok(self.target(node))
+    }
+
+    /// Returns `true` if the node's host needs no verification.
+    pub(crate) fn is_verified(&self, node: NodeId) -> bool {
+        let roster = &self.state().roster;
+        !roster.unverified.contains(&node) || roster.topology.node(node).host_id.is_none()
+    }
+
+    /// Marks the node's host as verified by something other than its host id.
+    pub(crate) fn mark_verified(&self, node: NodeId) {
+        self.state().roster.unverified.remove(&node);
+    }
+
+    /// Returns the error of the last search for a node, if that failed.
+    pub(crate) fn search_error(&self, node: NodeId) -> Option<String> {
+        self.state().search_errors.get(&node).cloned()
+    }
+
+    /// Returns the running search for a node, or starts one.
+    fn search(self: &Arc<Self>, node: NodeId) -> SearchResult {
+        let mut searches = self.searches.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_running = |search: &&NodeSearch| {
+            search.result.borrow().is_none() && search.result.has_changed().is_ok()
+        };
+        if let Some(search) = searches.get(&node).filter(is_running) {
+            return search.result.clone();
+        }
+        let (ended, end) = watch::channel(None);
+        let locator = Arc::downgrade(self);
+        let task = tokio::spawn(async move {
+            let found = Self::run_search(&locator, node).await;
+            ended.send_replace(found);
+        });
+        searches.insert(node, NodeSearch { result: end.clone(), task: task.abort_handle() });
+        end
+    }
+
+    /// Searches for a node. Starts again if this machine was suspended or the node's address
+    /// changed meanwhile. Returns `None` once the job has ended.
+    async fn run_search(
+        locator: &Weak<Self>,
+        node: NodeId,
+    ) -> Option<Result<String, ClusterError>> {
+        loop {
+            let (address, mut suspend_detector, found) = {
+                let locator = locator.upgrade()?;
+                let suspend_detector = SuspendDetector::new(locator.journal.clock.clone());
+                let address = locator.state().roster.address(node);
+                (address, suspend_detector, locator.try_candidates(node))
+            };
+            let found = found.await;
+            let locator = locator.upgrade()?;
+            if suspend_detector.take_suspended_ms().is_some()
+                || locator.state().roster.address(node) != address
+            {
+                continue;
+            }
+            let why = match found {
+                Ok(host) => match locator.record_location(node, address, &host).await {
+                    Ok(true) => return Some(Ok(host)),
+                    Ok(false) => continue,
+                    Err(error) => error.to_string(),
+                },
+                Err(why) => why,
+            };
+            let astray = locator.unreachable_error(node, why);
+            locator.state().search_errors.insert(node, astray.waiting_text());
+            return Some(Err(astray));
+        }
+    }
+
+    /// Tries the hosts at which a node may be: the one that the operator named, its previous host,
+    /// and its address.
+    fn try_candidates(
+        &self,
+        node: NodeId,
+    ) -> impl Future<Output = Result<String, String>> + Send + 'static {
+        let (roster, target) = {
+            let now = self.state();
+            (now.roster.clone(), now.targets[node.index()].clone())
+        };
+        let address = roster.address(node);
+        let host_id = roster.topology.node(node).host_id.clone();
+        let named = host_id.as_ref().and_then(|id| roster.addresses.get(id.as_str())).cloned();
+        let is_named = named.is_some();
+        let mut hosts: Vec<String> = named.into_iter().collect();
+        for host in [target.host, address.to_string()] {
+            if !hosts.contains(&host) {
+                hosts.push(host);
+            }
+        }
+        let cluster = self.cluster.clone();
+        async move {
+            let host_id = host_id.ok_or("it has no host id")?;
+            // The first node that answers says whether this one is up. If none answers, it counts
+            // as not up.
+            let up = async {
+                let observed =
+                    read_gossip_addresses(&cluster, &roster.topology, &roster.hosts).await;
+                observed.is_ok_and(|observed| observed.up.contains(&node))
+            };
+            find_host(&*cluster, &target.key, &hosts, &host_id, is_named, up).await
+        }
+    }
+
+    fn unreachable_error(&self, node: NodeId, why: String) -> ClusterError {
+        let roster = &self.state().roster;
+        let host_id = roster.topology.node(node).host_id.clone();
+        let host_id = host_id.unwrap_or_else(|| HostId::new("HOST_ID"));
+        let address = roster.address(node);
+        MovedNodeError::Unreachable { address, host_id, why }.into()
+    }
+
+    pub(crate) fn target(&self, node: NodeId) -> NodeHost {
+        self.state().targets[node.index()].clone()
+    }
+
+    /// Journals a node's new host before anything is sent there. Returns `false` if the node's
+    /// address has changed again, so that the search must be repeated.
+    async fn record_location(
+        &self,
+        node: NodeId,
+        address: Address,
+        host: &str,
+    ) -> Result<bool, StoreError> {
+        let record = Record::NodeLocated { node, address, host: host.to_owned() };
+        self.journal.write(vec![record]).await?;
+        let mut now = self.state();
+        if now.roster.address(node) != address {
+            return Ok(false);
+        }
+        now.roster.set_located(node, host);
+        now.search_errors.remove(&node);
+        now.refresh();
+        Ok(true)
+    }
+
+    /// Checks that the expected node answered. If not, marks the node as unverified, so that
+    /// nothing more is sent to that host.
+    ///
+    /// # Errors
+    /// Another node answered.
+    pub(crate) fn verify_host_id(
+        &self,
+        node: NodeId,
+        asked: &NodeHost,
+        told: &HostId,
+    ) -> Result<(), ClusterError> {
+        let mut now = self.state();
+        let Some(meant) = now.roster.topology.node(node).host_id.clone() else { return Ok(()) };
+        if meant == *told {
+            return Ok(());
+        }
+        now.roster.unverified.insert(node);
+        let error =
+            MovedNodeError::WrongNode { host: asked.host.clone(), told: told.clone(), meant };
+        Err(error.into())
+    }
+
+    /// Returns `true` if it is time to ask an observer for the addresses of silent nodes. A node
+    /// that seems to be starting is given some time.
+    pub(crate) fn is_address_check_due(&self, is_starting: bool) -> bool {
+        self.address_check.is_due(self.journal.clock.now(), is_starting)
+    }
+
+    /// Restarts the timer after nodes have answered.
+    pub(crate) fn reset_address_check(&self) {
+        self.address_check.0.store(self.journal.clock.now(), Ordering::Relaxed);
+    }
+}
+
+/// The time of the last address check, or of the last answer of the nodes themselves, in
+/// milliseconds since 1970.
+struct AddressCheckTimer(AtomicU64);
+
+impl AddressCheckTimer {
+    fn is_due(&self, now: u64, is_starting: bool) -> bool {
+        let due = now.saturating_sub(self.0.load(Ordering::Relaxed)) >= ADDRESS_CHECK_INTERVAL_MS;
+        if due || !is_starting {
+            self.0.store(now, Ordering::Relaxed);
+        }
+        due || !is_starting
+    }
+}
+
+impl LocatorState {
+    fn refresh(&mut self) {
+        (self.targets, self.facts) = targets_and_facts(&self.roster);
+    }
+}
+
+/// Returns `true` if an observer shows a node at another address than the topology has, or shows
+/// another node at that address.
+pub(crate) fn is_shown_elsewhere(
+    topology: &Topology,
+    node: NodeId,
+    observed: &[RingMember],
+) -> bool {
+    let known = topology.node(node);
+    let is_same = |member: &RingMember| member.host_id == known.host_id;
+    let is_tracked = known.host_id.is_some() && !topology.gone.contains(&node);
+    let mut told = observed.iter().filter(|member| is_tracked && member.host_id.is_some());
+    told.any(|member| is_same(member) != (member.address == known.address))
+}
+
+/// Returns the facts that components get about a node of a topology.
+pub fn node_facts(node: &Node, target: &NodeHost) -> NodeFacts {
+    NodeFacts {
+        key: target.key.0.clone(),
+        host_id: node.host_id.as_ref().map(ToString::to_string),
+        address: node.address.to_string(),
+        data_center: node.data_center.to_string(),
+        rack: node.rack.to_string(),
+        state: NodeState(node.status.to_string()),
+        version: node.version.clone(),
+        live: None,
+    }
+}
+
+fn targets_and_facts(roster: &Roster) -> (Arc<[NodeHost]>, Arc<[NodeFacts]>) {
+    let targets: Arc<[NodeHost]> = roster.hosts.as_slice().into();
+    let fact = |(id, (node, target)): (NodeId, (&Node, &NodeHost))| NodeFacts {
+        address: roster.address(id).to_string(),
+        ..node_facts(node, target)
+    };
+    let nodes = roster.topology.nodes.iter().zip(targets.iter());
+    let facts = (0..).map(NodeId).zip(nodes).map(fact).collect();
+    (targets, facts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn address_check_is_throttled_only_for_starting_nodes() {
+        let asked = AddressCheckTimer(AtomicU64::new(1_000));
+        assert!(!asked.is_due(3_000, true));
+        assert!(asked.is_due(3_000, false));
+        assert!(!asked.is_due(32_999, true));
+        assert!(asked.is_due(33_000, true));
+        assert!(!asked.is_due(33_001, true));
+    }
+}

@@ -1,0 +1,10 @@
+//! Observes the cluster: rounds, the liveness monitor between them, gauge readings for claims, and
+//! checks without a job.
+
+pub(crate) mod claim_readings;
+pub(crate) mod health;
+pub(crate) mod liveness_monitor;
+pub(crate) mod node_queries;
+pub(crate) mod rounds;
+pub(crate) mod schema;
+pub(crate) mod second_view;

@@ -1,0 +1,16 @@
+//! The log event of a finished round.
+use quorate_schedule::Round;
+
+/// Logs the result of [`super::Rounds::run_round`]. Leaves out the text of a failure, which may
+/// quote a node's output.
+pub(crate) fn log_round(result: &Result<Option<Round>, String>) {
+    match result {
+        Ok(Some(round)) => {
+            let ms = round.ended_at.saturating_sub(round.started_at);
+            let (views, subjects) = (round.views.len(), round.subjects.len());
+            tracing::debug!(views, subjects, ms, "round ended");
+        }
+        Ok(None) => tracing::debug!("round cut short"),
+        Err(_) => tracing::warn!("round failed"),
+    }
+}

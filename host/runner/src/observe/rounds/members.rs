@@ -1,0 +1,137 @@
+//! Matches the ring members that an observer shows to the topology's nodes: by host id, at whatever
+//! address.
+use quorate_ports::SchemaReport;
+use quorate_ring::{Address, NodeId, NodeStatus, RingMember, Topology};
+use quorate_schedule::SchemaView;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The addresses of nodes, as one observer shows them.
+pub(super) type NodesByAddress = BTreeMap<Address, NodeId>;
+
+/// Returns the node at each address: as an observer shows it, or else as the topology has it.
+pub(super) fn nodes_by_address(
+    topology: &Topology,
+    observed: Option<&NodesByAddress>,
+) -> NodesByAddress {
+    let mut addresses = observed.cloned().unwrap_or_default();
+    let known: BTreeSet<NodeId> = addresses.values().copied().collect();
+    for id in topology.ids().filter(|id| !known.contains(id)) {
+        addresses.entry(topology.node(id).address).or_insert(id);
+    }
+    addresses
+}
+
+/// Returns the addresses at which `rows` show the nodes with known host ids.
+pub(super) fn observed_addresses(topology: &Topology, rows: &[RingMember]) -> NodesByAddress {
+    let by_host: BTreeMap<_, NodeId> =
+        topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
+    let known = |row: &RingMember| Some((row.address, *by_host.get(row.host_id.as_ref()?)?));
+    rows.iter().filter_map(known).collect()
+}
+
+pub(super) fn schema_view(
+    ids: &NodesByAddress,
+    SchemaReport { versions, releases }: &SchemaReport,
+) -> SchemaView {
+    let nodes = |addresses: &Vec<Address>| -> Vec<NodeId> {
+        addresses.iter().filter_map(|address| ids.get(address).copied()).collect()
+    };
+    SchemaView {
+        versions: versions
+            .iter()
+            .map(|(v, list)| (v.clone(), nodes(list).into_iter().collect()))
+            .collect(),
+        releases: releases
+            .iter()
+            .flat_map(|(release, list)| nodes(list).into_iter().map(|id| (id, release.clone())))
+            .collect(),
+    }
+}
+
+/// Returns the schema versions by node, using the topology's addresses.
+pub(crate) fn schema_by_node(topology: &Topology, report: &SchemaReport) -> SchemaView {
+    schema_view(&nodes_by_address(topology, None), report)
+}
+
+/// Returns the status of each node in `rows`. Nodes are matched by host id, which survives a change
+/// of address. Rows of unknown nodes are ignored.
+pub(crate) fn statuses_by_node(
+    topology: &Topology,
+    rows: &[RingMember],
+) -> BTreeMap<NodeId, NodeStatus> {
+    let mut by_host = BTreeMap::new();
+    for row in rows {
+        if let Some(host) = &row.host_id {
+            by_host.insert(host, row.status);
+        }
+    }
+    let known: BTreeSet<_> =
+        topology.ids().filter_map(|id| topology.node(id).host_id.as_ref()).collect();
+    let status = |id: NodeId| {
+        let node = topology.node(id);
+        match &node.host_id {
+            Some(host) => by_host.get(host).copied(),
+            // Match by address, unless another node has that address by now.
+            None => rows
+                .iter()
+                .filter(|r| r.host_id.as_ref().is_none_or(|host| !known.contains(host)))
+                .find(|r| r.address == node.address)
+                .map(|r| r.status),
+        }
+    };
+    topology.ids().filter_map(|id| Some((id, status(id)?))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_fixtures::ClusterFixture;
+    use quorate_ring::{DataCenter, HostId, Rack};
+
+    fn row(topology: &Topology, id: u32, address: Address) -> RingMember {
+        let node = topology.node(NodeId(id));
+        RingMember {
+            status: node.status,
+            address,
+            token_count: Some(1),
+            token: None,
+            host_id: node.host_id.clone(),
+            rack: Rack::new("r1"),
+            data_center: DataCenter::new("dc1"),
+        }
+    }
+
+    #[test]
+    fn schema_versions_follow_current_addresses() {
+        let topology = ClusterFixture::new("dc1 r1 3").keyspace("shop", "dc1=2").topology();
+        let at = |id: u32| topology.node(NodeId(id)).address;
+        // The first two swapped addresses; the third is where it was, and isn't shown.
+        let rows = [row(&topology, 0, at(1)), row(&topology, 1, at(0))];
+        let observed = observed_addresses(&topology, &rows);
+        let versions = [("new".to_owned(), vec![at(0)]), ("old".to_owned(), vec![at(1), at(2)])];
+        let report = SchemaReport { versions: versions.into(), releases: BTreeMap::new() };
+        let view = schema_view(&nodes_by_address(&topology, Some(&observed)), &report);
+        assert_eq!(view.versions["new"], [NodeId(1)].into());
+        assert_eq!(view.versions["old"], [NodeId(0), NodeId(2)].into());
+        // A node whose address belongs to another by now has none.
+        let taken =
+            observed_addresses(&topology, &[row(&topology, 0, at(2)), row(&topology, 1, at(1))]);
+        let known = nodes_by_address(&topology, Some(&taken));
+        assert_eq!(known.get(&at(2)), Some(&NodeId(0)));
+        assert_eq!(known.get(&at(0)), None);
+    }
+
+    #[test]
+    fn node_without_host_id_ignores_reused_address() {
+        let mut topology = ClusterFixture::new("dc1 r1 3").keyspace("shop", "dc1=2").topology();
+        topology.nodes[0].host_id = None;
+        let at = topology.nodes[0].address;
+        let mut rows = [row(&topology, 0, at)];
+        assert!(statuses_by_node(&topology, &rows).contains_key(&NodeId(0)));
+        rows[0].host_id = Some(HostId::new("new"));
+        assert!(statuses_by_node(&topology, &rows).contains_key(&NodeId(0)));
+        rows[0].host_id = topology.nodes[1].host_id.clone();
+        let observed: Vec<_> = statuses_by_node(&topology, &rows).into_keys().collect();
+        assert_eq!(observed, [NodeId(1)]);
+    }
+}

@@ -1,0 +1,96 @@
+//! Reads which jobs hold a cluster's lease, before a job starts. Acquires nothing.
+use quorate_ports::{
+    LeaseIdentity, Leases, NodeHost, Nonce, PreemptedHolder, SharedDir, TransportError,
+};
+use quorate_schedule::votes_to_prove_free;
+use std::{sync::Arc, time::Duration};
+use tokio::{task::JoinSet, time::timeout};
+
+/// A node that has not answered within this time is ignored.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
+
+type HoldersResult = Result<Vec<LeaseIdentity>, TransportError>;
+
+fn spawn_queries(
+    leases: Arc<dyn Leases>,
+    nodes: Vec<NodeHost>,
+    shared_dir: SharedDir,
+) -> JoinSet<Option<HoldersResult>> {
+    let mut queries = JoinSet::new();
+    for node in nodes {
+        let (leases, shared_dir) = (leases.clone(), shared_dir.clone());
+        queries.spawn(async move {
+            timeout(QUERY_TIMEOUT, leases.holders(&node, &shared_dir)).await.ok()
+        });
+    }
+    queries
+}
+
+/// Asks the lease nodes for other jobs that hold the lease or recently held it. Also returns the
+/// holders that this job preempted earlier. Stops waiting for slow nodes once it is certain that
+/// there is no other holder.
+pub async fn other_lease_holders(
+    leases: Arc<dyn Leases>,
+    nodes: Vec<NodeHost>,
+    shared_dir: SharedDir,
+    own_nonce: Nonce,
+) -> (Vec<LeaseIdentity>, Vec<PreemptedHolder>) {
+    let (enough, mut clear, mut found) = (votes_to_prove_free(nodes.len()), 0, Vec::new());
+    let mut queries = spawn_queries(leases, nodes, shared_dir);
+    while let Some(response) = queries.join_next().await {
+        let Ok(Some(Ok(holders))) = response else { continue };
+        clear += usize::from(not_preempted(&holders).all(|identity| identity.nonce == own_nonce));
+        found.extend(holders);
+        if clear >= enough {
+            found.retain(|identity| identity.nonce == own_nonce);
+            break;
+        }
+    }
+    let of_own = found.iter().filter(|identity| identity.nonce == own_nonce);
+    let preempted = of_own.filter_map(|identity| identity.preempted).collect();
+    let mut others = latest_run_per_job(&found);
+    others.retain(|identity| identity.nonce != own_nonce);
+    (others, preempted)
+}
+
+/// Returns the holders that nobody has preempted. The entry of a preempted job may remain for a
+/// while.
+fn not_preempted(identities: &[LeaseIdentity]) -> impl Iterator<Item = &LeaseIdentity> {
+    let is_preempted = |identity: &LeaseIdentity| {
+        let mut preempted = identities.iter().filter_map(|preemptor| preemptor.preempted);
+        preempted.any(|preempted| preempted.matches(identity))
+    };
+    identities.iter().filter(move |identity| !is_preempted(identity))
+}
+
+/// Returns each job once, as its latest run, however many entries the nodes have for it.
+fn latest_run_per_job(found: &[LeaseIdentity]) -> Vec<LeaseIdentity> {
+    let mut all: Vec<LeaseIdentity> = Vec::new();
+    for identity in not_preempted(found) {
+        match all.iter_mut().find(|known| known.nonce == identity.nonce) {
+            Some(known) if known.run < identity.run => known.clone_from(identity),
+            Some(_) => {}
+            None => all.push(identity.clone()),
+        }
+    }
+    all
+}
+
+/// Returns the jobs that hold a lease on any of these nodes, and the errors of the nodes that
+/// cannot grant one.
+pub async fn lease_holders(
+    leases: Arc<dyn Leases>,
+    nodes: Vec<NodeHost>,
+    shared_dir: SharedDir,
+) -> (Vec<LeaseIdentity>, Vec<TransportError>) {
+    let (mut found, mut faults) = (Vec::new(), Vec::new());
+    let mut queries = spawn_queries(leases, nodes, shared_dir);
+    while let Some(response) = queries.join_next().await {
+        match response {
+            Ok(Some(Ok(holders))) => found.extend(holders),
+            Ok(Some(Err(error))) => faults.push(error),
+            Ok(None) | Err(_) => {}
+        }
+    }
+    (latest_run_per_job(&found), faults)
+}

@@ -1,0 +1,26 @@
+//! A node's background work: hints, repairs and streams. nodetool and CQL show the same state.
+use std::collections::BTreeMap;
+
+/// The id of every stream.
+pub(crate) const STREAM_ID: &str = "05e98fe0-0016-11f2-a94d-dbe86846c616";
+
+/// The thread pools that a node shows.
+pub(crate) const POOLS: [&str; 7] = [
+    "CompactionExecutor",
+    "GossipStage",
+    "HintsDispatcher",
+    "MutationStage",
+    "Native-Transport-Requests",
+    "ReadStage",
+    "ValidationExecutor",
+];
+
+/// The background work of one node. Only a test ends it; a restart doesn't.
+#[derive(Debug, Default)]
+pub(crate) struct BackgroundWork {
+    /// The number of hint files for each target.
+    pub(crate) hints: BTreeMap<usize, usize>,
+    pub(crate) repairing: bool,
+    /// The operation that the node streams for.
+    pub(crate) streaming: Option<String>,
+}

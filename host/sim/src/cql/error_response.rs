@@ -1,0 +1,28 @@
+//! The errors that a node answers with.
+use super::wire::BodyWriter;
+
+/// An error, with its message.
+pub(super) enum ErrorResponse {
+    Protocol(String),
+    Credentials(String),
+    Syntax(String),
+    Unauthorized(String),
+    Invalid(String),
+}
+
+impl ErrorResponse {
+    pub(super) fn malformed() -> Self {
+        Self::Protocol("Malformed or unsupported message body".to_owned())
+    }
+
+    pub(super) fn body(&self) -> Vec<u8> {
+        let (code, message) = match self {
+            Self::Protocol(message) => (0x000a, message),
+            Self::Credentials(message) => (0x0100, message),
+            Self::Syntax(message) => (0x2000, message),
+            Self::Unauthorized(message) => (0x2100, message),
+            Self::Invalid(message) => (0x2200, message),
+        };
+        BodyWriter::default().int(code).string(message).finish()
+    }
+}

@@ -1,0 +1,83 @@
+//! Controls for tests of procedures: files, releases, repairs and held calls.
+use crate::disk::NodeDisk;
+use crate::holds::HeldCalls;
+use crate::repairs::{self, RepairRecord};
+use crate::sim::Sim;
+use crate::spec::SimRelease;
+
+impl Sim {
+    /// A node's installation.
+    ///
+    /// # Panics
+    /// Where [`crate::SimSpec::data_directories`] is 0.
+    #[must_use]
+    pub fn disk(&self, node: usize) -> &NodeDisk {
+        &self.world.disks[node]
+    }
+
+    /// The release of a node's newest process that didn't die at its launch.
+    #[must_use]
+    pub fn version(&self, node: usize) -> SimRelease {
+        self.world.version_of(node)
+    }
+
+    /// The host id of a node's newest process.
+    #[must_use]
+    pub fn host_id(&self, node: usize) -> String {
+        self.world.with_cluster(|cluster, _| cluster.host_id(node))
+    }
+
+    /// The calls of one command among [`Self::nodetool_arguments`].
+    #[must_use]
+    pub fn calls_of(&self, node: usize, command: &str) -> Vec<Vec<String>> {
+        let mut calls = self.nodetool_arguments(node);
+        calls.retain(|argv| crate::nodetool::is_call_of(argv, command));
+        calls
+    }
+
+    /// From now on calls of this command wait, on every node: a command of nodetool, an order to
+    /// `service`, or `sstablescrub`. A repair waits after it has begun, any other call before.
+    pub fn hold(&self, command: &str) {
+        self.world.holds.change(|held| held.commands.push(command.to_owned()));
+    }
+
+    /// Releases the waiting calls, and from now on holds only the repairs of this coordinator.
+    pub fn hold_only_repairs_of(&self, node: usize) {
+        let commands = vec![format!("repair on {node}")];
+        self.world.holds.change(|held| *held = HeldCalls { commands, calls: Vec::new() });
+    }
+
+    /// How many calls wait because of [`Self::hold`].
+    #[must_use]
+    pub fn held_calls(&self) -> usize {
+        self.world.holds.count()
+    }
+
+    /// Releases the calls that are waiting now. Later calls wait again.
+    pub fn release_waiting(&self) {
+        self.world.holds.change(|held| held.calls.clear());
+    }
+
+    /// Releases the waiting calls and holds no further ones.
+    pub fn release_all(&self) {
+        self.world.holds.change(|held| *held = HeldCalls::default());
+    }
+
+    /// All repairs, in the order in which they began.
+    #[must_use]
+    pub fn repairs(&self) -> Vec<RepairRecord> {
+        self.world.with_cluster(|cluster, _| cluster.repairs.clone())
+    }
+
+    /// The pairs of repairs that ran on a common replica at the same time.
+    #[must_use]
+    pub fn repair_overlaps(&self) -> Vec<[RepairRecord; 2]> {
+        repairs::overlaps(&self.repairs())
+    }
+
+    /// The token ranges that no successful repair of the keyspace has covered.
+    #[must_use]
+    pub fn unrepaired(&self, keyspace: &str) -> Vec<(i64, i64)> {
+        repairs::gaps(&self.repairs(), keyspace)
+    }
+}

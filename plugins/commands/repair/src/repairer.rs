@@ -1,0 +1,341 @@
+//! Repairs segments one at a time, each under a claim on its replicas.
+use crate::{
+    options::{NO_REPAIR, RepairPace, RepairScope},
+    segments::{Segment, SegmentExtent},
+};
+use quorate_sdk::{
+    Claim, Claimed, Condition, Failure, Host, Node, Nodetool, Outcome, Replicas, Tunables,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
+
+/// Failures after which a segment is given up.
+const MAX_TRIES: u32 = 3;
+/// How often a segment that takes too long is halved.
+const MAX_HALVINGS: u32 = 3;
+/// Segments that fail in a row before their keyspace is given up: the cause isn't in a range then.
+const MAX_FAILURES_IN_A_ROW: u32 = 3;
+/// The minimum pause after a failure, so that one short fault doesn't use up all tries.
+const REST_AFTER_FAILURE_MS: u64 = 5000;
+/// With more segments, the wait for each claim is not reported: a run may log 10,000 lines, and a
+/// progress phrase counts whenever its text or its percentage changes.
+const MAX_SEGMENTS_WITH_WAIT_PROGRESS: u64 = 1000;
+
+/// The outcome of a segment, with the reason if it was not repaired.
+enum SegmentOutcome {
+    Repaired,
+    /// Nothing was started: a replica is down.
+    Skipped(String),
+    /// Nothing was started: another repair may use a replica.
+    Blocked(String),
+    TooSlow(String),
+    Failed(String),
+}
+
+/// Progress of the segments of one keyspace.
+struct KeyspaceProgress<'a> {
+    all: &'a [Segment],
+    /// What the next pass tries: all segments at first, then the skipped ones.
+    pending: Vec<&'a Segment>,
+    repaired: usize,
+    failed_in_a_row: u32,
+    /// Why the last segment was given up.
+    reason: Option<String>,
+}
+
+impl<'a> KeyspaceProgress<'a> {
+    fn new(all: &'a [Segment]) -> Self {
+        Self { all, pending: all.iter().collect(), repaired: 0, failed_in_a_row: 0, reason: None }
+    }
+
+    fn describe_unrepaired(&self) -> Option<String> {
+        let (all, name, reason) = (self.all.len(), &self.all[0].keyspace, self.reason.as_ref()?);
+        Some(format!(
+            "{} of {all} segments of {name} aren't repaired: {reason}",
+            all - self.repaired
+        ))
+    }
+}
+
+struct SegmentRepairer<'a, H> {
+    node: &'a Node<H>,
+    scope: &'a RepairScope,
+    /// Segments that have ended, and all.
+    done: u64,
+    total: u64,
+    /// Subjects of warnings already given, which would otherwise repeat for each segment.
+    warned: BTreeSet<String>,
+    /// Per set of replicas, why another repair blocks the set in this pass; `None` if none does.
+    blocked: BTreeMap<Rc<[String]>, Option<String>>,
+    /// Another repair has outlasted `--max-wait`. From then on, segments are postponed at once.
+    has_been_blocked: bool,
+    /// Another repair has outlasted `--hung-after` too. From then on, none is waited for.
+    has_given_up_waiting: bool,
+}
+
+/// Repairs as many segments as possible, and fails at the end if any is left.
+pub(crate) fn repair_all<H: Host + Nodetool + Replicas + Tunables>(
+    node: &Node<H>,
+    scope: &RepairScope,
+    segments: &[Segment],
+) -> Result<Outcome, Failure> {
+    if segments.is_empty() {
+        return Ok(Outcome::skipped("the node has no primary range with several replicas"));
+    }
+    let total = segments.len();
+    let mut turns = SegmentRepairer {
+        node,
+        scope,
+        done: 0,
+        total: total as u64,
+        warned: BTreeSet::new(),
+        blocked: BTreeMap::new(),
+        has_been_blocked: false,
+        has_given_up_waiting: false,
+    };
+    let mut keyspaces: Vec<_> =
+        segments.chunk_by(|a, b| a.keyspace == b.keyspace).map(KeyspaceProgress::new).collect();
+    keyspaces.iter_mut().try_for_each(|progress| turns.run_pass(progress, false))?;
+    if keyspaces.iter().any(|progress| !progress.pending.is_empty()) {
+        // Skipping takes no time, so both passes could else fall into one short outage.
+        turns.progress("waiting to try the postponed segments again");
+        node.sleep_ms(turns.pace()?.retry_delay_ms());
+        turns.blocked.clear();
+        keyspaces.iter_mut().try_for_each(|progress| turns.run_pass(progress, true))?;
+    }
+    let left: Vec<_> = keyspaces.iter().filter_map(KeyspaceProgress::describe_unrepaired).collect();
+    if !left.is_empty() {
+        return Err(Failure::new("incomplete", left.join("; ")));
+    }
+    let (total, keyspaces) = (counted(total, "segment"), counted(keyspaces.len(), "keyspace"));
+    Ok(Outcome::done(format!("repaired {total} of {keyspaces}")))
+}
+
+/// Returns why another repair is in the claim's way, if one is.
+fn other_repair(claimed: &Claimed) -> Option<String> {
+    let unmet = claimed.unmet.iter().find(|unmet| unmet.gate == NO_REPAIR)?;
+    Some(match unmet.value {
+        Some(_) => format!("another repair runs on {}", unmet.node),
+        None => format!("another repair may run on {}, which cannot be asked", unmet.node),
+    })
+}
+
+fn counted(count: usize, what: &str) -> String {
+    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
+impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
+    /// Tries the pending segments of one keyspace. Skipped ones stay pending for the last pass.
+    fn run_pass(
+        &mut self,
+        progress: &mut KeyspaceProgress<'_>,
+        is_last: bool,
+    ) -> Result<(), Failure> {
+        for segment in std::mem::take(&mut progress.pending) {
+            if progress.failed_in_a_row < MAX_FAILURES_IN_A_ROW {
+                match self.repair_unless_blocked(segment, is_last)? {
+                    SegmentOutcome::Repaired => {
+                        progress.repaired += 1;
+                        progress.failed_in_a_row = 0;
+                    }
+                    SegmentOutcome::Skipped(reason) | SegmentOutcome::Blocked(reason)
+                        if is_last =>
+                    {
+                        progress.reason = Some(reason)
+                    }
+                    SegmentOutcome::Skipped(reason) | SegmentOutcome::Blocked(reason) => {
+                        self.warn_once(&reason, &format!("segments are postponed: {reason}"));
+                        progress.pending.push(segment);
+                        continue;
+                    }
+                    SegmentOutcome::TooSlow(reason) | SegmentOutcome::Failed(reason) => {
+                        progress.failed_in_a_row += 1;
+                        progress.reason = Some(reason);
+                    }
+                }
+            }
+            self.done += 1;
+        }
+        Ok(())
+    }
+
+    /// Repairs a segment, unless another repair blocks it. The last pass waits for that repair.
+    fn repair_unless_blocked(
+        &mut self,
+        segment: &Segment,
+        is_last: bool,
+    ) -> Result<SegmentOutcome, Failure> {
+        loop {
+            let reason = match self.known_block(segment)? {
+                Some(reason) => reason,
+                None => match self.repair_segment(segment, 0)? {
+                    SegmentOutcome::Blocked(reason) => reason,
+                    outcome => return Ok(outcome),
+                },
+            };
+            self.has_been_blocked = true;
+            if !is_last || self.has_given_up_waiting {
+                self.blocked.insert(segment.replicas.clone(), Some(reason.clone()));
+                return Ok(SegmentOutcome::Blocked(reason));
+            }
+            self.progress(&format!("waiting up to --hung-after: {reason}"));
+            let block = self.await_no_repair(segment, self.pace()?.hung_after_ms())?;
+            self.has_given_up_waiting = block.is_some();
+            self.blocked.insert(segment.replicas.clone(), block);
+        }
+    }
+
+    /// Returns why another repair blocks the segment, without waiting for that repair.
+    fn known_block(&mut self, segment: &Segment) -> Result<Option<String>, Failure> {
+        if self.has_been_blocked && !self.blocked.contains_key(&segment.replicas) {
+            let block = self.await_no_repair(segment, 0)?;
+            self.blocked.insert(segment.replicas.clone(), block);
+        }
+        Ok(self.blocked.get(&segment.replicas).cloned().flatten())
+    }
+
+    /// Returns why another repair still blocks the segment after this time.
+    fn await_no_repair(
+        &self,
+        segment: &Segment,
+        patience_ms: u64,
+    ) -> Result<Option<String>, Failure> {
+        let (host, nodes) = (self.node.host(), segment.replicas.to_vec());
+        let claimed = host.claim(&Claim { nodes, gates: vec![NO_REPAIR.into()], patience_ms })?;
+        host.release(0)?;
+        Ok(other_repair(&claimed))
+    }
+
+    fn repair_segment(
+        &mut self,
+        segment: &Segment,
+        halvings: u32,
+    ) -> Result<SegmentOutcome, Failure> {
+        let (mut tries, mut is_doubled) = (1, halvings > 0);
+        let too_slow = loop {
+            match self.try_once(segment, is_doubled)? {
+                SegmentOutcome::Failed(_) if tries < MAX_TRIES => tries += 1,
+                SegmentOutcome::TooSlow(_) if !is_doubled => is_doubled = true,
+                outcome @ SegmentOutcome::TooSlow(_) => break outcome,
+                outcome => return Ok(outcome),
+            }
+        };
+        let Some([first, second]) = segment.halves().filter(|_| halvings < MAX_HALVINGS) else {
+            return Ok(too_slow);
+        };
+        match (
+            self.repair_segment(&first, halvings + 1)?,
+            self.repair_segment(&second, halvings + 1)?,
+        ) {
+            (SegmentOutcome::Repaired, outcome) | (outcome, _) => Ok(outcome),
+        }
+    }
+
+    /// One try, from the claim to its release. An error ends the run, and the claim with it.
+    fn try_once(&mut self, segment: &Segment, is_doubled: bool) -> Result<SegmentOutcome, Failure> {
+        let host = self.node.host();
+        let (claimed, pace) = self.claim(segment)?;
+        if let Some(outcome) = self.obstacle(&claimed)? {
+            host.release(0)?;
+            return Ok(outcome);
+        }
+        self.progress(&format!("repairing {}", segment.keyspace));
+        let words = segment.nodetool_args(self.scope, pace.nodetool_options()?);
+        let limit_ms =
+            matches!(segment.extent, SegmentExtent::Subrange(_)).then(|| pace.limit_ms(is_doubled));
+        let started_ms = host.now_ms();
+        let outcome = match quorate_lifecycle::repair(self.node, &words, limit_ms) {
+            Ok(()) => SegmentOutcome::Repaired,
+            // The host knows of the timeout, and keeps other segments from these replicas while the
+            // repair goes on. Without the claim, other nodes can postpone such segments.
+            Err(failure) if failure.code == "timed-out" => {
+                self.release(started_ms, 0)?;
+                return self.wait_for_server_repair(failure);
+            }
+            Err(failure) => self.wait_for_server_repair(failure)?,
+        };
+        let min_rest_ms =
+            if matches!(outcome, SegmentOutcome::Failed(_)) { REST_AFTER_FAILURE_MS } else { 0 };
+        self.release(started_ms, min_rest_ms)?;
+        Ok(outcome)
+    }
+
+    /// Releases the claim, with the rest that the intensity asks for.
+    fn release(&self, started_ms: u64, min_rest_ms: u64) -> Result<(), Failure> {
+        let host = self.node.host();
+        let rest_ms = self.pace()?.rest_ms(host.now_ms().saturating_sub(started_ms))?;
+        Ok(host.release(rest_ms.max(min_rest_ms))?)
+    }
+
+    /// Claims the replicas, and claims them again if the operator changed the gates during the
+    /// wait.
+    fn claim(&self, segment: &Segment) -> Result<(Claimed, RepairPace), Failure> {
+        if self.total <= MAX_SEGMENTS_WITH_WAIT_PROGRESS || self.done == 0 {
+            self.progress("waiting for its turn");
+        }
+        loop {
+            let claim = self.pace()?.claim(&segment.replicas);
+            let claimed = self.node.host().claim(&claim)?;
+            let pace = self.pace()?;
+            if pace.claim(&segment.replicas) == claim {
+                return Ok((claimed, pace));
+            }
+            self.node.host().release(0)?;
+        }
+    }
+
+    /// Why the segment mustn't run, if there is a reason.
+    fn obstacle(&mut self, claimed: &Claimed) -> Result<Option<SegmentOutcome>, Failure> {
+        if !claimed.down.is_empty() {
+            let reason = format!("a replica is down ({})", claimed.down.join(", "));
+            return Ok(Some(SegmentOutcome::Skipped(reason)));
+        }
+        if let Some(reason) = other_repair(claimed) {
+            return Ok(Some(SegmentOutcome::Blocked(reason)));
+        }
+        for unmet in &claimed.unmet {
+            let count = unmet.value.map_or("an unknown number of".into(), |it| it.to_string());
+            let what = format!("{} has {count} pending compactions after --max-wait", unmet.node);
+            if self.scope.fail_when_busy {
+                return Err(Failure::new("busy", what));
+            }
+            self.warn_once(&unmet.node, &format!("{what}: its segments run anyway"));
+        }
+        Ok(None)
+    }
+
+    /// Waits until the server's repair is over, which outlives its nodetool.
+    fn wait_for_server_repair(&self, failure: Failure) -> Result<SegmentOutcome, Failure> {
+        let outcome = match failure.code.as_str() {
+            "timed-out" => SegmentOutcome::TooSlow,
+            "exit" | "lost" | "transport" => SegmentOutcome::Failed,
+            _ => return Err(failure),
+        };
+        if self.node.wait(Condition::Stopped {}, Some(0)).is_ok() {
+            return Err(failure.because("Cassandra has stopped on this node"));
+        }
+        self.node.warn(&failure.message);
+        self.progress("waiting until Cassandra's repair is over");
+        let hung = "a repair seems to hang on this node, and a restart of the node would end it";
+        self.node
+            .wait(Condition::NoRepair {}, Some(self.pace()?.hung_after_ms()))
+            .map_err(|error| if error.code == "timed-out" { error.because(hung) } else { error })?;
+        Ok(outcome(failure.message))
+    }
+
+    fn pace(&self) -> Result<RepairPace, Failure> {
+        RepairPace::checked(&self.node.tuned()?)
+    }
+
+    fn progress(&self, text: &str) {
+        self.node.progress_of(text, self.done, self.total);
+    }
+
+    fn warn_once(&mut self, subject: &str, text: &str) {
+        if self.warned.insert(subject.into()) {
+            self.node.warn(text);
+        }
+    }
+}

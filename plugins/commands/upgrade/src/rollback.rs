@@ -1,0 +1,231 @@
+//! Returns one node to the old release, after a failure or for `--back`.
+use crate::{
+    data, java,
+    options::UpgradeOptions,
+    prepare::already_on_release,
+    record::{DirectoryLayout, UpgradePhase, UpgradeRecord},
+    server::{self, UpgradeHost},
+};
+use quorate_lifecycle::{Release, Started, full_repair_options, try_start};
+use quorate_sdk::{Failure, Node, Outcome, STAYS_OUT};
+
+/// The stage `check` of `--back`.
+pub(crate) fn check(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    let running = server::running_release(node)?;
+    let Some(record) = rollback_record(node, options, running.as_ref())? else {
+        return Ok(already_on_release(options));
+    };
+    if running.is_some() {
+        options.service.check(node)?;
+    }
+    let changed = record.changed_since(node)?;
+    if !changed.is_empty() {
+        node.warn(&format!(
+            "going back also undoes what has changed since the upgrade in {changed}"
+        ));
+    }
+    Ok(Outcome::done(format!("{} can become {} again", record.to, record.from)))
+}
+
+/// The stage `back`.
+pub(crate) fn run(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+) -> Result<Outcome, Failure> {
+    let running = server::running_release(node)?;
+    let Some(mut record) = rollback_record(node, options, running.as_ref())? else {
+        return Ok(already_on_release(options));
+    };
+    if record.phase.lacks_data() {
+        recover_data(node, options, &mut record)?;
+    } else {
+        server::stop_in_any_state(node, &options.service, running.is_some())?;
+        revert(node, options, &mut record)?;
+    }
+    Ok(Outcome::done(format!("taken back from {} to {}", record.to, record.from)))
+}
+
+/// Returns the record from which the node is rolled back, or `None` if it is back already. Changes
+/// nothing.
+fn rollback_record(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    running: Option<&Release>,
+) -> Result<Option<UpgradeRecord>, Failure> {
+    let fits = |record: &UpgradeRecord| {
+        record.from == options.to
+            && running.is_none_or(|runs| [&record.from, &record.to].contains(&runs))
+    };
+    let is_back = running == Some(&options.to);
+    match UpgradeRecord::read(node)?.filter(fits) {
+        None | Some(UpgradeRecord { phase: UpgradePhase::Old | UpgradePhase::New, .. })
+            if is_back =>
+        {
+            Ok(None)
+        }
+        None | Some(UpgradeRecord { phase: UpgradePhase::Old, .. }) => Err(Failure::new(
+            "record",
+            format!("~/.quorate-upgrade tells of no upgrade from {} to take back", options.to),
+        )),
+        Some(record) => {
+            options.installer.require()?;
+            if record.phase == UpgradePhase::New {
+                require_old_directories(node, &record)?;
+            }
+            require_possible(node, options, &record)?;
+            Ok(Some(record))
+        }
+    }
+}
+
+/// Fails if the old release couldn't start on the node's data, or would lack its Java.
+pub(crate) fn require_possible(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    needs_snapshot(node, options, record)?;
+    java::require_old(node, options, record)
+}
+
+/// Fails where the node has writes in a directory that its old yaml doesn't name.
+fn require_old_directories(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    let now = record.paths.directories(node)?;
+    let DirectoryLayout { data, others } = &record.layout;
+    let old = [&data[..], others].concat();
+    let used = now.data.into_iter().chain(now.local_system_data).chain([now.commitlog]);
+    let renamed: Vec<_> = used.filter(|dir| !old.contains(dir)).collect();
+    if renamed.is_empty() {
+        return Ok(());
+    }
+    let old = data::directory_identities(node, record, &old)?;
+    let mut pairs = renamed.iter().zip(data::directory_identities(node, record, &renamed)?);
+    match pairs.find(|(_, identity)| !old.contains(identity)) {
+        None => Ok(()),
+        Some((dir, _)) => {
+            let what =
+                format!("the old yaml doesn't name {dir}: the node would lack what is there");
+            Err(Failure::new("not-ready", what))
+        }
+    }
+}
+
+/// Whether the old release needs the snapshot's data; fails where it can't or mayn't have them.
+fn needs_snapshot(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<bool, Failure> {
+    if record.phase != UpgradePhase::Restoring {
+        let Some(why) = data::describe_unreadable(node, record, &record.from)? else {
+            data::require_old_names(node, record)?;
+            return data::require_old_mode(node, record).map(|()| false);
+        };
+        if !options.from_snapshot {
+            let way = "--back --from-snapshot goes back without the writes since the snapshot";
+            return Err(Failure::new("no-way-back", format!("{why}; {way}")));
+        }
+    }
+    data::require_snapshot(node, record).map(|()| true)
+}
+
+/// Returns a stopped node to the old release. If its data comes from the snapshot, the result is
+/// [`STAYS_OUT`].
+pub(crate) fn revert(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &mut UpgradeRecord,
+) -> Result<(), Failure> {
+    let end = reinstall(node, options, record)
+        .map_err(|failure| failure.because("the node is stopped and wasn't taken back"))
+        .and_then(|()| start(node, options, record));
+    if !record.phase.lacks_data() {
+        return end.and_then(|()| record.save_phase(node, UpgradePhase::Old));
+    }
+    let next = format!("it runs {}, and `continue --retry-failed` repairs it", record.from);
+    Err(stays_out(record, &end.map_or_else(|failure| failure.message, |()| next)))
+}
+
+/// The data comes first, since an install may start the old release by itself.
+fn reinstall(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &mut UpgradeRecord,
+) -> Result<(), Failure> {
+    let restores = needs_snapshot(node, options, record)?;
+    record.save_phase(
+        node,
+        if restores { UpgradePhase::Restoring } else { UpgradePhase::Changing },
+    )?;
+    if restores {
+        data::restore(node, record)?;
+    }
+    // Before the install for one that starts the service, and after it for one that writes files.
+    record.restore_configuration(node)?;
+    let installed = options.installer.install(node, record, &record.from);
+    options.service.halt(node)?;
+    installed?;
+    record.restore_configuration(node)?;
+    record.restore_service(node)?;
+    java::restore(node, options, record)?;
+    if restores { record.save_phase(node, UpgradePhase::Unrepaired) } else { Ok(()) }
+}
+
+fn start(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    match try_start(node, &options.service, &record.paths, options.limit_ms)? {
+        Started::Healthy(_) => server::require_release(node, &record.from),
+        Started::Not(failure) => {
+            Err(failure
+                .because(format!("the node isn't healthy on the old release {}", record.from)))
+        }
+    }
+}
+
+/// Continues with a node that lacks data: finishes its restore, or else repairs it.
+pub(crate) fn recover_data(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &mut UpgradeRecord,
+) -> Result<(), Failure> {
+    if record.phase == UpgradePhase::Restoring {
+        options.service.halt(node).map_err(|failure| stays_out(record, &failure.message))?;
+        return revert(node, options, record);
+    }
+    repair(node, options, record).map_err(|failure| stays_out(record, &failure.message))?;
+    record.save_phase(node, UpgradePhase::Old)
+}
+
+fn repair(
+    node: &Node<impl UpgradeHost>,
+    options: &UpgradeOptions,
+    record: &UpgradeRecord,
+) -> Result<(), Failure> {
+    let line = record.from.line();
+    for other in node.host().topology()?.nodes {
+        if other.key != node.facts().key && Release::of(&other)?.line() != line {
+            let what = format!("no repair works until {} runs {line} too", other.address);
+            return Err(Failure::new("mixed", what));
+        }
+    }
+    // The restart ends the repair of an earlier attempt, and the stage's gates ask for one.
+    options.service.check(node)?;
+    server::stop_with_optional_drain(node, &options.service)?;
+    start(node, options, record)?;
+    node.progress("repairing");
+    quorate_lifecycle::repair(node, &full_repair_options(node, Some(&record.from))?, None)
+}
+
+fn stays_out(record: &UpgradeRecord, what: &str) -> Failure {
+    let tag = &record.tag;
+    Failure::new(STAYS_OUT, format!("the node lacks the writes since the snapshot {tag}: {what}"))
+}

@@ -1,0 +1,438 @@
+//! The shared fixture of the scenarios: a simulated cluster, a home directory, and helpers that run
+//! the real binary.
+use quorate_sim::{CqlSpec, Sim, SimRelease, SimSpec, Timings};
+use std::{
+    ffi::OsString,
+    fs,
+    io::Write,
+    os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt},
+    path::{Path, PathBuf},
+    process::{Output, Stdio},
+    sync::OnceLock,
+    time::Duration,
+};
+use tempfile::TempDir;
+use tokio::{
+    io::{AsyncBufReadExt, AsyncReadExt, BufReader},
+    process::{Child, ChildStdout, Command},
+};
+
+/// A simulated cluster and an operator's machine.
+pub struct TestEnv {
+    pub sim: Sim,
+    pub home: TempDir,
+}
+
+/// The output and exit code of one run of the binary.
+#[derive(Debug)]
+pub struct CliOutput {
+    pub code: i32,
+    pub out: String,
+    pub err: String,
+}
+
+impl CliOutput {
+    fn new(output: Output) -> Self {
+        Self {
+            code: output.status.code().unwrap_or(-1),
+            out: String::from_utf8_lossy(&output.stdout).into_owned(),
+            err: String::from_utf8_lossy(&output.stderr).into_owned(),
+        }
+    }
+
+    /// Asserts the exit code, and prints all output if it differs.
+    pub fn code(self, code: i32) -> Self {
+        assert_eq!(self.code, code, "{}\n--- stderr\n{}", self.out, self.err);
+        self
+    }
+
+    /// Asserts that standard output contains `text`.
+    pub fn assert_stdout(self, text: &str) -> Self {
+        assert!(self.out.contains(text), "no {text:?} in\n{}\n--- stderr\n{}", self.out, self.err);
+        self
+    }
+
+    /// Asserts that standard error contains `text`.
+    pub fn assert_stderr(self, text: &str) -> Self {
+        assert!(self.err.contains(text), "no {text:?} in stderr\n{}\n---\n{}", self.err, self.out);
+        self
+    }
+
+    /// Returns the job's id, from the first line that names a job.
+    pub fn job_id(&self) -> String {
+        parse_job_id(&self.out)
+    }
+}
+
+fn parse_job_id(out: &str) -> String {
+    let line = out.lines().find(|line| line.contains(" job ")).unwrap();
+    line.split_whitespace().nth(2).unwrap().to_owned()
+}
+
+/// A running process of the binary, whose standard output is read line by line.
+pub struct RunningCli {
+    pub child: Child,
+    lines: tokio::io::Lines<BufReader<ChildStdout>>,
+    out: String,
+}
+
+impl RunningCli {
+    pub fn new(mut child: Child) -> Self {
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        Self { child, lines, out: String::new() }
+    }
+
+    /// Waits for a line with this text.
+    pub async fn wait_for_line(&mut self, text: &str) -> String {
+        self.wait_for_line_with_all(&[text]).await
+    }
+
+    /// Waits for a line with all these texts, and panics if none comes.
+    pub async fn wait_for_line_with_all(&mut self, texts: &[&str]) -> String {
+        let comes = async {
+            while let Some(line) = self.lines.next_line().await.unwrap() {
+                self.out.push_str(&line);
+                self.out.push('\n');
+                if texts.iter().all(|text| line.contains(text)) {
+                    return Some(line);
+                }
+            }
+            None
+        };
+        let came = tokio::time::timeout(Duration::from_secs(120), comes).await;
+        came.unwrap_or_default().unwrap_or_else(|| panic!("no {texts:?} in\n{}", self.out))
+    }
+
+    /// Returns the job's id, from the first line that names a job.
+    pub fn job_id(&self) -> String {
+        parse_job_id(&self.out)
+    }
+
+    /// Waits for the process to exit.
+    pub async fn finish(mut self) -> CliOutput {
+        let mut err = String::new();
+        let mut stderr = self.child.stderr.take().unwrap();
+        let lines = async {
+            while let Some(line) = self.lines.next_line().await.unwrap() {
+                self.out.push_str(&line);
+                self.out.push('\n');
+            }
+        };
+        let reads = async {
+            let ((), read) = tokio::join!(lines, stderr.read_to_string(&mut err));
+            read.unwrap();
+            self.child.wait().await.unwrap()
+        };
+        let status = tokio::time::timeout(Duration::from_secs(240), reads).await.expect("it hangs");
+        CliOutput { code: status.code().unwrap_or(-1), out: self.out, err }
+    }
+}
+
+impl TestEnv {
+    pub async fn new(dcs: usize, racks: usize, nodes: usize) -> Self {
+        let mut spec = SimSpec::uniform(dcs, racks, nodes);
+        spec.timings = Timings::fast();
+        Self::from_spec(spec).await
+    }
+
+    /// Returns the spec of data centers of three nodes with CQL ports.
+    pub fn cql_spec(dcs: usize, cql: CqlSpec) -> SimSpec {
+        SimSpec { cql: Some(cql), timings: Timings::fast(), ..SimSpec::uniform(dcs, 3, 1) }
+    }
+
+    /// Returns the spec of three nodes with Cassandra's files on their disks, and few ranges to
+    /// repair.
+    pub fn installed_spec(version: SimRelease) -> SimSpec {
+        let timings = Timings::fast();
+        SimSpec { version, timings, data_directories: 1, vnodes: 2, ..SimSpec::default() }
+    }
+
+    pub async fn installed(version: SimRelease) -> Self {
+        Self::from_spec(Self::installed_spec(version)).await
+    }
+
+    pub async fn from_spec(spec: SimSpec) -> Self {
+        // `.ci/nightly cql` runs scenarios that are about something else with CQL ports as well.
+        let everywhere = std::env::var_os("QUORATE_SIM_CQL").map(|_| CqlSpec::default());
+        let spec = SimSpec { cql: spec.cql.or(everywhere), ..spec };
+        let home = if spec.data_directories > 0 {
+            home_with_shared_cache()
+        } else {
+            home_with_warm_cache()
+        };
+        Self { sim: Sim::start(spec).await.unwrap(), home }
+    }
+
+    /// Kills a node's Cassandra, and waits until all others show it as down.
+    pub async fn kill_node(&self, node: usize) {
+        self.sim.kill(node);
+        let others = (0..self.sim.nodes().len()).filter(|other| *other != node);
+        let seen =
+            |sim: &Sim| others.clone().all(|other| sim.observed_up(other, node) == Some(false));
+        self.sim.wait_until(Duration::from_secs(60), seen).await.unwrap();
+    }
+
+    /// Builds a command for the binary with these arguments and only the operator's environment.
+    pub fn command(&self, words: &[&str]) -> Command {
+        self.command_as(Path::new(env!("CARGO_BIN_EXE_quorate")), words)
+    }
+
+    /// Builds such a command for another program.
+    pub fn command_as(&self, program: &Path, words: &[&str]) -> Command {
+        operator_command(self.home.path(), program, words)
+    }
+
+    /// Returns the arguments that start a job on this cluster: verb, seed, SSH configuration and
+    /// short waits.
+    pub fn job_args<'a>(&self, verb: &'a str, rest: &[&'a str]) -> Vec<String> {
+        let config = self.sim.ssh_config().display().to_string();
+        let seed = self.sim.seed();
+        let fixed =
+            ["--seed-host", &seed, "-F", &config, "--stable", "200ms", "--round-pause", "100ms"];
+        let words = [verb].into_iter().chain(fixed).chain(rest.iter().copied());
+        words.map(str::to_owned).collect()
+    }
+
+    pub fn spawn_job(&self, verb: &str, rest: &[&str]) -> Child {
+        let words = self.job_args(verb, rest);
+        let words: Vec<_> = words.iter().map(String::as_str).collect();
+        self.command(&words).spawn().unwrap()
+    }
+
+    /// Runs a job on this cluster to its end.
+    pub async fn run_job(&self, verb: &str, rest: &[&str]) -> CliOutput {
+        wait_for_exit(self.spawn_job(verb, rest)).await
+    }
+
+    /// Starts a verb that inspects this cluster.
+    pub fn spawn_inspect(&self, verb: &str, rest: &[&str]) -> Child {
+        let mut command = self.command(&[verb, "--seed-host", &self.sim.seed(), "-F"]);
+        command.arg(self.sim.ssh_config()).args(rest).spawn().unwrap()
+    }
+
+    /// Runs a verb that inspects this cluster to its end.
+    pub async fn inspect(&self, verb: &str, rest: &[&str]) -> CliOutput {
+        wait_for_exit(self.spawn_inspect(verb, rest)).await
+    }
+
+    /// Asserts that with these flags `--via cql` fails with `text`, and that `auto` falls back and
+    /// reports `text`.
+    pub async fn assert_cql_refused(&self, flags: &[&str], text: &str) {
+        self.inspect("topology", &[flags, &["--via", "cql"]].concat())
+            .await
+            .code(3)
+            .assert_stderr(text);
+        let output = self.inspect("topology", flags).await.code(0);
+        output.assert_stderr("nodetool answers instead of CQL").assert_stderr(text);
+    }
+
+    /// Runs the binary with any arguments.
+    pub async fn run_cli(&self, words: &[&str]) -> CliOutput {
+        wait_for_exit(self.command(words).spawn().unwrap()).await
+    }
+
+    pub fn output_path(&self, job: &str, node: usize, name: &str) -> PathBuf {
+        let key = &self.sim.nodes()[node].address;
+        self.home.path().join(".quorate/jobs").join(job).join(key.to_string()).join(name)
+    }
+
+    /// Returns the directory of a job's action state below `home`. Exactly one directory must match
+    /// the job's id, whatever its nonce.
+    pub fn actions_dir(home: &Path, job: &str) -> PathBuf {
+        let begins = format!("{job},");
+        let found = fs::read_dir(home.join(".quorate/actions")).unwrap().flatten();
+        let mut found = found.filter(|e| e.file_name().to_string_lossy().starts_with(&begins));
+        let one = found.next().expect("the job left nothing").path();
+        assert!(found.next().is_none());
+        one
+    }
+
+    pub async fn shutdown(self) {
+        self.sim.stop().await.unwrap();
+    }
+
+    /// Stops the cluster once no private file of a query holds these secrets. Stopping earlier
+    /// would kill the process that removes those files.
+    pub async fn shutdown_without_secrets(self, secrets: &[&str]) {
+        for secret in secrets {
+            let gone = async {
+                while !files_containing(Path::new("/dev/shm"), secret).is_empty() {
+                    tokio::time::sleep(Duration::from_millis(5)).await;
+                }
+            };
+            let gone = tokio::time::timeout(Duration::from_secs(60), gone).await;
+            assert!(gone.is_ok(), "{:?}", files_containing(Path::new("/dev/shm"), secret));
+        }
+        self.shutdown().await;
+    }
+}
+
+/// Returns the files below a directory that contain `text`. Tolerates files that vanish meanwhile.
+pub fn files_containing(directory: &Path, text: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let (path, kind) = (entry.path(), entry.file_type());
+        if kind.as_ref().is_ok_and(fs::FileType::is_dir) {
+            found.extend(files_containing(&path, text));
+        } else if kind.is_ok_and(|kind| kind.is_file()) {
+            let bytes = fs::read(&path).unwrap_or_default();
+            if bytes.windows(text.len()).any(|window| window == text.as_bytes()) {
+                found.push(path);
+            }
+        }
+    }
+    found
+}
+
+/// Creates a home directory with precompiled components: compiling them takes longer than most of
+/// these tests.
+pub fn home_with_warm_cache() -> TempDir {
+    static COMPILED: OnceLock<Vec<(OsString, Vec<u8>)>> = OnceLock::new();
+    let compiled = COMPILED.get_or_init(|| {
+        let home = TempDir::new().unwrap();
+        for command in ["reboot", "restart", "run"] {
+            // The call is refused once its command is compiled, and before any host is reached.
+            let words = [command, "--seed-host", "192.0.2.1", "--strategy", "no-such"];
+            let mut first =
+                operator_command(home.path(), Path::new(env!("CARGO_BIN_EXE_quorate")), &words);
+            assert_eq!(first.as_std_mut().output().unwrap().status.code(), Some(2));
+        }
+        let files = fs::read_dir(home.path().join(".quorate/cache")).unwrap().flatten();
+        files.map(|file| (file.file_name(), fs::read(file.path()).unwrap())).collect()
+    });
+    let home = TempDir::new().unwrap();
+    let cache = home.path().join(".quorate/cache");
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(&cache).unwrap();
+    for (name, bytes) in compiled {
+        let path = cache.join(name);
+        let mut file = fs::File::options().write(true).create_new(true).mode(0o600).open(path);
+        file.as_mut().unwrap().write_all(bytes).unwrap();
+    }
+    home
+}
+
+/// Creates a home directory that shares its component cache with all such homes. The procedures are
+/// too large to compile for each test, and too many to compile ahead for every test.
+pub fn home_with_shared_cache() -> TempDir {
+    let (home, shared) =
+        (TempDir::new().unwrap(), Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled"));
+    for folder in [&shared, &home.path().join(".quorate")] {
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(folder).unwrap();
+    }
+    std::os::unix::fs::symlink(shared, home.path().join(".quorate/cache")).unwrap();
+    home
+}
+
+/// Builds a command with only the environment of an operator who has this home directory.
+pub fn operator_command(home: &Path, program: &Path, words: &[&str]) -> Command {
+    quorate_signals::restore_defaults_for_children();
+    let mut command = Command::new(program);
+    command
+        .args(words)
+        .env_clear()
+        .env("PATH", "/usr/local/bin:/usr/bin:/bin")
+        .env("HOME", home)
+        .env("USER", "operator")
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true);
+    command
+}
+
+/// Waits for a process to exit and returns its peak memory in kB.
+pub async fn peak_memory_kb(child: &mut Child) -> u64 {
+    let status = format!("/proc/{}/status", child.id().unwrap());
+    let mut peak = 0;
+    while child.try_wait().unwrap().is_none() {
+        let text = fs::read_to_string(&status).unwrap_or_default();
+        let high = text.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+        let kb = high.and_then(|h| h.split_whitespace().next()?.parse().ok());
+        peak = peak.max(kb.unwrap_or(0));
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    peak
+}
+
+/// Sends a signal such as `INT` or `TERM` to a child process.
+pub fn send_signal(child: &Child, name: &str) {
+    signal_process(&child.id().unwrap().to_string(), name);
+}
+
+/// Sends a signal to the process with this id.
+pub fn signal_process(pid: &str, name: &str) {
+    let flag = format!("-{name}");
+    assert!(std::process::Command::new("kill").args([&flag, pid]).status().unwrap().success());
+}
+
+/// Suspends a process at a moment when it is not writing to the journal; otherwise nobody else
+/// could write.
+pub async fn suspend_process(child: &Child, home: &Path) {
+    let journals = rusqlite::Connection::open(home.join(".quorate/state.db")).unwrap();
+    journals.busy_timeout(Duration::from_secs(60)).unwrap();
+    journals.execute_batch("BEGIN IMMEDIATE").unwrap();
+    send_signal(child, "STOP");
+    // Threads run on for a while after the signal, and one of them could still begin to write.
+    let threads = format!("/proc/{}/task", child.id().unwrap());
+    let sleeps = |thread: fs::DirEntry| {
+        fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") T "))
+    };
+    let stops = async {
+        while !fs::read_dir(&threads).unwrap().flatten().all(sleeps) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), stops).await.expect("it never sleeps");
+    journals.execute_batch("ROLLBACK").unwrap();
+}
+
+/// Writes an executable `sh` script and returns its path.
+pub fn write_script(path: &Path, text: &str) -> String {
+    fs::write(path, format!("#!/bin/sh\n{text}\n")).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    path.display().to_string()
+}
+
+/// Waits until a file exists, and panics if it never does.
+pub async fn wait_for_file(path: &Path) {
+    let comes = async {
+        while !path.exists() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(120), comes).await.expect("it never appears");
+}
+
+/// Waits for a process to exit, and panics if it hangs.
+pub async fn wait_for_exit(child: Child) -> CliOutput {
+    let limit = Duration::from_secs(240);
+    let output = tokio::time::timeout(limit, child.wait_with_output()).await;
+    CliOutput::new(output.expect("it hangs").unwrap())
+}
+
+/// Returns whether a process is running. A zombie is not.
+pub fn is_running(pid: &str) -> bool {
+    let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim())).unwrap_or_default();
+    stat.rsplit(") ").next().is_some_and(|rest| !rest.is_empty() && !rest.starts_with('Z'))
+}
+
+/// The pid of a process that took a job over. It is not a child of the test, so it is killed on
+/// drop.
+pub struct SuccessorGuard(pub String);
+
+impl SuccessorGuard {
+    /// Reads the successor's pid from the output of the process that detached.
+    pub fn from_output(output: &CliOutput) -> Self {
+        let (_, pid) = output.out.split_once("goes on in the background, as process ").unwrap();
+        Self(pid.split(':').next().unwrap().to_owned())
+    }
+}
+
+impl Drop for SuccessorGuard {
+    fn drop(&mut self) {
+        if is_running(&self.0) {
+            // It may end meanwhile.
+            let _ = std::process::Command::new("kill").args(["-KILL", &self.0]).status();
+        }
+    }
+}
