@@ -25,7 +25,7 @@ ACTIONS = [
     Mutation(
         "identity-without-random-bits",
         "two jobs with one id share their directories",
-        REMOTE + "key.rs",
+        REMOTE + "dir_names.rs",
         "        Some(nonce) => format!(\"{name},{nonce}\"),",
         "        Some(_) => name,",
         by="actions/lib/rejects_directory_of_action_with_other_digest",
@@ -76,7 +76,7 @@ ACTIONS = [
         ACT,
         "    await_greeting(site, reached.open_shell(ChannelLifetime::Long).await?).await",
         "    let _ = site;\n"
-        "    Ok(ReadyShell { shell: reached.open_shell(ChannelLifetime::Long).await?, boot: Boot::default() })",
+        "    Ok(ReadyShell { shell: reached.open_shell(ChannelLifetime::Long).await?, boot: BootId::default() })",
         by="actions/lib/unverified_shell_gets_no_action",
     ),
     Mutation(
@@ -103,7 +103,7 @@ ACTIONS = [
         "host/adapters/actions/src/frames.rs",
         "!is_whole || !self.buffer[length..].starts_with(&self.trailer)",
         "!is_whole || self.buffer[length] != b'\\n'",
-        by="actions/lib/what_else_a_node_prints",
+        by="actions/lib/ignores_noise_between_frames_only",
     ),
     Mutation(
         "open-to-others",

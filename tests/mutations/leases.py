@@ -57,8 +57,8 @@ LEASES = [
         "fenced-off-for-good",
         "a node that another job left down is never tried again, and counts as failed",
         "host/runner/src/host_calls/actions.rs",
-        "Err(error) if error.kind == TransportErrorKind::Fenced => self.abort_for_fence(action.id, error).await,",
-        "",
+        "Err(error) if error.kind == TransportErrorKind::Fenced => {",
+        "Err(error) if error.kind == TransportErrorKind::Fenced && false => {",
         by="runner/leases/fenced_node_waits_and_runs_later",
     ),
 ]

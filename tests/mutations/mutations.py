@@ -178,11 +178,8 @@ GUARDS = [
         "phantoms-forgotten-at-quorum",
         "Cassandra counts a removed data center's replicas for QUORUM: what can't be kept isn't named",
         SETS,
-        "            living => [GroupKey::Cluster(living, total_factor(replication).total, level, inferred)].into(),",
-        "            living => {\n"
-        "                let all = total_factor(&living).total;\n"
-        "                [GroupKey::Cluster(living, total, level, inferred)].into()\n"
-        "            }",
+        "[GroupKey::Cluster(living, total_factor(replication).total, level, inferred)]",
+        "[GroupKey::Cluster(living.clone(), total_factor(&living).total, level, inferred)]",
         by="schedule/textbook",
     ),
     Mutation(
@@ -376,7 +373,7 @@ GUARDS = [
         "--accept-outage silences a finding; here it lets all replicas go together",
         SETS,
         "        if !named && (!self.only_keyspaces.is_empty() || !keyspace.is_guarded()) {",
-        "        if self.accepted.contains(&keyspace.name)\n"
+        "        if self.accepted_outages.contains(&keyspace.name)\n"
         "            || !named && (!self.only_keyspaces.is_empty() || !keyspace.is_guarded())\n"
         "        {",
         by="schedule/guard",
@@ -401,8 +398,8 @@ GUARDS = [
         "no-tokens-no-doubt",
         "a node that joins without tokens that are shown is taken for settled",
         "host/core/ring/src/topology.rs",
-        "                    _ if !replaced && !owners.contains(&id) => Some(UnknownPendingCause::Tokenless(id)),\n",
-        "                    _ if !replaced && !owners.contains(&id) && false => Some(UnknownPendingCause::Tokenless(id)),\n",
+        "                    _ if !replaced && !owners.contains(&id) => {",
+        "                    _ if !replaced && !owners.contains(&id) && false => {",
         by="ring/placement",
     ),
     Mutation(
@@ -458,8 +455,8 @@ GUARDS = [
         "a-torn-schema-will-do",
         "a map that was read while the schema settled lacks a keyspace, and is kept",
         MAP,
-        "            (None, None) if unsettled => {",
-        "            (None, None) if unsettled && false => {",
+        "            (None, None) if unsettled => (",
+        "            (None, None) if unsettled && false => (",
         by="schedule/maps",
     ),
     Mutation(
@@ -530,8 +527,8 @@ GUARDS = [
         "the-old-process-confirms",
         "a restart that did nothing counts as done",
         GATES,
-        "            Self::NewProcess => match context.generation >= Some(round.subject_state(node)?.generation) {",
-        "            Self::NewProcess => match context.generation.is_none() && false {",
+        "match context.generation >= Some(round.subject_state(node)?.generation) {",
+        "match context.generation.is_none() && false {",
         by="schedule/gates",
     ),
     Mutation(
@@ -589,7 +586,7 @@ GUARDS = [
         CONFIRMATION,
         "self.newest_round =\n"
         "                Some(NewestRound { queried_at: round.queried_at, released_at: None });",
-        "self.newest_round = Some(NewestRound { queried_at: round.seen, released_at: None });",
+        "self.newest_round = Some(NewestRound { queried_at: round.majority_answered_at, released_at: None });",
         by="schedule/rounds",
     ),
     Mutation(
@@ -724,7 +721,7 @@ GUARDS = [
         "a process whose job another took over acts on its nodes all the same",
         "host/runner/src/journal.rs",
         "                Ok(()) => break,",
-        "                Ok(()) | Err(StoreError::Deposed(_)) => break,",
+        "                Ok(()) | Err(StoreError::OwnershipLost(_)) => break,",
         by="runner/journal",
     ),
     Mutation(
