@@ -54,7 +54,7 @@ DURABLE = [
         "host/core/schedule/src/job/admission.rs",
         "                Verdict::Hold(reason) => Some(reason),\n            };\n            match held {\n                Some(reason) => drop",
         "                Verdict::Hold(_) => stale.clone(),\n            };\n            match held {\n                Some(reason) => drop",
-        by="schedule/cut_off/readmission_waits_for_newly_down_neighbour",
+        by="schedule/interrupted/readmission_waits_for_newly_down_neighbour",
     ),
     Mutation(
         "lost-and-forgotten",
@@ -78,7 +78,7 @@ DURABLE = [
         "host/core/schedule/src/job/admission.rs",
         "        let stale = if matters { self.stale_round_hold(now) } else { None };",
         "        let stale = if matters || !matters { self.stale_round_hold(now) } else { None };",
-        by="schedule/cut_off/readmits_at_once_without_observers",
+        by="schedule/interrupted/readmits_at_once_without_observers",
     ),
     Mutation(
         "output-told-twice",
@@ -198,7 +198,7 @@ DURABLE = [
         "host/core/schedule/src/job/admission.rs",
         "        self.up_awaiting_readmission().for_each(|node| outages.mark_back(guard, node));\n",
         "",
-        by="schedule/cut_off/serving_neighbours_are_readmitted_in_turn",
+        by="schedule/interrupted/serving_neighbours_are_readmitted_in_turn",
     ),
     Mutation(
         "lost-and-cut-off-wait",
@@ -206,7 +206,7 @@ DURABLE = [
         "host/core/schedule/src/job/admission.rs",
         "self.state.nodes[&node].stays_out && !self.awaiting_readmission.is_empty();",
         "false;",
-        by="schedule/cut_off/lost_neighbour_runs_before_readmission",
+        by="schedule/interrupted/lost_neighbour_runs_before_readmission",
     ),
     Mutation(
         "pause-is-forgotten",
@@ -272,6 +272,6 @@ DURABLE = [
         "host/core/schedule/src/job/topology_updates.rs",
         "run.phase != NodePhase::Running && self.topology.successor_of(*id).is_none()",
         "run.phase != NodePhase::Running",
-        by="schedule/maps/changed_host_id_holds_neighbours_until_restored",
+        by="schedule/topology_changes/changed_host_id_holds_neighbours_until_restored",
     ),
 ]

@@ -8,7 +8,7 @@ LOOKOUT = [
         "host/core/schedule/src/job/admission.rs",
         "out.entry(*node).or_insert(OutCause::Suspected(*suspicion));",
         "let _ = (node, suspicion);",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "gossip-never-lags",
@@ -16,7 +16,7 @@ LOOKOUT = [
         "host/core/schedule/src/liveness.rs",
         "const GOSSIP_LAG_MS: u64 = 60_000;",
         "const GOSSIP_LAG_MS: u64 = 1;",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "events-are-ignored",
@@ -24,7 +24,7 @@ LOOKOUT = [
         "host/core/schedule/src/liveness.rs",
         "signals.reported_down_at.filter(|at| queried_at <= *at)",
         "signals.reported_down_at.filter(|_| false)",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "lost-events-are-no-loss",
@@ -32,7 +32,7 @@ LOOKOUT = [
         "host/core/schedule/src/liveness.rs",
         "self.alarm = Some((now, what));",
         "let _ = (now, what);",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "heartbeats-never-stand-still",
@@ -40,7 +40,7 @@ LOOKOUT = [
         "host/core/schedule/src/liveness.rs",
         "const HEARTBEAT_STALL_MS: u64 = 10_000;",
         "const HEARTBEAT_STALL_MS: u64 = u64::MAX;",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "nobody-has-to-listen",
@@ -48,7 +48,7 @@ LOOKOUT = [
         "host/core/schedule/src/job/monitoring.rs",
         "listened.count() * 2 > self.reporters.len()",
         "listened.count() <= self.reporters.len()",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "gauges-last-between-rounds",
@@ -56,7 +56,7 @@ LOOKOUT = [
         "host/core/schedule/src/gates.rs",
         "self.limit().is_none()",
         "true",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
     Mutation(
         "neighbours-are-never-busy",
@@ -64,6 +64,6 @@ LOOKOUT = [
         "host/core/schedule/src/job/admission.rs",
         "SelectionPurpose::Starting => self.busy_hold(guard, node),",
         "SelectionPurpose::Starting => None,",
-        by="schedule/lookout",
+        by="schedule/liveness",
     ),
 ]

@@ -269,7 +269,7 @@ GUARDS = [
         GATES,
         "find(|(release, count)| *count > before(release))",
         "find(|(release, count)| *count > before(release) + 9)",
-        by="schedule/maps",
+        by="schedule/topology_changes",
     ),
     Mutation(
         "streams-confirm",
@@ -457,7 +457,7 @@ GUARDS = [
         MAP,
         "            (None, None) if unsettled => (",
         "            (None, None) if unsettled && false => (",
-        by="schedule/maps",
+        by="schedule/topology_changes",
     ),
     Mutation(
         "a-round-without-schema-will-do",
@@ -465,7 +465,7 @@ GUARDS = [
         MAP,
         "            (None, None) if round.schema.is_none() => {",
         "            (None, None) if round.schema.is_none() && false => {",
-        by="schedule/maps",
+        by="schedule/topology_changes",
     ),
     Mutation(
         "exposed-unasked",
@@ -473,7 +473,7 @@ GUARDS = [
         MAP,
         "        let exposed = self.newly_exposed_keyspace(&topology);",
         "        let exposed = self.newly_exposed_keyspace(&topology).filter(|_| false);",
-        by="schedule/maps",
+        by="schedule/topology_changes",
     ),
     Mutation(
         "new-numbers",
@@ -481,7 +481,7 @@ GUARDS = [
         MAP,
         "        let topology = topology.renumbered(&self.topology);\n",
         "",
-        by="schedule/maps",
+        by="schedule/topology_changes",
     ),
     Mutation(
         "who-is-slow-counts-as-released",

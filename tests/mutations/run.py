@@ -49,7 +49,7 @@ SINGLE_TIMEOUT = 90
 # another may.
 TESTS = [
     "ring/lib", "ring/placement", "schedule/guard", "schedule/textbook", "schedule/rounds", "schedule/retry",
-    "schedule/exact", "schedule/order", "schedule/gates", "schedule/maps", "schedule/random",
+    "schedule/exact", "schedule/order", "schedule/gates", "schedule/topology_changes", "schedule/random",
 ]
 
 

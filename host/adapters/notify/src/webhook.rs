@@ -165,7 +165,7 @@ mod tests {
         (address, handle)
     }
 
-    async fn tell(webhook: WebhookReceiver) -> Result<(), String> {
+    async fn deliver_to(webhook: WebhookReceiver) -> Result<(), String> {
         webhook
             .deliver(&NoticeMessage { json: r#"{"event":"held"}"#.into(), variables: Vec::new() })
             .await
@@ -181,7 +181,7 @@ mod tests {
     #[tokio::test]
     async fn notice_is_posted_as_json() {
         let (address, handle) = server("HTTP/1.1 204 No Content\r\n\r\n");
-        assert_eq!(tell(at(&address)).await, Ok(()));
+        assert_eq!(deliver_to(at(&address)).await, Ok(()));
         let got = handle.join().unwrap();
         assert!(got.starts_with("POST /hook/secret?key=secret HTTP/1.1\r\n"), "{got}");
         assert!(got.to_lowercase().contains("content-type: application/json\r\n"), "{got}");
@@ -201,16 +201,16 @@ mod tests {
             let (address, handle) = server(response);
             let webhook = at(&address);
             assert!(!format!("{} {webhook:?}", webhook.name()).contains("secret"));
-            let error = tell(webhook).await.unwrap_err();
+            let error = deliver_to(webhook).await.unwrap_err();
             assert!(error.contains(why) && !error.contains("secret"), "{response:?}: {error}");
             handle.join().unwrap();
         }
         let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        let error = tell(at(&format!("http://{nobody}/secret"))).await.unwrap_err();
+        let error = deliver_to(at(&format!("http://{nobody}/secret"))).await.unwrap_err();
         assert!(error.contains("refused"), "{error}");
         // Over TLS, with a server that speaks none.
         let (address, _serves) = server("HTTP/1.1 200 OK\r\n\r\n");
-        let error = tell(at(&address.replace("http:", "https:"))).await.unwrap_err();
+        let error = deliver_to(at(&address.replace("http:", "https:"))).await.unwrap_err();
         assert!(!error.contains("secret"), "{error}");
     }
 
@@ -219,24 +219,24 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("url");
         let webhook = WebhookReceiver::from_file(path.clone());
-        assert!(tell(webhook.clone()).await.unwrap_err().contains("No such file"));
+        assert!(deliver_to(webhook.clone()).await.unwrap_err().contains("No such file"));
         let (reader, mut writer) = io::pipe().unwrap();
         writer.write_all(b"http://a/secret").unwrap();
         drop(writer);
         let pipe = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&reader));
         assert!(
-            tell(WebhookReceiver::from_file(pipe.into()))
+            deliver_to(WebhookReceiver::from_file(pipe.into()))
                 .await
                 .unwrap_err()
                 .contains("no regular file")
         );
         fs::write(&path, "not an address: secret").unwrap();
-        let error = tell(webhook.clone()).await.unwrap_err();
+        let error = deliver_to(webhook.clone()).await.unwrap_err();
         assert!(error.contains("http://") && !error.contains("secret"), "{error}");
         for _ in 0..2 {
             let (address, handle) = server("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
             fs::write(&path, format!("{address}\n")).unwrap();
-            assert_eq!(tell(webhook.clone()).await, Ok(()));
+            assert_eq!(deliver_to(webhook.clone()).await, Ok(()));
             handle.join().unwrap();
         }
     }

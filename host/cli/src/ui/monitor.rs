@@ -91,7 +91,7 @@ impl<C: Clock> JobMonitor<C> {
     /// Waits until other processes have the jobs, then stops running them here. Returns the reason
     /// if the handover failed.
     pub(crate) async fn wait_for_detach(&mut self) -> Option<String> {
-        let Some(detacher) = &mut self.leaving else { return std::future::pending().await };
+        let Some(detacher) = &mut self.detacher else { return std::future::pending().await };
         let why = detacher.wait_for_successors().await;
         // A job that finished before the handover needs no successor.
         if self.jobs.iter().all(|job| job.view.job.end().is_some()) {

@@ -101,7 +101,7 @@ impl FileCall {
             return Err(CallError::Invalid("only put can render a file".into()));
         }
         options.replaces.as_deref().map_or(Ok(()), check_digest)?;
-        options.backup.as_deref().map_or(Ok(()), path)?;
+        options.backup.as_deref().map_or(Ok(()), check_path)?;
         options.mode.as_deref().map_or(Ok(()), check_mode)
     }
 }

@@ -1,7 +1,7 @@
 //! Integration tests of `quorate-registry`, in one binary so that they link once.
 #![allow(clippy::unwrap_used)]
 
+mod hostile_servers;
 mod layouts;
-mod liars;
 mod real_registry;
 mod server;

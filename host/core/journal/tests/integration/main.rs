@@ -3,6 +3,6 @@
 
 mod formats;
 mod golden;
-mod maps;
 mod notices;
 mod records;
+mod topology_records;

@@ -3,15 +3,14 @@
 
 mod calendar;
 mod claims;
-mod cut_off;
 mod exact;
 mod gates;
 mod guard;
 mod idle;
 mod instructions;
+mod interrupted;
 mod leases;
-mod lookout;
-mod maps;
+mod liveness;
 mod order;
 mod outages;
 mod random;
@@ -19,6 +18,7 @@ mod retry;
 mod rounds;
 mod stages;
 mod textbook;
+mod topology_changes;
 mod waves;
 mod windows;
 mod world;

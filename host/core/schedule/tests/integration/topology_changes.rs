@@ -220,7 +220,7 @@ fn empty_proposal_stops_the_job() {
 }
 
 #[test]
-fn a_component_may_pause_and_continue_goes_on() {
+fn component_pause_ends_with_continue() {
     let mut world = World::new(ClusterFixture::new("dc1 r1 3"), component());
     world.groups = Ok(vec![NodeGroup { pause_after: true, ..group(&[2]) }, group(&[0, 1])]);
     assert_eq!(world.run(HOUR), Some(JobEnd::Stopped { left: 2 }));
