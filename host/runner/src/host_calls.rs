@@ -1,4 +1,4 @@
-//! The host's side of a component's calls on one node: actions, waits and questions to the job.
+//! The host's side of a component's calls on one node: actions, waits and queries to the job.
 //!
 //! [`NodeCalls`] wires the parts of a run together and passes each call to one of them. Begin with
 //! `state`, which has the states of a run and of an action.
@@ -7,13 +7,13 @@
 //! | --- | --- |
 //! | `actions` | journals an action, sends it at most once, and journals its end |
 //! | `builder` | makes an action of the component's request |
-//! | `way`, `outage` | decide whether an action may be sent now, and hold the run until then |
-//! | `handed_on`, `endings` | track and terminate actions that may still run |
-//! | `conditions` | waits, and fresh facts of a node |
-//! | `claims` | ranges, claims on replicas, tunables |
+//! | `admission`, `outage` | decide whether an action may be sent, and hold the run until then |
+//! | `unsettled_actions`, `terminate` | track and terminate actions that may still run |
+//! | `conditions` | waits for conditions, and reads fresh facts of a node |
+//! | `claims` | answers calls for token ranges, claims on replicas and tunables |
 //! | `access` | reaches the node |
 //! | `call_log` | numbers the calls and journals their answers |
-//! | `link` | messages to the driver, and its news for the run |
+//! | `link` | sends messages to the driver, and reads the state that the driver publishes |
 mod access;
 mod actions;
 mod admission;

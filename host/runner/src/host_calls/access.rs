@@ -11,7 +11,7 @@ use std::{sync::Arc, time::Duration};
 /// How long to wait for a node that is unreachable in the middle of its command.
 const RECONNECT_TIMEOUT_MS: u64 = 600_000;
 
-/// The pause between two attempts to reach it.
+/// The pause between two attempts to reach the node.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// A run's node, and the ports through which it is reached.
@@ -25,17 +25,17 @@ pub(crate) struct NodeAccess {
     pub(crate) kept: Arc<RunOutputs>,
     /// Actions run on the operator's machine, not on the node.
     pub(crate) is_local: bool,
-    /// Decides for how long an unreachable node is waited for.
+    /// The run's state, which decides how long to wait for an unreachable node.
     pub(crate) state: Arc<RunState>,
 }
 
 impl NodeAccess {
-    /// Returns `true` if the node's time is over.
+    /// Returns `true` if the node's time limit has passed.
     pub(super) fn is_timed_out(&self) -> bool {
         self.state.deadline().is_some_and(|deadline| deadline <= self.clock.now())
     }
 
-    /// Returns the time until the node's time limit passes.
+    /// Returns the time until the node's time limit passes, or `None` if there is no limit.
     pub(super) fn remaining_ms(&self) -> Option<u64> {
         self.state.deadline().map(|at| at.saturating_sub(self.clock.now()).max(1))
     }
@@ -89,7 +89,8 @@ impl NodeAccess {
         loop {
             let tried = once().await;
             let Err(error) = &tried else { return tried };
-            // A node that boots, or has lost its directory service, lets nobody in for a while.
+            // A node that is booting, or has lost its directory service, refuses logins for a
+            // while.
             let passes = matches!(
                 error.kind,
                 TransportErrorKind::Unreachable

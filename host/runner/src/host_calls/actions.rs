@@ -1,7 +1,7 @@
 //! Runs the actions of a node's run. Each action is journalled before it is sent, and again when it
 //! has ended.
 //!
-//! `run_action` loops over `try_action`, which calls `start_action` for a new action or
+//! `ActionRunner::run` loops over `try_action`, which calls `start` for a new action or
 //! `reattach_action` for an interrupted one.
 use super::{
     access::NodeAccess,
@@ -44,7 +44,8 @@ const CLAIM_RECORD_DELAY: Duration = Duration::from_millis(200);
 /// a program ten seconds between its two signals.
 pub(crate) const EXIT_GRACE: Duration = Duration::from_secs(15);
 
-/// Removals on nodes under way: nobody waits for one, the runner waits for all at its end.
+/// Background removals of action files from nodes. No run waits for them; the runner waits for all
+/// of them before it ends.
 pub(crate) type CleanupTasks = Arc<Mutex<JoinSet<()>>>;
 
 /// The inputs of a component's call for an action, which are the same for each try.
@@ -108,8 +109,8 @@ pub(crate) struct ActionRunner {
 }
 
 impl ActionRunner {
-    /// Ends what still runs of earlier attempts, where this one did nothing that would have ended
-    /// it.
+    /// Terminates the leftover actions of earlier attempts, if no action of this attempt has done
+    /// so.
     pub(crate) async fn terminate_earlier_attempts(&self) {
         let is_left =
             self.handed_on.leftover().iter().any(|past| past.id.attempt < self.builder.attempt);
@@ -117,7 +118,7 @@ impl ActionRunner {
             && self.admission.ensure_admitted().await.is_ok()
             && let Ok(target) = self.access.target().await
         {
-            // Where it can't be ended, the node stays lost.
+            // If termination fails, the node stays lost.
             let _ = self.terminator.terminate_leftovers(&target).await;
         }
     }
@@ -281,7 +282,7 @@ impl ActionRunner {
         )
     }
 
-    /// Starts an action. It is on disk before anything is sent that could start it.
+    /// Starts an action. Journals it before sending anything that could start it.
     async fn start(
         &self,
         target: &NodeHost,
@@ -360,7 +361,8 @@ impl ActionRunner {
             self.state.expire_admission();
             return Ok(TryOutcome::Unsent(action.id, what));
         }
-        // The node's supervisor ends what the host no longer waits for.
+        // Pass the limit on, so that the node's supervisor terminates an action that the host no
+        // longer waits for.
         action.timeout_ms = work.timeout_ms.into_iter().chain(self.access.remaining_ms()).min();
         let observer = self.action_observer(output, work);
         let delivery = DeliveryObserver::new(&self.admission, work, &observer);

@@ -66,7 +66,7 @@ impl AdmissionControl {
             true => self.state.admit_as_down(slept),
             false => self.state.admit(slept),
         }
-        // The time for which the node was held does not count against its limit.
+        // Restart the time limit, so that the time spent on hold does not count against it.
         if let Some(limit) = self.settings.limit {
             self.state.extend_deadline(self.access.clock.now().saturating_add(limit));
         }
@@ -80,8 +80,8 @@ impl AdmissionControl {
         self.requeue_reason().or(is_held.then_some("another node has gone out meanwhile"))
     }
 
-    /// How long ago an action was allowed, in milliseconds, where what was seen then is too old by
-    /// now.
+    /// Returns the age of an action's admission if the observation behind it is now too old.
+    /// Returns `None` if the admission is fresh enough, or does not expire.
     pub(super) fn stale_admission_ms(&self, allowed_at: Option<u64>) -> Option<u64> {
         let (max_age_ms, at) = (self.settings.most_age?, allowed_at?);
         let took = self.access.clock.now().saturating_sub(at);

@@ -1,4 +1,4 @@
-//! Makes an action of a component's request: its id, program, variables, fence and digest.
+//! Builds an action from a component's request: its id, program, variables, fence and digest.
 use super::{
     access::NodeAccess, digest::action_digest, program::action_program, state::ActionSlot,
 };
@@ -17,7 +17,7 @@ pub(crate) struct ActionBuilder {
     pub(crate) nonce: Option<Nonce>,
     /// Identifies this copy of the job. Part of every action digest.
     pub(crate) mark: Option<Nonce>,
-    /// Tells other jobs that this one is at work on the node.
+    /// The marker that shows other jobs that this one is working on the node.
     pub(crate) fence: Option<Fence>,
     /// The node's own variables, for every action.
     pub(crate) variables: Vec<(String, String)>,
@@ -65,7 +65,7 @@ impl ActionBuilder {
             known_actions: known.filter(|_| self.nonce.is_some()),
         };
         action.digest = action_digest(&action, &self.variables, self.mark);
-        // The command's own variables win.
+        // Put the node's own variables first, so that the command's override them.
         action.env.splice(..0, self.variables.iter().cloned());
         action
     }

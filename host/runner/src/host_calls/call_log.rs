@@ -13,7 +13,7 @@ use std::sync::{
     atomic::{AtomicU32, Ordering},
 };
 
-/// The most answers without side effects that wait in memory for the next write.
+/// The maximum number of answers without side effects that wait in memory for the next write.
 const MAX_BUFFERED_ANSWERS: usize = 256;
 
 /// A run's writer to the journal.

@@ -59,7 +59,7 @@ fn to_json(answer: impl Serialize) -> Result<Value, CallError> {
     serde_json::to_value(answer).map_err(|error| call_error("contract", error.to_string()))
 }
 
-/// A run's claim on replicas, and its other questions to the job.
+/// A run's claim on replicas. Also answers the run's other queries to the job.
 pub(crate) struct ReplicaClaims {
     pub(super) state: Arc<RunState>,
     pub(super) access: Arc<NodeAccess>,
@@ -95,7 +95,8 @@ impl ReplicaClaims {
             }
         };
         self.log.buffer_answer(CallRequest::Job(call), CallAnswer::Job(result.clone())).await?;
-        // On disk before another run gets the replicas: no journal shows two holders of one.
+        // Journal the release before another run gets the replicas, so that the journal never shows
+        // two holders of one replica.
         if released.is_some() {
             self.log.write(Vec::new()).await?;
         }
@@ -160,7 +161,8 @@ impl ReplicaClaims {
         if self.state.is_admitted(self.link.suspends()) {
             return;
         }
-        // The command has had its answer, so it can no longer be told of a foreign repair.
+        // The command already has its answer, so a foreign repair cannot be reported to it. Wait
+        // for the repair to end instead.
         let repairs = Gate::Below(Gauge::Repairs, 1).to_string();
         while self.obtain(false).await.unmet.iter().any(|unmet| unmet.gate == repairs) {
             self.pause(self.access.clock.now(), u64::MAX).await;

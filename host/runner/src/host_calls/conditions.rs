@@ -1,5 +1,5 @@
-//! Waits: for health, which the rounds decide, and for conditions that are polled beside them. Also
-//! reads fresh facts of a node.
+//! Waits for health, which the rounds decide, and for other conditions, which are polled
+//! independently of the rounds. Also reads fresh facts of a node.
 use super::{
     access::NodeAccess,
     call_error,
@@ -37,12 +37,12 @@ pub(super) struct ConditionWaiter {
     access: Arc<NodeAccess>,
     link: DriverLink,
     settings: Arc<NodeRunConfig>,
-    /// A query on the node runs in the same environment as the action that controls the service.
+    /// `true` if a query runs in the same environment as the action that controls the service.
     can_check_service: bool,
 }
 
 impl ConditionWaiter {
-    /// `variables` are the node's own, which its actions get and queries don't.
+    /// Creates a waiter. `variables` are the node's own, which actions get and queries do not.
     pub(super) fn new(
         access: Arc<NodeAccess>,
         link: DriverLink,
@@ -66,7 +66,8 @@ impl ConditionWaiter {
         }
     }
 
-    /// The end of a wait whose time is over, with the gate that fails, if a round has found one.
+    /// Returns the error for a health wait that timed out. It names the failing gate, if a round
+    /// has found one.
     async fn health_timeout_error(&self, limit_ms: u64) -> CallError {
         let (asker, told) = oneshot::channel();
         self.link.send(DriverMessage::QueryFailedGate(self.access.node, asker));
@@ -101,7 +102,7 @@ impl ConditionWaiter {
         Ok(WaitResult { waited_ms: self.access.clock.now().saturating_sub(started_at), node })
     }
 
-    /// Waits for any condition but `healthy`. The node is asked at least once.
+    /// Waits for any condition but `healthy`. Queries the node at least once.
     async fn poll(
         &self,
         condition: &Condition,
@@ -187,7 +188,7 @@ impl ConditionWaiter {
                 Err(error) => Err(error_text(error)),
                 Ok(_) => Err("its Cassandra answers".into()),
             },
-            // `poll_condition` has checked it: waiting would not change the answer.
+            // `poll` has checked it: waiting would not change the answer.
             Condition::ServiceControllable {} => Ok(()),
             Condition::Reachable {} => self.read_boot_id(&target().await?).await.map(drop),
             Condition::BootChanged { from } => match self.read_boot_id(&target().await?).await? {
@@ -198,8 +199,8 @@ impl ConditionWaiter {
         }
     }
 
-    /// Fails if the job's `--service` is certain to fail on the node. The preflight has warned of
-    /// what can't be checked.
+    /// Fails if the job's `--service` is certain to fail on the node. The preflight has already
+    /// warned about cases that cannot be checked.
     async fn check_service(&self) -> Result<(), CallError> {
         let query = self.settings.service.as_deref().and_then(service::query);
         let Some(query) = query.filter(|_| self.can_check_service) else {

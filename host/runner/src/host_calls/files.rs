@@ -13,7 +13,7 @@ use std::time::Duration;
 /// How long one try to fetch a copy may take.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Bytes of errors that a fetch may print.
+/// The number of bytes of error output that a fetch may print.
 const MAX_ERROR_BYTES: usize = 4 << 10;
 
 /// Returns the script with these arguments, stripped of comments and indentation.

@@ -30,8 +30,9 @@ impl JobCopyCheck {
         self.started = seq;
     }
 
-    /// Returns what the node checks before this action. An action that directly follows one of this
-    /// process needs no check: another copy would have met that one.
+    /// Returns the known actions that the node compares with its own before starting this one, or
+    /// `None` to skip the check. An action that directly follows one started by this process needs
+    /// no check: another copy would have collided with that one.
     pub(super) fn known_actions(&self, seq: u32, is_touched: bool) -> Option<KnownActions> {
         let follows = seq > 1 && self.started == seq - 1;
         let checks = !follows && !self.overrides_copy(is_touched);

@@ -1,4 +1,4 @@
-//! The connection between a run and the driver: messages to it, and its news for the run.
+//! The channels between a run and the driver: messages to the driver, and the state it publishes.
 use quorate_ring::NodeId;
 use quorate_schedule::{GateFailure, JobEvent, Outcome};
 use serde_json::Value;
@@ -57,7 +57,7 @@ impl DriverLink {
         self.send(DriverMessage::Event(event));
     }
 
-    /// Sends a message upon which the driver cancels the run, and waits for that.
+    /// Sends a message that makes the driver cancel the run, and waits for the cancellation.
     pub(super) async fn end_run(&self, note: DriverMessage) -> ! {
         self.send(note);
         std::future::pending().await

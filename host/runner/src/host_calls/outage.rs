@@ -21,7 +21,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 const NODETOOL_TIMEOUT: Duration = Duration::from_secs(60);
 const NODETOOL_MAX_OUTPUT: usize = 1 << 20;
 
-/// The operation modes in which a node is no live replica.
+/// The operation modes in which a node is not a live replica.
 const DOWN_MODES: [&str; 3] = ["DRAINING", "DRAINED", "STARTING"];
 
 /// The state of a node's Cassandra, as the node reports it.
@@ -54,9 +54,9 @@ impl OutageHold {
         let (wake, mut woken) = oneshot::channel();
         self.link.send(DriverMessage::Readmit(self.access.node, wake));
         let closed_by = self.state.port_closed_by();
-        // A process before this one may have opened the port.
+        // An earlier process may have opened the port.
         let mut may_be_open = state == CassandraState::Serving;
-        // After a crash the next round usually readmits the node: that is no hold yet.
+        // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
             let text = "held before its next action: another node is out";
@@ -105,11 +105,11 @@ impl OutageHold {
         }
     }
 
-    /// Runs `enablebinary` or `disablebinary`. It is no action: it may run twice, and the command
-    /// must not find it among its calls when it is replayed.
+    /// Runs `enablebinary` or `disablebinary` as a query, not as an action: it may run twice, and
+    /// must not appear among the command's calls on replay.
     async fn switch_port(&self, args: &[String], purpose: &str) {
         let switched = async {
-            // A process that was deposed ends here.
+            // The empty write fails if another process has taken over the job.
             self.log.journal.write(Vec::new()).await.map_err(|error| error.to_string())?;
             let target = self.access.target().await.map_err(|error| error.to_string())?;
             let CommandLine { argv, private_files } =

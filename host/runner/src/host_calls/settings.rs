@@ -8,14 +8,14 @@ const MAX_PAUSE_MS: u64 = 30_000;
 
 /// The part of the job's policy and arguments that a run needs.
 pub(crate) struct NodeRunConfig {
-    /// Whether rounds are made: without them there is no health to wait for.
+    /// `true` if the job runs observation rounds. Without them there is no health to wait for.
     pub(crate) observes: bool,
     /// The longest delay between an action's admission and its sending, in milliseconds: the round
     /// that allowed it is too old afterwards.
     pub(crate) most_age: Option<u64>,
     /// The times at which the run's first action may be sent.
     pub(crate) windows: Windows,
-    /// The shortest pause between two questions of a wait, in milliseconds.
+    /// The shortest pause between two queries of a wait, in milliseconds.
     pub(crate) round_pause_ms: u64,
     /// The time limit of the node's command, in milliseconds.
     pub(crate) limit: Option<u64>,
@@ -24,8 +24,8 @@ pub(crate) struct NodeRunConfig {
 }
 
 impl NodeRunConfig {
-    /// Pauses between two questions of a wait: a tenth of what was waited, so that long waits cost
-    /// the node little.
+    /// Pauses between two queries of a wait, for a tenth of the time waited so far, so that long
+    /// waits put little load on the node.
     pub(super) async fn pause(&self, clock: &dyn Clock, began: u64, limit_ms: u64) {
         let now = clock.now();
         let pause = (now.saturating_sub(began) / 10).min(MAX_PAUSE_MS).max(self.round_pause_ms);

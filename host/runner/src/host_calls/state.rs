@@ -36,9 +36,9 @@
 //!                                      '--> Ended   terminated before the node's next action
 //! ```
 //!
-//! `Intended` is on disk before an action is sent, and `AttachmentResult` before anything follows
-//! from its end. An action that the journal shows as `Open` is taken up, never sent again.
-//! `UnsettledActions` keeps the `Open` and `Lost` actions of a node beyond the run.
+//! `Intended` is on disk before an action is sent, and `Finished` before anything follows from its
+//! end. The runner reattaches to an action that the journal shows as `Open`, and never sends it
+//! again. `UnsettledActions` keeps the `Open` and `Lost` actions of a node beyond the run.
 //!
 //! # Cancellation
 //!
@@ -55,12 +55,12 @@ const MAX_TRIES: usize = 3;
 /// Whether anything of a run has reached its node. It never moves back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Contact {
-    /// No action is known to have run. The start can still be put back, or refused by a fence.
+    /// No action is known to have run. The start can still be requeued, or refused by a fence.
     Untouched,
     /// As `Untouched`, but an earlier process journalled an action in this boot of the node and may
     /// have sent it. An unreachable node is therefore waited for.
     Possible(BootId),
-    /// An action has run, or was lost. The run must go on, because Cassandra may be stopped.
+    /// An action has run, or was lost. The run must continue, because Cassandra may be stopped.
     Touched {
         /// The last boot that an earlier process journalled.
         boot_before: Option<BootId>,
@@ -113,7 +113,7 @@ struct RunProgress {
     contact: Contact,
     admission: Admission,
     service: ServicePhase,
-    /// The end of the node's time, in milliseconds since 1970. `None`: there is no limit.
+    /// The node's deadline, in milliseconds since 1970. `None`: there is no limit.
     deadline: Option<u64>,
     /// The sequence number of the newest action; 0 before the first.
     last_seq: u32,
@@ -208,7 +208,7 @@ impl RunState {
         self.lock().admission = Admission::Granted { suspends };
     }
 
-    /// Lets the run go on without the guard: holding a node that is down would keep it down.
+    /// Lets the run continue without the guard: holding a node that is down would keep it down.
     pub(super) fn admit_as_down(&self, suspends: u32) {
         self.lock().admission = Admission::NodeDown { suspends };
     }
@@ -271,7 +271,7 @@ impl RunState {
         self.lock().lost_calls += 1;
     }
 
-    /// Takes one such call back: a later try of it has run. That says nothing of other calls.
+    /// Removes one call from that count, because a later try of it has run. Other lost calls stay.
     fn call_recovered(&self) {
         self.lock().lost_calls -= 1;
     }
@@ -333,7 +333,7 @@ impl RunState {
         self.lock().service.is_drained()
     }
 
-    /// Returns the end of the node's time, in milliseconds since 1970. `None`: it never ends.
+    /// Returns the node's deadline, in milliseconds since 1970, or `None` if there is no limit.
     pub(super) fn deadline(&self) -> Option<u64> {
         self.lock().deadline.filter(|at| *at != u64::MAX)
     }
@@ -353,7 +353,7 @@ impl RunState {
 /// The state of a journalled action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ActionState {
-    /// `Intended` is journalled and `AttachmentResult` is not. The action may have been sent.
+    /// `Intended` is journalled and `Finished` is not. The action may have been sent.
     Open,
     /// The action never started, and never will.
     NotStarted,
@@ -423,7 +423,7 @@ impl<'a> ActionCall<'a> {
         &self.tries
     }
 
-    /// Returns the action that must be taken up. `None`: the next try is a new action.
+    /// Returns the action to reattach to, or `None` if the next try is a new action.
     pub(super) fn open_try(&self) -> Option<&PastAction> {
         self.tries.last().filter(|action| ActionState::from_past(action) == ActionState::Open)
     }

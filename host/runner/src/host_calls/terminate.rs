@@ -6,7 +6,7 @@ use quorate_journal::{ActionClose, PastAction, Record};
 use quorate_ports::{CallError, ClusterErrorKind, NodeHost};
 use std::sync::Arc;
 
-/// Terminates the unended actions of a node.
+/// Terminates the leftover actions of a node.
 pub(super) struct ActionTerminator {
     pub(super) access: Arc<NodeAccess>,
     pub(super) log: Arc<CallLog>,

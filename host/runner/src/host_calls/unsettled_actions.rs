@@ -1,7 +1,7 @@
 //! The actions of a node that may still run, kept from one run on the node to the next. No I/O.
 //!
-//! An action is *open* while the present run is responsible for it, and *unended* once it has to be
-//! terminated before anything else is done on the node.
+//! An action is *open* while the present run is responsible for it. It is *unended*, or leftover,
+//! once it has to be terminated before anything else is done on the node.
 use quorate_journal::PastAction;
 use quorate_ports::ActionId;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -32,7 +32,7 @@ impl UnsettledActions {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Opens an action that is about to be sent, or taken up.
+    /// Opens an action that is about to be sent or reattached to.
     pub(super) fn track(&self, action: PastAction) {
         self.settle(&action.id);
         self.lock().open.push(action);
@@ -49,7 +49,7 @@ impl UnsettledActions {
         self.lock().unended.push(action);
     }
 
-    /// Reopens the actions of an attempt that is replayed: its run takes them up itself.
+    /// Reopens the actions of an attempt that is replayed, because its run reattaches to them.
     pub(crate) fn begin_replay(&self, attempt: u32) {
         let mut actions = self.lock();
         let (own, before) = actions.unended.drain(..).partition(|past| past.id.attempt >= attempt);
@@ -77,8 +77,8 @@ impl UnsettledActions {
     }
 
     /// Notes the delay between an action's admission and its sending, and returns `true` if it is
-    /// too long. A node whose shell always opens slowly isn't put off for ever: next time it has
-    /// twice as long.
+    /// too long. After a long delay the next one may be twice as long, so that a node whose shell
+    /// always opens slowly is not postponed forever.
     pub(super) fn note_delay(&self, took_ms: u64, max_ms: u64) -> bool {
         let late_ms = if took_ms > max_ms { took_ms.min(MAX_DELIVERY_MS) } else { 0 };
         let before = std::mem::replace(&mut self.lock().late_ms, late_ms);

@@ -37,8 +37,8 @@ use tokio::{
 };
 use world::{NODES, World, WorldEvent};
 
-/// Seeds tried: `QUORATE_CRASH_SEEDS` of them, or few enough for a build without optimisation; or
-/// the one of `QUORATE_SEED`.
+/// Returns the seeds to try: the one in `QUORATE_SEED`, or `QUORATE_CRASH_SEEDS` many, or by
+/// default few enough for an unoptimised build.
 fn seeds() -> std::ops::Range<u64> {
     let number = |name: &str| std::env::var(name).ok().map(|n| n.parse::<u64>().unwrap());
     match number("QUORATE_SEED") {
@@ -59,11 +59,11 @@ fn policy() -> Policy {
 /// A new job, in a world with many faults.
 struct CrashScenario {
     has_faults: bool,
-    /// Empty: one pass over all nodes.
+    /// The stages. If empty, the job makes one pass over all nodes.
     plan: Vec<plans::ExpectedStage>,
     world: Arc<Mutex<World>>,
     topology: Arc<Topology>,
-    /// What each node's command asks for.
+    /// The calls that each node's command makes.
     program: program::TestProgram,
 }
 
@@ -208,7 +208,7 @@ impl CrashScenario {
             let lost = !view.lost_nodes().is_empty();
             let retry = RetryOptions { failed: !lost || turn % 2 == 0, lost };
             let (end, asleep) = self.run_process(crashes.peek().copied(), retry);
-            // A stop of the plan's doesn't use a crash up.
+            // A planned stop does not use up a crash.
             crashes.next_if(|_| !matches!(end, Some(JobEnd::Stopped { .. })));
             suspended.extend(asleep);
             let mut world = self.world.lock().unwrap();
@@ -220,7 +220,7 @@ impl CrashScenario {
             }
             let then = world.now + gap;
             world.advance(then);
-            // Another job comes, is killed, and leaves an action behind.
+            // Another job starts, is killed, and leaves an action behind.
             let mut chance = TestRng(then);
             let node = NodeId(chance.below(NODES as u64) as u32);
             let out = || JobView::fold(&world.records()).unwrap().job.out_by_job();
@@ -229,7 +229,7 @@ impl CrashScenario {
             }
         }
         for SuspendedProcess { runtime, process, driven } in suspended {
-            // It wakes, and does what it was about to do.
+            // The process resumes where it was suspended.
             runtime.block_on(async {
                 let (now, newest) = {
                     let world = process.world.lock().unwrap();
@@ -238,8 +238,8 @@ impl CrashScenario {
                 process.clock.wake_at(now);
                 let end = timeout(Duration::from_secs(600), driven).await;
                 let ended = end.expect("it goes on").unwrap();
-                // One that fell asleep over the job's end, which is written together with what
-                // brought it, has nothing more to write.
+                // The job's end is journalled in one batch with its cause. A process that was
+                // suspended at that batch has nothing more to write, so it does not fail.
                 let records = self.records();
                 let was_over = process.crash.is_some_and(|(index, _)| {
                     let mut batch = records.iter().filter(|record| record.at == records[index].at);
@@ -251,7 +251,7 @@ impl CrashScenario {
             });
         }
         let mut world = self.world.lock().unwrap();
-        // Whatever is still on its way arrives.
+        // Deliver the actions that are still in transit.
         let then = world.now + 400_000;
         world.advance(then);
     }
@@ -259,7 +259,7 @@ impl CrashScenario {
     /// Checks the invariants of the journal and the world.
     fn check(&self) {
         let records = self.records();
-        // Each prefix folds: one record after the other.
+        // Every prefix of the journal must fold, so apply the records one by one.
         let mut view = JobView::new(&records[0]).unwrap();
         records[1..].iter().for_each(|record| view.apply(record).unwrap());
         assert!(view.job.nodes().values().all(|run| run.phase == NodePhase::Done && !run.out));
@@ -290,7 +290,7 @@ impl CrashScenario {
                 let Some(CallAnswer::Act(answer)) = &call.answer else { continue };
                 assert!(answer.is_ok(), "{node:?}: {answer:?}");
                 if reboots(&call.request) {
-                    // Once; or not at all, where something else took the node down first.
+                    // It ran once, or not at all if something else took the node down first.
                     let ran =
                         call.tries.iter().filter(|t| machine.runs.contains_key(&t.id.to_string()));
                     assert!(ran.count() <= 1, "{node:?}: {:?}", call.tries);
@@ -313,14 +313,14 @@ impl CrashScenario {
             let key = self.topology.node(*node).address.to_string();
             assert_eq!(ran_words, self.program.words(stage, &key), "{key}");
         }
-        // Every action whose end was told printed its name once.
+        // Every action whose end was reported printed its id once.
         for (node, history) in &histories {
             let key = self.topology.node(*node).address.to_string();
             let printed =
                 String::from_utf8(world.outputs.read(&key, OutputStream::Stdout)).unwrap();
             for call in history.calls.iter().filter(|c| !reboots(&c.request)) {
                 for past in call.tries.iter().filter(|_| call.tries.len() == 1) {
-                    // Behind what a lost one had begun to print.
+                    // Partial output of a lost action may precede the id.
                     let times = printed.matches(&format!("{}\n", past.id)).count();
                     assert_eq!(times, 1, "{} in {printed}", past.id);
                 }
@@ -329,7 +329,7 @@ impl CrashScenario {
     }
 }
 
-/// Whether a call asks for an action that takes its node down.
+/// Returns `true` if a call requests an action that takes its node down.
 fn reboots(request: &CallRequest) -> bool {
     matches!(request, CallRequest::Act(work) if work.on_lost == OnLost::Expected)
 }
@@ -424,7 +424,8 @@ fn crash_at_every_record(plan: fn(u64) -> Vec<plans::ExpectedStage>) {
                 CrashPoint::After,
                 CrashPoint::Sleeps,
             ];
-            // Stages take long: only an optimised build tries each kind at each of their records.
+            // Staged jobs are slow, so only an optimised build tries every crash point at each of
+            // their records.
             let tried = if cfg!(debug_assertions) && !plan(seed).is_empty() {
                 &kinds[at % 4..][..1]
             } else {

@@ -10,7 +10,8 @@ use std::collections::BTreeSet;
 /// A stage as a component would plan it, and its nodes.
 pub type ExpectedStage = (Value, BTreeSet<NodeId>);
 
-/// A stage of each kind, in any order, and one more; a stage's name begins with its kind.
+/// Returns a plan with a stage of each kind, in any order, and one more stage. A stage's name
+/// begins with its kind.
 pub fn random_plan(seed: u64) -> Vec<ExpectedStage> {
     let mut chance = TestRng(seed ^ 0x57a6e);
     let mut kinds = vec!["look", "restart", "repair"];

@@ -1,8 +1,8 @@
 //! A process, and the ports through which it reaches the simulated machines.
 //!
-//! These differ in kind from the scripted nodes of `fake`, which end each action as a test has set
-//! and answer with nodetool's text. Here an action is a message that may be lost or late, and the
-//! machine keeps its claim across processes: that is what shows whether anything runs twice.
+//! The scripted nodes of `fake` end each action as a test has set, and answer with nodetool's text.
+//! Here an action is a message that may be lost or late, and the machine keeps its claim across
+//! processes. This lets the simulation detect an action that runs twice.
 use super::world::{ActionClaim, ActionInTransit, World, WorldEvent};
 use crate::fake::FakeClock;
 use quorate_ports::{
@@ -19,16 +19,16 @@ use std::{
 };
 use tokio::{sync::Notify, time::sleep};
 
-/// When a process crashes, relative to a record.
+/// The moment at which a process crashes, relative to a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CrashPoint {
-    /// Before the record was on disk.
+    /// Before the record is on disk.
     Before,
     /// The record is on disk, and nothing has followed from it.
     Unacknowledged,
-    /// A moment later.
+    /// Shortly after the record is on disk.
     After,
-    /// The process is suspended, and resumes when another has the job.
+    /// The process is suspended, and resumes after another has taken over the job.
     Sleeps,
 }
 
@@ -48,7 +48,7 @@ impl Process {
         self.clock.now()
     }
 
-    /// The world as it is now.
+    /// Advances the world to this process's time, and returns it locked.
     pub fn world(&self) -> MutexGuard<'_, World> {
         let mut world = self.world.lock().unwrap();
         world.advance(self.now());
@@ -60,7 +60,7 @@ impl Process {
         (0..self.topology.nodes.len()).find(is).unwrap()
     }
 
-    /// Connects; a machine that is dark isn't reached.
+    /// Connects to a machine and returns its index. Fails while the machine is unreachable.
     async fn connect(&self, target: &NodeHost) -> Result<usize, TransportError> {
         sleep(Duration::from_millis(20)).await;
         let node = self.node_index(target);
@@ -72,7 +72,7 @@ impl Process {
         Err(fault("no route to host"))
     }
 
-    /// Follows an action to its end. None: nobody has claimed it for a while.
+    /// Follows an action to its end. Returns `None` if the action stays unclaimed for a while.
     async fn follow_action(
         &self,
         node: usize,
@@ -104,7 +104,7 @@ impl Process {
                 if !ended && (run.killed || run.forgotten) {
                     return Some(Ok(lost("its supervisor is gone")));
                 }
-                // One half of what it prints comes early.
+                // The first half of the output arrives before the action ends.
                 if !half || ended {
                     progress = Some((half, ended));
                 }
@@ -180,7 +180,8 @@ impl ReadyNode for FakeReadyNode<'_> {
                         words: words.clone(),
                         boot: past.boot.0.parse().unwrap(),
                     };
-                    // Some never arrive, and some long after everybody has forgotten them.
+                    // Some actions never arrive, and some arrive long after the runner has given up
+                    // on them.
                     let after = match world.chance.below(20) {
                         0 => None,
                         1 => Some(world.chance.below(300_000)),
@@ -395,7 +396,8 @@ impl Cluster for FakePorts {
 }
 
 impl FakePorts {
-    /// A Cassandra that is down says so, and some answers never come.
+    /// Queries a node and returns its index. Fails with `Stopped` if its Cassandra is down. Some
+    /// queries hang, and then fail.
     async fn query_node(&self, node: &NodeHost) -> Result<usize, ClusterError> {
         let error = |kind, message: &str| ClusterError {
             kind,

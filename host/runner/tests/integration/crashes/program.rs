@@ -1,5 +1,5 @@
-//! A command that restarts its node, some of them by a reboot, and asks for all that a command can
-//! ask for: what, and in which order, follows from the node's key, so that it is known what must
+//! A command that restarts its node, on some nodes by a reboot, and uses many kinds of host call.
+//! The calls and their order follow from the seed and the node's key, so the test knows what must
 //! have run.
 use crate::fake;
 use quorate_contract::{Claim, Condition, Range};
@@ -17,17 +17,17 @@ pub struct TestProgram {
     pub prepares: bool,
 }
 
-/// What a command asks for next.
+/// One step of the command.
 #[derive(Clone, Copy)]
 enum ProgramStep {
     Act(&'static str),
-    /// An action that is told the time.
+    /// An action that gets the current time as its argument.
     At(&'static str),
     Sleep(u64),
     Topology,
     Refresh,
     Healthy,
-    /// An action under a claim on the replicas of this one of the node's ranges.
+    /// An action under a claim on the replicas of the node's range with this index.
     Segment(usize),
 }
 
@@ -68,7 +68,7 @@ impl TestProgram {
         steps
     }
 
-    /// The programs that run on this node, in order.
+    /// Returns the programs that run on this node, in order.
     pub fn words(self, stage: &str, key: &str) -> Vec<String> {
         let word = |step: ProgramStep| match step {
             ProgramStep::Act(word) | ProgramStep::At(word) => Some(word.to_owned()),
@@ -111,7 +111,7 @@ async fn run(
             }
             ProgramStep::Sleep(ms) => calls.sleep(ms).await,
             ProgramStep::Topology => drop(calls.topology().await?),
-            // A node that is down tells nothing.
+            // Ignore the error: a node that is down does not answer.
             ProgramStep::Refresh => drop(calls.refresh(input.node.key.clone()).await),
             ProgramStep::Healthy => drop(calls.wait(Condition::Healthy {}, None).await?),
         }

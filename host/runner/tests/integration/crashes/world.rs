@@ -12,22 +12,22 @@ use std::{
 /// Racks of two nodes each: nodes of different racks share ranges.
 pub const NODES: usize = 6;
 
-/// How long after something else took a node down nobody has to know: a round may be that old, and
-/// the start that it allowed that late.
+/// The time for which an outage that the job did not cause may go unnoticed. It covers the age of a
+/// round and the delay of the start that the round allowed.
 const UNNOTICED_MS: u64 = 30_000;
 
 pub struct World {
     pub now: u64,
     pub chance: TestRng,
     pub machines: Vec<Machine>,
-    /// What will happen, by its moment.
+    /// Future events, ordered by time.
     scheduled: BTreeMap<(u64, u64), WorldEvent>,
     event_count: u64,
     pub journal: Arc<Mutex<Vec<JournalEntry>>>,
-    /// Who may append to it.
+    /// The epoch of the only process that may append to the journal.
     pub epoch: u64,
     pub outputs: Arc<OutputDisk>,
-    /// Since when each node's command may touch it.
+    /// The latest permission for each node's command to touch the node.
     permits: BTreeMap<usize, Permit>,
     /// The nodes that the newest round of the present process showed as down.
     pub shown_down: BTreeSet<usize>,
@@ -35,29 +35,29 @@ pub struct World {
     pub violations: Vec<String>,
 }
 
-/// Somebody decided that a node's command may touch it.
+/// A decision that a node's command may touch the node.
 struct Permit {
     epoch: u64,
     at: u64,
-    /// The node was down itself: its command could make nothing worse, as far as anybody knew.
+    /// The node itself was down, so as far as was known its command could make nothing worse.
     was_down: bool,
 }
 
 pub struct Machine {
     pub boot: u32,
-    /// What actions left there is gone with each boot.
+    /// If `true`, each boot removes the claims that actions left on the machine.
     wipes_on_boot: bool,
-    /// By the action's id.
+    /// The claims on actions, by action id.
     pub claims: BTreeMap<String, ActionClaim>,
     pub runs: BTreeMap<String, ActionRun>,
-    /// When its Cassandra last came up.
+    /// The time at which Cassandra last came up.
     pub up_since: u64,
-    /// Since when its Cassandra is down, and whether the job did that.
+    /// The time at which Cassandra went down, and whether the job caused that. `None`: it is up.
     pub down: Option<(u64, bool)>,
     pub generation: u64,
-    /// Nobody reaches it until then.
+    /// The time until which the machine is unreachable.
     pub unreachable_until: u64,
-    /// An action of another job runs there.
+    /// An action of another job runs on the machine.
     pub is_occupied: bool,
 }
 
@@ -65,7 +65,7 @@ pub struct Machine {
 pub enum ActionClaim {
     /// An action with this digest.
     For(String),
-    /// Nobody starts it any more.
+    /// The action has not started, and never will.
     Unstarted,
 }
 
@@ -73,11 +73,11 @@ pub enum ActionClaim {
 pub struct ActionRun {
     pub words: Vec<String>,
     pub ended: bool,
-    /// Its supervisor is gone, or it was ended without a status.
+    /// The action's supervisor is gone, or the action was terminated without a status.
     pub killed: bool,
-    /// What it left was removed.
+    /// The action's files were removed.
     pub forgotten: bool,
-    /// How often it was started.
+    /// The number of times that the action was started.
     pub starts: u32,
 }
 
@@ -93,15 +93,15 @@ pub struct ActionInTransit {
 pub enum WorldEvent {
     Arrives(usize, ActionInTransit),
     Ends(usize, String, u32),
-    /// Its Cassandra is up, unless its generation is another one by then.
+    /// The node's Cassandra comes up, unless its generation has changed by then.
     Up(usize, u64),
-    /// The machine starts anew.
+    /// The machine reboots.
     Reboots(usize),
-    /// The same, because of this action in this boot.
+    /// The machine reboots because of this action, which ran in this boot.
     RebootsByAction(usize, String, u32),
-    /// Its Cassandra dies, and comes back by itself.
+    /// The node's Cassandra dies, and comes back by itself.
     Dies(usize),
-    /// The action of another job stops its Cassandra, and ends.
+    /// The action of another job stops the node's Cassandra, and ends.
     OtherJobEnds(usize),
 }
 
@@ -142,7 +142,7 @@ impl World {
         self.scheduled.insert((self.now + after, self.event_count), event);
     }
 
-    /// Lets everything happen that is due by then.
+    /// Applies all events that are due by this time.
     pub fn advance(&mut self, to: u64) {
         while let Some(entry) = self.scheduled.first_entry().filter(|entry| entry.key().0 <= to) {
             let (at, _) = *entry.key();
@@ -241,13 +241,14 @@ impl World {
         // A repair may outlast the time in which nobody runs the job.
         let repairs = self.machines[node].runs[&id].words[0] == "repair";
         let takes = 100 + self.chance.below(if repairs { 60_000 } else { 3_000 });
-        // Some go before the action has ended, which takes its supervisor along.
+        // Some machines reboot before the action has ended, which kills its supervisor.
         let goes = self.machines[node].runs[&id].words[0] == "reboot" && self.chance.one_in(2);
         let end = if goes { WorldEvent::RebootsByAction } else { WorldEvent::Ends };
         self.schedule(takes, end(node, id, boot));
     }
 
-    /// No action runs beside one of another stage, and no repair beside one on its replicas.
+    /// Checks that no action runs concurrently with one of another stage, and no repair with
+    /// another one on its replicas.
     fn check_exclusive(&mut self, node: usize, id: &str) {
         let words = &self.machines[node].runs[id].words;
         let all = self.machines.iter().flat_map(|machine| &machine.runs);
@@ -264,7 +265,7 @@ impl World {
         self.journal.lock().unwrap().iter().rev().any(intends)
     }
 
-    /// What a program does to the node's Cassandra.
+    /// Applies a program's effect to the node's Cassandra.
     fn apply_program(&mut self, node: usize, word: &str) {
         match word {
             "drain" | "stop" => {
@@ -272,7 +273,7 @@ impl World {
                     self.check_may_go_down(node);
                 }
                 let machine = &mut self.machines[node];
-                // What is down already goes on being down because of something else.
+                // A node that is already down keeps the time and cause of that outage.
                 machine.down.get_or_insert((self.now, true));
                 machine.generation += 1;
             }
@@ -285,7 +286,8 @@ impl World {
         }
     }
 
-    /// The job takes a node down: no other rack may have one down that it could know of.
+    /// Checks a node that the job takes down: no node of another rack may have an outage that the
+    /// job could know of.
     fn check_may_go_down(&mut self, node: usize) {
         let Some(Permit { at: permit, was_down: false, .. }) = self.permits.get(&node) else {
             return;
@@ -302,7 +304,7 @@ impl World {
         }
     }
 
-    /// Another job leaves an action behind on a node, which runs for so long.
+    /// Leaves an action of another job on a node. The action runs for `takes` milliseconds.
     pub fn occupy(&mut self, node: usize, takes: u64) {
         if self.machines[node].unreachable_until <= self.now {
             self.machines[node].is_occupied = true;
@@ -310,8 +312,8 @@ impl World {
         }
     }
 
-    /// The job sends an action. If it takes a live node down, no node of another rack may be known
-    /// as down or run an action of another job, whenever the run was allowed.
+    /// Checks an action that the job sends. If it takes a live node down, no node of another rack
+    /// may be known as down or run an action of another job, no matter when the run was allowed.
     pub fn check_send(&mut self, node: usize, word: &str) {
         let machine = &self.machines[node];
         let was_down = machine.down.is_some()
@@ -332,7 +334,7 @@ impl World {
         }
     }
 
-    /// Notes appended records: from then on what follows from them may happen.
+    /// Notes appended records. From now on their effects are permitted.
     pub fn appended(&mut self, epoch: u64, records: &[JournalEntry]) {
         for JournalEntry { record, .. } in records {
             if let Record::Step(Transition::RoundObserved { down, .. }) = record {
@@ -345,7 +347,7 @@ impl World {
             };
             if let Some((node, starts)) = node {
                 let known = self.permits.get(&node.index());
-                // Whoever takes a job up asks anew.
+                // A process that takes over the job asks the guard again.
                 if starts || known.is_none_or(|permit| permit.epoch != epoch) {
                     let machine = &self.machines[node.index()];
                     let was_down =

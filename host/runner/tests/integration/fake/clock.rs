@@ -13,7 +13,7 @@ use tokio::time::Instant;
 pub struct FakeClock {
     /// A reading of the clock in milliseconds, and tokio's time at that reading.
     base: Mutex<(u64, Instant)>,
-    /// How far somebody has set the wall clock ahead, in milliseconds.
+    /// The offset by which the wall clock is set ahead, in milliseconds.
     pub wall_offset_ms: AtomicU64,
 }
 
@@ -27,7 +27,7 @@ impl FakeClock {
         self.base.lock().unwrap().0 += time.as_millis() as u64;
     }
 
-    /// Ends a suspend at this time.
+    /// Ends a suspension, and sets the clock to this time.
     pub fn wake_at(&self, now_ms: u64) {
         *self.base.lock().unwrap() = (now_ms, Instant::now());
     }

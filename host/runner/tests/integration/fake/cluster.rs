@@ -1,4 +1,4 @@
-//! Scripted nodes: their state, the faults that a test sets, and the text of their nodetool.
+//! Scripted nodes: their state, the faults that a test sets, and their nodetool output.
 use super::trace::Trace;
 use quorate_fixtures::ClusterFixture as Made;
 use quorate_ports::{Action, ActionEnd, NodeHost, OutputStream, TransportError};
@@ -11,11 +11,11 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// Every pair of these nodes shares a range. The nodes are 10.0.0.1, 10.0.0.2, …, with 4 tokens
-/// each.
+/// Returns a topology in which every pair of nodes shares a range. The nodes are 10.0.0.1,
+/// 10.0.0.2, …, with 4 tokens each.
 pub fn topology(nodes: u8) -> Topology {
     let mut cluster = Made::new(&format!("dc1 r1 {nodes}")).vnodes(4).keyspace("shop", "dc1=3");
-    // As the sample of `describecluster` has it.
+    // The schema version in the `describecluster` sample.
     cluster.schema_version = "4631f8b1-ca56-39c7-8dd5-52ba2e8b8a76".into();
     for (n, node) in (1..).zip(&mut cluster.nodes) {
         node.host_id = Some(HostId::new(host_id(n)));
@@ -34,8 +34,8 @@ pub type LatencyFn = Box<dyn Fn(u8, &str) -> [Duration; 2] + Send + Sync>;
 /// The standard error that nodetool prints instead of a node's answer to a command, if it fails.
 pub type FailureFn = Box<dyn Fn(u8, &str) -> Option<&'static str> + Send + Sync>;
 
-/// The startup of a restarted node: how long until nodetool answers, it serves, and the others show
-/// it as up.
+/// The delays from a node's restart until nodetool answers, the node serves clients, and the other
+/// nodes show it as up.
 #[derive(Clone, Copy)]
 pub struct StartupTimes {
     pub answers: Duration,
@@ -51,42 +51,42 @@ pub struct FakeCluster {
     pub nodes: u8,
     /// If unset, each call takes 100 ms.
     pub latency: Mutex<Option<LatencyFn>>,
-    /// What `stop` and `start` among the actions do; nothing where absent.
+    /// The startup that follows a `stop` and a `start` action. `None`: those actions do nothing.
     pub boot: Option<StartupTimes>,
-    /// Nodes that were stopped: when each was started again, if it was, and how often that was.
+    /// For each node that was stopped: the time of its restart, if any, and its number of starts.
     pub stopped: Mutex<BTreeMap<u8, (Option<Instant>, u64)>>,
-    /// Not `UN` for anyone.
+    /// Nodes that no node shows as `UN`.
     pub down: Mutex<BTreeSet<u8>>,
-    /// nodetool of these fails.
+    /// Nodes on which nodetool fails.
     pub mute: Mutex<BTreeSet<u8>>,
-    /// These start: they answer, and don't serve yet.
+    /// Nodes that are starting: they answer, but do not serve clients yet.
     pub starting: Mutex<BTreeSet<u8>>,
     /// Hosts that no longer exist. Connecting fails after twice SSH's connect timeout.
     pub dead_hosts: Mutex<BTreeSet<String>>,
-    /// Single commands of nodetool that fail.
+    /// Individual nodetool commands that fail.
     pub fails: Mutex<Option<FailureFn>>,
     pub trace: Arc<Trace>,
-    /// How long an action takes and what it prints.
+    /// The duration of each action. `prints` holds its output.
     pub action_duration: Duration,
-    /// Its connection breaks when it has begun.
+    /// If `true`, each action's connection breaks once the action has started.
     pub breaks_connection: bool,
     pub prints: Vec<(OutputStream, Vec<u8>)>,
     pub ends: Mutex<Option<Result<ActionEnd, TransportError>>>,
-    /// How the next actions end, before `ends` counts.
+    /// The ends of the next actions. `ends` applies once these are used up.
     pub queued: Mutex<VecDeque<Result<ActionEnd, TransportError>>>,
-    /// The actions that came.
+    /// The actions received so far.
     pub received_actions: Mutex<Vec<Action>>,
-    /// How long a shell takes to open.
+    /// The time that a shell takes to open.
     pub connect_delay: Duration,
     /// Nodes that refuse the login.
     pub refusing_login: BTreeSet<u8>,
-    /// No shell opens.
+    /// If `true`, no shell can be opened.
     pub is_unreachable: bool,
     /// If unset, the boot id never changes.
     pub boot_id: Option<BootIdFn>,
-    /// When the last action ended.
+    /// The time at which the last action ended.
     pub acted_at: Mutex<Option<Instant>>,
-    /// Terminating an action fails.
+    /// If `true`, terminating an action fails.
     pub fails_to_terminate: bool,
 }
 
@@ -127,7 +127,7 @@ impl FakeCluster {
             .replace("Transport active: true", &format!("Transport active: {serves}"))
     }
 
-    /// Whether so long has passed since a stopped node was started.
+    /// Returns `true` if the node was never stopped, or was restarted at least `after` ago.
     fn has_run_for(&self, n: u8, after: Duration) -> bool {
         match self.stopped.lock().unwrap().get(&n) {
             None => true,

@@ -64,7 +64,7 @@ pub fn shell(words: &[&str]) -> ActionRequest {
     }
 }
 
-/// A command that runs `true` once and reports how that ended.
+/// Returns a command that runs `true` once and reports its exit status or error.
 pub fn run_true_once() -> Arc<dyn CommandHost> {
     command(|_, effects| {
         Box::pin(async move {

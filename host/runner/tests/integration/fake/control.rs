@@ -1,4 +1,4 @@
-//! The port `InstructionSource`: instructions that a test gives.
+//! The port `InstructionSource`: instructions that a test issues.
 use quorate_ports::{BoxFuture, InstructionSource, JobId, StoreError};
 use quorate_schedule::{Instruction, IssuedInstruction};
 use std::sync::Mutex;

@@ -41,7 +41,7 @@ use tokio::{
     time::timeout,
 };
 
-/// Asks the made-up nodes through their nodetool.
+/// Returns a `Cluster` port that queries the fake nodes through their nodetool.
 pub fn nodetool(
     transport: Arc<dyn Transport>,
     call: NodetoolCall,

@@ -123,14 +123,14 @@ impl<F: OutputFaults> NodeOutput for NodeFiles<F> {
     }
 }
 
-/// Faults that a test counts out. Accepted appends and syncs are logged.
+/// Faults that occur as many times as a test sets. Accepted appends and syncs are logged.
 #[derive(Default)]
 pub struct ScriptedOutputFaults {
-    /// So many statuses can't be written.
+    /// The number of status writes that will fail.
     pub unwritable_statuses: AtomicU32,
-    /// So many times outputs can't be opened.
+    /// The number of opens that will fail.
     pub failing_opens: AtomicU32,
-    /// So many pieces of output can't be written.
+    /// The number of appends that will fail.
     pub unwritable_pieces: AtomicU32,
     pub trace: Arc<Trace>,
 }

@@ -16,7 +16,7 @@ pub struct Append<'a> {
     pub records: &'a [JournalEntry],
 }
 
-/// Hooks around each append. One whose future never completes models a process that died there.
+/// Hooks around each append. A hook that never completes models a process that crashed there.
 pub trait StoreFaults: Send + Sync {
     /// The time that passes before an append takes effect.
     const LATENCY: Duration = Duration::ZERO;
@@ -62,9 +62,9 @@ pub struct ScriptedStoreFaults {
     trace: Arc<Trace>,
     /// Appends fail once the journal has this many records.
     appends_until_full: usize,
-    /// Appends of a record with this text fail, for a reason that passes.
+    /// Appends of a record with this text fail with a transient error.
     pub busy: Mutex<Option<&'static str>>,
-    /// Appends of a record with this text fail, since another process has the job now.
+    /// Appends of a record with this text fail because another process owns the job now.
     pub deposed: Mutex<Option<&'static str>>,
 }
 

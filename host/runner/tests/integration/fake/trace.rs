@@ -16,12 +16,12 @@ impl Trace {
         self.lines.lock().unwrap().clone()
     }
 
-    /// The lines that begin with this text.
+    /// Returns the lines that begin with this text.
     pub fn starting_with(&self, text: &str) -> Vec<String> {
         self.all().into_iter().filter(|line| line.starts_with(text)).collect()
     }
 
-    /// The lines with this text.
+    /// Returns the lines that contain this text.
     pub fn containing(&self, text: &str) -> Vec<String> {
         self.all().into_iter().filter(|line| line.contains(text)).collect()
     }

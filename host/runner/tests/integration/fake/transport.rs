@@ -19,7 +19,7 @@ impl Transport for FakeCluster {
             if self.refusing_login.contains(&n) {
                 return Err(fault(TransportErrorKind::Authentication, "the password was refused"));
             }
-            // Before it come flags, each with a value.
+            // Flags, each with a value, precede the command.
             let flags = query.argv[1..].iter().step_by(2).take_while(|word| word.starts_with('-'));
             let command = &query.argv[1 + 2 * flags.count()];
             let [before, after] = match &*self.latency.lock().unwrap() {
@@ -44,7 +44,8 @@ impl Transport for FakeCluster {
             }
             if !self.answers(n) {
                 tokio::time::sleep(after).await;
-                // Of a node that boots it is known what it says; of others it isn't.
+                // With startup times, the error shows that Cassandra is stopped. Without them, it
+                // leaves the cause unknown.
                 let stderr = match self.boot {
                     None => "nodetool: Failed to connect to '127.0.0.1:7199'\n",
                     Some(_) => {
