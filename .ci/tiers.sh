@@ -13,7 +13,7 @@ export QUORATE_ALL_SHELLS=1
 # Each crate is built once here, and nobody debugs: both would only write gigabytes. A test that
 # fails still names its line.
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
-trap 'rm -rf "$log" "$log".* "$faults" "$QUORATE_HOME"' EXIT
+trap 'stop_started_tiers; rm -rf "$log" "$log".* "$faults" "$QUORATE_HOME"' EXIT
 
 # A real sshd and sudo for their tier, a registry for its own, and a BusyBox: one of the shells that
 # the scripts for nodes are tried under.
@@ -42,11 +42,21 @@ start_tier() {
     local name=$1 begun=$SECONDS
     shift
     echo "=== $name: $*" >"$log.$name"
+    # In a process group of its own, where Python does not ignore SIGINT.
+    set -m
     {
-        "$@" >>"$log.$name" 2>&1
+        "$@" </dev/null >>"$log.$name" 2>&1
         echo "$? $((SECONDS - begun))" >"$log.$name.end"
     } &
+    set +m
     started+=("$name")
+}
+
+# Interrupts the tiers that still run, so that they remove their servers.
+stop_started_tiers() {
+    local group
+    for group in $(jobs -p); do kill -INT -- "-$group"; done
+    wait
 }
 
 finish_tiers() {

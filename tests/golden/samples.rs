@@ -9,7 +9,9 @@ use std::{
 
 /// Returns the path of a file below `tests/golden`.
 pub(crate) fn golden(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/golden").join(path)
+    let folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    let mut candidates = folders.map(|folder| folder.join("tests/golden"));
+    candidates.find(|golden| golden.is_dir()).expect("the repository has tests/golden").join(path)
 }
 
 /// Returns the sample with this name of every release that has one.

@@ -24,7 +24,7 @@ pub enum EngineErrorKind {
 pub enum Detail {
     /// One of several causes, as a sentence.
     Cause(String),
-    /// An entry of the list that `what` announces.
+    /// An entry of the list that `message` announces.
     Item(String),
 }
 
@@ -42,7 +42,7 @@ pub struct EngineError {
     pub kind: EngineErrorKind,
     /// The description of the failure.
     pub message: String,
-    /// The lines that follow `what`.
+    /// The lines that follow `message`.
     pub details: Vec<Detail>,
     /// The host, job or file concerned; empty if none is useful.
     pub at: String,
@@ -112,7 +112,7 @@ impl EngineError {
         self
     }
 
-    /// Returns `what` and the details on one line.
+    /// Returns `message` and the details on one line.
     pub(crate) fn summary(&self) -> String {
         self.details.iter().fold(self.message.clone(), |line, detail| format!("{line}; {detail}"))
     }

@@ -5,3 +5,4 @@ pub(crate) mod inventory;
 pub(crate) mod resolve;
 pub(crate) mod reverse_dns;
 pub(crate) mod strict_json;
+pub(crate) mod unique_pairs;

@@ -3,6 +3,7 @@
 //!
 //! Each start effect begins a node's run in `node_runs`.
 mod background;
+mod dependencies;
 mod instructions;
 mod lease;
 mod node_runs;
@@ -12,7 +13,7 @@ mod wall_clock;
 
 use crate::{
     RunnerEvent,
-    action_io::{run_outputs::RunOutputs, uploads::Uploads},
+    action_io::run_outputs::RunOutputs,
     clock_wait::SuspendDetector,
     host_calls::{CleanupTasks, DriverMessage, UnsettledActions, token_ranges::PrimaryRanges},
     journal::RunnerJournal,
@@ -28,10 +29,7 @@ use crate::{
 use quorate_journal::{
     ActionView, JobDefinition, JobView, JournalEntry, Nonce, PastAction, Record, RunStart,
 };
-use quorate_ports::{
-    Clock, Cluster, CommandHost, InstructionSource, Outcome, Outputs, Store, StoreError,
-    StrategyHost, Transport,
-};
+use quorate_ports::{Outcome, Store, StoreError};
 use quorate_ring::NodeId;
 use quorate_schedule::{
     Effect, HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, NodePhase, NodeRun, Round,
@@ -50,41 +48,12 @@ use tokio::{
     task::{AbortHandle, JoinSet},
 };
 
+pub use dependencies::RunnerDeps;
 pub use lease::LeaseConfig;
 pub use other_jobs::FenceConfig;
 
 /// How long the end of a job waits for the removal of outputs on nodes.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The ports and inputs that a running job needs.
-#[derive(Clone)]
-pub struct RunnerDeps {
-    /// Reaches nodes.
-    pub transport: Arc<dyn Transport>,
-    /// Stores the journal.
-    pub store: Arc<dyn Store>,
-    /// The source of operators' instructions for the job.
-    pub control: Arc<dyn InstructionSource>,
-    /// Who runs this process, as `USER@HOST`.
-    pub operator: String,
-    /// Stores outputs.
-    pub outputs: Arc<dyn Outputs>,
-    /// The command.
-    pub command: Arc<dyn CommandHost>,
-    /// The strategy's component, if the job has one.
-    pub strategy: Option<Arc<dyn StrategyHost>>,
-    /// The time.
-    pub clock: Arc<dyn Clock>,
-    /// Asks the cluster's nodes.
-    pub cluster: Arc<dyn Cluster>,
-    /// Variables of single nodes: in the environment of every action there. They may hold secrets,
-    /// and aren't journalled.
-    pub variables: BTreeMap<NodeId, Vec<(String, String)>>,
-    /// The operator's files that the command may put on nodes.
-    pub uploads: Uploads,
-    /// The lease that the job needs; `None` if it takes no node down, or runs locally.
-    pub lease_config: Option<LeaseConfig>,
-}
 
 /// A round in progress.
 struct ActiveRound {
@@ -111,26 +80,12 @@ pub enum RunnerError {
 }
 
 /// Runs a job until it ends or the operator stops it. `view` is the fold of its records so far.
+/// With `fences`, the job also looks for the actions of other jobs; that needs no lease.
 /// Returns `None` if the runner detached while nodes were running.
 ///
 /// # Errors
 /// The journal cannot be written.
 pub async fn drive(
-    deps: RunnerDeps,
-    view: JobView,
-    recovery: RecoveryPlan,
-    events: mpsc::UnboundedSender<RunnerEvent>,
-    stop: watch::Receiver<StopRequest>,
-) -> Result<Option<JobEnd>, RunnerError> {
-    let fences = deps.lease_config.as_ref().map(FenceConfig::from_lease);
-    drive_with_fences(deps, fences, view, recovery, events, stop).await
-}
-
-/// Like [`drive`], for a job that may look for actions of other jobs without having a lease.
-///
-/// # Errors
-/// The journal can't be written.
-pub async fn drive_with_fences(
     deps: RunnerDeps,
     fences: Option<FenceConfig>,
     view: JobView,

@@ -32,7 +32,7 @@ mod stop;
 pub use action_io::uploads::Uploads;
 pub use discover::{DiscoverError, Discovery, cross_check, discover};
 pub use drive::strategy::{proposal_groups, strategy_view};
-pub use drive::{FenceConfig, LeaseConfig, RunnerDeps, RunnerError, drive, drive_with_fences};
+pub use drive::{FenceConfig, LeaseConfig, RunnerDeps, RunnerError, drive};
 pub use host_calls::token_ranges::PrimaryRanges;
 pub use journal::RunnerEvent;
 pub use locate::locator::node_facts;

@@ -38,7 +38,7 @@ impl CqlFirstCluster {
     }
 
     /// Reads the topology from the tables, or from nodetool with a note that gives the reason.
-    async fn read_topology(
+    async fn read_with_fallback(
         &self,
         seed: &NodeHost,
         given: &ReplicationOverrides,
@@ -115,7 +115,7 @@ impl Cluster for CqlFirstCluster {
         seed: &'a NodeHost,
         given: &'a ReplicationOverrides,
     ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
-        Box::pin(self.read_topology(seed, given))
+        Box::pin(self.read_with_fallback(seed, given))
     }
 
     fn read_topology_by_nodetool<'a>(

@@ -6,7 +6,7 @@ use std::fmt;
 pub struct RegistryError {
     /// The description and the location of the failure.
     pub message: String,
-    /// The entries of the list that `what` announces, if any.
+    /// The entries of the list that `message` announces, if any.
     pub items: Vec<String>,
     /// The fix; empty if none is known.
     pub hint: String,

@@ -2,12 +2,12 @@
 //!
 //! ```text
 //! HOME/state.db                        journals of all jobs, and what people ask of those that run
-//! HOME/jobs/JOB/lock                   held while a process runs the job; holds its pid and when
-//! it began HOME/jobs/JOB/NODE/{out,err,status}  outputs of the node's actions, appended; the last
-//! exit status HOME/jobs/JOB/background.log         what a process says that runs the job without a
-//! terminal HOME/jobs/JOB/outputs                a link to `--output-directory`, where that was
-//! given; each NODE is one, too HOME/components/DIGEST.wasm          the components that jobs began
-//! with HOME/cache/                          compiled components
+//! HOME/jobs/JOB/lock                   held while a process runs the job; its pid and start time
+//! HOME/jobs/JOB/NODE/{out,err,status}  outputs of the node's actions, appended; last exit status
+//! HOME/jobs/JOB/background.log         messages of a process that runs the job without a terminal
+//! HOME/jobs/JOB/outputs                a link to `--output-directory`, if given; so is each NODE
+//! HOME/components/DIGEST.wasm          the components that jobs began with
+//! HOME/cache/                          compiled components
 //! ```
 //!
 //! Every file of these has mode 0600, whatever the umask is; `jobs` and `cache` have mode 0700.

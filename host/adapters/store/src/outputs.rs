@@ -122,14 +122,14 @@ fn job_files(home: &Home, job: &JobId) -> Result<Vec<(PathBuf, FileType)>, Store
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.map_err(to_error)?,
     };
-    let mut kept = Vec::new();
+    let mut found = Vec::new();
     for entry in entries {
         let entry = entry.map_err(to_error)?;
         if entry.file_name() != LOCK_FILE {
-            kept.push((entry.path(), entry.file_type().map_err(to_error)?));
+            found.push((entry.path(), entry.file_type().map_err(to_error)?));
         }
     }
-    Ok(kept)
+    Ok(found)
 }
 
 /// Returns the name of a node's directory: its key, with invalid characters replaced.
@@ -169,8 +169,9 @@ fn append(file: &mut File, bytes: &[u8]) -> io::Result<()> {
     let before = file.metadata()?.len();
     file.write_all(bytes).map_err(|error| match file.set_len(before) {
         Ok(()) => error,
-        Err(kept) => {
-            let message = format!("{error}; nor can its beginning be removed again: {kept}");
+        Err(truncate_error) => {
+            let message =
+                format!("{error}; nor can its beginning be removed again: {truncate_error}");
             io::Error::new(error.kind(), message)
         }
     })
@@ -246,10 +247,10 @@ impl NodeOutput for NodeFiles {
         let cut = |file: &Mutex<StreamFile>, name: &str, length: u64| {
             let mut stored = file.lock().unwrap_or_else(PoisonError::into_inner);
             let (path, new) = (self.dir.join(name), self.dir.join(format!("{name}.new")));
-            let kept = copy_prefix(&path, &new, length).map_err(outputs_error(&new))?;
+            let prefix_file = copy_prefix(&path, &new, length).map_err(outputs_error(&new))?;
             // The earlier output may exist nowhere else.
-            kept.sync_data().map_err(outputs_error(&new))?;
-            stored.file = kept;
+            prefix_file.sync_data().map_err(outputs_error(&new))?;
+            stored.file = prefix_file;
             stored.is_dirty = true;
             fs::rename(&new, &path).map_err(outputs_error(&path))
         };

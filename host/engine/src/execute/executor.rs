@@ -12,7 +12,7 @@ use quorate_ports::{
 };
 use quorate_runner::{
     LeaseConfig, NotifierEvent, RecoveryPlan, RunnerDeps, RunnerError, RunnerEvent, StopRequest,
-    Uploads, drive_with_fences,
+    Uploads, drive,
 };
 use quorate_schedule::JobEnd;
 use quorate_store::{FileOutputs, JobLock};
@@ -173,7 +173,7 @@ impl JobExecutor<'_> {
             uploads: self.uploads.clone(),
             lease_config,
         };
-        drive_with_fences(deps, fences, view, self.recovery.clone(), live, stop)
+        drive(deps, fences, view, self.recovery.clone(), live, stop)
     }
 }
 

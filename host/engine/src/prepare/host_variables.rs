@@ -3,9 +3,10 @@
 use crate::{
     Caller, EngineError,
     hosts::{
-        host_map::{UniquePairs, is_host_id, node_by_id_or_address},
+        host_map::{is_host_id, node_by_id_or_address},
         resolve::try_resolve_host,
         strict_json::OrderedJson,
+        unique_pairs::UniquePairs,
     },
 };
 use quorate_journal::NodeHost;

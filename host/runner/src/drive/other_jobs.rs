@@ -37,7 +37,7 @@ pub struct FenceConfig {
 
 impl FenceConfig {
     /// Returns the configuration for the fences stored next to a job's lease.
-    pub(super) fn from_lease(LeaseConfig { leases, lease, .. }: &LeaseConfig) -> Self {
+    pub fn from_lease(LeaseConfig { leases, lease, .. }: &LeaseConfig) -> Self {
         Self {
             leases: leases.clone(),
             shared_dir: lease.shared_dir.clone(),

@@ -1,8 +1,10 @@
 //! Makes observation rounds. Takes a [`RoundRequest`], queries the observers and subjects
 //! concurrently, and returns a [`Round`] for the job to judge.
+mod answers;
 mod log;
 mod members;
 
+use self::answers::{OwnStateResult, RoundAnswer, RoundAnswers, or_late};
 pub(crate) use self::log::log_round;
 use self::members::{NodesByAddress, nodes_by_address, observed_addresses, schema_view};
 pub(crate) use self::members::{schema_by_node, statuses_by_node};
@@ -11,12 +13,9 @@ use crate::{
     locate::locator::{NodeLocator, is_shown_elsewhere},
     observe::schema::SchemaReader,
 };
-use quorate_ports::{Clock, Cluster, ClusterError, ClusterErrorKind, OwnState, SchemaReport};
+use quorate_ports::{Clock, Cluster, ClusterError, ClusterErrorKind, OwnState};
 use quorate_ring::{NodeId, RingMember, RingShape, Topology};
-use quorate_schedule::{
-    Gauge, LivenessState, Measurements, RingView, Round, RoundQuery, RoundRequest, RoundWait,
-    SubjectReport, SubjectState,
-};
+use quorate_schedule::{LivenessState, RingView, Round, RoundQuery, RoundRequest, RoundWait};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, PoisonError},
@@ -27,8 +26,6 @@ use tokio::{
     task::JoinSet,
     time::{Instant, sleep_until, timeout},
 };
-
-type OwnStateResult = Result<OwnState, ClusterError>;
 
 /// The state that rounds share. Each round runs in its own task.
 pub(crate) struct RoundRunner {
@@ -55,117 +52,6 @@ const REQUERY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long nodetool is not run again for a node whose CQL port is closed. The node is starting.
 const CLOSED_PORT_CACHE_MS: u64 = 20_000;
-
-/// The error for a node that a round did not wait for.
-const LATE_MESSAGE: &str = "no answer in time: within 10 s of the others', or 3 s where a node would start; what keeps its \
-                    nodetool?";
-
-enum RoundAnswer {
-    View(Result<(RingView, NodesByAddress), ClusterError>),
-    Schema(Result<Option<(NodeId, SchemaReport)>, ClusterError>),
-    OwnState(NodeId, OwnStateResult),
-    OwnView(NodeId, Result<Vec<RingMember>, ClusterError>),
-    Streams(NodeId, Result<Vec<String>, ClusterError>),
-    Generation(NodeId, Result<Option<u64>, ClusterError>),
-    Measured(NodeId, Gauge, Result<u64, ClusterError>),
-}
-
-/// The answers that a round has received.
-#[derive(Default)]
-struct RoundAnswers {
-    views: Vec<RingView>,
-    /// The addresses at which each observer shows the nodes.
-    addresses: BTreeMap<NodeId, NodesByAddress>,
-    schema: Option<(NodeId, SchemaReport)>,
-    /// The query for the schema versions has succeeded or failed.
-    schema_answered: bool,
-    /// The subjects' own states.
-    own: BTreeMap<NodeId, Result<OwnState, String>>,
-    /// The subjects' views of the ring.
-    own_views: BTreeMap<NodeId, Result<Vec<RingMember>, String>>,
-    streams: BTreeMap<NodeId, Result<Vec<String>, String>>,
-    generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
-    measured: Measurements,
-    failures: Vec<String>,
-    /// A node's query failed, and not because its Cassandra is starting.
-    has_lasting_failure: bool,
-    /// When each view came.
-    view_times: Vec<u64>,
-}
-
-impl RoundAnswers {
-    fn add(&mut self, answer: RoundAnswer, now: u64) {
-        let told = |error: ClusterError| error.waiting_text();
-        self.schema_answered |= matches!(answer, RoundAnswer::Schema(_));
-        match answer {
-            RoundAnswer::View(Ok((view, places))) => {
-                self.addresses.insert(view.observer, places);
-                self.views.push(view);
-                self.view_times.push(now);
-            }
-            RoundAnswer::Schema(Ok(schema)) => self.schema = schema,
-            RoundAnswer::View(Err(error)) | RoundAnswer::Schema(Err(error)) => {
-                self.failures.push(error.waiting_text());
-            }
-            RoundAnswer::OwnState(node, answer) => {
-                self.has_lasting_failure |=
-                    answer.as_ref().is_err_and(|error| !error.is_transient());
-                self.own.insert(node, answer.map_err(told));
-            }
-            RoundAnswer::OwnView(node, answer) => {
-                self.own_views.insert(node, answer.map_err(told));
-            }
-            RoundAnswer::Streams(node, answer) => {
-                self.streams.insert(node, answer.map_err(told));
-            }
-            RoundAnswer::Measured(node, gauge, answer) => {
-                self.measured.insert((node, gauge), answer.map_err(told));
-            }
-            RoundAnswer::Generation(node, answer) => {
-                self.generations.insert(node, answer.map_err(told));
-            }
-        }
-    }
-
-    /// Returns `true` if a subject reports that it serves clients.
-    fn serves(&self, node: NodeId) -> bool {
-        matches!(self.own.get(&node), Some(Ok(own)) if own.serving)
-    }
-
-    /// Returns `true` if some of a subject's own answers are missing.
-    fn is_incomplete(&self, node: NodeId) -> bool {
-        let rest = self.own_views.contains_key(&node) && self.streams.contains_key(&node);
-        !self.own.contains_key(&node) || self.serves(node) && !rest
-    }
-
-    /// Removes a subject's answers and combines them. `lost` is the error of a failed search for
-    /// the node.
-    fn own(&mut self, node: NodeId, topology: &Topology, lost: Option<String>) -> SubjectReport {
-        let (late, serves) = (self.is_incomplete(node), self.serves(node));
-        let (own, members, streams) =
-            (self.own.remove(&node), self.own_views.remove(&node), self.streams.remove(&node));
-        let own = own.or_else(|| lost.map(Err));
-        let state = or_late(own).and_then(|own| {
-            // A node that does not serve yet was not asked for more, or its other answers are void.
-            let (members, streams) = match serves {
-                true => (or_late(members)?, or_late(streams)?),
-                false => Default::default(),
-            };
-            Ok(SubjectState {
-                statuses: statuses_by_node(topology, &members),
-                serving: serves,
-                generation: own.generation,
-                shape: RingShape::from_members(&members),
-                streams,
-            })
-        });
-        SubjectReport { node, state, late }
-    }
-}
-
-fn or_late<T>(answer: Option<Result<T, String>>) -> Result<T, String> {
-    answer.unwrap_or_else(|| Err(LATE_MESSAGE.into()))
-}
 
 /// A round in progress: its queries, and the answers so far.
 struct RoundCollector {
@@ -285,9 +171,9 @@ impl RoundCollector {
         }
         // Any node reports the schema versions of all. If there is no observer, a subject is asked.
         let blind = self.request.observers.is_empty();
-        let tellers = if blind { &self.request.subjects } else { &self.request.observers };
-        let told = self.rounds.schema_reader.clone().read(tellers.clone());
-        self.tasks.spawn(async move { RoundAnswer::Schema(told.await) });
+        let sources = if blind { &self.request.subjects } else { &self.request.observers };
+        let schema_read = self.rounds.schema_reader.clone().read(sources.clone());
+        self.tasks.spawn(async move { RoundAnswer::Schema(schema_read.await) });
         // One gauge of a node at a time: each may be a JVM there, and would slow the node's view.
         let mut node_locks: BTreeMap<NodeId, Arc<tokio::sync::Mutex<()>>> = BTreeMap::new();
         for (id, gauge) in self.request.gauges.clone() {
@@ -435,11 +321,11 @@ impl RoundCollector {
     /// its answers and may be released. Nodes that are about as slow then get a moment more.
     fn can_make_progress(&self) -> bool {
         let RoundAnswers { own, own_views, streams, generations, .. } = &self.answers;
-        let told = |id: &NodeId| {
+        let has_answered = |id: &NodeId| {
             let rest = matches!((own_views.get(id), streams.get(id)), (Some(Ok(_)), Some(Ok(_))));
             own.contains_key(id) && self.answers.serves(*id) && rest && self.is_measured(*id)
         };
-        self.request.subjects.iter().any(told) || generations.values().any(Result::is_ok)
+        self.request.subjects.iter().any(has_answered) || generations.values().any(Result::is_ok)
     }
 
     fn is_measured(&self, node: NodeId) -> bool {
@@ -493,11 +379,11 @@ impl RoundCollector {
             view_times,
             ..
         } = self.answers;
-        let schema = schema.map(|(source, told)| {
+        let schema = schema.map(|(source, report)| {
             // Prefer the addresses that the schema's source shows, then those of any observer: the
             // topology may be out of date.
             let observed = addresses.get(&source).or_else(|| addresses.values().next());
-            schema_view(&nodes_by_address(&self.rounds.topology, observed), &told)
+            schema_view(&nodes_by_address(&self.rounds.topology, observed), &report)
         });
         let starters = self.request.starters.iter();
         let generations = starters.map(|node| (*node, or_late(generations.remove(node)))).collect();

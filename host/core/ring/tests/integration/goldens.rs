@@ -1,6 +1,6 @@
 //! Parses every sample of node output and compares the results with the golden file
-//! (`tests/cassandra/samples/read.txt`). `QUORATE_UPDATE=1 cargo test -p quorate-ring --test
-//! goldens` rewrites that file; review the difference.
+//! (`tests/cassandra/samples/read.txt`). `QUORATE_UPDATE=1 cargo test -p quorate-ring
+//! goldens::` rewrites that file; review the difference.
 use quorate_ring::{
     Address, KeyspaceName, Partitioner,
     parse::{self, DescribeClusterOutput, ParseError},

@@ -451,7 +451,7 @@ fn no_two_jobs_hold_the_lease_at_once() {
             let owners = world.owners();
             assert!(
                 owners.len() <= 1,
-                "QUORATE_SEED={seed} cargo test -p quorate-schedule leases::: {owners:?} at {time}, of {} nodes",
+                "QUORATE_SEED={seed} cargo test -p quorate-schedule leases:: -- --nocapture\n {owners:?} at {time}, of {} nodes",
                 world.lease_nodes.len()
             );
             if let Some(owner) = owners.first().filter(|owner| last != Some(**owner)) {

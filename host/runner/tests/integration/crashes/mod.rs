@@ -17,8 +17,7 @@ use quorate_journal::{CallAnswer, CallRequest, JobView, JournalEntry, Record, Ru
 use quorate_ports::{Nonce, OutputStream, SharedDir};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{
-    FenceConfig, RecoveryPlan, RetryOptions, RunnerDeps, RunnerError, StopRequest,
-    drive_with_fences,
+    FenceConfig, RecoveryPlan, RetryOptions, RunnerDeps, RunnerError, StopRequest, drive,
 };
 use quorate_schedule::{
     FailureBudget, Instruction, IssuedInstruction, JobEnd, JobSetting, NodePhase, Policy,
@@ -163,7 +162,7 @@ impl CrashScenario {
         let (stop, stopped) = watch::channel(StopRequest::Continue);
         let mut driven: DriveTask = runtime.spawn(async move {
             let _stop = stop;
-            drive_with_fences(deps, fences, view, recovery, live, stopped).await
+            drive(deps, fences, view, recovery, live, stopped).await
         });
         let end = runtime.block_on(async {
             let limit = Duration::from_secs(6 * 3600);

@@ -155,6 +155,7 @@ impl RunnerEnv {
         let limit = Duration::from_secs(3600);
         let driven = quorate_runner::drive(
             self.deps.clone(),
+            self.deps.lease_config.as_ref().map(quorate_runner::FenceConfig::from_lease),
             self.view.clone(),
             self.recovery.clone(),
             live,

@@ -1,0 +1,38 @@
+//! The ports and inputs that the engine gives to a running job.
+use super::lease::LeaseConfig;
+use crate::action_io::uploads::Uploads;
+use quorate_ports::{
+    Clock, Cluster, CommandHost, InstructionSource, Outputs, Store, StrategyHost, Transport,
+};
+use quorate_ring::NodeId;
+use std::{collections::BTreeMap, sync::Arc};
+
+/// The ports and inputs that a running job needs.
+#[derive(Clone)]
+pub struct RunnerDeps {
+    /// Reaches nodes.
+    pub transport: Arc<dyn Transport>,
+    /// Stores the journal.
+    pub store: Arc<dyn Store>,
+    /// The source of operators' instructions for the job.
+    pub control: Arc<dyn InstructionSource>,
+    /// Who runs this process, as `USER@HOST`.
+    pub operator: String,
+    /// Stores outputs.
+    pub outputs: Arc<dyn Outputs>,
+    /// The command.
+    pub command: Arc<dyn CommandHost>,
+    /// The strategy's component, if the job has one.
+    pub strategy: Option<Arc<dyn StrategyHost>>,
+    /// The time.
+    pub clock: Arc<dyn Clock>,
+    /// Asks the cluster's nodes.
+    pub cluster: Arc<dyn Cluster>,
+    /// Variables of single nodes: in the environment of every action there. They may hold secrets,
+    /// and aren't journalled.
+    pub variables: BTreeMap<NodeId, Vec<(String, String)>>,
+    /// The operator's files that the command may put on nodes.
+    pub uploads: Uploads,
+    /// The lease that the job needs; `None` if it takes no node down, or runs locally.
+    pub lease_config: Option<LeaseConfig>,
+}

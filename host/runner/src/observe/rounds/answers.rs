@@ -1,0 +1,124 @@
+//! The answers of the nodes during one round, as they arrive.
+use super::members::{NodesByAddress, statuses_by_node};
+use quorate_ports::{ClusterError, OwnState, SchemaReport};
+use quorate_ring::{NodeId, RingMember, RingShape, Topology};
+use quorate_schedule::{Gauge, Measurements, RingView, SubjectReport, SubjectState};
+use std::collections::BTreeMap;
+
+pub(super) type OwnStateResult = Result<OwnState, ClusterError>;
+
+/// The error for a node that a round did not wait for.
+pub(super) const LATE_MESSAGE: &str = "no answer in time: within 10 s of the others', or 3 s where a node would start; what keeps its \
+                    nodetool?";
+
+pub(super) enum RoundAnswer {
+    View(Result<(RingView, NodesByAddress), ClusterError>),
+    Schema(Result<Option<(NodeId, SchemaReport)>, ClusterError>),
+    OwnState(NodeId, OwnStateResult),
+    OwnView(NodeId, Result<Vec<RingMember>, ClusterError>),
+    Streams(NodeId, Result<Vec<String>, ClusterError>),
+    Generation(NodeId, Result<Option<u64>, ClusterError>),
+    Measured(NodeId, Gauge, Result<u64, ClusterError>),
+}
+
+/// The answers that a round has received.
+#[derive(Default)]
+pub(super) struct RoundAnswers {
+    pub(super) views: Vec<RingView>,
+    /// The addresses at which each observer shows the nodes.
+    pub(super) addresses: BTreeMap<NodeId, NodesByAddress>,
+    pub(super) schema: Option<(NodeId, SchemaReport)>,
+    /// The query for the schema versions has succeeded or failed.
+    pub(super) schema_answered: bool,
+    /// The subjects' own states.
+    pub(super) own: BTreeMap<NodeId, Result<OwnState, String>>,
+    /// The subjects' views of the ring.
+    pub(super) own_views: BTreeMap<NodeId, Result<Vec<RingMember>, String>>,
+    pub(super) streams: BTreeMap<NodeId, Result<Vec<String>, String>>,
+    pub(super) generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
+    pub(super) measured: Measurements,
+    pub(super) failures: Vec<String>,
+    /// A node's query failed, and not because its Cassandra is starting.
+    pub(super) has_lasting_failure: bool,
+    /// When each view came.
+    pub(super) view_times: Vec<u64>,
+}
+
+impl RoundAnswers {
+    pub(super) fn add(&mut self, answer: RoundAnswer, now: u64) {
+        let describe = |error: ClusterError| error.waiting_text();
+        self.schema_answered |= matches!(answer, RoundAnswer::Schema(_));
+        match answer {
+            RoundAnswer::View(Ok((view, places))) => {
+                self.addresses.insert(view.observer, places);
+                self.views.push(view);
+                self.view_times.push(now);
+            }
+            RoundAnswer::Schema(Ok(schema)) => self.schema = schema,
+            RoundAnswer::View(Err(error)) | RoundAnswer::Schema(Err(error)) => {
+                self.failures.push(error.waiting_text());
+            }
+            RoundAnswer::OwnState(node, answer) => {
+                self.has_lasting_failure |=
+                    answer.as_ref().is_err_and(|error| !error.is_transient());
+                self.own.insert(node, answer.map_err(describe));
+            }
+            RoundAnswer::OwnView(node, answer) => {
+                self.own_views.insert(node, answer.map_err(describe));
+            }
+            RoundAnswer::Streams(node, answer) => {
+                self.streams.insert(node, answer.map_err(describe));
+            }
+            RoundAnswer::Measured(node, gauge, answer) => {
+                self.measured.insert((node, gauge), answer.map_err(describe));
+            }
+            RoundAnswer::Generation(node, answer) => {
+                self.generations.insert(node, answer.map_err(describe));
+            }
+        }
+    }
+
+    /// Returns `true` if a subject reports that it serves clients.
+    pub(super) fn serves(&self, node: NodeId) -> bool {
+        matches!(self.own.get(&node), Some(Ok(own)) if own.serving)
+    }
+
+    /// Returns `true` if some of a subject's own answers are missing.
+    pub(super) fn is_incomplete(&self, node: NodeId) -> bool {
+        let rest = self.own_views.contains_key(&node) && self.streams.contains_key(&node);
+        !self.own.contains_key(&node) || self.serves(node) && !rest
+    }
+
+    /// Removes a subject's answers and combines them. `lost` is the error of a failed search for
+    /// the node.
+    pub(super) fn own(
+        &mut self,
+        node: NodeId,
+        topology: &Topology,
+        lost: Option<String>,
+    ) -> SubjectReport {
+        let (late, serves) = (self.is_incomplete(node), self.serves(node));
+        let (own, members, streams) =
+            (self.own.remove(&node), self.own_views.remove(&node), self.streams.remove(&node));
+        let own = own.or_else(|| lost.map(Err));
+        let state = or_late(own).and_then(|own| {
+            // A node that does not serve yet was not asked for more, or its other answers are void.
+            let (members, streams) = match serves {
+                true => (or_late(members)?, or_late(streams)?),
+                false => Default::default(),
+            };
+            Ok(SubjectState {
+                statuses: statuses_by_node(topology, &members),
+                serving: serves,
+                generation: own.generation,
+                shape: RingShape::from_members(&members),
+                streams,
+            })
+        });
+        SubjectReport { node, state, late }
+    }
+}
+
+pub(super) fn or_late<T>(answer: Option<Result<T, String>>) -> Result<T, String> {
+    answer.unwrap_or_else(|| Err(LATE_MESSAGE.into()))
+}
