@@ -3,7 +3,7 @@ from mutations import Mutation
 
 REMOTE = "host/adapters/actions/src/remote/"
 ACT = "host/adapters/actions/src/delivery.rs"
-EFFECTS = "host/runner/src/host_calls/actions.rs"
+EFFECTS = "host/runner/src/host_calls/action_runner.rs"
 
 ACTIONS = [
     Mutation(
@@ -100,7 +100,7 @@ ACTIONS = [
     Mutation(
         "noise-among-output",
         "what a login prints gets into an action's output in the place of some of it",
-        "host/adapters/actions/src/frames.rs",
+        "host/adapters/actions/src/output_frames.rs",
         "!is_whole || !self.buffer[length..].starts_with(&self.trailer)",
         "!is_whole || self.buffer[length] != b'\\n'",
         by="actions/lib/ignores_noise_between_frames_only",

@@ -1,8 +1,8 @@
 """The mistakes in how a job goes on whose process is gone: what each would do, and where it is made."""
 from mutations import Mutation
 
-ACTIONS = "host/runner/src/host_calls/actions.rs"
-WAY = "host/runner/src/host_calls/admission.rs"
+ACTIONS = "host/runner/src/host_calls/action_runner.rs"
+WAY = "host/runner/src/host_calls/action_admission.rs"
 REPLAY = "host/runner/src/replay.rs"
 RUNS = "host/runner/src/drive/node_runs.rs"
 HISTORY = "host/core/journal/src/run_history.rs"
@@ -67,7 +67,7 @@ DURABLE = [
     Mutation(
         "reset-though-nothing-begins",
         "a node that failed counts as one that never ran, because another had to be brought to its end first",
-        "host/runner/src/recovery.rs",
+        "host/runner/src/recovery_plan.rs",
         "        self.retry_nodes.clear();\n",
         "",
         by="runner/replay/lost_node_stays_out_while_others_finish",
@@ -84,14 +84,14 @@ DURABLE = [
         "output-told-twice",
         "what a node printed before quorate died is kept twice",
         ACTIONS,
-        "        self.access.kept.truncate(&**output, past.output_lengths).await;\n",
+        "        self.access.outputs.truncate(&**output, past.output_lengths).await;\n",
         "",
         by="runner/crashes",
     ),
     Mutation(
         "sleeper-writes-outputs",
         "a process that slept writes into the outputs of the one that took its job over",
-        "host/adapters/store/src/outputs.rs",
+        "host/adapters/store/src/output_files.rs",
         "            fs::rename(&new, &path).map_err(outputs_error(&path))\n        };\n        cut(",
         "            fs::copy(&new, &path).map(drop).map_err(outputs_error(&path))\n        };\n        cut(",
         by="store/lib/truncation_isolates_file_from_old_writer",
@@ -253,7 +253,7 @@ DURABLE = [
     Mutation(
         "any-boot-is-another",
         "a machine that hasn't gone down yet counts as rebooted: Cassandra starts, and dies with it",
-        "host/runner/src/host_calls/reboot.rs",
+        "host/runner/src/host_calls/reboot_wait.rs",
         "Some(current_boot) if current_boot != *boot => return Some(RebootOutcome::Rebooted),",
         "Some(_) => return Some(RebootOutcome::Rebooted),",
         by="runner/reboots",
@@ -261,7 +261,7 @@ DURABLE = [
     Mutation(
         "a-failed-reboot-is-none",
         "systemd's answer comes too late: Cassandra is started on a machine that goes down",
-        "host/runner/src/host_calls/reboot.rs",
+        "host/runner/src/host_calls/reboot_wait.rs",
         "if fails(*code) => FAILED_SHUTDOWN_TIMEOUT_MS,",
         "if fails(*code) => 0,",
         by="runner/reboots",

@@ -1,7 +1,7 @@
 """The mistakes in who may start nodes, of several jobs: what each would do to somebody's cluster, and where it is made."""
 from mutations import Mutation
 
-LEASE = "host/core/schedule/src/lease.rs"
+LEASE = "host/core/schedule/src/lease_state.rs"
 FENCE = "host/adapters/actions/src/remote/fence.sh"
 
 LEASES = [
@@ -40,7 +40,7 @@ LEASES = [
     Mutation(
         "fence-without-a-rival",
         "two jobs work on one node at the same time",
-        "host/runner/src/host_calls/builder.rs",
+        "host/runner/src/host_calls/action_builder.rs",
         "is_first_action: is_first",
         "is_first_action: false",
         by="runner/leases/free_lease_adds_no_delay",
@@ -56,7 +56,7 @@ LEASES = [
     Mutation(
         "fenced-off-for-good",
         "a node that another job left down is never tried again, and counts as failed",
-        "host/runner/src/host_calls/actions.rs",
+        "host/runner/src/host_calls/action_runner.rs",
         "Err(error) if error.kind == TransportErrorKind::Fenced => {",
         "Err(error) if error.kind == TransportErrorKind::Fenced && false => {",
         by="runner/leases/fenced_node_waits_and_runs_later",

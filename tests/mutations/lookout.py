@@ -13,7 +13,7 @@ LOOKOUT = [
     Mutation(
         "gossip-never-lags",
         "a round that still shows a dead node as up ends its suspicion",
-        "host/core/schedule/src/liveness.rs",
+        "host/core/schedule/src/liveness_state.rs",
         "const GOSSIP_LAG_MS: u64 = 60_000;",
         "const GOSSIP_LAG_MS: u64 = 1;",
         by="schedule/liveness",
@@ -21,7 +21,7 @@ LOOKOUT = [
     Mutation(
         "events-are-ignored",
         "a node goes beside one that was reported down",
-        "host/core/schedule/src/liveness.rs",
+        "host/core/schedule/src/liveness_state.rs",
         "signals.reported_down_at.filter(|at| queried_at <= *at)",
         "signals.reported_down_at.filter(|_| false)",
         by="schedule/liveness",
@@ -29,7 +29,7 @@ LOOKOUT = [
     Mutation(
         "lost-events-are-no-loss",
         "a round counts although events were missed since",
-        "host/core/schedule/src/liveness.rs",
+        "host/core/schedule/src/liveness_state.rs",
         "self.alarm = Some((now, what));",
         "let _ = (now, what);",
         by="schedule/liveness",
@@ -37,7 +37,7 @@ LOOKOUT = [
     Mutation(
         "heartbeats-never-stand-still",
         "a node goes beside one whose gossip has died",
-        "host/core/schedule/src/liveness.rs",
+        "host/core/schedule/src/liveness_state.rs",
         "const HEARTBEAT_STALL_MS: u64 = 10_000;",
         "const HEARTBEAT_STALL_MS: u64 = u64::MAX;",
         by="schedule/liveness",
@@ -45,7 +45,7 @@ LOOKOUT = [
     Mutation(
         "nobody-has-to-listen",
         "a node is confirmed while nobody would have told of its death",
-        "host/core/schedule/src/job/monitoring.rs",
+        "host/core/schedule/src/job/liveness_signals.rs",
         "listened.count() * 2 > self.reporters.len()",
         "listened.count() <= self.reporters.len()",
         by="schedule/liveness",

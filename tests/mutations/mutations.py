@@ -22,12 +22,12 @@ CONFIRMATION = "host/core/schedule/src/job/confirmation.rs"
 MAP = "host/core/schedule/src/job/topology_updates.rs"
 STATE = "host/core/schedule/src/state.rs"
 GATES = "host/core/schedule/src/gates.rs"
-REPLICATION = "host/core/ring/src/replication.rs"
-ASSEMBLY = "host/core/ring/src/assembly.rs"
-INFERENCE = "host/core/ring/src/inference.rs"
+REPLICATION = "host/core/ring/src/replication_settings.rs"
+ASSEMBLY = "host/core/ring/src/topology_builder.rs"
+INFERENCE = "host/core/ring/src/infer_replication.rs"
 AGE = "host/core/schedule/src/job/round_age.rs"
 JOB = "host/core/schedule/src/job.rs"
-OWNERS = "host/adapters/store/src/owners.rs"
+OWNERS = "host/adapters/store/src/journal_owner.rs"
 
 GUARDS = [
     Mutation(
@@ -486,7 +486,7 @@ GUARDS = [
     Mutation(
         "who-is-slow-counts-as-released",
         "a node that may start is never asked for its generation, as long as another one is too slow to be released",
-        "host/core/schedule/src/job/rounds.rs",
+        "host/core/schedule/src/job/round_scheduling.rs",
         "        let mut admitted = self.select(now, SelectionPurpose::Predicting).admitted;",
         "        let mut admitted = if due.is_empty() { self.select(now, SelectionPurpose::Predicting).admitted } else { Vec::new() };",
         by="schedule/random",
@@ -676,7 +676,7 @@ GUARDS = [
     Mutation(
         "busy-is-broken",
         "a backup of the database ends jobs in the middle of their nodes",
-        "host/adapters/store/src/database.rs",
+        "host/adapters/store/src/database_schema.rs",
         "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
         "            ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
         by="store/lib",
@@ -684,7 +684,7 @@ GUARDS = [
     Mutation(
         "full-is-broken",
         "a full disk here ends jobs in the middle of their nodes",
-        "host/adapters/store/src/database.rs",
+        "host/adapters/store/src/database_schema.rs",
         "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull => true,",
         "            ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked => true,",
         by="store/lib",
@@ -711,7 +711,7 @@ GUARDS = [
     Mutation(
         "what-waits-is-broken",
         "a journal that can't be written for a moment ends the job with nodes stopped",
-        "host/runner/src/journal.rs",
+        "host/runner/src/journal_writer.rs",
         "                Err(error @ StoreError::Unavailable { .. }) => {",
         "                Err(error @ StoreError::Unavailable { .. }) if self.job.0.is_empty() => {",
         by="runner/journal",
@@ -719,7 +719,7 @@ GUARDS = [
     Mutation(
         "deposed-and-going-on",
         "a process whose job another took over acts on its nodes all the same",
-        "host/runner/src/journal.rs",
+        "host/runner/src/journal_writer.rs",
         "                Ok(()) => break,",
         "                Ok(()) | Err(StoreError::OwnershipLost(_)) => break,",
         by="runner/journal",

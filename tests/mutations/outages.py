@@ -1,8 +1,8 @@
 """The mistakes about outages that a job did not cause, and about copies of a job."""
 from mutations import ADMISSION, Mutation
 
-OUTAGES_RS = "host/core/schedule/src/job/outages.rs"
-OTHER_JOBS = "host/runner/src/drive/other_jobs.rs"
+OUTAGES_RS = "host/core/schedule/src/job/unexpected_outages.rs"
+OTHER_JOBS = "host/runner/src/drive/other_job_actions.rs"
 REMOTE = "host/adapters/actions/src/remote"
 
 OUTAGES = [
@@ -17,7 +17,7 @@ OUTAGES = [
     Mutation(
         "runs-do-not-hear-news",
         "the guard objects, and the run drains its node all the same",
-        "host/runner/src/host_calls/link.rs",
+        "host/runner/src/host_calls/driver_link.rs",
         "self.must_ask.borrow().contains(&node)",
         "self.must_ask.borrow().contains(&NodeId(u32::MAX))",
         by="runner/crashes/no_drain_follows_news_of_a_dead_neighbour",
@@ -41,7 +41,7 @@ OUTAGES = [
     Mutation(
         "other-actions-are-not-out",
         "a node goes down beside one that a killed job's action is about to stop",
-        "host/core/schedule/src/job/monitoring.rs",
+        "host/core/schedule/src/job/liveness_signals.rs",
         ".chain(occupied);",
         ".chain(occupied.take(0));",
         by="schedule/random/no_start_breaks_the_guarantee",
@@ -81,7 +81,7 @@ OUTAGES = [
     Mutation(
         "idle-job-keeps-the-lease",
         "a job that waits days for its window blocks every other job",
-        "host/runner/src/drive/lease.rs",
+        "host/runner/src/drive/lease_renewal.rs",
         "if *self.is_idle.borrow_and_update() {",
         "if *self.is_idle.borrow_and_update() && self.nodes.len() > 5 {",
         by="runner/leases/job_holds_no_lease_while_its_window_is_closed",

@@ -5,7 +5,7 @@ STAGES = [
     Mutation(
         "a-failed-canary-holds-nothing",
         "a change rolls over the cluster after its canary has failed",
-        "host/core/schedule/src/job/stages.rs",
+        "host/core/schedule/src/job/stage_advance.rs",
         "self.in_phase(NodePhase::Failed).any(holds)",
         "self.in_phase(NodePhase::Running).any(holds)",
         by="schedule/stages",
@@ -21,7 +21,7 @@ STAGES = [
     Mutation(
         "one-yes-passes-everything",
         "--yes-through of an early stage passes a later point of no return",
-        "host/core/schedule/src/stage.rs",
+        "host/core/schedule/src/stage_selection.rs",
         ">= Some(index)",
         ">= Some(index.min(0))",
         by="schedule/stages",
@@ -38,7 +38,7 @@ STAGES = [
     Mutation(
         "a-claim-needs-no-lease",
         "two jobs repair one replica",
-        "host/core/schedule/src/job/claims.rs",
+        "host/core/schedule/src/job/claim_grants.rs",
         ".or_else(|| self.lease_hold(now))",
         "",
         by="schedule/claims",

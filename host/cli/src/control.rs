@@ -2,5 +2,5 @@
 
 pub(crate) mod detach;
 pub(crate) mod instruction_thread;
-pub(crate) mod instructions;
+pub(crate) mod job_handle;
 pub(crate) mod signals;

@@ -1,5 +1,5 @@
 //! Computes the exit code of this process from the results of its jobs.
-use crate::error::ExitStatus;
+use crate::error_output::ExitStatus;
 use quorate_engine::{JobOutcome, LaunchOutcome, NotStartedReason};
 use quorate_schedule::JobEnd;
 

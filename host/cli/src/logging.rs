@@ -2,18 +2,18 @@
 //!
 //! Only events of our own crates are logged. Those of wasmtime-wasi hold the arguments of a
 //! component's calls, which may be secret.
-mod filter;
-mod writer;
+mod level_filter;
+mod stderr_writer;
 
-pub(crate) use writer::HeldLogs;
+pub(crate) use stderr_writer::HeldLogs;
 
-use crate::{program::COMPILER_VERB, ui::printing};
+use crate::{invoked_name::COMPILER_VERB, ui::stdout_stderr};
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use filter::VARIABLE;
+use level_filter::VARIABLE;
 use quorate_engine::EngineError;
 use std::{env, sync::OnceLock};
+use stderr_writer::LogWriter;
 use tracing_subscriber::{filter::filter_fn, fmt, prelude::*};
-use writer::LogWriter;
 
 /// The id of `-v` in every verb.
 const VERBOSE: &str = "verbose";
@@ -42,14 +42,14 @@ pub(crate) fn init(matches: &ArgMatches) -> Result<(), EngineError> {
     }
     let verbosity = verbosity(matches);
     let variable = env::var_os(VARIABLE).unwrap_or_default();
-    let Some(targets) = filter::targets(&variable.to_string_lossy(), verbosity)? else {
+    let Some(targets) = level_filter::targets(&variable.to_string_lossy(), verbosity)? else {
         return Ok(());
     };
     VERBOSITY.get_or_init(|| verbosity);
-    printing::queue_stderr();
+    stdout_stderr::queue_stderr();
     let filter = filter_fn(move |metadata| match metadata.is_span() {
         // An event names its job and node even if the span's own target is not enabled.
-        true => filter::is_ours(metadata.target()),
+        true => level_filter::is_ours(metadata.target()),
         false => targets.would_enable(metadata.target(), metadata.level()),
     });
     let lines = fmt::layer().with_writer(|| LogWriter);

@@ -2,32 +2,32 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod args;
-mod client;
 mod clock;
-mod commands;
+mod command_catalog;
 mod control;
-mod error;
+mod error_output;
 mod exit_code;
+mod flags_to_spec;
+mod invoked_name;
 mod logging;
-mod plugin_args;
-mod program;
+mod manifest_flags;
 #[cfg(test)]
 mod released_tests;
-mod spec;
+mod terminal_client;
 mod ui;
 mod verbs;
 
 use args::{Cli, DetachArgs, DisplayArgs, IgnoredCommandArgs, Verb};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
-use client::Passwords;
 use clock::now;
-use commands::CommandCatalog;
-use program::{ProgramName, with_invoked_name};
+use command_catalog::CommandCatalog;
+use invoked_name::{ProgramName, with_invoked_name};
 use quorate_contract::Manifest;
 use quorate_engine::EngineError;
 use quorate_spec::Spec;
 use std::{ffi::OsString, process::ExitCode};
-use ui::printing::{eprint_line, print_line};
+use terminal_client::Passwords;
+use ui::stdout_stderr::{eprint_line, print_line};
 use verbs::{
     cancel, cleanup_jobs, command, compile, completions, continue_, demo, doctor, explain, health,
     jobs, logs, man, par, pause, plan, plugin, resume, set, show, skip, stop, successor, topology,
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
     // Before anything is started.
     if let Err(error) = control::signals::install_handlers() {
         eprint_line(&format!("error: signals can't be heard: {error}"));
-        return ExitCode::from(error::ExitStatus::NotStarted as u8);
+        return ExitCode::from(error_output::ExitStatus::NotStarted as u8);
     }
     // Use at least two threads, so that one slow task does not block everything on a single CPU.
     let threads = std::thread::available_parallelism().map_or(2, |cpus| cpus.get().max(2));
@@ -51,23 +51,23 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => {
             eprint_line(&format!("error: the runtime can't be started: {error}"));
-            return ExitCode::from(error::ExitStatus::NotStarted as u8);
+            return ExitCode::from(error_output::ExitStatus::NotStarted as u8);
         }
     };
     let words: Vec<OsString> = std::env::args_os().collect();
     let is_json = wants_json(&words);
     if is_json {
-        ui::printing::set_json_mode();
+        ui::stdout_stderr::set_json_mode();
     }
     ProgramName::from_args(&words).remember();
     let code = runtime.block_on(run(words)).unwrap_or_else(|error| {
-        eprint_line(&with_invoked_name(&error::text(&error)));
+        eprint_line(&with_invoked_name(&error_output::text(&error)));
         if is_json {
-            print_line(&error::json(&error, now()));
+            print_line(&error_output::json(&error, now()));
         }
-        error::exit_status(&error) as u8
+        error_output::exit_status(&error) as u8
     });
-    ui::printing::flush_all();
+    ui::stdout_stderr::flush_all();
     // An unanswered prompt or a hanging `Match exec` program may still be running.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     ExitCode::from(code)
@@ -97,7 +97,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     let is_own = own.get_subcommands().any(|verb| verb.get_name() == first_word);
     let plugins = match is_own && !["completions", "man"].contains(&first_word) {
         true => CommandCatalog::default(),
-        false => commands::load_commands(&words)?,
+        false => command_catalog::load_commands(&words)?,
     };
     let tree = with_commands(own, program, &plugins);
     let is_json = wants_json(&words);
@@ -166,7 +166,7 @@ fn with_commands(
         .subcommand_required(true)
         .subcommand_value_name("COMMAND");
     for plugin in &plugins.manifests {
-        let subcommand = plugin_args::subcommand(plugin);
+        let subcommand = manifest_flags::subcommand(plugin);
         plan = plan.subcommand(subcommand.clone());
         cli = cli.subcommand(subcommand);
         if plugin.name == par::COMPONENT {
@@ -190,11 +190,11 @@ fn report_clap_error(refused: &clap::Error, is_json: bool) -> u8 {
     if is_json && refused.use_stderr() {
         let text = refused.render().to_string();
         let text = text.trim_start_matches("error: ").trim_end();
-        print_line(&error::json(&EngineError::usage(text), now()));
+        print_line(&error_output::json(&EngineError::usage(text), now()));
     }
     // Nothing more can be done if printing fails.
     let _ = refused.print();
-    if refused.use_stderr() { error::ExitStatus::Usage as u8 } else { 0 }
+    if refused.use_stderr() { error_output::ExitStatus::Usage as u8 } else { 0 }
 }
 
 /// Reads the spec, passwords and display options for a job of this command.
@@ -205,7 +205,7 @@ fn parse_command_args(
 ) -> Result<(Spec, Passwords, DisplayArgs), EngineError> {
     let cstar = IgnoredCommandArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
     cstar.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
-    let (mut spec, passwords) = spec::from_matches(command, matches)?;
+    let (mut spec, passwords) = flags_to_spec::from_matches(command, matches)?;
     if name == par::NAME {
         par::apply_par_args(&mut spec, matches)?;
     }

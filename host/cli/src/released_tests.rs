@@ -1,7 +1,7 @@
 //! The verbs, flags and exit codes of released versions, as `tests/golden` lists them.
 use crate::{
-    args::Cli, commands::CommandCatalog, error, exit_code::job_exit_code, program::ProgramName,
-    with_commands,
+    args::Cli, command_catalog::CommandCatalog, error_output, exit_code::job_exit_code,
+    invoked_name::ProgramName, with_commands,
 };
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use quorate_engine::{EngineError, bundled_manifests};
@@ -105,7 +105,7 @@ fn released_verbs_and_flags_still_exist() {
 
 #[test]
 fn released_exit_codes_keep_their_meaning() {
-    let of_error = |error: EngineError| error::exit_status(&error) as u8;
+    let of_error = |error: EngineError| error_output::exit_status(&error) as u8;
     for line in golden_lines("exit-codes.txt") {
         let (code, meaning) = line.split_once(' ').unwrap();
         let today = match meaning {

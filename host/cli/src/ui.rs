@@ -1,10 +1,10 @@
 //! Terminal input and output: printing, prompts, and the display of running jobs.
 
-pub(crate) mod display;
+pub(crate) mod alternate_screen;
+pub(crate) mod display_mode;
 pub(crate) mod displayed_job;
+pub(crate) mod job_monitor;
 pub(crate) mod live_board;
 pub(crate) mod message_buffer;
-pub(crate) mod monitor;
-pub(crate) mod printing;
 pub(crate) mod prompt;
-pub(crate) mod screen;
+pub(crate) mod stdout_stderr;

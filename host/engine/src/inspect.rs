@@ -1,4 +1,4 @@
 //! Read-only requests: `plan`, `topology`, `health` and `doctor`. No job is created.
 
-pub(crate) mod plan;
-pub(crate) mod survey;
+pub(crate) mod cluster_survey;
+pub(crate) mod plan_preview;

@@ -7,10 +7,10 @@
 //! - `execute` runs it.
 use crate::{
     EngineError, EngineErrorKind, JobOutcome, NotStartedReason, Session,
-    access::adapters::ClusterAccess,
+    access::open_adapters::ClusterAccess,
     execute::{
-        executor::{JobExecutor, LockedJob},
-        notices,
+        notifier_setup,
+        run_locked_jobs::{JobExecutor, LockedJob},
     },
     preflight::PreflightContext,
     prepare::build_jobs::{
@@ -51,7 +51,7 @@ impl Session {
     async fn prepare_and_execute(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
         let request = LaunchRequest::new(self, spec).await?;
         request.check_id_is_free(self)?;
-        notices::check_receivers(&request.spec.notify)?;
+        notifier_setup::check_receivers(&request.spec.notify)?;
         let access = request.open_access(self)?;
         let mut prepared = prepare_jobs(&request, self, &access).await?;
         let in_parallel = request.clusters_in_parallel() && prepared.len() > 1;

@@ -22,17 +22,17 @@ mod recover;
 mod session;
 
 pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
-pub use control::export::{ExportRequest, TransferredJob};
-pub use control::instruct::InstructionDelivery;
+pub use control::export_import::{ExportRequest, TransferredJob};
+pub use control::send_instruction::InstructionDelivery;
 pub use error::{Detail, EngineError, EngineErrorKind};
-pub use execute::executor::JobOutcome;
-pub use inspect::plan::JobPreview;
-pub use inspect::survey::{ClusterSurvey, DoctorReport, HealthReport};
+pub use execute::run_locked_jobs::JobOutcome;
+pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};
+pub use inspect::plan_preview::JobPreview;
 pub use launch::LaunchOutcome;
-pub use plugins::bundled::{bundled_manifests, is_reserved};
-pub use plugins::components::{ComponentLoader, script_name_conflict};
+pub use plugins::bundled_lookup::{bundled_manifests, is_reserved};
+pub use plugins::component_loader::{ComponentLoader, script_name_conflict};
 pub use plugins::dry_run::{DryRun, DryRunEvent, DryRunResult};
-pub use plugins::scripts::wrap_script;
+pub use plugins::script_commands::wrap_script;
 pub use plugins::{
     AllowedPlugin, InstalledPlugin, PluginCandidate, PluginManager, SandboxedComponent,
 };
@@ -40,10 +40,10 @@ pub use quorate_wasm::{CompilerProcess, compile_stdin};
 pub use recover::continue_job::ContinueRequest;
 pub use session::Session;
 pub use session::client::{Caller, Client, JobDisplay, JobEvents, JobOwner, NotStartedReason};
-pub use session::clock::SystemClock;
 pub use session::handover::HandoverState;
 pub use session::operator::current_operator;
 pub use session::secret_request::SecretRequest;
+pub use session::system_clock::SystemClock;
 
 pub use quorate_actions::{check_lease_dir, check_remote_dir};
 pub use quorate_catalog::plugins::{

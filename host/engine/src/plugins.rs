@@ -1,30 +1,30 @@
 //! Commands and strategies: plugins, scripts and bundled components. This file installs, updates
-//! and removes a user's plugins; `components` loads all kinds for jobs.
-mod alias;
-mod allowed;
-pub(crate) mod bundled;
-mod candidate;
-pub(crate) mod components;
+//! and removes a user's plugins; `component_loader` loads all kinds for jobs.
+pub(crate) mod bundled_lookup;
+pub(crate) mod component_loader;
 pub(crate) mod dry_run;
-mod job_permissions;
-pub(crate) mod limits;
-mod sandboxed;
-pub(crate) mod scripts;
-mod source;
+mod fetch_source;
+mod install_candidate;
+mod job_action_permissions;
+mod load_authorization;
+mod load_for_inspection;
+mod local_alias;
+pub(crate) mod parse_resource_limits;
+pub(crate) mod script_commands;
 
-pub(crate) use alias::AliasedComponent;
-pub use allowed::AllowedPlugin;
-pub(crate) use allowed::check_script_allowed;
-pub use candidate::PluginCandidate;
-pub(crate) use job_permissions::check_job_plugins;
-pub use sandboxed::SandboxedComponent;
+pub use install_candidate::PluginCandidate;
+pub(crate) use job_action_permissions::check_job_plugins;
+pub use load_authorization::AllowedPlugin;
+pub(crate) use load_authorization::check_script_allowed;
+pub use load_for_inspection::SandboxedComponent;
+pub(crate) use local_alias::AliasedComponent;
 
 use crate::{
     EngineError,
-    plugins::{bundled::is_reserved, limits::parse_plugin_limits},
+    plugins::{bundled_lookup::is_reserved, parse_resource_limits::parse_plugin_limits},
     session::operator::current_operator,
 };
-use allowed::denied_error;
+use load_authorization::denied_error;
 use quorate_catalog::plugins::{
     ListedPlugin, LockEntry, NewPlugin, PermissionRequest, PluginError, PluginManifest, PluginName,
     PluginPolicies, PluginStore, Signature, Version,

@@ -1,14 +1,14 @@
 //! Step 2 of a job, after `prepare` and before `execute`: checks its nodes. An issue that would
 //! break the job refuses it; the others become warnings.
-mod downtime;
-pub(crate) mod lease;
-mod long_down;
-pub(crate) mod open_files;
+mod gc_grace_refusal;
+pub(crate) mod lease_check;
+mod measure_downtime;
+pub(crate) mod open_file_limit;
 
 use crate::{
     Caller, EngineError,
     access::stored_spec::stored_spec,
-    preflight::{lease::shared_directory, open_files::prepare_connections},
+    preflight::{lease_check::shared_directory, open_file_limit::prepare_connections},
 };
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
 use quorate_ports::{Cluster, LoginTransport, NodeKey};

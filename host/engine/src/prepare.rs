@@ -1,13 +1,13 @@
 //! Step 1 of a new job: reads the clusters, and decides targets, arguments and policy. Changes
 //! nothing on a node or in a journal.
 
-pub(crate) mod arguments;
 pub(crate) mod build_jobs;
-pub(crate) mod clusters;
-pub(crate) mod gates;
+pub(crate) mod cluster_discovery;
+pub(crate) mod command_arguments;
+pub(crate) mod gate_selection;
 pub(crate) mod host_variables;
 pub(crate) mod policy;
-pub(crate) mod stages;
+pub(crate) mod stage_validation;
 pub(crate) mod targets;
-pub(crate) mod uploads;
-pub(crate) mod windows;
+pub(crate) mod upload_arguments;
+pub(crate) mod window_validation;

@@ -1,14 +1,14 @@
 //! [`Session`], the engine's entry point: a home directory with its journals and components, opened
 //! for one client.
 pub(crate) mod client;
-pub(crate) mod clock;
 pub(crate) mod handover;
 pub(crate) mod input_files;
 pub(crate) mod operator;
 pub(crate) mod secret_request;
+pub(crate) mod system_clock;
 
 use crate::{
-    Caller, Client, ComponentLoader, EngineError, HandoverState, execute::notifiers::Notifiers,
+    Caller, Client, ComponentLoader, EngineError, HandoverState, execute::notifier_tasks::Notifiers,
 };
 use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{Clock, JobId, Store, StoreError};

@@ -1,7 +1,7 @@
 //! The inputs and outputs of actions: uploads and node variables go in, and output is captured and
 //! stored.
 
-pub(crate) mod capture;
-pub(crate) mod node_variables;
-pub(crate) mod run_outputs;
-pub(crate) mod uploads;
+pub(crate) mod local_command_env;
+pub(crate) mod output_capture;
+pub(crate) mod output_storage;
+pub(crate) mod upload_content;

@@ -2,34 +2,34 @@
 //! events, journals the transitions and executes the effects. All other tasks send it messages.
 //!
 //! Each start effect begins a node's run in `node_runs`.
-mod background;
 mod dependencies;
-mod instructions;
-mod lease;
+mod instruction_intake;
+mod lease_renewal;
 mod node_runs;
-mod other_jobs;
-pub(crate) mod strategy;
+mod other_job_actions;
+pub(crate) mod strategy_input;
+mod topology_strategy_tasks;
 mod wall_clock;
 
 use crate::{
     RunnerEvent,
-    action_io::run_outputs::RunOutputs,
+    action_io::output_storage::RunOutputs,
     clock_wait::SuspendDetector,
     host_calls::{CleanupTasks, DriverMessage, UnsettledActions, token_ranges::PrimaryRanges},
-    journal::RunnerJournal,
+    journal_writer::RunnerJournal,
     locate::locator::NodeLocator,
     observe::{
         claim_readings::ClaimReadings,
         liveness_monitor::LivenessMonitor,
         rounds::{RoundRunner, log_round},
     },
-    recovery::RecoveryPlan,
-    stop::{StopRequest, wait_for_detach},
+    recovery_plan::RecoveryPlan,
+    stop_request::{StopRequest, wait_for_detach},
 };
 use quorate_journal::{
     ActionView, JobDefinition, JobView, JournalEntry, Nonce, PastAction, Record, RunStart,
 };
-use quorate_ports::{Outcome, Store, StoreError};
+use quorate_ports::{Outcome, StoreError};
 use quorate_ring::NodeId;
 use quorate_schedule::{
     Effect, HoldReason, IssuedInstruction, Job, JobEnd, JobEvent, NodePhase, NodeRun, Round,
@@ -49,8 +49,8 @@ use tokio::{
 };
 
 pub use dependencies::RunnerDeps;
-pub use lease::LeaseConfig;
-pub use other_jobs::FenceConfig;
+pub use lease_renewal::LeaseConfig;
+pub use other_job_actions::FenceConfig;
 
 /// How long the end of a job waits for the removal of outputs on nodes.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -142,7 +142,7 @@ pub async fn drive(
         suspects: watch::Sender::default(),
         must_ask: watch::Sender::default(),
         is_idle: watch::Sender::default(),
-        other_job_checks: other_jobs::OtherJobChecks::new(fences),
+        other_job_checks: other_job_actions::OtherJobChecks::new(fences),
         suspend_count: Arc::default(),
         grant_waiters: BTreeMap::new(),
         pending_starts: BTreeMap::new(),
@@ -194,7 +194,7 @@ struct Driver {
     must_ask: watch::Sender<BTreeSet<NodeId>>,
     /// [`Job::is_idle`], for the task that holds the lease.
     is_idle: watch::Sender<bool>,
-    other_job_checks: other_jobs::OtherJobChecks,
+    other_job_checks: other_job_actions::OtherJobChecks,
     /// How often this machine was suspended since the runner started.
     suspend_count: Arc<AtomicU32>,
     /// Runs that wait for a claim, or for readmission after an interruption.

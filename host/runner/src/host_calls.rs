@@ -3,64 +3,62 @@
 //! [`NodeCalls`] wires the parts of a run together and passes each call to one of them. Begin with
 //! `state`, which has the states of a run and of an action.
 //!
-//! | part | job |
-//! | --- | --- |
-//! | `actions` | journals an action, sends it at most once, and journals its end |
-//! | `builder` | makes an action of the component's request |
-//! | `admission`, `outage` | decide whether an action may be sent, and hold the run until then |
-//! | `unsettled_actions`, `terminate` | track and terminate actions that may still run |
-//! | `conditions` | waits for conditions, and reads fresh facts of a node |
-//! | `claims` | answers calls for token ranges, claims on replicas and tunables |
-//! | `access` | reaches the node |
-//! | `call_log` | numbers the calls and journals their answers |
-//! | `link` | sends messages to the driver, and reads the state that the driver publishes |
-mod access;
-mod actions;
-mod admission;
-mod builder;
+//! - `action_runner` journals an action, sends it at most once, and journals its end.
+//! - `action_builder` makes an action of the component's request.
+//! - `action_admission` decides whether an action may be sent; `outage_hold` waits until then.
+//! - `unsettled_actions` and `terminate_actions` track and terminate actions that may still run.
+//! - `wait_conditions` waits for conditions, and reads fresh facts of a node.
+//! - `claim_calls` answers calls for token ranges, claims on replicas and tunables.
+//! - `node_access` reaches the node.
+//! - `call_log` numbers the calls and journals their answers.
+//! - `driver_link` sends messages to the driver, and reads the state that the driver publishes.
+mod action_admission;
+mod action_builder;
+mod action_command_line;
+mod action_digest;
+mod action_runner;
 mod call_log;
-mod claims;
-mod conditions;
-mod digest;
-pub(crate) mod files;
-mod job_copies;
-mod link;
-mod outage;
-mod program;
-mod reboot;
-mod settings;
+mod claim_calls;
+mod driver_link;
+pub(crate) mod file_script;
+mod job_copy_check;
+mod node_access;
+mod outage_hold;
+mod reboot_wait;
+mod run_config;
 mod state;
-mod terminate;
+mod terminate_actions;
 pub(crate) mod token_ranges;
 mod unsettled_actions;
+mod wait_conditions;
 
-pub(crate) use access::NodeAccess;
-pub(crate) use actions::{CleanupTasks, EXIT_GRACE};
-pub(crate) use builder::ActionBuilder;
+pub(crate) use action_builder::ActionBuilder;
+pub(crate) use action_runner::{CleanupTasks, EXIT_GRACE};
 pub(crate) use call_log::log;
-pub(crate) use link::{DriverLink, DriverMessage};
-pub(crate) use settings::NodeRunConfig;
+pub(crate) use driver_link::{DriverLink, DriverMessage};
+pub(crate) use node_access::NodeAccess;
+pub(crate) use run_config::NodeRunConfig;
 pub(crate) use state::RunState;
 pub(crate) use unsettled_actions::UnsettledActions;
 
 use crate::{
-    action_io::uploads::Uploads, clock_wait::sleep_until_ms,
-    host_calls::token_ranges::PrimaryRanges, journal::RunnerJournal,
+    action_io::upload_content::Uploads, clock_wait::sleep_until_ms,
+    host_calls::token_ranges::PrimaryRanges, journal_writer::RunnerJournal,
     observe::claim_readings::ClaimReadings,
 };
-use actions::ActionRunner;
-use admission::AdmissionControl;
+use action_admission::AdmissionControl;
+use action_runner::ActionRunner;
 use call_log::CallLog;
-use claims::ReplicaClaims;
-use conditions::ConditionWaiter;
-use outage::OutageHold;
+use claim_calls::ReplicaClaims;
+use outage_hold::OutageHold;
 use quorate_contract::{Condition, NodeFacts, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
 use quorate_ports::{ActionOutcome, ActionRequest, BoxFuture, CallError, HostCalls, ProgressCount};
 use quorate_ring::NodeId;
 use serde_json::Value;
 use std::sync::Arc;
-use terminate::ActionTerminator;
+use terminate_actions::ActionTerminator;
+use wait_conditions::ConditionWaiter;
 
 /// A sleep of at least this length is on disk before it starts, so that a replay sleeps only the
 /// remainder.
@@ -205,7 +203,7 @@ impl HostCalls for NodeCalls {
 
     fn refresh(&self, node: String) -> BoxFuture<'_, Result<NodeFacts, CallError>> {
         Box::pin(async move {
-            let targets = self.access.whereabouts.targets();
+            let targets = self.access.locator.targets();
             let result = match targets.iter().position(|target| target.key.0 == node) {
                 Some(index) => self.conditions.read_facts(NodeId(index as u32)).await,
                 None => Err(CallError::Invalid(format!("{node} isn't a node of this cluster"))),
@@ -219,7 +217,7 @@ impl HostCalls for NodeCalls {
 
     fn topology(&self) -> BoxFuture<'_, Result<quorate_contract::Topology, CallError>> {
         let (cluster, nodes) =
-            (self.actions.builder.cluster_name.clone(), self.access.whereabouts.facts().to_vec());
+            (self.actions.builder.cluster_name.clone(), self.access.locator.facts().to_vec());
         Box::pin(async move {
             let result = Ok(quorate_contract::Topology { cluster, nodes });
             self.log
@@ -236,14 +234,14 @@ impl HostCalls for NodeCalls {
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let end = self.access.clock.now().saturating_add(duration_ms);
-            let mut told = self
+            let mut written = self
                 .log
                 .buffer_answer(CallRequest::Sleep(duration_ms), CallAnswer::Sleep(end))
                 .await;
-            if told.is_ok() && duration_ms >= LONG_SLEEP_MS {
-                told = self.log.write(Vec::new()).await;
+            if written.is_ok() && duration_ms >= LONG_SLEEP_MS {
+                written = self.log.write(Vec::new()).await;
             }
-            unwrap_or_park(told).await;
+            unwrap_or_park(written).await;
             self.sleep_remaining(end, duration_ms).await;
         })
     }

@@ -2,17 +2,15 @@
 //!
 //! The path of one job:
 //!
-//! 1. `discover` reads the cluster's topology, and `preflight` probes the targets.
-//! 2. `recovery` decides what this process replays or retries.
-//! 3. `drive` is the main loop: events go into the job's state machine, and effects come out.
+//! 1. `discover` reads the cluster's topology, and `node_probes` probes the targets.
+//! 2. `recovery_plan` decides what this process replays or retries.
+//! 3. `drive` feeds events into the job's state machine, and executes its effects.
 //! 4. `drive::node_runs` runs the component for each node that may start.
-//! 5. `replay` answers the component's host calls from the journal, and passes new ones to
-//!    `host_calls`.
-//! 6. `host_calls::actions` journals and sends each action; `action_io` handles its input and
-//!    output.
+//! 5. `replay` answers host calls from the journal, and passes new ones to `host_calls`.
+//! 6. `host_calls::action_runner` journals and sends each action; `action_io` handles its I/O.
 //!
-//! Meanwhile `observe` makes the rounds, `locate` finds nodes that moved, `journal` writes the
-//! records, and `notifier` delivers notices.
+//! Meanwhile `observe` makes the rounds, `locate` finds nodes that moved, `journal_writer` writes
+//! the records, and `notice_delivery` delivers notices.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod action_io;
@@ -20,28 +18,30 @@ mod clock_wait;
 mod discover;
 mod drive;
 mod host_calls;
-mod journal;
+mod journal_writer;
 mod locate;
-mod notifier;
+mod node_probes;
+mod notice_delivery;
 mod observe;
-mod preflight;
-mod recovery;
+mod recovery_plan;
 mod replay;
-mod stop;
+mod stop_request;
 
-pub use action_io::uploads::Uploads;
+pub use action_io::upload_content::Uploads;
 pub use discover::{DiscoverError, Discovery, cross_check, discover};
-pub use drive::strategy::{proposal_groups, strategy_view};
+pub use drive::strategy_input::{proposal_groups, strategy_view};
 pub use drive::{FenceConfig, LeaseConfig, RunnerDeps, RunnerError, drive};
 pub use host_calls::token_ranges::PrimaryRanges;
-pub use journal::RunnerEvent;
+pub use journal_writer::RunnerEvent;
+pub use locate::gossip_addresses::{
+    GossipAddresses, LocateError, read_gossip_addresses, verify_hosts,
+};
 pub use locate::locator::node_facts;
-pub use locate::moved_nodes::{GossipAddresses, LocateError, read_gossip_addresses, verify_hosts};
-pub use notifier::{Notifier, NotifierEvent, Undelivered};
-pub use observe::health::HealthCheck;
+pub use node_probes::lease_holders::{lease_holders, other_lease_holders};
+pub use node_probes::{PreflightOptions, run_preflight};
+pub use notice_delivery::{Notifier, NotifierEvent, Undelivered};
+pub use observe::health_check::HealthCheck;
 pub use observe::node_queries::NodeQueries;
-pub use observe::second_view::second_view;
-pub use preflight::lease_holders::{lease_holders, other_lease_holders};
-pub use preflight::{PreflightOptions, run_preflight};
-pub use recovery::{RecoveryError, RecoveryPlan, RetryOptions};
-pub use stop::StopRequest;
+pub use observe::second_view_query::second_view;
+pub use recovery_plan::{RecoveryError, RecoveryPlan, RetryOptions};
+pub use stop_request::StopRequest;

@@ -2,9 +2,9 @@
 //! checks without a job.
 
 pub(crate) mod claim_readings;
-pub(crate) mod health;
+pub(crate) mod health_check;
 pub(crate) mod liveness_monitor;
 pub(crate) mod node_queries;
 pub(crate) mod rounds;
-pub(crate) mod schema;
-pub(crate) mod second_view;
+pub(crate) mod schema_reader;
+pub(crate) mod second_view_query;

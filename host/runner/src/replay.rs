@@ -1,10 +1,10 @@
 //! The entry point of a run's host calls. After an interruption, the component starts again and
 //! gets the journalled answers, until it makes a call that has none. That call and all later ones
 //! go to `NodeCalls`.
-mod files;
+mod file_call_steps;
 
 use crate::{
-    action_io::{run_outputs::RunOutputs, uploads::Payload},
+    action_io::{output_storage::RunOutputs, upload_content::Payload},
     host_calls::NodeCalls,
 };
 use quorate_contract::{Condition, NodeFacts, Topology, WaitResult};
@@ -48,7 +48,7 @@ impl Replay {
 
     /// Returns the node's stored outputs.
     pub(crate) fn outputs(&self) -> Arc<RunOutputs> {
-        self.calls.access.kept.clone()
+        self.calls.access.outputs.clone()
     }
 
     /// Ends the run. A replay that left out a journalled call diverges here.

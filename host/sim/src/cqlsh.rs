@@ -2,9 +2,9 @@
 //! transport is open.
 use std::fmt::Write as _;
 
-use crate::reply::ToolReply;
-use crate::spec::SimReplication;
-use crate::world::World;
+use crate::shared_state::World;
+use crate::sim_spec::SimReplication;
+use crate::tool_reply::ToolReply;
 
 /// Runs `cqlsh ARGV` on `node`. Without a host it asks 127.0.0.1, where no node listens.
 pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {

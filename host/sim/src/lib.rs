@@ -7,48 +7,48 @@
 //! here as well.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod addresses;
 mod background_work;
-mod client_files;
-mod cluster;
+mod cluster_state;
 mod cql;
 mod cqlsh;
 mod disk;
 mod error;
-mod event;
-mod faults;
+mod fault_injection;
 mod heartbeat;
-mod holds;
-mod judge;
-mod machine;
-mod members;
+mod held_calls;
+mod loopback_addresses;
+mod node_events;
+mod node_properties;
 mod nodetool;
-mod placement;
+mod oracle_placement;
+mod path_shims;
+mod proc_and_mounts;
 mod procedure_controls;
-mod processes;
-mod random;
+mod process_cleanup;
+mod quorum_judge;
 mod reboot;
-mod repairs;
-mod reply;
-mod requests;
-mod scripts;
-mod service;
+mod repair_history;
+mod seeded_rng;
+mod service_systemctl;
+mod shared_state;
 mod sim;
-mod spec;
+mod sim_spec;
+mod ssh_client_files;
 mod sshd;
 mod sstablescrub;
-mod world;
+mod tool_call_fifo;
+mod tool_reply;
 
-pub use cluster::{HistoryEntry, ProcessPhase};
+pub use cluster_state::{HistoryEntry, ProcessPhase};
 pub use cql::{CqlEvent, CqlPortFault};
 pub use disk::NodeDisk;
 pub use error::SimError;
-pub use event::SimEvent;
-pub use machine::{DataMount, RebootBehavior};
+pub use node_events::SimEvent;
 pub use nodetool::NodetoolFault;
-pub use repairs::RepairRecord;
+pub use proc_and_mounts::{DataMount, RebootBehavior};
+pub use repair_history::RepairRecord;
 pub use sim::{Sim, SimNode};
-pub use spec::{
+pub use sim_spec::{
     CqlSpec, CqlTls, DcSpec, FreshView, KeyspaceSpec, RackSpec, SimRelease, SimReplication,
     SimSpec, Timings,
 };

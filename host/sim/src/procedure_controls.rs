@@ -1,9 +1,9 @@
 //! Controls for tests of procedures: files, releases, repairs and held calls.
 use crate::disk::NodeDisk;
-use crate::holds::HeldCalls;
-use crate::repairs::{self, RepairRecord};
+use crate::held_calls::HeldCalls;
+use crate::repair_history::{self, RepairRecord};
 use crate::sim::Sim;
-use crate::spec::SimRelease;
+use crate::sim_spec::SimRelease;
 
 impl Sim {
     /// A node's installation.
@@ -72,12 +72,12 @@ impl Sim {
     /// The pairs of repairs that ran on a common replica at the same time.
     #[must_use]
     pub fn repair_overlaps(&self) -> Vec<[RepairRecord; 2]> {
-        repairs::overlaps(&self.repairs())
+        repair_history::overlaps(&self.repairs())
     }
 
     /// The token ranges that no successful repair of the keyspace has covered.
     #[must_use]
     pub fn unrepaired(&self, keyspace: &str) -> Vec<(i64, i64)> {
-        repairs::gaps(&self.repairs(), keyspace)
+        repair_history::gaps(&self.repairs(), keyspace)
     }
 }

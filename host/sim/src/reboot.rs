@@ -7,11 +7,11 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::event::SimEvent;
-use crate::machine::{self, DataMount};
+use crate::node_events::SimEvent;
+use crate::proc_and_mounts::{self, DataMount};
+use crate::shared_state::World;
 use crate::sshd::Sshd;
-use crate::world::World;
-use crate::{processes, scripts};
+use crate::{path_shims, process_cleanup};
 
 /// Time between the end of the reboot command and the shutdown.
 const SHUTDOWN_DELAY: Duration = Duration::from_millis(300);
@@ -41,7 +41,7 @@ async fn reboot(world: Arc<World>, sshd: Arc<Sshd>, node: usize) {
     }
     sshd.down().await;
     let root = world.root.clone();
-    let ended = tokio::task::spawn_blocking(move || processes::kill_node(&root, node)).await;
+    let ended = tokio::task::spawn_blocking(move || process_cleanup::kill_node(&root, node)).await;
     assert_eq!(ended.ok(), Some(Vec::new()), "processes outlive their machine");
     world.with_cluster(|cluster, now| {
         cluster.kill(now, node);
@@ -49,11 +49,12 @@ async fn reboot(world: Arc<World>, sshd: Arc<Sshd>, node: usize) {
         cluster.node_mut(node).data_is_missing = behavior.data != DataMount::Ready;
         cluster.node_mut(node).service_has_exited = false;
     });
-    let files = scripts::proc(&world.root, node);
-    let renewed = machine::write_new_boot(&files, !matches!(behavior.data, DataMount::After(_)));
+    let files = path_shims::proc(&world.root, node);
+    let renewed =
+        proc_and_mounts::write_new_boot(&files, !matches!(behavior.data, DataMount::After(_)));
     renewed.expect("the simulation can't write its own files");
     if !behavior.keeps_home {
-        let home = scripts::home(&world.root, node);
+        let home = path_shims::home(&world.root, node);
         let cleared = fs::remove_dir_all(&home).and_then(|()| fs::create_dir(&home));
         cleared.expect("the simulation can't remove its own files");
     }
@@ -74,6 +75,7 @@ async fn reboot(world: Arc<World>, sshd: Arc<Sshd>, node: usize) {
     if let DataMount::After(later) = behavior.data {
         tokio::time::sleep(later).await;
         world.with_cluster(|cluster, _| cluster.node_mut(node).data_is_missing = false);
-        machine::write_mounts(&files, true).expect("the simulation can't write its own files");
+        proc_and_mounts::write_mounts(&files, true)
+            .expect("the simulation can't write its own files");
     }
 }

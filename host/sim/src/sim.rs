@@ -8,19 +8,19 @@ use tempfile::TempDir;
 use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 
-use crate::client_files::{ClientFiles, new_key};
-use crate::cluster::{ClusterState, HistoryEntry, ProcessPhase};
+use crate::cluster_state::{ClusterState, HistoryEntry, ProcessPhase};
 use crate::disk::NodeDisk;
-use crate::judge::QuorumJudge;
-use crate::machine::RebootControl;
-use crate::members::{SimMember, members};
-use crate::placement::place;
+use crate::node_properties::{SimMember, members};
+use crate::oracle_placement::place;
+use crate::proc_and_mounts::RebootControl;
+use crate::quorum_judge::QuorumJudge;
 use crate::reboot;
-use crate::requests::RequestFifo;
-use crate::spec::SimSpec;
+use crate::shared_state::World;
+use crate::sim_spec::SimSpec;
+use crate::ssh_client_files::{ClientFiles, new_key};
 use crate::sshd::{Sshd, SshdShared};
-use crate::world::World;
-use crate::{SimError, addresses, cql, processes, scripts};
+use crate::tool_call_fifo::RequestFifo;
+use crate::{SimError, cql, loopback_addresses, path_shims, process_cleanup};
 
 /// Entries of the history that an error shows.
 const SHOWN_ENTRIES: usize = 12;
@@ -64,9 +64,11 @@ impl Sim {
         // Nodes don't inherit from whoever started the simulation, in the background or behind
         // nohup.
         quorate_signals::restore_defaults_for_children();
-        let bound = addresses::bind_addresses(spec.node_count()).await?;
+        let bound = loopback_addresses::bind_addresses(spec.node_count()).await?;
         let (cql_listeners, cql_port) = match &spec.cql {
-            Some(wanted) if wanted.direct => addresses::bind_another_port(&bound.addresses).await?,
+            Some(wanted) if wanted.direct => {
+                loopback_addresses::bind_another_port(&bound.addresses).await?
+            }
             _ => (Vec::new(), cql::PORT),
         };
         let folder = tempfile::Builder::new()
@@ -75,7 +77,7 @@ impl Sim {
             .map_err(SimError::io("can't make its folder"))?;
         let root = folder.path().canonicalize().map_err(SimError::io("can't find its folder"))?;
         for node in 0..bound.addresses.len() {
-            scripts::install(&root, node, spec.cqlsh)
+            path_shims::install(&root, node, spec.cqlsh)
                 .map_err(SimError::io("can't write the nodes' programs"))?;
         }
         let client_key = new_key("quorate-sim")?;
@@ -138,7 +140,7 @@ impl Sim {
             sshd.down().await;
         }
         let root = self.world.root.clone();
-        let left = tokio::task::spawn_blocking(move || processes::kill_all(&root))
+        let left = tokio::task::spawn_blocking(move || process_cleanup::kill_all(&root))
             .await
             .unwrap_or_default();
         if !left.is_empty() {
@@ -216,7 +218,7 @@ impl Sim {
     /// The home folder in which a node's commands run.
     #[must_use]
     pub fn home(&self, node: usize) -> PathBuf {
-        scripts::home(&self.world.root, node)
+        path_shims::home(&self.world.root, node)
     }
 
     // What happens.
@@ -334,7 +336,7 @@ impl Sim {
     /// The processes that commands on the nodes have left running.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
-        processes::list(&self.world.root)
+        process_cleanup::list(&self.world.root)
     }
 }
 
@@ -343,7 +345,7 @@ impl Drop for Sim {
         self.end_tasks();
         // After `stop` nothing is left.
         if let Some(folder) = self.folder.take() {
-            processes::kill_all(&self.world.root);
+            process_cleanup::kill_all(&self.world.root);
             // Removes the files; an error can't be told to anybody here.
             drop(folder);
         }
@@ -371,8 +373,13 @@ fn world(spec: SimSpec, root: PathBuf, addresses: &[Ipv4Addr], reboots: RebootCo
 
 fn install(world: &World) -> std::io::Result<Vec<NodeDisk>> {
     let install = |node| {
-        scripts::install_tool(&world.root, node, "sstablescrub")?;
-        NodeDisk::install(scripts::cassandra(&world.root, node), &world.spec, &world.members, node)
+        path_shims::install_tool(&world.root, node, "sstablescrub")?;
+        NodeDisk::install(
+            path_shims::cassandra(&world.root, node),
+            &world.spec,
+            &world.members,
+            node,
+        )
     };
     (0..world.members.len()).map(install).collect()
 }

@@ -1,8 +1,8 @@
 //! The simulated `sstablescrub`.
-use crate::cluster::ProcessPhase;
+use crate::cluster_state::ProcessPhase;
 use crate::nodetool;
-use crate::reply::ToolReply;
-use crate::world::World;
+use crate::shared_state::World;
+use crate::tool_reply::ToolReply;
 
 /// The real program damages the data of a running node in silence. This one fails, so that a test
 /// notices.

@@ -136,7 +136,7 @@ fn belongs_to_the_outer_build(name: &str) -> bool {
         "HOST",
         "LLVM_PROFILE_FILE",
     ];
-    (name.starts_with("CARGO") && !KEPT.iter().any(|kept| name.starts_with(kept)))
+    (name.starts_with("CARGO") && !KEPT.iter().any(|prefix| name.starts_with(prefix)))
         || name.starts_with("__CARGO")
         || OTHERS.contains(&name)
 }

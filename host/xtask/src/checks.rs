@@ -68,9 +68,9 @@ pub(crate) fn run() -> Result<ExitCode, String> {
     let started = Instant::now();
     for (i, step) in STEPS.iter().enumerate() {
         println!("\n==> {}/{}: {}", i + 1, STEPS.len(), step.name);
-        let begun = Instant::now();
+        let check_start = Instant::now();
         let result = step.run(&root, &mut counter);
-        let seconds = begun.elapsed().as_secs_f32();
+        let seconds = check_start.elapsed().as_secs_f32();
         took.push((step.name, seconds));
         match result {
             Ok(()) => println!("<== {}: {seconds:.1} s", step.name),

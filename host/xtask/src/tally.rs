@@ -26,7 +26,7 @@ impl Tally {
 #[derive(Default)]
 pub(crate) struct Counter {
     /// The begun line, as far as it can matter.
-    begun: Vec<u8>,
+    partial_line: Vec<u8>,
     pub(crate) tally: Tally,
 }
 
@@ -38,10 +38,10 @@ impl Counter {
     pub(crate) fn take(&mut self, bytes: &[u8]) {
         for byte in bytes {
             if *byte == b'\n' {
-                self.tally.line(&String::from_utf8_lossy(&self.begun));
-                self.begun.clear();
-            } else if self.begun.len() < LINE_BYTES {
-                self.begun.push(*byte);
+                self.tally.line(&String::from_utf8_lossy(&self.partial_line));
+                self.partial_line.clear();
+            } else if self.partial_line.len() < LINE_BYTES {
+                self.partial_line.push(*byte);
             }
         }
     }
@@ -72,6 +72,6 @@ mod tests {
         }
         counter.take(b"\ntest result: ok. 1 passed; 0 failed\n");
         assert_eq!(counter.tally.passed, 1);
-        assert!(counter.begun.capacity() <= 2 * LINE_BYTES);
+        assert!(counter.partial_line.capacity() <= 2 * LINE_BYTES);
     }
 }

@@ -41,8 +41,8 @@ fn text(output: &Output, command: &str) -> Result<String, String> {
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let told = String::from_utf8_lossy(&output.stderr);
-    Err(format!("`{command}` failed: {}\n{}", output.status, told.trim_end()))
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(format!("`{command}` failed: {}\n{}", output.status, stderr.trim_end()))
 }
 
 fn no_rustup(error: &io::Error) -> String {

@@ -3,11 +3,11 @@
 //! Takes an `Action`, or a `PastAction` from the journal. Streams its output to an `ActionListener`
 //! and returns its `ActionEnd`.
 use crate::{
-    conflicts::{fence_fault, other_copy_fault},
-    frames::{Frame, FrameDecoder, ProgramEnd},
+    job_conflict_faults::{fence_fault, other_copy_fault},
+    output_frames::{Frame, FrameDecoder, ProgramEnd},
     remote::{self, Bundle, ClaimRef, OutputOffsets},
-    shell::{ScriptInput, Shell},
-    site::{ConnectedSite, ScriptSite},
+    script_shell::{ScriptInput, Shell},
+    script_site::{ConnectedSite, ScriptSite},
 };
 use quorate_ports::{
     Action, ActionEnd, ActionId, ActionListener, BootId, BoxFuture, Exit, PastAction, ReadyNode,

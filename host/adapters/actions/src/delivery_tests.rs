@@ -2,9 +2,9 @@
 use super::*;
 use crate::{
     idle_shells::IdleShells,
+    node_cleanup::forget,
     remote::tests::{TestNode, find_program, is_running, nodes, sh, write_program},
-    removal::forget,
-    site::LocalMachine,
+    script_site::LocalMachine,
 };
 use quorate_ports::{Nonce, OutputStream};
 use std::{

@@ -1,5 +1,5 @@
 //! Fuzz entry point for the frame decoder, which may reject input but must not panic.
-use crate::frames::{Frame, FrameDecoder};
+use crate::output_frames::{Frame, FrameDecoder};
 
 /// Decodes `bytes` with the mark `m`, in chunks of `piece` bytes. Returns the number of output
 /// bytes decoded.

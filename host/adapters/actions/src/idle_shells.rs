@@ -1,6 +1,6 @@
 //! Keeps shells open briefly to save the node another session: after an action ends, for removing
 //! its files, and then for the next action.
-use crate::shell::Shell;
+use crate::script_shell::Shell;
 use quorate_ports::ActionId;
 use std::{
     collections::HashMap,

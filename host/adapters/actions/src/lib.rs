@@ -10,22 +10,22 @@
 //! runs where or whether to run it again.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod conflicts;
 mod delivery;
-mod frames;
 #[doc(hidden)]
 pub mod fuzzing;
 mod idle_shells;
-mod leases;
+mod job_conflict_faults;
 mod local_transport;
+mod node_cleanup;
+mod node_probe;
 mod options;
-mod probe;
-mod query;
-mod quote;
+mod output_frames;
+mod read_only_query;
 mod remote;
-mod removal;
-mod shell;
-mod site;
+mod script_shell;
+mod script_site;
+mod shell_quote;
+mod ssh_leases;
 mod ssh_transport;
 mod sudo;
 

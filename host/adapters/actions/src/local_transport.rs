@@ -2,8 +2,8 @@
 use crate::{
     delivery,
     idle_shells::IdleShells,
-    query, removal,
-    site::{LocalMachine, ScriptSite},
+    node_cleanup, read_only_query,
+    script_site::{LocalMachine, ScriptSite},
 };
 use quorate_ports::{
     ActionEnd, ActionId, ActionListener, BoxFuture, JobId, NodeHost, Nonce, PastAction, Query,
@@ -65,11 +65,9 @@ impl Transport for LocalTransport {
     ) -> BoxFuture<'a, Result<QueryOutput, TransportError>> {
         match &self.ssh {
             Some(ssh) => ssh.query(target, query),
-            None => {
-                Box::pin(
-                    async move { query::query(self.site(), &query).await.map_err(at_host(target)) },
-                )
-            }
+            None => Box::pin(async move {
+                read_only_query::query(self.site(), &query).await.map_err(at_host(target))
+            }),
         }
     }
 
@@ -96,7 +94,7 @@ impl Transport for LocalTransport {
         target: &'a NodeHost,
         past: &'a PastAction,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
-        Box::pin(async move { removal::end(self.site(), past).await.map_err(at_host(target)) })
+        Box::pin(async move { node_cleanup::end(self.site(), past).await.map_err(at_host(target)) })
     }
 
     fn remove_action<'a>(
@@ -104,7 +102,9 @@ impl Transport for LocalTransport {
         target: &'a NodeHost,
         id: &'a ActionId,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
-        Box::pin(async move { removal::forget(self.site(), id).await.map_err(at_host(target)) })
+        Box::pin(
+            async move { node_cleanup::forget(self.site(), id).await.map_err(at_host(target)) },
+        )
     }
 
     fn remove_job<'a>(
@@ -114,7 +114,7 @@ impl Transport for LocalTransport {
         nonce: Option<Nonce>,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         Box::pin(async move {
-            removal::forget_job(self.site(), job, nonce).await.map_err(at_host(target))
+            node_cleanup::forget_job(self.site(), job, nonce).await.map_err(at_host(target))
         })
     }
 }

@@ -1,7 +1,7 @@
 //! Reattaching to, or ending, the actions of a process that has died. Runs under every installed
 //! shell.
 use super::*;
-use crate::removal::end;
+use crate::node_cleanup::end;
 use std::process::Command;
 
 /// An action as the journal has it, of the boot that the machine runs in.

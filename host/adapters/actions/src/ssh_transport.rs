@@ -1,10 +1,10 @@
 //! Implements the ports `Transport`, `LoginTransport` and `Preflight` for nodes that are reached
 //! over SSH.
 use crate::{
-    delivery,
+    delivery, node_cleanup, node_probe,
     options::ActionOptions,
-    probe, query, removal,
-    site::{RemoteNodes, ScriptSite},
+    read_only_query,
+    script_site::{RemoteNodes, ScriptSite},
 };
 use quorate_ports::{
     ActionEnd, ActionId, ActionListener, BoxFuture, JobId, LoginTransport, NodeHost, Nonce,
@@ -66,9 +66,9 @@ impl Transport for SshTransport {
         target: &'a NodeHost,
         query: Query,
     ) -> BoxFuture<'a, Result<QueryOutput, TransportError>> {
-        Box::pin(
-            async move { query::query(self.site(target), &query).await.map_err(at_host(target)) },
-        )
+        Box::pin(async move {
+            read_only_query::query(self.site(target), &query).await.map_err(at_host(target))
+        })
     }
 
     fn prepare_action<'a>(
@@ -94,9 +94,9 @@ impl Transport for SshTransport {
         target: &'a NodeHost,
         past: &'a PastAction,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
-        Box::pin(
-            async move { removal::end(self.site(target), past).await.map_err(at_host(target)) },
-        )
+        Box::pin(async move {
+            node_cleanup::end(self.site(target), past).await.map_err(at_host(target))
+        })
     }
 
     fn remove_action<'a>(
@@ -104,9 +104,9 @@ impl Transport for SshTransport {
         target: &'a NodeHost,
         id: &'a ActionId,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
-        Box::pin(
-            async move { removal::forget(self.site(target), id).await.map_err(at_host(target)) },
-        )
+        Box::pin(async move {
+            node_cleanup::forget(self.site(target), id).await.map_err(at_host(target))
+        })
     }
 
     fn remove_job<'a>(
@@ -116,7 +116,7 @@ impl Transport for SshTransport {
         nonce: Option<Nonce>,
     ) -> BoxFuture<'a, Result<(), TransportError>> {
         Box::pin(async move {
-            removal::forget_job(self.site(target), job, nonce).await.map_err(at_host(target))
+            node_cleanup::forget_job(self.site(target), job, nonce).await.map_err(at_host(target))
         })
     }
 }
@@ -128,7 +128,7 @@ impl Preflight for SshTransport {
         request: &'a ProbeRequest,
     ) -> BoxFuture<'a, Result<Probe, TransportError>> {
         Box::pin(async move {
-            probe::probe(&self.nodes, target, request).await.map_err(at_host(target))
+            node_probe::probe(&self.nodes, target, request).await.map_err(at_host(target))
         })
     }
 }

@@ -2,6 +2,6 @@
 //! in the commands directories. A file counts only if no other user could have written it.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod file_trust;
 pub mod plugins;
 pub mod scripts;
-mod trust;

@@ -9,32 +9,32 @@
 //! No component is run or compiled here.
 
 mod allowed_signers;
-mod authorize;
 mod datetime;
 mod digest;
 mod error;
-mod file_access;
 mod lock_file;
 mod manifest;
 mod name;
+mod permission_decision;
 mod permission_diff;
 mod plugin_store;
 mod policy_file;
 mod signature;
+mod trusted_io;
 
 #[cfg(test)]
-mod authorize_tests;
+mod permission_decision_tests;
 #[cfg(test)]
 mod plugin_store_tests;
 #[cfg(test)]
 mod signature_tests;
 
-pub use authorize::{GrantedPermissions, PermissionDenial, PermissionRequest};
 pub use digest::ComponentDigest;
 pub use error::PluginError;
 pub use lock_file::LockEntry;
 pub use manifest::PluginManifest;
 pub use name::PluginName;
+pub use permission_decision::{GrantedPermissions, PermissionDenial, PermissionRequest};
 pub use permission_diff::{PermissionDiff, PluginRevision, diff_permissions};
 pub use plugin_store::{ListedPlugin, NewPlugin, PluginStore, StoredPlugin};
 pub use policy_file::PluginPolicies;

@@ -4,11 +4,11 @@
 //! A script runs on every node, perhaps as root. It therefore counts only if nobody but its user
 //! and root could have written it.
 
-mod directories;
+mod directory_search;
 mod error;
-mod near_misses;
-mod script;
+mod header_typos;
+mod script_file;
 
-pub use directories::{ScriptDirectories, ScriptListing};
+pub use directory_search::{ScriptDirectories, ScriptListing};
 pub use error::ScriptError;
-pub use script::{Script, is_wrapped_script};
+pub use script_file::{Script, is_wrapped_script};

@@ -1,6 +1,6 @@
 //! Addresses at which nodes accept clients. A node's `rpc_address` may differ from its gossip
 //! address.
-use crate::{rows::Cell, session::CqlSession, tables::if_table_exists};
+use crate::{query_session::CqlSession, row_decoder::Cell, system_table_queries::if_table_exists};
 use quorate_ports::CqlError;
 use quorate_ring::{Address, HostId};
 use std::{

@@ -1,5 +1,5 @@
 //! The decoders, for a fuzzer: whatever the bytes are, none may panic or allocate without bound.
-use crate::{events::ServerEvent, frame::Frame, rows::ResultPage};
+use crate::{response_frame::Frame, row_decoder::ResultPage, server_events::ServerEvent};
 use bytes::Bytes;
 use scylla_cql::frame::response::{ResponseOpcode, Supported};
 use std::{

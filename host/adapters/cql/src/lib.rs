@@ -1,35 +1,36 @@
 //! Implements the `Cql` and `Cluster` ports with a small client of the native protocol, version 4,
 //! over any byte stream. It reads only system tables.
 //!
-//! The layers, from the bottom: `frame` and `rows` decode, `wire` matches responses to requests,
-//! `dial` and `tls` open a wire, `login` turns it into a `session`, `tables` and `gauges` query,
-//! `topology` builds a topology, and `pool` keeps one `connection` for each node.
+//! The layers, from the bottom: `response_frame` and `row_decoder` decode, `request_stream` matches
+//! responses to requests, `dial` and `tls` open a wire, `password_auth` turns it into a
+//! `query_session`, `system_table_queries` and `gauge_queries` query, `topology_from_tables` builds
+//! a topology, and `connection_pool` keeps one `node_connection` for each node.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod client_addresses;
-mod cluster;
-mod connection;
+mod connection_pool;
 mod dial;
 mod error;
-mod events;
-mod frame;
 #[doc(hidden)]
 pub mod fuzzing;
-mod gauges;
-mod login;
+mod gauge_queries;
+mod node_connection;
+mod nodetool_fallback;
 mod options;
+mod password_auth;
 mod ping;
-mod pool;
-mod rows;
-mod session;
-mod tables;
-mod tls;
-mod topology;
-mod wire;
+mod query_session;
+mod request_stream;
 #[cfg(test)]
-mod wire_tests;
+mod request_stream_tests;
+mod response_frame;
+mod row_decoder;
+mod server_events;
+mod system_table_queries;
+mod tls;
+mod topology_from_tables;
 
-pub use cluster::CqlFirstCluster;
 pub use dial::{ByteStream, Dialer, TcpDialer};
+pub use nodetool_fallback::CqlFirstCluster;
 pub use options::{CqlCredentials, CqlOptions};
 pub use tls::{ClientTls, TlsFiles};

@@ -2,7 +2,9 @@
 //!
 //! From 4.0 on, a node that closes its CQL port closes only the connections that have sent
 //! `STARTUP`; the others go on answering `OPTIONS`. So this wire sends `STARTUP`. It never logs in.
-use crate::{frame::PROTOCOL_ERROR, login::startup_options, wire::CqlWire};
+use crate::{
+    password_auth::startup_options, request_stream::CqlWire, response_frame::PROTOCOL_ERROR,
+};
 use quorate_ports::CqlError;
 use scylla_cql::frame::{
     request::{Options, Startup},

@@ -103,7 +103,7 @@ fn handshake_error(cause: io::Error) -> CqlError {
         Some(rustls::Error::InvalidMessage(_)) => {
             return cql_error(CqlErrorKind::Refused, "the CQL port speaks no TLS", plain);
         }
-        Some(_) => return crate::frame::stream_error(cause),
+        Some(_) => return crate::response_frame::stream_error(cause),
         None => {
             return cql_error(
                 CqlErrorKind::Closed,

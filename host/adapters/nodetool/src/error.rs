@@ -1,5 +1,5 @@
 //! Errors of nodetool and cqlsh calls, each with a matching hint.
-use crate::{Invocation, UnreadableKind, hints};
+use crate::{Invocation, UnreadableKind, error_hints};
 use quorate_ports::{ClusterError, ClusterErrorKind, Exit, TransportError, TransportErrorKind};
 use quorate_ring::parse::{FailureCause, ParseError};
 
@@ -80,15 +80,15 @@ impl NodetoolError {
     pub fn hint(&self) -> String {
         match self {
             Self::Transport(error) => error.hint.clone(),
-            Self::NotFound { asked, word, .. } => hints::for_missing_program(asked, word),
-            Self::Failed { asked, cause: Some(cause), .. } => hints::for_cause(asked, *cause),
+            Self::NotFound { asked, word, .. } => error_hints::for_missing_program(asked, word),
+            Self::Failed { asked, cause: Some(cause), .. } => error_hints::for_cause(asked, *cause),
             Self::Failed { asked, .. } => format!("see what it says: {}", asked.manual_command),
             Self::Noise { asked, .. } => format!(
                 "nothing but the answer may come on standard output: quiet what prints it there (the login's \
                  profile, a wrapper, JVM options), or --nodetool names the program behind it; see it: {}",
                 asked.manual_command
             ),
-            Self::Unreadable { asked, unread, .. } => hints::for_unreadable(asked, *unread),
+            Self::Unreadable { asked, unread, .. } => error_hints::for_unreadable(asked, *unread),
             Self::NotText { asked, .. } => format!(
                 "it must print UTF-8: --jmx-args '-Dfile.encoding=UTF-8 -Dstdout.encoding=UTF-8', or a UTF-8 locale \
                  there; see it: {}",

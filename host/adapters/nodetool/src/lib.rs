@@ -3,20 +3,20 @@
 //! and when.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod answer;
-mod call;
+mod command_builder;
 mod error;
-mod gauges;
-mod hints;
-mod invocation;
-mod legacy;
-mod ranges;
-mod schema;
-mod topology;
+mod error_context;
+mod error_hints;
+mod interpret_output;
+mod pre_4_0_topology;
+mod read_gauges;
+mod read_ranges;
+mod read_schema_versions;
+mod topology_reader;
 
-pub use call::{JmxPassword, JmxUser, NodetoolCall};
+pub use command_builder::{JmxPassword, JmxUser, NodetoolCall};
 pub(crate) use error::NodetoolError;
-pub(crate) use invocation::{Invocation, UnreadableKind};
+pub(crate) use error_context::{Invocation, UnreadableKind};
 
 use quorate_ports::{
     BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, NodeHost, OwnState,
@@ -137,7 +137,7 @@ impl Cluster for Nodetool {
         seed: &'a NodeHost,
         given: &'a ReplicationOverrides,
     ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
-        Box::pin(async move { Ok(topology::read(self, seed, given).await?) })
+        Box::pin(async move { Ok(topology_reader::read(self, seed, given).await?) })
     }
 
     fn ring_members<'a>(
@@ -172,7 +172,7 @@ impl Cluster for Nodetool {
         &'a self,
         node: &'a NodeHost,
     ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>> {
-        Box::pin(async move { Ok(schema::read_schema(self, node).await?) })
+        Box::pin(async move { Ok(read_schema_versions::read_schema(self, node).await?) })
     }
 
     fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
@@ -188,7 +188,7 @@ impl Cluster for Nodetool {
         node: &'a NodeHost,
         gauge: Gauge,
     ) -> BoxFuture<'a, Result<u64, ClusterError>> {
-        Box::pin(gauges::measure(self, node, gauge))
+        Box::pin(read_gauges::measure(self, node, gauge))
     }
 
     /// nodetool, or what runs it.

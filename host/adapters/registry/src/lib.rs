@@ -5,25 +5,25 @@
 //! blocks.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod blobs;
-mod challenge;
-mod credentials;
+mod auth_challenge;
+mod bearer_token;
+mod component_layer;
 mod digest;
+mod docker_credentials;
 mod error;
 mod http;
 mod image_config;
-mod layout;
-mod location;
+mod image_layout_dir;
 mod manifest;
 mod pull;
 mod push;
+mod redirect_location;
 mod reference;
-mod repository;
-mod token;
+mod repository_client;
 
 pub use digest::OciDigest;
 pub use error::RegistryError;
-pub use layout::ImageLayout;
+pub use image_layout_dir::ImageLayout;
 pub use push::push;
 pub use reference::OciReference;
 
@@ -84,7 +84,7 @@ pub struct RegistryAccess {
 impl Default for RegistryAccess {
     /// Over https, with the logins in `$DOCKER_CONFIG` or `~/.docker`.
     fn default() -> Self {
-        let docker_config_dir = credentials::default_directory();
+        let docker_config_dir = docker_credentials::default_directory();
         Self { plain_http: false, docker_config_dir, timeout: Duration::from_secs(30) }
     }
 }
@@ -130,7 +130,7 @@ pub fn fetch(
     access: &RegistryAccess,
 ) -> Result<PulledComponent, RegistryError> {
     let at = source.to_string();
-    resolved(source, access, |blobs, layer| blobs::read_layer(blobs, &at, layer))
+    resolved(source, access, |blobs, layer| component_layer::read_layer(blobs, &at, layer))
         .map(|(found, bytes)| PulledComponent { bytes, resolved: found })
 }
 
@@ -138,17 +138,17 @@ pub fn fetch(
 fn resolved<T>(
     source: &ComponentSource,
     access: &RegistryAccess,
-    then: impl FnOnce(&mut dyn blobs::BlobSource, &Descriptor) -> Result<T, RegistryError>,
+    then: impl FnOnce(&mut dyn component_layer::BlobSource, &Descriptor) -> Result<T, RegistryError>,
 ) -> Result<(ResolvedComponent, T), RegistryError> {
-    let mut blob_source: Box<dyn blobs::BlobSource + '_> = match source {
+    let mut blob_source: Box<dyn component_layer::BlobSource + '_> = match source {
         ComponentSource::Registry(reference) => {
             Box::new(pull::RegistryReader::new(reference, access)?)
         }
-        ComponentSource::Layout(layout) => Box::new(layout::LayoutReader::open(layout)?),
+        ComponentSource::Layout(layout) => Box::new(image_layout_dir::LayoutReader::open(layout)?),
     };
     let pinned_reference = |digest: &OciDigest| source.pinned(digest).to_string();
     let (manifest, layer) =
-        blobs::find_layer(blob_source.as_mut(), &source.to_string(), pinned_reference)?;
+        component_layer::find_layer(blob_source.as_mut(), &source.to_string(), pinned_reference)?;
     let rest = then(blob_source.as_mut(), &layer)?;
     Ok((ResolvedComponent { manifest, layer: layer.digest, size: layer.size }, rest))
 }

@@ -1,9 +1,9 @@
 //! Reads manifests and blobs from a registry.
 use crate::{
     OciDigest, OciReference, RegistryAccess, RegistryError,
-    blobs::BlobSource,
+    component_layer::BlobSource,
     manifest::{IMAGE_MEDIA_TYPE, INDEX_MEDIA_TYPE, MAX_MANIFEST_BYTES},
-    repository::{RepositoryClient, RepositoryScope},
+    repository_client::{RepositoryClient, RepositoryScope},
 };
 
 /// The header in which a registry states a manifest's digest.

@@ -2,7 +2,7 @@
 use crate::{
     OciDigest, OciReference, RegistryAccess, RegistryError, image_config,
     manifest::{self, IMAGE_MEDIA_TYPE, MAX_LAYER_BYTES},
-    repository::{RegistryRequest, RepositoryClient, RepositoryScope},
+    repository_client::{RegistryRequest, RepositoryClient, RepositoryScope},
 };
 use ureq::http::{Method, Uri};
 

@@ -1,10 +1,10 @@
 //! One connection to a host. Opens command channels, within a limit, and TCP tunnels.
 use crate::{
-    channel::ExecChannel,
-    detached::detached,
-    fault::{TIMEOUT_PREFIX, TransportFault, one_line},
+    exec_channel::ExecChannel,
     proxy_streams::TunnelStream,
-    session::SshSession,
+    session_handle::SshSession,
+    transport_fault::{TIMEOUT_PREFIX, TransportFault, one_line},
+    uncancellable::detached,
 };
 use quorate_ports::TransportErrorKind;
 use russh::ChannelOpenFailure;

@@ -2,8 +2,8 @@
 //! with a hint.
 use crate::{
     config::LEGACY_ALGORITHMS,
-    fault::{TransportFault, descriptor_limit_fault, one_line},
     guarded_stream::ByteStream,
+    transport_fault::{TransportFault, descriptor_limit_fault, one_line},
 };
 use quorate_ports::TransportErrorKind;
 use russh::{AlgorithmKind, cipher, kex, mac};

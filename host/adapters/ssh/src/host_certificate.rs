@@ -1,6 +1,6 @@
 //! Checks a host certificate (OpenSSH's PROTOCOL.certkeys) whose authority a `known_hosts` line
 //! names.
-use crate::{config::glob, fault::TransportFault, known_hosts_parser::KnownHostEntry};
+use crate::{config::glob, known_hosts_parser::KnownHostEntry, transport_fault::TransportFault};
 use quorate_ports::TransportErrorKind;
 use russh::keys::{
     Algorithm, HashAlg,

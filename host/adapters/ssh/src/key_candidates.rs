@@ -3,7 +3,7 @@
 use crate::{
     config::{AgentSetting, HostConfig},
     key_file::{KeyFile, PrivateKeyState, certificate, read_key_file},
-    keyring::Keyring,
+    key_passphrases::Keyring,
 };
 use russh::keys::{
     Algorithm, Error as KeyError, HashAlg, PrivateKey, PublicKey,
@@ -257,7 +257,7 @@ fn key_label(name: &str, public: &PublicKey) -> String {
 
 fn from_agent(identity: &AgentIdentity) -> KeyCandidate {
     let public = identity.public_key().into_owned();
-    let comment = crate::fault::one_line(identity.comment());
+    let comment = crate::transport_fault::one_line(identity.comment());
     let (kind, certificate, signer) = match identity {
         AgentIdentity::PublicKey { .. } => ("agent's", None, SigningSource::Agent),
         AgentIdentity::Certificate { certificate, .. } => {

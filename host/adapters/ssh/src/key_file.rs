@@ -2,7 +2,7 @@
 use crate::{
     bounded_read::{self, PathOrigin},
     config::IdentityFile,
-    keyring::{Keyring, MAX_KEY_FILE_BYTES, read_private_key_text},
+    key_passphrases::{Keyring, MAX_KEY_FILE_BYTES, read_private_key_text},
 };
 use russh::keys::{
     Error as KeyError, PrivateKey, PublicKey, decode_secret_key,

@@ -2,14 +2,14 @@
 //! what was tried.
 use crate::{
     config::{AuthMethod, HostConfig},
-    fault::{TransportFault, one_line},
-    handler::{ClientHandler, CloseReason, HostKeyChange},
     key_candidates::{
         AgentConnection, KeyCandidate, KeyCandidates, SigningSource, collect_candidates,
     },
-    keyring::Keyring,
-    login_attempts::{AuthOutcome, LoginAttempts},
-    sign::{KeySigner, SignError},
+    key_passphrases::Keyring,
+    key_signer::{KeySigner, SignError},
+    login_failure_report::{AuthOutcome, LoginAttempts},
+    russh_handler::{ClientHandler, CloseReason, HostKeyChange},
+    transport_fault::{TransportFault, one_line},
 };
 use quorate_ports::{Secret, TransportErrorKind};
 use russh::{
@@ -243,11 +243,11 @@ impl Login<'_> {
                         vec![text.to_owned()]
                     }
                     more => {
-                        let asked: Vec<_> =
+                        let prompt_texts: Vec<_> =
                             more.iter().map(|prompt| one_line(&prompt.prompt)).collect();
                         self.attempts.notes.push(format!(
                             "keyboard-interactive: the server asks for more than a password: {}",
-                            asked.join(", ")
+                            prompt_texts.join(", ")
                         ));
                         return AuthOutcome::Failure;
                     }

@@ -1,7 +1,7 @@
 //! Streams to hosts that aren't reached directly: through a jump host, or through a command.
 use crate::{
-    fault::{TransportFault, descriptor_limit_fault, one_line},
-    session::SshSession,
+    session_handle::SshSession,
+    transport_fault::{TransportFault, descriptor_limit_fault, one_line},
 };
 use bytes::Bytes;
 use quorate_ports::TransportErrorKind;

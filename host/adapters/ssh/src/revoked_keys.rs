@@ -1,7 +1,7 @@
 //! Checks a host key against a `RevokedHostKeys` file.
 use crate::{
     bounded_read::{self, PathOrigin},
-    fault::TransportFault,
+    transport_fault::TransportFault,
 };
 use quorate_ports::TransportErrorKind;
 use russh::keys::{HashAlg, PublicKey};

@@ -3,7 +3,7 @@ use crate::{
     Home, PinnedComponents, SqliteStore,
     export_format::{ExportLine, ExportWriter, OutputFile, OutputKind, component_digests},
     home::storage_error,
-    outputs::node_directory,
+    output_files::node_directory,
 };
 use quorate_journal::{JobDefinition, JournalEntry, Record, decode, encode};
 use quorate_ports::{JobId, StoreError as Error};

@@ -11,7 +11,7 @@
 use crate::{
     home::storage_error,
     lock::LOCK_FILE,
-    outputs::{BACKGROUND_LOG, OUTPUTS_LINK, node_directory},
+    output_files::{BACKGROUND_LOG, OUTPUTS_LINK, node_directory},
 };
 use data_encoding::BASE64;
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record, decode};

@@ -1,6 +1,6 @@
 //! The home directory, which holds everything that quorate stores, and helpers for its private
 //! files.
-use crate::filesystem;
+use crate::shared_filesystem;
 use quorate_ports::StoreError;
 use std::{
     fs::{self, File, OpenOptions, Permissions},
@@ -23,7 +23,7 @@ impl Home {
     /// # Errors
     /// It cannot be created, others own it or may write to it, or other machines may share it.
     pub fn open(root: &Path) -> Result<Self, StoreError> {
-        let number = filesystem::magic_number(root).map_err(|e| storage_error(root, &e))?;
+        let number = shared_filesystem::magic_number(root).map_err(|e| storage_error(root, &e))?;
         refuse_shared(root, number)?;
         fs::DirBuilder::new()
             .recursive(true)
@@ -71,7 +71,7 @@ impl Home {
 }
 
 fn refuse_shared(root: &Path, number: u32) -> Result<(), StoreError> {
-    let Some(name) = filesystem::shared_name(number) else { return Ok(()) };
+    let Some(name) = shared_filesystem::shared_name(number) else { return Ok(()) };
     let what = format!(
         "it is on {name}, which other machines may share: journals need a disk of this machine. \
          Name a directory on one with QUORATE_HOME"
@@ -128,7 +128,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let error = refuse_shared(dir.path(), 0x6969).unwrap_err().to_string();
         assert!(error.contains("NFS") && error.contains("QUORATE_HOME"), "{error}");
-        let own = filesystem::magic_number(dir.path()).unwrap();
+        let own = shared_filesystem::magic_number(dir.path()).unwrap();
         refuse_shared(dir.path(), own).unwrap();
     }
 }

@@ -6,8 +6,8 @@ use crate::{
         decode_data, read_item,
     },
     home::{open_private, storage_error},
-    outputs::{ensure_no_outputs, remove_outputs},
-    owners::job_exists,
+    journal_owner::job_exists,
+    output_files::{ensure_no_outputs, remove_outputs},
 };
 use quorate_journal::{JobView, JournalEntry, Record, decode, encode};
 use quorate_ports::{Exit, JobId, NodeOutput, OutputStream, Outputs, OutputsError, StoreError};

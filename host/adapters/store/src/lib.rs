@@ -18,29 +18,29 @@
 //! the lock. A journal begins with the job's creation, and has one.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod components;
-mod database;
+mod database_schema;
 mod export;
 mod export_format;
-mod filesystem;
-mod follow;
 mod home;
 mod id;
 mod import;
-mod instructions;
+mod instruction_queue;
+mod journal_follower;
+mod journal_owner;
+mod journal_store;
 mod lock;
-mod outputs;
-mod owners;
-mod sqlite;
+mod output_files;
+mod pinned_components;
+mod shared_filesystem;
 
-pub use components::PinnedComponents;
-pub use follow::JournalFollower;
 pub use home::Home;
 pub use id::{new_job_id, new_nonce};
 pub use import::Import;
+pub use journal_follower::JournalFollower;
+pub use journal_store::SqliteStore;
 pub use lock::JobLock;
-pub use outputs::{
+pub use output_files::{
     FileOutputs, ensure_no_outputs, open_background_log, output_path, redirect_outputs,
     remove_outputs,
 };
-pub use sqlite::SqliteStore;
+pub use pinned_components::PinnedComponents;

@@ -1,16 +1,15 @@
 //! [`WasmEngine`]: compiles, caches and loads components.
 use crate::{
-    cache::{self, CacheLookup, CacheUse, CompiledComponent, ComponentCache},
-    command::WasmCommand,
-    compile::{CompilerProcess, compile_in_process},
+    action_permissions::Permissions,
+    command_host::WasmCommand,
+    compile_cache::{self, CacheLookup, CacheUse, CompiledComponent, ComponentCache},
+    compiler_process::{CompilerProcess, compile_in_process},
     digest::sha256,
-    guest_error,
-    instance_size::instance_bytes,
-    limits::GuestLimits,
-    manifest::ComponentManifest,
-    permissions::Permissions,
-    strategy::WasmStrategy,
-    ticker,
+    epoch_ticker, guest_error,
+    guest_limits::GuestLimits,
+    instance_memory::instance_bytes,
+    manifest_parser::ComponentManifest,
+    strategy_host::WasmStrategy,
     wasmtime_config::config,
 };
 use quorate_ports::CommandError;
@@ -62,7 +61,7 @@ impl WasmEngine {
     pub fn new(options: WasmEngineOptions) -> Result<Self, WasmEngineError> {
         let machine = |error: &dyn std::fmt::Display| WasmEngineError::Machine(error.to_string());
         let engine = wasmtime::Engine::new(&config()).map_err(|error| machine(&error))?;
-        ticker::register(&engine).map_err(|error| machine(&error))?;
+        epoch_ticker::register(&engine).map_err(|error| machine(&error))?;
         let cache =
             options.cache_dir.as_ref().map(|path| ComponentCache::open(path, &engine)).transpose();
         let cache = cache.map_err(WasmEngineError::Cache)?;
@@ -185,9 +184,10 @@ impl EngineInner {
         };
         let component = match &self.compiler {
             None => compile_in_process(&self.engine, bytes)?,
-            Some(compiler) => {
-                cache::deserialize_component(&self.engine, &compiler.run(bytes, &self.limits)?)?
-            }
+            Some(compiler) => compile_cache::deserialize_component(
+                &self.engine,
+                &compiler.run(bytes, &self.limits)?,
+            )?,
         };
         Ok(CompiledComponent { digest, component, manifest: None, instance_bytes, cache })
     }

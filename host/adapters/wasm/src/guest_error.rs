@@ -1,5 +1,5 @@
 //! Describes in one line why a guest was ended, and makes a guest's text safe to print.
-use crate::limits::{ExceededLimit, GuestLimits};
+use crate::guest_limits::{ExceededLimit, GuestLimits};
 use wasmtime::{FrameInfo, Trap, WasmBacktrace};
 use wasmtime_wasi::I32Exit;
 

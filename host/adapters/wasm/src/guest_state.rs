@@ -1,12 +1,12 @@
 //! The state of one guest: its WASI context, its counters, and the enforcement of its limits.
 use crate::{
+    action_permissions::ActionRules,
+    epoch_ticker::TICK_MS,
     guest_error::{self, GuestAbort},
-    limits::{ExceededLimit, GuestLimits},
-    log::GuestLog,
-    permissions::ActionRules,
-    random::SplitMix64,
-    ticker::TICK_MS,
-    wasi,
+    guest_limits::{ExceededLimit, GuestLimits},
+    guest_log::GuestLog,
+    seeded_rng::SplitMix64,
+    wasi_stubs,
 };
 use quorate_ports::HostCalls;
 use std::sync::Arc;
@@ -77,7 +77,7 @@ pub(crate) fn new_store(
     let mut table = ResourceTable::new();
     table.set_max_capacity(MAX_WASI_RESOURCES);
     let state = GuestState {
-        wasi: wasi::context(seed, now_ms, &log),
+        wasi: wasi_stubs::context(seed, now_ms, &log),
         table,
         purpose,
         limits,

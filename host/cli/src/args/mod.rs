@@ -38,7 +38,7 @@ pub(crate) use verbs::{
     HealthArgs, LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyFormat, WatchArgs,
 };
 
-use crate::program::{COMPILER_VERB, SUCCESSOR_VERB};
+use crate::invoked_name::{COMPILER_VERB, SUCCESSOR_VERB};
 use clap::{Args, Parser, Subcommand};
 pub(crate) use quorate_spec::parse_duration;
 

@@ -3,7 +3,7 @@
 //! The successor is this program again, in a session of its own. Its standard input is a socket,
 //! through which it receives the state that is not in the journal. It recovers the job as after a
 //! crash and acknowledges that on the socket. Until then this process keeps running the job.
-use crate::{logging, program::SUCCESSOR_VERB};
+use crate::{invoked_name::SUCCESSOR_VERB, logging};
 use quorate_engine::HandoverState;
 use quorate_ports::JobId;
 use quorate_store::{Home, SqliteStore, open_background_log};

@@ -5,7 +5,7 @@
 //! Without a listener there is nothing to wait for, and the signal has its default effect. The
 //! signal thread notifies the job directly. The display only reports the result, so it may be as
 //! slow as its reader.
-use crate::ui::printing;
+use crate::ui::stdout_stderr;
 use crossterm::terminal::disable_raw_mode;
 use quorate_engine::StopRequest;
 use quorate_signals::{restore_defaults_for_children, was_ignored};
@@ -109,7 +109,7 @@ impl Listener {
         if let Some((job, requests)) = &mut self.job {
             let stop = requests.record(request);
             if stop == StopRequest::Detach {
-                printing::set_exiting_now();
+                stdout_stderr::set_exiting_now();
             }
             job.send_replace(stop);
         }
@@ -139,7 +139,7 @@ pub(crate) fn install_handlers() -> io::Result<()> {
     restore_defaults_for_children();
     let optional = [SIGINT, SIGHUP].into_iter().filter(|signal| !was_ignored(*signal));
     let mut signals = iterator::Signals::new(optional.chain([SIGTERM]))?;
-    let heard = move || {
+    let signal_loop = move || {
         for signal in signals.forever() {
             let request = match signal {
                 SIGINT => StopSignal::Interrupt,
@@ -151,7 +151,7 @@ pub(crate) fn install_handlers() -> io::Result<()> {
             }
         }
     };
-    thread::Builder::new().name("signals".into()).spawn(heard).map(drop)
+    thread::Builder::new().name("signals".into()).spawn(signal_loop).map(drop)
 }
 
 /// Delivers a signal to the newest listener. Returns `false` if there is none.
@@ -203,7 +203,7 @@ impl SignalReceiver {
         outlives_terminal: bool,
     ) -> Self {
         // A task that blocks on a reader could not handle signals.
-        printing::start_queueing();
+        stdout_stderr::start_queueing();
         let (listener, receiver) = unbounded_channel();
         listeners().push(Listener { sender: listener, job, outlives_terminal });
         Self { receiver }

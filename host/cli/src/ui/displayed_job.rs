@@ -1,5 +1,5 @@
 //! The display state of one job: its view, why nodes wait, and their latest output.
-use crate::ui::printing::eprint_line;
+use crate::ui::stdout_stderr::eprint_line;
 use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ports::OutputStream;
 use quorate_ring::NodeId;

@@ -5,9 +5,9 @@ use crate::{
         signals::{self, SignalReceiver, StopSignal},
     },
     ui::{
-        monitor::JobMonitor,
-        printing::print_raw,
-        screen::{Key, Screen},
+        alternate_screen::{Key, Screen},
+        job_monitor::JobMonitor,
+        stdout_stderr::print_raw,
     },
 };
 use quorate_engine::{JobEvents, RunnerEvent, StopRequest};

@@ -1,5 +1,5 @@
 //! Buffers messages for the operator while the board occupies the screen.
-use crate::ui::printing::eprint_line;
+use crate::ui::stdout_stderr::eprint_line;
 use std::sync::{Mutex, PoisonError};
 
 /// Prints messages at once, or buffers them while the board occupies the screen.

@@ -1,5 +1,5 @@
 //! Prompts on the terminal for secrets and confirmations.
-use crate::ui::printing::escape_controls;
+use crate::ui::stdout_stderr::escape_controls;
 use crossterm::{
     event::{Event, KeyCode, KeyEventKind, KeyModifiers, poll, read},
     terminal::{disable_raw_mode, enable_raw_mode},

@@ -1,5 +1,5 @@
 //! `cancel`: ends a job permanently.
-use crate::{args::CancelArgs, control::instructions::JobHandle, ui::printing::print_line};
+use crate::{args::CancelArgs, control::job_handle::JobHandle, ui::stdout_stderr::print_line};
 use quorate_engine::{EngineError, InstructionDelivery};
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, Outcome};

@@ -1,9 +1,9 @@
 //! `cleanup-jobs`: removes the data of old finished jobs, locally and on the nodes.
 use crate::{
     args::{CleanupArgs, DisplayArgs, NodetoolCallArgs},
-    client::open_session,
-    spec,
-    ui::printing::{eprint_line, print_line},
+    flags_to_spec,
+    terminal_client::open_session,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{CleanupRequest, EngineError, RemovedJob};
 use quorate_views::{counted, duration};
@@ -11,12 +11,12 @@ use quorate_views::{counted, duration};
 /// Removes old jobs. Returns the exit code.
 pub(crate) async fn cleanup(args: CleanupArgs) -> Result<u8, EngineError> {
     args.remembered.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
-    let passwords = spec::passwords(&args.password, &NodetoolCallArgs::default());
+    let passwords = flags_to_spec::passwords(&args.password, &NodetoolCallArgs::default());
     let options = CleanupRequest {
         max_age_ms: args.max_job_age,
         dry_run: args.dry_run,
         local: args.local,
-        password: spec::password_source(&args.password),
+        password: flags_to_spec::password_source(&args.password),
     };
     let each = |removed: &RemovedJob| report_removed(removed, args.dry_run, args.verbose > 0);
     let removed = open_session(DisplayArgs::default(), passwords)?.cleanup(&options, each).await?;

@@ -1,8 +1,8 @@
 //! Any command: starts its jobs and waits until they have finished.
 use crate::{
     args::DisplayArgs,
-    client::{Passwords, open_session},
     exit_code::request_exit_code,
+    terminal_client::{Passwords, open_session},
 };
 use quorate_engine::EngineError;
 use quorate_spec::Spec;

@@ -1,6 +1,6 @@
 //! `compile-component`: an internal verb that compiles an untrusted component in a process of its
 //! own.
-use crate::{args::CompileArgs, program::COMPILER_VERB};
+use crate::{args::CompileArgs, invoked_name::COMPILER_VERB};
 use quorate_engine::{CompilerProcess, EngineError};
 use rlimit::{Resource, getrlimit, setrlimit};
 use std::{env, panic, process};

@@ -1,20 +1,20 @@
 //! `continue`: continues a stopped, failed or interrupted job.
 use crate::{
     args::{ContinueArgs, DisplayArgs},
-    client::open_session,
     exit_code::combined_exit_code,
-    spec,
-    ui::printing::eprint_line,
+    flags_to_spec,
+    terminal_client::open_session,
+    ui::stdout_stderr::eprint_line,
 };
 use quorate_engine::{ContinueRequest, EngineError};
 
 /// Runs the rest of a job. Returns the exit code.
 pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
     args.remembered.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
-    let passwords = spec::passwords(&args.password, &args.call);
+    let passwords = flags_to_spec::passwords(&args.password, &args.call);
     let options = ContinueRequest {
-        password: spec::password_source(&args.password),
-        nodetool: spec::nodetool_options(&args.call),
+        password: flags_to_spec::password_source(&args.password),
+        nodetool: flags_to_spec::nodetool_options(&args.call),
         cql: args.cql.into(),
         job: args.job,
         lease: args.lease.into(),
@@ -23,7 +23,7 @@ pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
         retry_failed: args.retry_failed,
         retry_lost: args.retry_lost,
         retry: args.retry,
-        sudo: spec::sudo(args.sudo, args.sudo_args.as_deref()),
+        sudo: flags_to_spec::sudo(args.sudo, args.sudo_args.as_deref()),
         service: args.service,
         allow_long_down: args.allow_long_down,
         reopen: args.reopen,

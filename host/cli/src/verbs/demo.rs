@@ -5,8 +5,8 @@ use crate::{
         detach,
         signals::{SignalReceiver, stop_requested},
     },
-    error::ExitStatus,
-    ui::printing::{eprint_line, print_line},
+    error_output::ExitStatus,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use clap::ValueEnum;
 use quorate_engine::EngineError;

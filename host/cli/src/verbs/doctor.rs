@@ -1,11 +1,11 @@
 //! `doctor`: runs the preflight checks on every node and reports what would block a job.
 use crate::{
     args::{DoctorArgs, OutputFormat},
-    client::SurveyClient,
     clock::now,
-    error::ExitStatus,
-    spec,
-    ui::printing::print_line,
+    error_output::ExitStatus,
+    flags_to_spec,
+    terminal_client::SurveyClient,
+    ui::stdout_stderr::print_line,
     verbs::topology::reject_job_only_flags,
 };
 use quorate_engine::{Caller, ClusterSurvey, DoctorReport, EngineError};
@@ -14,7 +14,7 @@ use quorate_views::DoctorView;
 /// Prints the findings. Returns the exit code.
 pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, EngineError> {
     reject_job_only_flags(&args.look, "table")?;
-    let (spec, passwords) = spec::for_survey(&args.look);
+    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
     let survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
     let mut fine = true;
     for (index, cluster) in survey.clusters().enumerate() {

@@ -1,9 +1,9 @@
 //! `explain`: prints why a node of a job waits, or its state.
 use crate::{
     args::{DisplayArgs, ExplainArgs, OutputFormat},
-    client::{Passwords, open_session},
     clock::now,
-    ui::printing::print_line,
+    terminal_client::{Passwords, open_session},
+    ui::stdout_stderr::print_line,
 };
 use quorate_engine::{EngineError, Session};
 use quorate_store::JobLock;

@@ -1,12 +1,12 @@
 //! `health`: reports the health of every node, once or repeatedly. Starts nothing.
 use crate::{
     args::{HealthArgs, OutputFormat},
-    client::SurveyClient,
     clock::now,
     control::signals::SignalReceiver,
-    error::{self, ExitStatus},
-    spec,
-    ui::printing::{has_reader, print_line, print_raw},
+    error_output::{self, ExitStatus},
+    flags_to_spec,
+    terminal_client::SurveyClient,
+    ui::stdout_stderr::{has_reader, print_line, print_raw},
     verbs::topology::reject_job_only_flags,
 };
 use crossterm::{
@@ -25,7 +25,7 @@ pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
             "--interval: 1s at least, since each look runs nodetool on some nodes",
         ));
     }
-    let (spec, passwords) = spec::for_survey(&args.look);
+    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
     let mut survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
     let (mut code, text) = check_clusters(&survey, &args).await?;
     if !args.watch {
@@ -47,8 +47,12 @@ pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
         let text;
         // An unreadable cluster may be back at the next check.
         (code, text) = found.unwrap_or_else(|failed| match args.output {
-            OutputFormat::Text => (error::exit_status(&failed) as u8, error::text(&failed)),
-            OutputFormat::Json => (error::exit_status(&failed) as u8, error::json(&failed, now())),
+            OutputFormat::Text => {
+                (error_output::exit_status(&failed) as u8, error_output::text(&failed))
+            }
+            OutputFormat::Json => {
+                (error_output::exit_status(&failed) as u8, error_output::json(&failed, now()))
+            }
         });
         print_report(&args, &text);
     }

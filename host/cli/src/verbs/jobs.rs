@@ -1,9 +1,9 @@
 //! `jobs`: lists stored jobs, and exports or imports one.
 use crate::{
     args::{DisplayArgs, ExportArgs, ImportArgs, JobsArgs, JobsVerb, OutputFormat},
-    client::{Passwords, open_session},
-    error,
-    ui::printing::{TerminalFilter, eprint_line, print_line},
+    error_output,
+    terminal_client::{Passwords, open_session},
+    ui::stdout_stderr::{TerminalFilter, eprint_line, print_line},
 };
 use quorate_engine::{EngineError, ExportRequest, Session, TransferredJob};
 use quorate_schedule::JobEnd;
@@ -107,7 +107,7 @@ fn list(session: &Session, output: OutputFormat) -> Result<u8, EngineError> {
         let running = JobLock::is_held(&session.home, &job)?;
         match session.view(&job) {
             Ok(view) => views.push((view, running)),
-            Err(error) => eprint_line(&error::text(&error)),
+            Err(error) => eprint_line(&error_output::text(&error)),
         }
     }
     let rows: Vec<_> =

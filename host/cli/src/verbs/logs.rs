@@ -1,10 +1,10 @@
 //! `logs`: prints the output of a job's nodes.
 use crate::{
     args::{DisplayArgs, LogsArgs},
-    client::{Passwords, open_session},
+    terminal_client::{Passwords, open_session},
     ui::{
         displayed_job::DisplayedJob,
-        printing::{TerminalFilter, eprint_line, has_reader, print_line},
+        stdout_stderr::{TerminalFilter, eprint_line, has_reader, print_line},
     },
 };
 use quorate_engine::{EngineError, RunnerEvent, Session};

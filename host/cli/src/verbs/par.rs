@@ -1,6 +1,6 @@
 //! `par`: runs a command on this machine once for each node, as cstarpar does. It uses the
 //! component of `run`; the job decides where the actions run.
-use crate::{plugin_args, program::ProgramName, spec};
+use crate::{flags_to_spec, invoked_name::ProgramName, manifest_flags};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use quorate_contract::Manifest;
 use quorate_engine::EngineError;
@@ -29,7 +29,7 @@ pub(crate) fn cstarpar_command(run: &Manifest) -> Command {
     let line = Arg::new(LINE_ARG)
         .index(1)
         .value_name("COMMAND")
-        .conflicts_with_all(["command", "script", "argv"].map(plugin_args::arg_id))
+        .conflicts_with_all(["command", "script", "argv"].map(manifest_flags::arg_id))
         .help_heading("Command")
         .help("A command line in one word, split as a shell would and run without one: 'ssh {} reboot'");
     let nodetool = Arg::new(LOCAL_NODETOOL)
@@ -37,9 +37,9 @@ pub(crate) fn cstarpar_command(run: &Manifest) -> Command {
         .action(ArgAction::SetTrue)
         .help_heading("Nodetool")
         .help("Run nodetool here as well, with -h and the node's address: no node is logged in to");
-    plugin_args::subcommand(&par_manifest(run))
+    manifest_flags::subcommand(&par_manifest(run))
         .arg(line)
-        .mut_arg(plugin_args::arg_id("argv"), |arg| arg.index(2))
+        .mut_arg(manifest_flags::arg_id("argv"), |arg| arg.index(2))
         .arg(nodetool)
 }
 
@@ -68,7 +68,7 @@ fn par_manifest(run: &Manifest) -> Manifest {
 /// The current directory is unknown or not UTF-8.
 pub(crate) fn apply_par_args(spec: &mut Spec, matches: &ArgMatches) -> Result<(), EngineError> {
     spec.local_command_line = matches.get_one::<String>(LINE_ARG).cloned();
-    spec::run_locally(spec, matches.get_flag(LOCAL_NODETOOL))
+    flags_to_spec::run_locally(spec, matches.get_flag(LOCAL_NODETOOL))
 }
 
 /// Moves the command line argument to the front. cstarpar allows it after two dashes, or after the

@@ -1,5 +1,5 @@
 //! `pause`: a job starts no further node until `resume`.
-use crate::control::instructions::JobHandle;
+use crate::control::job_handle::JobHandle;
 use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 

@@ -1,9 +1,9 @@
 //! `plan`: prints what a command would do. Reads the ring and starts nothing.
 use crate::{
     args::{DisplayArgs, OutputFormat},
-    client::{Passwords, open_session},
     clock::clock,
-    ui::printing::{eprint_line, print_line},
+    terminal_client::{Passwords, open_session},
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{EngineError, JobPreview};
 use quorate_ports::{Clock as _, LogLevel};

@@ -1,5 +1,5 @@
 //! `resume`: lets a paused job start nodes again.
-use crate::control::instructions::JobHandle;
+use crate::control::job_handle::JobHandle;
 use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 

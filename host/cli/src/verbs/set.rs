@@ -1,5 +1,5 @@
 //! `set`: changes the limits of a job.
-use crate::{args::SetArgs, control::instructions::JobHandle};
+use crate::{args::SetArgs, control::job_handle::JobHandle};
 use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 

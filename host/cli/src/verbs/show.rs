@@ -1,8 +1,8 @@
 //! `show`: prints the state of each node of a job.
 use crate::{
     args::{DisplayArgs, OutputFormat},
-    client::{Passwords, open_session},
-    ui::printing::print_line,
+    terminal_client::{Passwords, open_session},
+    ui::stdout_stderr::print_line,
 };
 use quorate_engine::EngineError;
 use quorate_store::JobLock;

@@ -1,5 +1,5 @@
 //! `skip`: leaves one node out of a job.
-use crate::{args::SkipArgs, control::instructions::JobHandle};
+use crate::{args::SkipArgs, control::job_handle::JobHandle};
 use quorate_engine::{EngineError, Session};
 use quorate_ports::Instruction;
 use quorate_schedule::NodePhase;

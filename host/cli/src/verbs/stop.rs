@@ -1,5 +1,5 @@
 //! `stop`: stops a job from another terminal, as Ctrl-C would.
-use crate::control::instructions::JobHandle;
+use crate::control::job_handle::JobHandle;
 use quorate_engine::EngineError;
 use quorate_ports::Instruction;
 

@@ -1,6 +1,6 @@
 //! `successor`: an internal verb that takes over a job when the operator detaches from it.
 use crate::{
-    args::DisplayArgs, client, control::detach::Predecessor, exit_code::combined_exit_code,
+    args::DisplayArgs, control::detach::Predecessor, exit_code::combined_exit_code, terminal_client,
 };
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
@@ -16,6 +16,6 @@ pub(crate) async fn take_over(job: String) -> Result<u8, EngineError> {
             .hint("`quorate continue JOB` goes on with a job; this is for quorate itself")
     })?;
     let show = DisplayArgs { plain: true, ..DisplayArgs::default() };
-    let session = client::open_successor_session(show, predecessor)?;
+    let session = terminal_client::open_successor_session(show, predecessor)?;
     Ok(combined_exit_code(&session.accept_handover(&JobId(job), handover_state).await?))
 }

@@ -1,9 +1,9 @@
 //! `topology`: reads and prints the ring. Starts nothing.
 use crate::{
     args::{SurveyArgs, TopologyArgs, TopologyFormat},
-    client::SurveyClient,
-    spec,
-    ui::printing::{eprint_line, print_line},
+    flags_to_spec,
+    terminal_client::SurveyClient,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{Caller, ClusterSurvey, EngineError};
 use quorate_ring::{Replication, Topology};
@@ -27,7 +27,7 @@ pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, EngineError> {
         return Err(EngineError::usage("--ranges is printed as text or JSON"));
     }
     reject_job_only_flags(&args.look, "topology")?;
-    let (spec, passwords) = spec::for_survey(&args.look);
+    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
     let survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
     if survey.clusters().len() > 1 && args.output == TopologyFormat::Svg {
         return Err(EngineError::usage("a picture shows one cluster, the hosts belong to several"));

@@ -1,11 +1,14 @@
 //! `watch`: displays jobs that other processes run.
 use crate::{
     args::WatchArgs,
-    client::{Passwords, open_session},
     clock::clock,
     control::signals::SignalReceiver,
-    program::with_invoked_name,
-    ui::{display, message_buffer::MessageBuffer, monitor::JobMonitor, printing::print_line},
+    invoked_name::with_invoked_name,
+    terminal_client::{Passwords, open_session},
+    ui::{
+        display_mode, job_monitor::JobMonitor, message_buffer::MessageBuffer,
+        stdout_stderr::print_line,
+    },
 };
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
@@ -33,9 +36,13 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
     jobs.dedup();
     let (views, events) = session.watch(&jobs)?;
     let monitor = JobMonitor::spectator(views, session.home.clone(), args.show, clock());
-    let views =
-        display::display_jobs(monitor, &MessageBuffer::default(), events, SignalReceiver::new())
-            .await;
+    let views = display_mode::display_jobs(
+        monitor,
+        &MessageBuffer::default(),
+        events,
+        SignalReceiver::new(),
+    )
+    .await;
     for view in views {
         let job: &JobId = &view.definition.job;
         if JobLock::is_held(&session.home, job)? {

@@ -7,39 +7,39 @@
 
 mod action;
 mod action_usage;
-mod amendments;
-mod blob;
-mod call;
-mod correction;
+mod apply_amendments;
+mod component_replacement;
+mod due_notices;
 mod error;
-mod holds;
+mod held_nodes;
+mod host_call_records;
 mod job_view;
-mod notice;
-mod notice_state;
+mod large_values;
+mod node_hosts;
+mod notice_record;
 mod record;
-mod replacement;
-mod roster;
 mod run_history;
+mod sudo_service_correction;
 
 pub use action::{ActionId, BootId, Exit, Nonce};
 pub use action_usage::{ActionUsage, action_usage};
-pub use blob::{Blob, RecordValue};
-pub use call::{
+pub use component_replacement::{ComponentReplacement, ComponentRole};
+pub use due_notices::{DueNotice, NoticeState};
+pub use error::RecordError;
+pub use held_nodes::HoldCause;
+pub use host_call_records::{
     ActionKind, ActionOutcome, ActionRequest, CallAnswer, CallError, CallRequest, CapturedOutput,
     JobCall, ProgressCount,
 };
-pub use correction::Correction;
-pub use error::RecordError;
-pub use holds::HoldCause;
 pub use job_view::{ActionView, FoldError, JobMessage, JobView};
-pub use notice::{Notice, NoticeKind};
-pub use notice_state::{DueNotice, NoticeState};
+pub use large_values::{Blob, RecordValue};
+pub use node_hosts::{Roster, update_hosts};
+pub use notice_record::{Notice, NoticeKind};
 pub use quorate_spec::{ExecutionSite, NotifySettings, check_job_id};
 pub use record::{
     ActionClose, ActionDetails, FORMAT, GrantRecord, JobCommand, JobDefinition, JournalEntry,
     LogLevel, NodeHost, OLDEST, REBOOTING_STATUS, Record, RunSettings, RunStart, StoredSpec,
     StrategyComponent, decode, encode,
 };
-pub use replacement::{ComponentReplacement, ComponentRole};
-pub use roster::{Roster, update_hosts};
 pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};
+pub use sudo_service_correction::Correction;

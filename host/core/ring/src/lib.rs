@@ -7,41 +7,43 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 extern crate alloc;
 
-mod assembly;
 mod compare_ranges;
-mod describe_changes;
-mod dispute;
-mod inference;
-mod inferred;
-mod mismatch;
+mod infer_replication;
 mod names;
 mod node;
+mod observer_disputes;
 pub mod parse;
 mod placement;
 mod release;
-mod replicas;
-mod replication;
-mod reports;
-mod shape;
+mod replica_mismatch;
+mod replica_sets;
+mod replication_candidates;
+mod replication_settings;
+mod ring_membership;
 mod thread_pools;
 mod token;
 mod token_ring;
 mod topology;
+mod topology_builder;
+mod topology_change_text;
 mod topology_diff;
+mod topology_inputs;
 mod unknown_location;
 
-pub use dispute::{MemberAccount, RingDispute, find_disputes};
-pub use inferred::{InferredReplication, ReplicationCandidate};
-pub use mismatch::{MismatchedRange, ReplicaMismatch};
 pub use names::{ClusterName, DataCenter, HostId, KeyspaceName, Rack};
 pub use node::{Address, Liveness, Node, NodeId, NodeMode, NodeStatus};
+pub use observer_disputes::{MemberAccount, RingDispute, find_disputes};
 pub use release::is_release_before;
-pub use replicas::{ReplicaSet, ReplicaSets, TokenRange};
-pub use replication::{Keyspace, Replication, ReplicationFactor};
-pub use reports::{ClusterDescription, DescribedRing, OwnedToken, RangeReplicas, RingMember};
-pub use shape::RingShape;
+pub use replica_mismatch::{MismatchedRange, ReplicaMismatch};
+pub use replica_sets::{ReplicaSet, ReplicaSets, TokenRange};
+pub use replication_candidates::{InferredReplication, ReplicationCandidate};
+pub use replication_settings::{Keyspace, Replication, ReplicationFactor};
+pub use ring_membership::RingShape;
 pub use thread_pools::ThreadPools;
 pub use token::{Partitioner, Token};
 pub use token_ring::{NodeReplacement, TokenRing};
 pub use topology::{Topology, TopologyError, UnknownPendingCause};
 pub use topology_diff::TopologyDiff;
+pub use topology_inputs::{
+    ClusterDescription, DescribedRing, OwnedToken, RangeReplicas, RingMember,
+};

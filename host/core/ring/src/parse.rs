@@ -10,40 +10,40 @@
 //! final line end (`ring`).
 mod address;
 mod cms;
-mod cqlsh;
+mod cqlsh_keyspaces;
 mod describecluster;
 mod describering;
 mod error;
-mod failure;
+mod failure_causes;
 mod gossipinfo;
 mod info;
-mod lines;
+mod known_noise;
+mod line_reader;
 mod netstats;
-mod noise;
-mod one_line;
-mod replication;
+mod pending_tasks;
+mod replication_options;
 mod ring;
-mod start;
 mod status;
+mod statusbinary_version;
 mod tablestats;
-mod tasks;
+mod unknown_prefix;
 
 pub use cms::{CmsDescription, CmsState, cms};
-pub use cqlsh::{CqlKeyspaces, KEYSPACES_QUERY, cql_keyspaces};
+pub use cqlsh_keyspaces::{CqlKeyspaces, KEYSPACES_QUERY, cql_keyspaces};
 pub use describecluster::{
     DescribeClusterOutput, SchemaDescription, describecluster, describecluster_of_any_version,
 };
 pub use describering::describering;
 pub use error::{ParseError, is_unprintable};
-pub use failure::{FailureCause, ToolFailure, classify_failure, missing_program};
+pub use failure_causes::{FailureCause, ToolFailure, classify_failure, missing_program};
 pub use gossipinfo::{GossipEndpoint, gossipinfo};
 pub use info::{NodeInfo, info};
+pub use known_noise::is_noise;
 pub use netstats::{NetStats, StreamOperation, StreamPlan, netstats};
-pub use noise::is_noise;
-pub use one_line::{statusbinary, version};
-pub use replication::{from_options as replication_of_options, replication_from_flag};
+pub use pending_tasks::{compactionstats, listpendinghints, tpstats};
+pub use replication_options::{from_options as replication_of_options, replication_from_flag};
 pub use ring::ring;
-pub use start::{OutputStart, classify_start};
 pub use status::{StatusRow, members, status};
+pub use statusbinary_version::{statusbinary, version};
 pub use tablestats::tablestats_keyspaces;
-pub use tasks::{compactionstats, listpendinghints, tpstats};
+pub use unknown_prefix::{OutputStart, classify_start};

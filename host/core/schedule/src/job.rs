@@ -4,19 +4,19 @@
 //! [`Job::poll`]. Readers of a journal rebuild the state with [`Job::apply`].
 
 mod admission;
-mod claims;
+mod apply_instructions;
+mod claim_grants;
 mod confirmation;
-mod end;
-mod instructions;
-mod lease;
-mod monitoring;
+mod liveness_signals;
 mod neighbour_gauges;
-mod outages;
 mod round_age;
-mod rounds;
-mod stages;
+mod round_scheduling;
+mod stage_advance;
+mod stop_and_finish;
 mod topology_updates;
+mod unexpected_outages;
 mod window_state;
+mod yield_to_other_jobs;
 
 use crate::{
     CheckedProposal, ClearedBy, Gauge, Guard, HoldReason, IllegalTransition, IssuedInstruction,
@@ -33,11 +33,11 @@ use alloc::{
 };
 use quorate_ring::{NodeId, Topology};
 use round_age::{NewestRound, RoundDurations};
-use rounds::RoundHistory;
+use round_scheduling::RoundHistory;
 use serde_json::Value;
 
 pub use crate::state::NodeRun;
-pub use monitoring::MonitorRequest;
+pub use liveness_signals::MonitorRequest;
 
 /// An input to the job's state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,8 +147,8 @@ pub struct Job {
     topology: Arc<Topology>,
     policy: Policy,
     targets: BTreeSet<NodeId>,
-    stage_gap: stages::StageGap,
-    claims: claims::ReplicaClaims,
+    stage_gap: stage_advance::StageGap,
+    claims: claim_grants::ReplicaClaims,
     /// The command's arguments that the operator has changed.
     tunables: BTreeMap<String, Value>,
     /// Per release the number of schema versions when the job was made.
@@ -191,8 +191,8 @@ pub struct Job {
     propose_again: bool,
     /// The state of the lease, if the job needs one.
     lease: Option<LeaseState>,
-    idle: lease::IdleState,
-    external_outages: outages::ExternalOutages,
+    idle: yield_to_other_jobs::IdleState,
+    external_outages: unexpected_outages::ExternalOutages,
     window_state: window_state::WindowState,
     holds: BTreeMap<NodeId, HoldReason>,
     effects: VecDeque<Effect>,
@@ -263,8 +263,8 @@ impl Job {
             topology,
             policy,
             targets: targets.clone(),
-            stage_gap: stages::StageGap::default(),
-            claims: claims::ReplicaClaims::default(),
+            stage_gap: stage_advance::StageGap::default(),
+            claims: claim_grants::ReplicaClaims::default(),
             tunables: BTreeMap::new(),
             state: JobState { nodes, has_stages, ..JobState::default() },
             scheduling: None,
@@ -288,8 +288,8 @@ impl Job {
             proposing: false,
             propose_again: false,
             lease: None,
-            idle: lease::IdleState::default(),
-            external_outages: outages::ExternalOutages::default(),
+            idle: yield_to_other_jobs::IdleState::default(),
+            external_outages: unexpected_outages::ExternalOutages::default(),
             window_state: window_state::WindowState::default(),
             holds: BTreeMap::new(),
             effects: VecDeque::new(),

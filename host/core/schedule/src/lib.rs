@@ -6,72 +6,72 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 extern crate alloc;
 
-mod conflicts;
+mod conflict_graph;
 mod consistency;
-mod forecast;
 mod gate_failure;
 mod gates;
 mod gauge;
 mod guard;
 mod guarded_sets;
-mod health;
+mod health_snapshot;
+mod hold_reason;
 mod ids;
 mod instruction;
 mod job;
-mod lease;
-mod liveness;
-mod order;
+mod lease_state;
+mod liveness_state;
 mod outcome;
 mod phase;
 mod policy;
-mod preflight;
+mod preflight_facts;
 mod preflight_issues;
-mod proposal;
-mod reason;
 mod round;
 mod round_request;
-mod second_view;
-mod stage;
+mod second_view_rules;
+mod stage_selection;
 mod state;
 mod strategies;
+mod strategy_proposal;
+mod target_order;
 mod transition;
-mod wave_bound;
+mod wave_lower_bound;
 mod waves;
 mod window;
-mod windows;
+mod window_forecast;
+mod window_set;
 
 pub use consistency::{Consistency, UnknownConsistency};
-pub use forecast::{WindowFit, WindowForecast};
 pub use gate_failure::GateFailure;
 pub use gates::{Gate, RoundQuery, UnknownGate, check_gates};
 pub use gauge::{Gauge, GaugeExcess, Measurements};
 pub use guard::{Guard, Outages, Verdict, may_start};
 pub use guarded_sets::ReplicationGroup;
-pub use health::{ClusterHealth, CqlPortState, NodeHealth};
+pub use health_snapshot::{ClusterHealth, CqlPortState, NodeHealth};
+pub use hold_reason::{ClearedBy, HoldReason, OutCause, ReplicaSetHold};
 pub use ids::{JobId, NodeKey};
 pub use instruction::{Instruction, IssuedInstruction, JobSetting};
 pub use job::{Effect, Job, JobError, JobEvent, MonitorRequest, NodeRun};
-pub use lease::{
+pub use lease_state::{
     LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MissingLease, lease_nodes,
     votes_to_prove_free,
 };
-pub use liveness::{LivenessState, Suspicion};
+pub use liveness_state::{LivenessState, Suspicion};
 pub use outcome::{Outcome, StopCause};
 pub use phase::{JobEnd, NodePhase};
 pub use policy::{FailureBudget, Guarantee, Impact, MaxOut, Policy, StagePolicy, Strategy};
-pub use preflight::{
+pub use preflight_facts::{
     ClockSkew, DetachMethod, DirectoryPeer, LiveAction, NodePreflight, PreflightReport, Probe,
     ProbeFailure, ProbeFailureKind, ServiceIssue, ServiceIssueKind, VersionFailure,
 };
 pub use preflight_issues::{PreflightIssue, PreflightIssueKind, preflight_issues};
-pub use proposal::{CheckedProposal, NodeGroup};
-pub use reason::{ClearedBy, HoldReason, OutCause, ReplicaSetHold};
 pub use round::{RingView, Round, SchemaView, SubjectReport, SubjectState, pick_observers};
 pub use round_request::{RoundRequest, RoundWait};
-pub use second_view::{SecondView, second_observer};
-pub use stage::StageRun;
+pub use second_view_rules::{SecondView, second_observer};
+pub use stage_selection::StageRun;
+pub use strategy_proposal::{CheckedProposal, NodeGroup};
 pub use transition::{IllegalTransition, Transition};
-pub use wave_bound::{Bottleneck, WaveBound};
+pub use wave_lower_bound::{Bottleneck, WaveBound};
 pub use waves::WavePlan;
 pub use window::{InvalidWindow, Window};
-pub use windows::{Windows, ZonedTime};
+pub use window_forecast::{WindowFit, WindowForecast};
+pub use window_set::{Windows, ZonedTime};

@@ -1,5 +1,5 @@
 //! Turns the facts of a preflight into issues for the operator, each with a hint.
-use crate::preflight::{
+use crate::preflight_facts::{
     DetachMethod, LiveAction, NodePreflight, PreflightReport, Probe, ProbeFailure, ProbeFailureKind,
 };
 use alloc::{

@@ -1,5 +1,5 @@
 use super::*;
-use crate::preflight::{ClockSkew, DirectoryPeer, VersionFailure};
+use crate::preflight_facts::{ClockSkew, DirectoryPeer, VersionFailure};
 
 /// A node with nothing amiss.
 fn healthy_probe() -> Probe {

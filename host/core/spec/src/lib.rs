@@ -5,27 +5,27 @@
 //! and never holds one. The code that runs it checks whether its nodes, keyspaces and files exist.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod check;
-mod command_line;
 mod cql;
 mod duration;
 mod execution_site;
 mod lease;
 mod login;
 mod notify;
-mod order;
+mod order_and_limits;
 mod targets;
+mod to_command_line;
+mod validation;
 
-pub use check::{SpecError, check_job_id};
-pub use command_line::shell_quote;
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;
 pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};
-pub use order::{GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings};
+pub use order_and_limits::{GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings};
 pub use targets::{Addressing, Targets};
+pub use to_command_line::shell_quote;
+pub use validation::{SpecError, check_job_id};
 
 use quorate_schedule::{Gate, Impact};
 use serde::{Deserialize, Serialize};

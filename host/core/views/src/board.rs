@@ -1,13 +1,13 @@
 //! Renders the board: a whole job on one screen.
 use crate::{
     Palette,
-    cells::{LEGEND, node_cell},
+    board_symbols::{LEGEND, node_cell},
     colour::TextStyle,
-    lines::{self, confirmation_text},
-    progress::{PhaseCounts, count_phases},
-    rollback::is_still_out,
-    stages::position_text,
-    time::duration,
+    event_lines::{self, confirmation_text},
+    job_progress::{PhaseCounts, count_phases},
+    rolled_back_nodes::is_still_out,
+    stage_text::position_text,
+    time_format::duration,
 };
 use quorate_journal::{JobView, LogLevel};
 use quorate_ring::{NodeId, parse::is_unprintable};
@@ -94,8 +94,8 @@ impl Board {
         if text.chars().count() <= self.width {
             return clean.collect();
         }
-        let kept: String = clean.take(self.width.saturating_sub(1)).collect();
-        format!("{kept}…")
+        let truncated: String = clean.take(self.width.saturating_sub(1)).collect();
+        format!("{truncated}…")
     }
 
     /// Returns one line, or two if the text is too long and has a second half, which says who is
@@ -214,7 +214,8 @@ impl Board {
         let mut important: Vec<String> = Vec::new();
         let journal = live.journal_error.as_deref();
         important.extend(
-            journal.map(|why| self.truncate(&format!("! {}", lines::journal_error_text(why)))),
+            journal
+                .map(|why| self.truncate(&format!("! {}", event_lines::journal_error_text(why)))),
         );
         important.extend(self.failure_lines(view));
         important.extend(self.hold_lines(view, live));
@@ -326,8 +327,8 @@ fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let out = if is_still_out(view, run) { ", still out" } else { "" };
     match &run.outcome {
         Some(Outcome::Failed { code, message }) => {
-            format!("{}{out}", lines::failure_text(code, message))
+            format!("{}{out}", event_lines::failure_text(code, message))
         }
-        _ => format!("{}{out}", lines::timeout_text(view, node, run)),
+        _ => format!("{}{out}", event_lines::timeout_text(view, node, run)),
     }
 }

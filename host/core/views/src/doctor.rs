@@ -1,5 +1,5 @@
 //! Renders the findings of `doctor`: one table, then a line for each issue with its hint.
-use crate::{counted, table::table};
+use crate::{column_layout::table, counted};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{NodeKey, NodePreflight, PreflightIssue, PreflightReport, Probe};
 use serde_json::{Value, json};

@@ -1,5 +1,5 @@
 //! Renders the findings of `health`: one row for each group of similar nodes, the worst first.
-use crate::{counted, doctor::node_names, table::table, timestamp};
+use crate::{column_layout::table, counted, doctor::node_names, timestamp};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{ClusterHealth, CqlPortState, Gauge, NodeHealth, NodeKey};
 use serde_json::{Map, Value, json};

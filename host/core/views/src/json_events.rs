@@ -1,13 +1,13 @@
 //! Renders a job's events as JSON objects. `docs/json.md` describes each.
 use crate::{
+    event_lines::call_texts,
     forecast::windows_json,
-    lines::call_texts,
-    node_output::OutputLine,
+    job_progress::{count_phases, end_line},
+    output_line_splitter::OutputLine,
     plan::{guarantee_text, strategy_name},
-    progress::{count_phases, end_line},
-    reasons::reason_json,
-    stages::planned_json,
-    time::timestamp,
+    stage_text::planned_json,
+    time_format::timestamp,
+    wait_explanations::reason_json,
 };
 use quorate_journal::{
     ActionClose, ActionId, Exit, JobDefinition, JobView, JournalEntry, LogLevel, Record,
@@ -161,8 +161,8 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
         }
         Transition::Instructed { issued, refused } => {
             let (what, by) = (issued.instruction.to_string(), &issued.by);
-            let asked = timestamp(issued.at);
-            let extra = json!({ "what": what, "by": by, "asked": asked, "refused": refused });
+            let issued_at = timestamp(issued.at);
+            let extra = json!({ "what": what, "by": by, "asked": issued_at, "refused": refused });
             event(view, at, "instructed", issued.instruction.node(), extra)
         }
         Transition::Stopping { cause } => all("stopping", json!({ "cause": cause_json(cause) })),

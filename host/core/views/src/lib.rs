@@ -3,49 +3,49 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod board;
-mod cells;
+mod board_symbols;
+mod cluster_warnings;
 mod colour;
+mod column_layout;
 mod doctor;
-mod findings;
+mod event_lines;
 mod forecast;
 mod health;
-mod jobs;
+mod job_details;
+mod job_list;
+mod job_progress;
 mod json_events;
-mod lines;
-mod node_output;
-mod notice;
+mod notice_message;
+mod output_line_splitter;
 mod plan;
 mod plural;
-mod progress;
-mod reasons;
-mod rollback;
-mod show;
-mod stages;
+mod rolled_back_nodes;
+mod stage_text;
 mod svg;
-mod table;
-mod time;
+mod time_format;
 mod topology;
+mod wait_explanations;
 
 pub use board::{Board, LiveStatus, board_summary};
-pub use cells::{NodeCell, node_cell};
+pub use board_symbols::{NodeCell, node_cell};
 
+pub use cluster_warnings::{findings, transient_findings};
 pub use colour::Palette;
 pub use doctor::{DoctorView, issue_line};
-pub use findings::{findings, transient_findings};
+pub use event_lines::{event_line, journal_status_line, waiting_lines};
 pub use health::{HealthView, concurrent_activity};
-pub use jobs::{JobRow, jobs_json, jobs_table};
+pub use job_details::{interrupted_lines, job_json, job_report};
+pub use job_list::{JobRow, jobs_json, jobs_table};
+pub use job_progress::{PhaseCounts, count_phases, end_line};
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     journal_status_json, not_started_json, output_json, stop_requested_json, waiting_json,
 };
-pub use lines::{event_line, journal_status_line, waiting_lines};
-pub use node_output::{LineSplitter, OutputLine};
-pub use notice::{notice_json, notice_text};
+pub use notice_message::{notice_json, notice_text};
+pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
-pub use progress::{PhaseCounts, count_phases, end_line};
-pub use reasons::{explain, explain_json, reason_json};
-pub use show::{interrupted_lines, job_json, job_report};
-pub use stages::stage_lines;
-pub use time::{clock_time, date_time, duration, timestamp};
+pub use stage_text::stage_lines;
+pub use time_format::{clock_time, date_time, duration, timestamp};
 pub use topology::{TopologyView, ranges_json, ranges_text};
+pub use wait_explanations::{explain, explain_json, reason_json};

@@ -2,8 +2,8 @@
 use crate::{
     counted,
     forecast::{forecast_json, forecast_text},
-    reasons::reason_json,
-    stages::{impact_text, planned_json, stage_lines},
+    stage_text::{impact_text, planned_json, stage_lines},
+    wait_explanations::reason_json,
 };
 use quorate_journal::JobDefinition;
 use quorate_ring::NodeId;

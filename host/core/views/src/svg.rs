@@ -5,7 +5,7 @@
 //! tokens, because arcs that are too narrow to draw are merged.
 mod rings;
 
-use crate::{TopologyView, counted, findings::findings, topology::NodeRow};
+use crate::{TopologyView, cluster_warnings::findings, counted, topology::NodeRow};
 use quorate_ring::{DataCenter, Liveness, NodeMode, NodeStatus};
 use std::{collections::BTreeMap, fmt::Write as _};
 

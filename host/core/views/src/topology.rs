@@ -1,16 +1,16 @@
 //! Renders a cluster's topology as text and JSON: nodes, keyspaces, slack and findings.
-mod ranges;
-mod share;
+mod range_list;
+mod ring_share;
 
 use crate::{
+    cluster_warnings::{findings, observed_outages},
     counted,
-    findings::{findings, observed_outages},
 };
 use quorate_ring::{DataCenter, Keyspace, Node, NodeId, Replication, Topology};
 use quorate_schedule::{Consistency, Guard, Policy};
-pub use ranges::{ranges_json, ranges_text};
+pub use range_list::{ranges_json, ranges_text};
+pub(crate) use ring_share::{dc_tokens, token_positions};
 use serde_json::{Value, json};
-pub(crate) use share::{dc_tokens, token_positions};
 use std::{collections::BTreeMap, fmt::Write as _};
 
 /// The number of keyspaces that a line names. The rest are counted.
@@ -75,7 +75,7 @@ impl TopologyView<'_> {
         let mut rows: BTreeMap<&DataCenter, Vec<NodeRow<'_>>> = BTreeMap::new();
         let centers = topology.data_centers();
         let shares: BTreeMap<&DataCenter, _> =
-            centers.into_iter().map(|dc| (dc, share::shares(topology, dc))).collect();
+            centers.into_iter().map(|dc| (dc, ring_share::shares(topology, dc))).collect();
         for id in topology.sorted_ids() {
             let node = topology.node(id);
             let share = |all: &BTreeMap<NodeId, f64>| all.get(&id).copied().unwrap_or(0.0);

@@ -2,7 +2,7 @@
 use crate::{
     EngineError, Session,
     access::{
-        adapters::{open_ssh, open_transport},
+        open_adapters::{open_ssh, open_transport},
         passwords::PasswordNeed,
         stored_spec::{stored_login, stored_spec},
     },
@@ -207,20 +207,21 @@ fn read_if_expired(
     now: u64,
     max_age_ms: u64,
 ) -> Result<Option<(Vec<JournalEntry>, u64, u32)>, EngineError> {
-    let kept = |why: &str| session.caller.report(&format!("job {job} is kept: {why}"));
+    let report_not_removed =
+        |why: &str| session.caller.report(&format!("job {job} is kept: {why}"));
     let records = match session.store.read(job) {
         Ok(records) => records,
         // Another process removed it meanwhile.
         Err(StoreError::NoSuchJob(_)) => return Ok(None),
         Err(error) => {
-            kept(&error.to_string());
+            report_not_removed(&error.to_string());
             return Ok(None);
         }
     };
     let view = match JobView::fold(&records) {
         Ok(view) => view,
         Err(error) => {
-            kept(&error.to_string());
+            report_not_removed(&error.to_string());
             return Ok(None);
         }
     };
@@ -230,14 +231,14 @@ fn read_if_expired(
     }
     // Only the journal says how its nodes are reached, and this version cannot read that.
     if let Err(error) = stored_spec(&view.definition) {
-        kept(&error.message);
+        report_not_removed(&error.message);
         return Ok(None);
     }
     match view.job.end() {
         _ if view.handed_over => Ok(Some((records, age, 0))),
         None => {
             let how = format!("`quorate continue {job}` goes on with it");
-            kept(&format!("it was left in the middle, and {how}"));
+            report_not_removed(&format!("it was left in the middle, and {how}"));
             Ok(None)
         }
         Some(JobEnd::Completed) => Ok(Some((records, age, 0))),

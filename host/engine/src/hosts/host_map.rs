@@ -3,11 +3,11 @@
 use crate::{
     Caller, EngineError,
     hosts::{
-        inventory::{
+        ansible_inventory::{
             self, InventoryHost,
-            variables::{HostRefusal, LoginFlags},
+            connection_variables::{HostRefusal, LoginFlags},
         },
-        resolve::{resolve_host, try_resolve_host},
+        dns_lookup::{resolve_host, try_resolve_host},
         unique_pairs::UniquePairs,
     },
 };
@@ -146,9 +146,9 @@ impl HostMap {
         }
         if let Some(path) = &targets.inventory {
             let place = path.display().to_string();
-            let hosts = inventory::read(caller, path, None, login_flags)?;
-            inventory::report_overridden(caller, &hosts, &place);
-            inventory::warn_of_misspellings(caller, path)?;
+            let hosts = ansible_inventory::read(caller, path, None, login_flags)?;
+            ansible_inventory::report_overridden(caller, &hosts, &place);
+            ansible_inventory::warn_of_misspellings(caller, path)?;
             map.entries.extend(hosts.into_iter().map(|host| entry_from_inventory(host, &place)));
         }
         Ok(map)

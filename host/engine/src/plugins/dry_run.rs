@@ -1,13 +1,12 @@
 //! Dry runs of a component without a cluster. The nodes are simulated, and each call is recorded
 //! and answered, but not carried out.
-mod disk;
-mod topology;
+mod simulated_disk;
+mod simulated_topology;
 
 use crate::{
     EngineError,
-    prepare::{arguments, policy, stages, uploads},
+    prepare::{command_arguments, policy, stage_validation, upload_arguments},
 };
-use disk::SimulatedDisk;
 use quorate_contract::{
     AfterFailure, Claimed, Condition, NodeFacts, NodeState, PlanContext, Proposal, RunContext,
     StrategyNode, StrategyView, Topology, WaitResult,
@@ -24,6 +23,7 @@ use quorate_runner::PrimaryRanges;
 use quorate_schedule::{NodeKey, NodePhase, Policy, StageRun};
 use quorate_spec::Spec;
 use serde_json::{Value, json};
+use simulated_disk::SimulatedDisk;
 use std::{
     collections::BTreeMap,
     future::ready,
@@ -106,7 +106,7 @@ impl DryRun {
         command: &dyn CommandHost,
         spec: &Spec,
     ) -> Result<DryRunResult, EngineError> {
-        let arguments = arguments::parse_command_arguments(command.manifest(), spec)?;
+        let arguments = command_arguments::parse_command_arguments(command.manifest(), spec)?;
         let nodes = self.node_facts();
         let context = PlanContext {
             cluster: "test".into(),
@@ -115,13 +115,14 @@ impl DryRun {
             targets: nodes.iter().map(|node| node.key.clone()).collect(),
         };
         let plan = command.plan(context).await.map_err(EngineError::usage)?;
-        let uploads = uploads::open(command.manifest(), spec, &arguments)?;
+        let uploads = upload_arguments::open(command.manifest(), spec, &arguments)?;
         let disk = || Arc::new(Mutex::new(SimulatedDisk::new(&self.files, uploads.clone())));
         let disks: Vec<_> = nodes.iter().map(|_| disk()).collect();
-        let stages = stages::validate_plan(command.manifest(), plan).map_err(EngineError::usage)?;
+        let stages = stage_validation::validate_plan(command.manifest(), plan)
+            .map_err(EngineError::usage)?;
         let mut policy = policy::with_stages(Policy::default(), spec, command.manifest(), &stages)?;
         policy::resolve_stage_names(&mut policy, &node_hosts(&nodes))?;
-        let topology = Arc::new(topology::build_topology(&nodes)?);
+        let topology = Arc::new(simulated_topology::build_topology(&nodes)?);
         let (targets, ranges) =
             (topology.ids().collect(), Arc::new(PrimaryRanges::new(topology.clone())));
         let (mut started, mut all) = (Vec::new(), Vec::new());
@@ -202,7 +203,8 @@ impl DryRun {
         strategy: &dyn StrategyHost,
         given: &[String],
     ) -> Result<DryRunResult, EngineError> {
-        let arguments = arguments::parse_strategy_arguments(&strategy.manifest().arguments, given)?;
+        let arguments =
+            command_arguments::parse_strategy_arguments(&strategy.manifest().arguments, given)?;
         let nodes = self.node_facts();
         let node = |(id, facts): (usize, &NodeFacts)| StrategyNode {
             id: id as u32,

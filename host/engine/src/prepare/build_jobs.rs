@@ -3,23 +3,25 @@
 use crate::{
     EngineError, Session,
     access::{
-        adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
-        nodetool_call,
+        nodetool_jmx_options,
+        open_adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
         passwords::PasswordNeed,
     },
-    execute::notices,
-    hosts::{host_map::HostMap, inventory::variables::LoginFlags, reverse_dns::use_dns_names},
-    plugins::{bundled, limits::parse_plugin_limits},
-    preflight::lease::LeaseSettings,
+    execute::notifier_setup,
+    hosts::{
+        ansible_inventory::connection_variables::LoginFlags, host_map::HostMap,
+        reverse_dns::use_dns_names,
+    },
+    plugins::{bundled_lookup, parse_resource_limits::parse_plugin_limits},
+    preflight::lease_check::LeaseSettings,
     prepare::{
-        arguments,
-        clusters::{TargetCluster, check_data_centers, read_clusters},
-        gates,
+        cluster_discovery::{TargetCluster, check_data_centers, read_clusters},
+        command_arguments, gate_selection,
         host_variables::{HostVariables, NodeVariables},
         policy::{self, ClusterPolicy, PolicyDraft},
-        stages,
+        stage_validation,
         targets::{default_host, filter_data_centers, named_hosts, resolve_targets, seed_hosts},
-        uploads,
+        upload_arguments,
     },
 };
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
@@ -80,14 +82,14 @@ impl LaunchRequest {
             variables: HostVariables::read(caller, spec.hosts_variables.as_deref())?,
             seeds: seed_hosts(&spec.targets)?,
             named_hosts: named_hosts(caller, &spec.targets, given)?,
-            arguments: arguments::parse_command_arguments(command.manifest(), &spec)?,
+            arguments: command_arguments::parse_command_arguments(command.manifest(), &spec)?,
             nodetool_call: NodetoolCall::default(),
             uploads: quorate_runner::Uploads::default(),
             command,
             spec,
         };
         request.uploads =
-            uploads::open(request.command.manifest(), &request.spec, &request.arguments)?;
+            upload_arguments::open(request.command.manifest(), &request.spec, &request.arguments)?;
         if matches!(request.spec.site, ExecutionSite::Local { nodetool: true, .. })
             && request.spec.login.sudo.is_some()
         {
@@ -102,7 +104,7 @@ impl LaunchRequest {
         request.spec.output_directory.as_deref().map_or(Ok(()), check_output_directory)?;
         // Last, because it may prompt the operator.
         request.nodetool_call =
-            nodetool_call::build_call(caller, &request.spec.nodetool, &request.spec.site)?;
+            nodetool_jmx_options::build_call(caller, &request.spec.nodetool, &request.spec.site)?;
         Ok(request)
     }
 
@@ -115,7 +117,8 @@ impl LaunchRequest {
         let misleads = !self.spec.guarantee.keyspaces.is_empty()
             && !self.spec.arguments.contains_key(OWN)
             && (has_own || *impact == Impact::None)
-            && bundled::by_digest(name, ComponentKind::Command, self.command.digest()).is_some();
+            && bundled_lookup::by_digest(name, ComponentKind::Command, self.command.digest())
+                .is_some();
         if !misleads {
             return Ok(());
         }
@@ -144,7 +147,7 @@ impl LaunchRequest {
     /// Returns the command's name as the operator typed it.
     fn display_name(&self) -> &str {
         match self.spec.site {
-            ExecutionSite::Local { .. } => arguments::LOCAL_COMMAND_NAME,
+            ExecutionSite::Local { .. } => command_arguments::LOCAL_COMMAND_NAME,
             ExecutionSite::Node => &self.command.manifest().name,
         }
     }
@@ -198,7 +201,7 @@ impl LaunchRequest {
     }
 
     fn validate_stages(&self, plan: PlanDocument) -> Result<Vec<Stage>, EngineError> {
-        let checked = stages::validate_plan(self.command.manifest(), plan);
+        let checked = stage_validation::validate_plan(self.command.manifest(), plan);
         checked.map_err(|what| EngineError::not_started(what).at(self.display_name()))
     }
 }
@@ -315,7 +318,7 @@ async fn prepare_job(
         stage: stages[0].name.clone(),
         arguments: request.arguments.clone(),
         limits: parse_plugin_limits(&request.spec.limits.plugin)?.assignments(),
-        summary: arguments::command_summary(request.command.manifest(), &request.spec),
+        summary: command_arguments::command_summary(request.command.manifest(), &request.spec),
     };
     let created = JobDefinition {
         format: FORMAT,
@@ -338,7 +341,7 @@ async fn prepare_job(
         variables: request.variables.names(),
         addresses: request.host_map.entries_to_store(),
     };
-    gates::check_satisfiable(&*access.cluster, &created).await?;
+    gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     let seed = found.seed.host;
     Ok(Some(PreparedJob {
         created,
@@ -453,7 +456,7 @@ fn spec_to_store(spec: &Spec, manifest: &Manifest) -> Result<Spec, EngineError> 
     for path in stored.paths_mut() {
         *path = absolute_path(path)?;
     }
-    stored.notify = notices::with_absolute_paths(&stored.notify)?;
+    stored.notify = notifier_setup::with_absolute_paths(&stored.notify)?;
     for argument in manifest.arguments.iter().filter(|a| a.kind == ArgumentKind::File) {
         if let Some(ArgumentValue::Texts(paths)) = stored.arguments.get_mut(&argument.name) {
             for path in paths {
@@ -461,7 +464,7 @@ fn spec_to_store(spec: &Spec, manifest: &Manifest) -> Result<Spec, EngineError> 
             }
         }
     }
-    uploads::make_absolute(manifest, &mut stored)?;
+    upload_arguments::make_absolute(manifest, &mut stored)?;
     Ok(stored)
 }
 

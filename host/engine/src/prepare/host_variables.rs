@@ -3,8 +3,8 @@
 use crate::{
     Caller, EngineError,
     hosts::{
+        dns_lookup::try_resolve_host,
         host_map::{is_host_id, node_by_id_or_address},
-        resolve::try_resolve_host,
         strict_json::OrderedJson,
         unique_pairs::UniquePairs,
     },

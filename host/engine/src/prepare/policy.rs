@@ -1,7 +1,7 @@
 //! Derives a job's policy from the spec, the command's manifest and the cluster's topology.
 use crate::{
     ComponentLoader, EngineError,
-    prepare::{arguments, gates, stages::is_single_pass},
+    prepare::{command_arguments, gate_selection, stage_validation::is_single_pass},
 };
 use quorate_contract::{Impact, Manifest, Stage};
 use quorate_journal::{NodeHost, StrategyComponent};
@@ -74,7 +74,7 @@ pub(crate) async fn draft_policy(
                         None => error.at(format!("{}, which asks for it", manifest.name)),
                     }
                 })?;
-            let arguments = arguments::parse_strategy_arguments(
+            let arguments = command_arguments::parse_strategy_arguments(
                 &host.manifest().arguments,
                 &order.strategy_args,
             )?;
@@ -135,7 +135,7 @@ pub(crate) fn with_stages(
     stages: &[Stage],
 ) -> Result<Policy, EngineError> {
     let max_impact = heaviest_impact(manifest, stages);
-    let all_gates = gates::select_gates(
+    let all_gates = gate_selection::select_gates(
         spec,
         manifest,
         stages,

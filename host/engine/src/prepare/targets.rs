@@ -2,11 +2,11 @@
 use crate::{
     Caller, EngineError,
     hosts::{
-        host_map::{HostMap, inventory_destination, is_host_id, parse_destination},
-        inventory::{
+        ansible_inventory::{
             self,
-            variables::{HostRefusal, LoginFlags},
+            connection_variables::{HostRefusal, LoginFlags},
         },
+        host_map::{HostMap, inventory_destination, is_host_id, parse_destination},
     },
 };
 use quorate_journal::NodeHost;
@@ -54,7 +54,7 @@ pub(crate) fn named_hosts(
     {
         let group = targets.inventory_group.as_deref();
         let location = path.display().to_string();
-        for host in inventory::read(caller, path, group, login_flags)? {
+        for host in ansible_inventory::read(caller, path, group, login_flags)? {
             let wrong = |refusal: HostRefusal| {
                 refusal.to_error(&format!("--inventory {location}: {}", host.name))
             };

@@ -1,39 +1,37 @@
 //! Continues a job from its journal: reattaches to interrupted runs, and starts the nodes that are
 //! left.
-mod correction;
 mod messages;
-mod node_checks;
+mod remaining_node_preflight;
+mod sudo_service_flags;
 
 use crate::{
     EngineError, HandoverState, JobOutcome, Session,
     access::{
-        adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
-        nodetool_call,
+        nodetool_jmx_options,
+        open_adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
         passwords::PasswordNeed,
         stored_spec::{stored_login, stored_nodetool, stored_spec},
     },
     execute::{
-        executor::{JobExecutor, LockedJob},
-        notices,
+        notifier_setup,
+        run_locked_jobs::{JobExecutor, LockedJob},
     },
     plugins::check_job_plugins,
-    preflight::lease::{LeaseSettings, job_nonce},
+    preflight::lease_check::{LeaseSettings, job_nonce},
     prepare::{
         host_variables::{HostVariables, NodeVariables},
-        uploads,
+        upload_arguments,
     },
     recover::{
-        moved_nodes::{NodeSearch, NodeSearchResult, carry_over_locations},
         pending_records::PendingRecords,
+        refresh_addresses::{NodeSearch, NodeSearchResult, carry_over_locations},
     },
 };
 use messages::{recovery_error, recovery_summary};
-use node_checks::block_new_starts;
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NotifySettings, Record};
 use quorate_ports::{
     CommandHost, JobId, LoginTransport, PreemptedHolder, StoreError, StrategyHost,
 };
-use quorate_ring::NodeId;
 use quorate_runner::{RecoveryError, RecoveryPlan, RetryOptions};
 use quorate_schedule::JobEnd;
 use quorate_spec::{
@@ -41,6 +39,7 @@ use quorate_spec::{
 };
 use quorate_store::JobLock;
 use quorate_views::duration;
+use remaining_node_preflight::block_new_starts;
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
@@ -207,9 +206,11 @@ impl Session {
         if *now == NotifyChanges::default() {
             return Ok(None);
         }
-        notices::check_receivers(&NotifySettings::default().with_changes(now.clone()))?;
-        notices::with_absolute_paths(&self.view(job)?.notices.settings().with_changes(now.clone()))
-            .map(Some)
+        notifier_setup::check_receivers(&NotifySettings::default().with_changes(now.clone()))?;
+        notifier_setup::with_absolute_paths(
+            &self.view(job)?.notices.settings().with_changes(now.clone()),
+        )
+        .map(Some)
     }
 
     /// Updates a job that was prepared while another process still ran it, with the records which
@@ -352,7 +353,8 @@ impl Session {
             RecoveryPlan { stop_after: recovery.stop_after.or(request.stop_after), ..recovery };
         drop(records);
         self.replace_lost_components(&recovery, &mut view, &mut pending).await?;
-        let corrected = correction::correction_records(self, request, &view, &recovery).await?;
+        let corrected =
+            sudo_service_flags::correction_records(self, request, &view, &recovery).await?;
         pending.apply(self.clock.now(), &mut view, corrected)?;
         // In a handover, the run was already allowed when it started.
         if !request.same_run {
@@ -362,8 +364,8 @@ impl Session {
         let command = self.components.load_job_command_with(&view.definition, permissions).await?;
         let strategy = self.components.load_job_strategy(&view.definition).await?;
         let (manifest, values) = (command.manifest(), &view.definition.command.arguments);
-        let uploads =
-            stored_spec(&view.definition)?.map(|spec| uploads::reopen(manifest, spec, values));
+        let uploads = stored_spec(&view.definition)?
+            .map(|spec| upload_arguments::reopen(manifest, spec, values));
         let (uploads, gone) = uploads.unwrap_or_default();
         match gone {
             // The process that hands the job over still has the file open.
@@ -396,7 +398,7 @@ impl Session {
         let mut preempted = self.caller.handover.preempted();
         if !request.same_run {
             preempted = check_lease(self, &access, &terms, &mut recovery, &view).await?;
-            node_checks::run_preflight(
+            remaining_node_preflight::run_preflight(
                 self,
                 request,
                 &access,
@@ -434,7 +436,8 @@ impl Session {
         let logins = open_ssh(&self.caller, &login, needed)?;
         self.caller.handover.set_nodetool(&request.nodetool);
         let nodetool = stored_nodetool(created, &request.nodetool)?;
-        let call = nodetool_call::build_call(&self.caller, &nodetool, &created.execution_site)?;
+        let call =
+            nodetool_jmx_options::build_call(&self.caller, &nodetool, &created.execution_site)?;
         // A handover carries all CQL options, including those read from files.
         let before =
             stored_spec(created)?.filter(|_| !request.same_run).map(|spec| spec.cql.clone());

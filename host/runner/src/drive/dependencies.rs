@@ -1,6 +1,6 @@
 //! The ports and inputs that the engine gives to a running job.
-use super::lease::LeaseConfig;
-use crate::action_io::uploads::Uploads;
+use super::lease_renewal::LeaseConfig;
+use crate::action_io::upload_content::Uploads;
 use quorate_ports::{
     Clock, Cluster, CommandHost, InstructionSource, Outputs, Store, StrategyHost, Transport,
 };

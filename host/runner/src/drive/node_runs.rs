@@ -2,9 +2,9 @@
 //!
 //! Each run is a task that executes the component. Its host calls go through `Replay` to
 //! `NodeCalls`, and it reports its outcome to the driver as a message.
-use super::{Driver, instructions::ABORT_POLL_INTERVAL};
+use super::{Driver, instruction_intake::ABORT_POLL_INTERVAL};
 use crate::{
-    action_io::run_outputs::RunOutputs,
+    action_io::output_storage::RunOutputs,
     host_calls::{
         ActionBuilder, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess, NodeCalls,
         NodeRunConfig, RunState,
@@ -160,7 +160,7 @@ impl Driver {
     fn node_calls(&mut self, node: NodeId, attempt: u32, facts: &NodeFacts) -> NodeCalls {
         let key = self.locator.targets()[node.index()].key.clone();
         let outputs = RunOutputs::new(node, key, self.deps.outputs.clone(), self.journal.clone());
-        let tells = match self.definition.execution_site {
+        let local_facts = match self.definition.execution_site {
             ExecutionSite::Node => None,
             ExecutionSite::Local { .. } => Some(facts.clone()),
         };
@@ -178,12 +178,12 @@ impl Driver {
         );
         let access = NodeAccess {
             node,
-            whereabouts: self.locator.clone(),
+            locator: self.locator.clone(),
             transport: self.deps.transport.clone(),
             cluster: self.deps.cluster.clone(),
             clock: self.journal.clock.clone(),
-            kept: Arc::new(outputs),
-            is_local: tells.is_some(),
+            outputs: Arc::new(outputs),
+            is_local: local_facts.is_some(),
             state: Arc::new(state),
         };
         let link = DriverLink {
@@ -194,7 +194,7 @@ impl Driver {
         };
         let settings = NodeRunConfig {
             observes: policy.observes(),
-            most_age: max_round_age_ms(policy),
+            max_round_age_ms: max_round_age_ms(policy),
             windows: policy.windows.clone(),
             round_pause_ms: policy.round_pause_ms,
             limit: policy.timeout_ms,
@@ -209,7 +209,7 @@ impl Driver {
             mark: self.copy_nonce,
             fence: self.fence(node).filter(|_| policy.observes()),
             variables: self.deps.variables.get(&node).cloned().unwrap_or_default(),
-            tells,
+            local_facts,
             cluster_name: self.job.topology().cluster.to_string(),
         };
         let resources = JobResources {

@@ -1,9 +1,9 @@
 //! Numbers a run's calls, and journals their answers in the order in which they were given.
 use super::{
     call_error,
-    link::{DriverLink, DriverMessage},
+    driver_link::{DriverLink, DriverMessage},
 };
-use crate::journal::RunnerJournal;
+use crate::journal_writer::RunnerJournal;
 use quorate_journal::{CallAnswer, CallRequest, LogLevel, Record, RecordValue};
 use quorate_ports::{CallError, StoreError};
 use quorate_ring::NodeId;
@@ -99,14 +99,14 @@ impl CallLog {
         let mut new = Vec::new();
         self.push_answer(self.next_call(), Some(request), answer, &mut new)?;
         let waiting = {
-            let mut response = self.buffered.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut buffer = self.buffered.lock().unwrap_or_else(PoisonError::into_inner);
             for record in new {
                 // A blob that is buffered already, such as the same topology, is not added again.
-                if !(matches!(record, Record::Blob(_)) && response.contains(&record)) {
-                    response.push(record);
+                if !(matches!(record, Record::Blob(_)) && buffer.contains(&record)) {
+                    buffer.push(record);
                 }
             }
-            response.len()
+            buffer.len()
         };
         if waiting < MAX_BUFFERED_ANSWERS { Ok(()) } else { self.write(Vec::new()).await }
     }

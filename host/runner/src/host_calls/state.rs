@@ -43,7 +43,7 @@
 //! # Cancellation
 //!
 //! The driver may cancel a run at any `await`. Transitions are synchronous, so none is half done.
-use super::job_copies::JobCopyCheck;
+use super::job_copy_check::JobCopyCheck;
 use quorate_contract::Condition;
 use quorate_journal::{ActionClose, CallAnswer, PastAction, PastCall};
 use quorate_ports::{ActionKind, ActionOutcome, BootId, CallError, Exit, KnownActions, OnLost};

@@ -5,8 +5,8 @@
 //! to another node by now.
 use crate::{
     clock_wait::SuspendDetector,
-    journal::RunnerJournal,
-    locate::{find_host::find_host, moved_nodes::read_gossip_addresses},
+    journal_writer::RunnerJournal,
+    locate::{gossip_addresses::read_gossip_addresses, host_id_search::find_host},
 };
 use quorate_contract::{NodeFacts, NodeState};
 use quorate_journal::{NodeHost, Record, Roster};
@@ -295,17 +295,17 @@ impl NodeLocator {
     pub(crate) fn verify_host_id(
         &self,
         node: NodeId,
-        asked: &NodeHost,
-        told: &HostId,
+        queried: &NodeHost,
+        reported: &HostId,
     ) -> Result<(), ClusterError> {
         let mut now = self.state();
         let Some(meant) = now.roster.topology.node(node).host_id.clone() else { return Ok(()) };
-        if meant == *told {
+        if meant == *reported {
             return Ok(());
         }
         now.roster.unverified.insert(node);
         let error =
-            MovedNodeError::WrongNode { host: asked.host.clone(), told: told.clone(), meant };
+            MovedNodeError::WrongNode { host: queried.host.clone(), told: reported.clone(), meant };
         Err(error.into())
     }
 
@@ -351,8 +351,8 @@ pub(crate) fn is_shown_elsewhere(
     let known = topology.node(node);
     let is_same = |member: &RingMember| member.host_id == known.host_id;
     let is_tracked = known.host_id.is_some() && !topology.gone.contains(&node);
-    let mut told = observed.iter().filter(|member| is_tracked && member.host_id.is_some());
-    told.any(|member| is_same(member) != (member.address == known.address))
+    let mut reported = observed.iter().filter(|member| is_tracked && member.host_id.is_some());
+    reported.any(|member| is_same(member) != (member.address == known.address))
 }
 
 /// Returns the facts that components get about a node of a topology.
@@ -386,11 +386,11 @@ mod tests {
 
     #[test]
     fn address_check_is_throttled_only_for_starting_nodes() {
-        let asked = AddressCheckTimer(AtomicU64::new(1_000));
-        assert!(!asked.is_due(3_000, true));
-        assert!(asked.is_due(3_000, false));
-        assert!(!asked.is_due(32_999, true));
-        assert!(asked.is_due(33_000, true));
-        assert!(!asked.is_due(33_001, true));
+        let queried = AddressCheckTimer(AtomicU64::new(1_000));
+        assert!(!queried.is_due(3_000, true));
+        assert!(queried.is_due(3_000, false));
+        assert!(!queried.is_due(32_999, true));
+        assert!(queried.is_due(33_000, true));
+        assert!(!queried.is_due(33_001, true));
     }
 }

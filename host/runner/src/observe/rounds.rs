@@ -2,16 +2,16 @@
 //! concurrently, and returns a [`Round`] for the job to judge.
 mod answers;
 mod log;
-mod members;
+mod member_matching;
 
 use self::answers::{OwnStateResult, RoundAnswer, RoundAnswers, or_late};
 pub(crate) use self::log::log_round;
-use self::members::{NodesByAddress, nodes_by_address, observed_addresses, schema_view};
-pub(crate) use self::members::{schema_by_node, statuses_by_node};
+use self::member_matching::{NodesByAddress, nodes_by_address, observed_addresses, schema_view};
+pub(crate) use self::member_matching::{schema_by_node, statuses_by_node};
 use crate::{
     NodeQueries,
     locate::locator::{NodeLocator, is_shown_elsewhere},
-    observe::schema::SchemaReader,
+    observe::schema_reader::SchemaReader,
 };
 use quorate_ports::{Clock, Cluster, ClusterError, ClusterErrorKind, OwnState};
 use quorate_ring::{NodeId, RingMember, RingShape, Topology};

@@ -1,5 +1,5 @@
 //! The errors that a node answers with.
-use super::wire::BodyWriter;
+use super::body_codec::BodyWriter;
 
 /// An error, with its message.
 pub(super) enum ErrorResponse {

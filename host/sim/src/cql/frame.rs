@@ -1,7 +1,7 @@
 //! Frames: a header of nine bytes, and a body that may be compressed.
 use std::io;
 
-use super::wire::{BodyReader, BodyWriter};
+use super::body_codec::{BodyReader, BodyWriter};
 
 pub(super) const VERSION: u8 = 4;
 const RESPONSE: u8 = 0x80;

@@ -1,26 +1,26 @@
 //! The nodes' CQL ports: version 4 of the native protocol, with faults. This implementation shares
 //! no code with the product's client, so that a bug can't hide in both.
-mod cells;
-mod connection;
-mod controls;
+mod body_codec;
+mod column_types;
+mod connection_io;
 mod error_response;
-mod event;
-mod fault;
 mod frame;
-mod ports;
-mod query;
-mod select;
-mod server;
-mod session;
-mod tables;
+mod handshake_and_dispatch;
+mod listener;
+mod port_faults;
+mod port_state;
+mod pushed_events;
+mod query_paging;
+mod select_parser;
+mod table_contents;
+mod table_schemas;
+mod test_controls;
 mod tls;
-mod value;
-mod wire;
 
-pub use event::CqlEvent;
-pub use fault::CqlPortFault;
-pub(crate) use ports::CqlPorts;
-pub(crate) use server::CqlServer;
+pub(crate) use listener::CqlServer;
+pub use port_faults::CqlPortFault;
+pub(crate) use port_state::CqlPorts;
+pub use pushed_events::CqlEvent;
 
 /// The port that the nodes name as their own, and that a tunnel must ask for.
 pub(crate) const PORT: u16 = 9042;

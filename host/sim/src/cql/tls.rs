@@ -8,7 +8,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig};
 use tokio_rustls::TlsAcceptor;
 
-use crate::spec::CqlTls;
+use crate::sim_spec::CqlTls;
 
 pub(super) fn acceptor(tls: &CqlTls) -> Result<TlsAcceptor, Box<dyn Error + Send + Sync>> {
     let ciphers = Arc::new(ciphers());

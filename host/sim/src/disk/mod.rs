@@ -1,7 +1,7 @@
 //! A node's installation: real files, laid out as a tarball's are. A process reads the release and
 //! the settings once, when it is launched.
-mod installation;
-mod settings;
+mod cassandra_yaml;
+mod initial_files;
 mod snapshots;
 mod sstables;
 
@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::spec::SimRelease;
-use settings::YamlSettings;
+use crate::sim_spec::SimRelease;
+use cassandra_yaml::YamlSettings;
 
 /// The files of one node's Cassandra. The name of `lib/apache-cassandra-VERSION.jar` tells the
 /// installed release, and an empty jar is a broken one.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::{DiskTable, NodeDisk, entries, name_of};
-use crate::spec::SimRelease;
+use crate::sim_spec::SimRelease;
 
 const DATA: &str = "Data.db";
 const COMPONENTS: [&str; 4] = [DATA, "Index.db", "Statistics.db", "TOC.txt"];

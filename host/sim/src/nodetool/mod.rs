@@ -1,28 +1,28 @@
 //! The simulated nodetool: the same words, columns, exit statuses and errors as the real one of the
 //! spec's version (held against outputs of real nodes by the tests of this crate).
-mod background_view;
-mod cluster_view;
-mod fault;
-mod login;
-mod node_view;
-mod options;
-mod repair;
-mod ring_view;
+mod command_options;
+mod describecluster_gossip;
+mod info_netstats;
+mod jmx_auth;
+mod nodetool_faults;
 #[cfg(test)]
-mod samples;
-mod status_view;
-mod storage;
+mod real_output_tests;
+mod repair;
+mod ring_describering;
+mod sstable_commands;
+mod status_output;
+mod tpstats_hints;
 
 use std::time::Duration;
 
-use crate::cluster::{ClusterState, ProcessPhase};
-use crate::members::SimMember;
-use crate::placement::fraction;
-use crate::reply::ToolReply;
-use crate::spec::SimRelease;
-use crate::world::World;
-pub use fault::NodetoolFault;
-pub(crate) use storage::scrub;
+use crate::cluster_state::{ClusterState, ProcessPhase};
+use crate::node_properties::SimMember;
+use crate::oracle_placement::fraction;
+use crate::shared_state::World;
+use crate::sim_spec::SimRelease;
+use crate::tool_reply::ToolReply;
+pub use nodetool_faults::NodetoolFault;
+pub(crate) use sstable_commands::scrub;
 
 impl NodetoolFault {
     /// Whether a call with these arguments meets it.
@@ -84,7 +84,7 @@ impl CallContext<'_> {
             }
         }
         .ok_or(MEANINGLESS)?;
-        if keyspace.replication == crate::spec::SimReplication::Local {
+        if keyspace.replication == crate::sim_spec::SimReplication::Local {
             return Err(MEANINGLESS_LOCAL);
         }
         let mut owned = vec![0.0; world.members.len()];
@@ -98,7 +98,7 @@ impl CallContext<'_> {
 
     /// The nodes' rows in an order that means nothing, as with real nodes, but is always the same.
     fn shuffled<T>(&self, mut rows: Vec<T>) -> Vec<T> {
-        crate::random::SeededRng::new(self.world.spec.seed).shuffle(&mut rows);
+        crate::seeded_rng::SeededRng::new(self.world.spec.seed).shuffle(&mut rows);
         rows
     }
 }
@@ -214,7 +214,7 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
     if *command == "disablebinary" && forced && version < SimRelease::V5_0_4 {
         return unexpected(rest);
     }
-    let password = match login::password(&parsed) {
+    let password = match jmx_auth::password(&parsed) {
         Ok(password) => password,
         Err(failed) => return failed,
     };
@@ -225,7 +225,7 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
         return repair::run(world, node, rest).await.unwrap_or_else(|failed| failed);
     }
     let disk = world.disks.get(node);
-    if let Some(reply) = disk.and_then(|disk| storage::run(disk, version, command, rest)) {
+    if let Some(reply) = disk.and_then(|disk| sstable_commands::run(disk, version, command, rest)) {
         return reply;
     }
     if *command == "drain" {
@@ -367,7 +367,7 @@ fn connect(
         if !state.management_port_open(now) {
             return Err(refused());
         }
-        login::check(world.spec.jmx_login.as_ref(), host, arguments.user, password)?;
+        jmx_auth::check(world.spec.jmx_login.as_ref(), host, arguments.user, password)?;
         if state.phase == ProcessPhase::Starting {
             let text = "Exception in thread \"main\" java.lang.IllegalArgumentException: Server is not initialized yet, cannot run nodetool.\n\tat org.apache.cassandra.tools.NodeTool.err(NodeTool.java:319)\n\tat org.apache.cassandra.tools.NodeTool.execute(NodeTool.java:282)\n\tat org.apache.cassandra.tools.NodeTool.main(NodeTool.java:85)\n";
             return Err(ToolReply::new(1, "", text));

@@ -1,12 +1,12 @@
 //! `nodetool repair`. The repair is the server's own: it goes on when the caller is gone.
 use std::collections::BTreeSet;
 
-use super::options::CommandOptions;
-use super::{storage, usage_error};
-use crate::repairs::{RepairRecord, contains};
-use crate::reply::ToolReply;
-use crate::spec::SimRelease;
-use crate::world::World;
+use super::command_options::CommandOptions;
+use super::{sstable_commands, usage_error};
+use crate::repair_history::{RepairRecord, contains};
+use crate::shared_state::World;
+use crate::sim_spec::SimRelease;
+use crate::tool_reply::ToolReply;
 
 const OPTIONS: [&str; 8] = [
     "-full|--full",
@@ -75,7 +75,7 @@ fn requested_repair(
     let unknown = || usage_error(&format!("Keyspace [{keyspace}] does not exist."));
     let all = world.ranges(keyspace).ok_or_else(unknown)?;
     if let Some(disk) = world.disks.get(node) {
-        storage::tables(disk, &options.words)?;
+        sstable_commands::tables(disk, &options.words)?;
     }
     let mut own: Vec<_> = all.iter().filter(|range| range.replicas.contains(&node)).collect();
     if options.has("-pr") {

@@ -1,8 +1,8 @@
 //! One SSH server for each node, on the node's own address. It behaves like sshd and can fail on
 //! demand.
-mod channel;
-mod exec;
-mod session;
+mod channel_state;
+mod login_and_channels;
+mod shell_exec;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
@@ -16,8 +16,8 @@ use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::SimError;
 use crate::cql::CqlServer;
-use crate::world::World;
-use session::SessionHandler;
+use crate::shared_state::World;
+use login_and_channels::SessionHandler;
 
 /// Bytes on their way between a socket and its session.
 const PIPE_BYTES: usize = 256 * 1024;

@@ -1,6 +1,6 @@
 //! Builds the bundle: one file that holds an action and its supervisor.
 use super::{lease_scripts, private_files, strip_script};
-use crate::quote;
+use crate::shell_quote;
 use bytes::Bytes;
 use quorate_ports::{Action, PrivateFile, Program, TransportErrorKind};
 use quorate_ssh::TransportFault;
@@ -59,13 +59,13 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Transpo
         head.push_str(&format!(
             "export {}={}\n",
             check_variable_name(name)?,
-            quote::word(&format!("the variable {name}"), &value)?
+            shell_quote::word(&format!("the variable {name}"), &value)?
         ));
     }
     if let Some(name) = required_program(&action.program) {
         // The program that starts the session would report this too, but with its own message and
         // status.
-        let name = quote::word("the program", &name)?;
+        let name = shell_quote::word("the program", &name)?;
         head.push_str(&format!(
             "command -v {name} >/dev/null 2>&1 || {{ printf '%s: not found\\n' {name} >&2; exit 127; }}\n"
         ));
@@ -76,7 +76,7 @@ pub(crate) fn bundle(action: &Action, grace: Duration) -> Result<Bundle, Transpo
     if let Some(text) = text {
         stage.push_str(&format!(
             "printf %s {} >\"$dir/script.$$\" || return 1\n",
-            quote::word("the script", text)?
+            shell_quote::word("the script", text)?
         ));
     }
     let tail = format!("return 0\n}}\n{}", SUPERVISE.as_str());
@@ -144,9 +144,9 @@ fn program<'a>(
         Program::Argv(argv) => Ok((private_files::command(argv, files, PRIVATE_DIR_WORD)?, None)),
         Program::Script { text, interpreter, args } => {
             let mut words = match (interpreter.as_str(), shebang(text)) {
-                ("", Some(words)) => quote::command(&words)?,
+                ("", Some(words)) => shell_quote::command(&words)?,
                 ("", None) => "sh".to_owned(),
-                (interpreter, _) => quote::command(&[interpreter.to_owned()])?,
+                (interpreter, _) => shell_quote::command(&[interpreter.to_owned()])?,
             };
             // A parameter: the action's own variables are set by then, and may have any name.
             words.push_str(" \"$1\"");

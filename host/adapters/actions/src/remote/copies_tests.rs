@@ -15,8 +15,8 @@ fn is_refused(node: &TestNode, action: &Action) -> bool {
         assert_eq!(finished.code(), 0, "{}", node.shell);
         return false;
     };
-    let fault =
-        crate::conflicts::other_copy_fault(why).unwrap_or_else(|| panic!("{}: {why}", node.shell));
+    let fault = crate::job_conflict_faults::other_copy_fault(why)
+        .unwrap_or_else(|| panic!("{}: {why}", node.shell));
     assert_eq!(fault.kind, quorate_ports::TransportErrorKind::Foreign);
     true
 }

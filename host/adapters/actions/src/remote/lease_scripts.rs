@@ -1,7 +1,7 @@
 //! Scripts for leases and fences, which jobs of all accounts share on a node, and the format of
 //! their entry names.
 use super::{PRELUDE, Script, dir_names, script, strip_script};
-use crate::quote;
+use crate::shell_quote;
 use quorate_ports::{
     Fence, JobId, Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, SharedDir,
     TransportErrorKind,
@@ -115,7 +115,7 @@ pub(super) fn lease_dir_variable(place: &SharedDir) -> Result<String, TransportF
                     format!("--lease-dir {dir:?}: {why}"),
                 )
             })?;
-            quote::word("--lease-dir", dir)?
+            shell_quote::word("--lease-dir", dir)?
         }
     };
     Ok(format!("commons={within}/.quorate-{}", short_digest(&place.cluster)))
@@ -146,7 +146,7 @@ fn identity_variables(tenant: &LeaseIdentity) -> Result<String, TransportFault> 
         encode_truncated(host, 32),
         encode_truncated(command, 20)
     );
-    let (whose, who) = (quote::word("the job", &whose)?, quote::word("the job", &who)?);
+    let (whose, who) = (shell_quote::word("the job", &whose)?, shell_quote::word("the job", &who)?);
     Ok(format!("whose={whose} who={who}"))
 }
 

@@ -10,7 +10,7 @@ mod dir_names;
 mod lease_scripts;
 mod private_files;
 
-use crate::quote;
+use crate::shell_quote;
 use bytes::Bytes;
 use quorate_ports::{
     ActionId, BootId, JobId, NodeKey, Nonce, OutputStream, PastAction, ProbeRequest, Query,
@@ -155,7 +155,7 @@ pub(crate) fn start(
             // The shell already has the supervisor.
             let own = text.strip_suffix(bundle::SUPERVISE.as_str());
             let rest = if own.is_some() { "\"$supervise\"" } else { "" };
-            (quote::word("the action", own.unwrap_or(text))? + rest, None)
+            (shell_quote::word("the action", own.unwrap_or(text))? + rest, None)
         }
         None => ("''".to_owned(), Some(bundle.bytes.clone())),
     };
@@ -241,13 +241,13 @@ fn attachment_variables(
     root: Option<&str>,
     from: OutputOffsets,
 ) -> Result<String, TransportFault> {
-    let digest = quote::word("the action's digest", &dir_names::encode_name(claim.digest))?;
+    let digest = shell_quote::word("the action's digest", &dir_names::encode_name(claim.digest))?;
     let (place, boot) = (path_variables(&action_dir_name(claim.id), root)?, boot(claim.boot)?);
     Ok(format!("{place}digest={digest} {boot} out={} err={}\n", from.out, from.err))
 }
 
 fn boot(boot: &BootId) -> Result<String, TransportFault> {
-    Ok(format!("boot={}", quote::word("the node's boot", &boot.0)?))
+    Ok(format!("boot={}", shell_quote::word("the node's boot", &boot.0)?))
 }
 
 /// Runs a query. A fault of its own is a line on standard error that begins with the mark again.
@@ -277,14 +277,17 @@ pub(crate) fn probe(
     request: &ProbeRequest,
     root: Option<&str>,
 ) -> Result<Script, TransportFault> {
-    let words: Result<Vec<_>, _> =
-        request.programs.iter().map(|program| quote::word("a program's name", program)).collect();
+    let words: Result<Vec<_>, _> = request
+        .programs
+        .iter()
+        .map(|program| shell_quote::word("a program's name", program))
+        .collect();
     let variables = format!(
         "{} key= {} run={} me={} nap={}\nset -- {}\n",
         root_variable(root)?,
         lease_scripts::lease_dir_variable(&request.shared_dir)?,
-        quote::word("the look's name", &request.preflight_id)?,
-        quote::word("the node's key", &dir_names::encode_name(&node.0))?,
+        shell_quote::word("the look's name", &request.preflight_id)?,
+        shell_quote::word("the node's key", &dir_names::encode_name(&node.0))?,
         u8::from(request.thorough).to_string().trim_start_matches('0'),
         words?.join(" ")
     );
@@ -293,7 +296,7 @@ pub(crate) fn probe(
 
 /// Checks whether the process that a probe left is still running.
 pub(crate) fn outlived(node: &NodeKey, root: Option<&str>) -> Result<Script, TransportFault> {
-    let me = quote::word("the node's key", &dir_names::encode_name(&node.0))?;
+    let me = shell_quote::word("the node's key", &dir_names::encode_name(&node.0))?;
     Ok(script(
         &format!("{} key= me={me}\n", root_variable(root)?),
         &[&PRELUDE, &UNSHARED, &OUTLIVED],
@@ -301,7 +304,7 @@ pub(crate) fn outlived(node: &NodeKey, root: Option<&str>) -> Result<Script, Tra
 }
 
 fn path_variables(key: &str, root: Option<&str>) -> Result<String, TransportFault> {
-    let key = quote::word("the action's id", key)?;
+    let key = shell_quote::word("the action's id", key)?;
     Ok(format!("{} key={key}\n", root_variable(root)?))
 }
 
@@ -327,7 +330,7 @@ fn root_variable(root: Option<&str>) -> Result<String, TransportFault> {
         )
         .hint("give it from the root, or below the login's home directory: ~/NAME"));
     }
-    Ok(format!("root={}", quote::word("--remote-dir", root)?))
+    Ok(format!("root={}", shell_quote::word("--remote-dir", root)?))
 }
 
 /// Returns a random word that nothing else on the node prints.

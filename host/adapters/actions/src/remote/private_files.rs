@@ -1,5 +1,5 @@
 //! Checks the names of private files, and substitutes their paths in argument lists.
-use crate::quote;
+use crate::shell_quote;
 use quorate_ports::{PrivateFile, TransportErrorKind};
 use quorate_ssh::TransportFault;
 
@@ -24,13 +24,13 @@ pub(super) fn check_names(files: &[PrivateFile]) -> Result<(), TransportFault> {
 /// lie.
 ///
 /// # Errors
-/// Those of [`quote::command`].
+/// Those of [`shell_quote::command`].
 pub(super) fn command(
     argv: &[String],
     files: &[PrivateFile],
     directory: &str,
 ) -> Result<String, TransportFault> {
-    let mut words = quote::command(&argv[..argv.len().min(1)])?;
+    let mut words = shell_quote::command(&argv[..argv.len().min(1)])?;
     for (at, text) in argv.iter().enumerate().skip(1) {
         words.push(' ');
         words.push_str(&word(&format!("argument {at}"), text, files, directory)?);
@@ -41,7 +41,7 @@ pub(super) fn command(
 /// Quotes one argument: literally, or as the path of the private file that it stands for.
 ///
 /// # Errors
-/// As [`quote::word`], which also rejects a placeholder whose file is missing.
+/// As [`shell_quote::word`], which also rejects a placeholder whose file is missing.
 pub(super) fn word(
     what: &str,
     text: &str,
@@ -50,7 +50,7 @@ pub(super) fn word(
 ) -> Result<String, TransportFault> {
     match PrivateFile::find_by_placeholder(files, text) {
         Some(file) => Ok(format!("{directory}/{}", file.name)),
-        None => quote::word(what, text),
+        None => shell_quote::word(what, text),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The scripts, run locally by every installed shell, with pipes in place of a channel.
 use super::*;
-use crate::frames::{Frame, FrameDecoder, ProgramEnd};
+use crate::output_frames::{Frame, FrameDecoder, ProgramEnd};
 use quorate_ports::{Action, Exit, JobId, NodeKey, OutputStream, PrivateFile, Program};
 use std::{
     fs,

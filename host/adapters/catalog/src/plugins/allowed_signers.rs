@@ -1,6 +1,6 @@
 //! Reads a file of allowed signers, in the format of `ssh-keygen -Y verify` and git, and finds the
 //! signer of a signature in it.
-use crate::plugins::{PluginError, Signature, datetime, file_access::read_trusted, signature};
+use crate::plugins::{PluginError, Signature, datetime, signature, trusted_io::read_trusted};
 use quorate_ports::UnixMs;
 use quorate_ssh::list_matches_with_case;
 use ssh_key::PublicKey;

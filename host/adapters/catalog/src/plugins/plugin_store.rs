@@ -4,9 +4,8 @@
 //! `plugins.lock` is the authority. An installation writes it last and a removal writes it first,
 //! so that it never names a missing file.
 use crate::plugins::{
-    ComponentDigest, LockEntry, PluginError, PluginManifest, PluginName, Signature,
-    file_access::{TEMP_SUFFIX, read_stored, read_trusted, write_atomically},
-    lock_file,
+    ComponentDigest, LockEntry, PluginError, PluginManifest, PluginName, Signature, lock_file,
+    trusted_io::{TEMP_SUFFIX, read_stored, read_trusted, write_atomically},
 };
 use quorate_ports::ComponentKind;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Reads the policy files that limit what plugins may do on this machine.
 use crate::plugins::{
-    PluginError, Signature, allowed_signers::AllowedSigners, file_access::read_trusted,
+    PluginError, Signature, allowed_signers::AllowedSigners, trusted_io::read_trusted,
 };
 use quorate_ports::UnixMs;
 use serde::Deserialize;

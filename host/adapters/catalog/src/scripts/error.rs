@@ -1,5 +1,5 @@
 //! The error type for scripts and commands directories.
-use crate::trust::TrustError;
+use crate::file_trust::TrustError;
 use quorate_script_header::Problem;
 use std::{fmt, io, path::Path, path::PathBuf};
 

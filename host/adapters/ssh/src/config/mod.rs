@@ -2,30 +2,30 @@
 //! OpenSSH's ssh_config(5).
 
 mod algorithm_names;
-mod algorithms;
+mod algorithm_selection;
 mod destination;
-mod directives;
-mod expand;
-mod keywords;
-mod parser;
-mod pattern;
-mod proxy;
-mod resolve;
-mod route;
-mod values;
+mod file_parser;
+mod glob_pattern;
+mod host_config;
+mod host_matching;
+mod jump_route;
+mod proxy_settings;
+mod supported_keywords;
+mod token_expansion;
+mod value_parsers;
 
 pub(crate) use algorithm_names::LEGACY_ALGORITHMS;
-pub(crate) use algorithms::{Algorithms, host_keys};
-pub(crate) use directives::MatchExecCache;
-pub use keywords::matters;
-pub(crate) use parser::ConfigFile;
-pub(crate) use pattern::list_matches;
-pub use pattern::{glob, list_matches_with_case};
-pub(crate) use proxy::{Proxy, parse_jump_hosts};
-pub(crate) use resolve::{
+pub(crate) use algorithm_selection::{Algorithms, host_keys};
+pub(crate) use file_parser::ConfigFile;
+pub(crate) use glob_pattern::list_matches;
+pub use glob_pattern::{glob, list_matches_with_case};
+pub(crate) use host_config::{
     AgentSetting, AuthMethod, ConfigResolver, HostConfig, HostKeyPolicy, IdentityFile,
 };
-pub(crate) use route::{SshRoute, host_label};
+pub(crate) use host_matching::MatchExecCache;
+pub(crate) use jump_route::{SshRoute, host_label};
+pub(crate) use proxy_settings::{Proxy, parse_jump_hosts};
+pub use supported_keywords::matters;
 
 #[cfg(test)]
 mod openssh_parity_tests;

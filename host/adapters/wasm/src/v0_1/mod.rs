@@ -1,16 +1,16 @@
 //! The host side of version 0.1 of the contract, `wit/0.1`. An incompatible later version gets its
 //! own module next to this one, so that 0.1 components keep working.
-pub(crate) mod convert;
-mod exports;
-mod files;
-mod imports;
+mod file_imports;
+mod guest_exports;
+mod host_imports;
+pub(crate) mod type_conversion;
 
-pub(crate) use exports::{CommandPlugin, Exports, GuestRefusal, StrategyPlugin};
+pub(crate) use guest_exports::{CommandPlugin, Exports, GuestRefusal, StrategyPlugin};
 
 use crate::{
-    capability::{Capability, CheckedImports, ContractInterface},
     guest_state::GuestState,
-    wasi_imports,
+    import_capabilities::{Capability, CheckedImports, ContractInterface},
+    wasi_linker,
 };
 use bindings::quorate::plugin::{
     cluster, flow, log, nodetool, replicas, script, shell, tunables, types,
@@ -64,7 +64,7 @@ pub(crate) fn linker(
     imports: &CheckedImports,
 ) -> wasmtime::Result<Linker<GuestState>> {
     let mut linker = Linker::new(engine);
-    wasi_imports::add_to_linker(&mut linker)?;
+    wasi_linker::add_to_linker(&mut linker)?;
     imports.interfaces().iter().try_for_each(|interface| link(&mut linker, *interface))?;
     Ok(linker)
 }

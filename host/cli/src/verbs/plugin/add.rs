@@ -4,7 +4,9 @@ use super::{
     consent::{ConsentRequest, ConsentSubject},
     describe, with_compile_message,
 };
-use crate::{args::AddArgs, commands::verb_names, plugin_args, ui::printing::print_line};
+use crate::{
+    args::AddArgs, command_catalog::verb_names, manifest_flags, ui::stdout_stderr::print_line,
+};
 use quorate_engine::{EngineError, PluginManager, PluginManifest, PluginName, bundled_manifests};
 use quorate_ports::ComponentKind;
 use std::path::Path;
@@ -19,7 +21,7 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
     let (name, entry) = plugins.build_lock_entry(&offer, &described, args.name.as_deref())?;
     check_name_is_free(plugins, &name, entry.kind)?;
     if let PluginManifest::Command(manifest) = &described
-        && let Some(why) = plugin_args::argument_conflict(manifest)
+        && let Some(why) = manifest_flags::argument_conflict(manifest)
     {
         return Err(EngineError::unreadable(format!("it can't be used: {why}")).at(&offer.source));
     }

@@ -2,7 +2,7 @@
 use super::describe;
 use crate::{
     args::BuildArgs,
-    ui::printing::{eprint_line, print_line},
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{EngineError, PluginManager};
 use std::{

@@ -2,7 +2,7 @@
 use super::{describe, list::plugin_json};
 use crate::{
     args::{InfoArgs, OutputFormat},
-    ui::printing::print_line,
+    ui::stdout_stderr::print_line,
 };
 use quorate_engine::{EngineError, InstalledPlugin, PluginCandidate, PluginManager};
 use serde_json::{Value, json};

@@ -2,9 +2,9 @@
 use super::describe::join_names;
 use crate::{
     args::OutputFormat,
-    commands::{shadowed_error, verb_names},
-    error,
-    ui::printing::{eprint_line, print_line},
+    command_catalog::{shadowed_error, verb_names},
+    error_output,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{EngineError, InstalledPlugin, PluginManager, is_reserved};
 use quorate_ports::ComponentKind;
@@ -33,13 +33,13 @@ pub(crate) fn list(plugins: &PluginManager, output: OutputFormat) -> Result<u8, 
         print_line(&format!("{:<20} {version:<10} {kind:<9} {granted}", &*plugin.name));
     }
     for why in all.iter().filter_map(|plugin| plugin.manifest.as_ref().err()) {
-        eprint_line(&error::text(why));
+        eprint_line(&error_output::text(why));
     }
     let verbs = verb_names();
     for InstalledPlugin { name, entry, .. } in &all {
         let is_own = is_reserved(name, entry.kind);
         if is_own || entry.kind == ComponentKind::Command && verbs.contains(&**name) {
-            eprint_line(&error::text(&shadowed_error(name, entry)));
+            eprint_line(&error_output::text(&shadowed_error(name, entry)));
         }
     }
     Ok(0)

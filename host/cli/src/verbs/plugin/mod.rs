@@ -16,9 +16,9 @@ mod wrap;
 
 use crate::{
     args::{PluginArgs, PluginVerb, PushArgs},
-    client::home,
     clock::clock,
-    ui::printing::{eprint_line, print_line},
+    terminal_client::home,
+    ui::stdout_stderr::{eprint_line, print_line},
     verbs::compile::compiler,
 };
 use quorate_engine::{EngineError, PluginManager};

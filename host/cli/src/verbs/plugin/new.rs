@@ -1,5 +1,5 @@
 //! `plugin new`: creates a plugin project from a template.
-use crate::{args::NewArgs, commands::verb_names, ui::printing::print_line};
+use crate::{args::NewArgs, command_catalog::verb_names, ui::stdout_stderr::print_line};
 use quorate_engine::{EngineError, PluginName, is_reserved};
 use quorate_ports::ComponentKind;
 use quorate_templates::{ProjectFile, project_files};

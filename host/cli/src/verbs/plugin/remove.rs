@@ -1,5 +1,5 @@
 //! `plugin remove`: uninstalls a plugin.
-use crate::ui::printing::print_line;
+use crate::ui::stdout_stderr::print_line;
 use quorate_engine::{EngineError, PluginManager};
 
 /// Removes a plugin. Returns the exit code.

@@ -7,8 +7,8 @@ use super::{
 };
 use crate::{
     args::TestArgs,
-    plugin_args, spec,
-    ui::printing::{eprint_line, print_line},
+    flags_to_spec, manifest_flags,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_contract::Manifest;
 use quorate_engine::{
@@ -111,7 +111,7 @@ fn parse_node_file(text: &str) -> Result<(String, Vec<u8>), EngineError> {
 
 /// Parses the command's flags into a spec.
 fn parse_spec(manifest: &Manifest, words: &[String]) -> Result<Spec, EngineError> {
-    let command = plugin_args::subcommand(manifest)
+    let command = manifest_flags::subcommand(manifest)
         .override_usage("quorate plugin test FILE -- [ARGUMENTS OF THE COMMAND]");
     // No host is contacted.
     let before = [manifest.name.as_str(), "--seed-host", "nobody"].map(str::to_owned);
@@ -120,7 +120,7 @@ fn parse_spec(manifest: &Manifest, words: &[String]) -> Result<Spec, EngineError
         let text = error.render().to_string();
         EngineError::usage(text.trim_start_matches("error: ").trim_end())
     })?;
-    Ok(spec::from_matches(manifest, &matches)?.0)
+    Ok(flags_to_spec::from_matches(manifest, &matches)?.0)
 }
 
 /// Returns the path of the component. A script is first wrapped into a component in `dir`.

@@ -6,9 +6,10 @@ use super::{
 };
 use crate::{
     args::UpdateArgs,
-    error, plugin_args,
-    program::with_invoked_name,
-    ui::printing::{eprint_line, print_line},
+    error_output,
+    invoked_name::with_invoked_name,
+    manifest_flags,
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_contract::Manifest;
 use quorate_engine::{
@@ -29,8 +30,8 @@ pub(crate) async fn update(plugins: &PluginManager, args: &UpdateArgs) -> Result
     for plugin in if args.name.is_empty() { plugins.list()? } else { named? } {
         if let Err(mut why) = update_one(plugins, &plugin, args).await {
             why.message = format!("{} stays as it is: {}", plugin.name, why.message);
-            eprint_line(&with_invoked_name(&error::text(&why)));
-            code = error::exit_status(&why) as u8;
+            eprint_line(&with_invoked_name(&error_output::text(&why)));
+            code = error_output::exit_status(&why) as u8;
         }
     }
     Ok(code)
@@ -120,7 +121,7 @@ fn check_new_arguments(new: &Manifest, before: Option<&PluginManifest>) -> Resul
     };
     let arguments = new.arguments.iter().filter(|argument| !had(&argument.name));
     let added = Manifest { arguments: arguments.cloned().collect(), ..new.clone() };
-    match plugin_args::argument_conflict(&added) {
+    match manifest_flags::argument_conflict(&added) {
         None => Ok(()),
         Some(why) => Err(EngineError::unreadable(format!("it can't be used: {why}"))),
     }

@@ -2,8 +2,8 @@
 use super::describe;
 use crate::{
     args::{DisplayArgs, OutputFormat},
-    client::{Passwords, open_components, open_session},
-    ui::printing::print_line,
+    terminal_client::{Passwords, open_components, open_session},
+    ui::stdout_stderr::print_line,
 };
 use quorate_engine::EngineError;
 use quorate_journal::{ActionUsage, GrantRecord, JobCommand, JobView, action_usage};

@@ -1,7 +1,7 @@
 //! `plugin wrap`: turns a script into a component, without any toolchain.
 use crate::{
     args::WrapArgs,
-    ui::printing::{eprint_line, print_line},
+    ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{EngineError, wrap_script as wrapped};
 use std::{

@@ -18,7 +18,7 @@
 //! not held against a real node. They have known two forms: one has no identifier and lists the
 //! members as `/10.0.0.1:7000,/10.0.0.2:7000`. A nodetool that is newer than its server prints
 //! `null` for what the server doesn't tell.
-use super::{ParseError, address, lines::LineReader};
+use super::{ParseError, address, line_reader::LineReader};
 use crate::{Address, Replication};
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 use core::str::FromStr;

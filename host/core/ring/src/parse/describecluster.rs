@@ -27,7 +27,8 @@
 //! Where keyspaces differ in their replication, 4.1 prints a line `Error: …` before the data
 //! centers and 5.0 a line `Note: …` at the end; both mean nothing but that ownership can't be told.
 use super::{
-    ParseError, address, lines::LineReader, lines::NumberedLine, replication::replication,
+    ParseError, address, line_reader::LineReader, line_reader::NumberedLine,
+    replication_options::replication,
 };
 use crate::{
     Address, ClusterDescription, ClusterName, DataCenter, Keyspace, KeyspaceName, Replication,

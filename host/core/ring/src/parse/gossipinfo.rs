@@ -11,7 +11,7 @@
 //!
 //! Before the slash stands the node's name, where Java knows it. A value may hold any punctuation.
 //! More states come with every version: those that aren't needed are passed over.
-use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
+use super::{ParseError, address, line_reader::LineReader, line_reader::NumberedLine};
 use crate::{Address, HostId};
 use alloc::{collections::BTreeMap, string::String};
 

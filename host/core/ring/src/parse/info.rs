@@ -2,7 +2,7 @@
 //!
 //! Each line has the form `Name : value`. Every version adds lines; those that are not needed are
 //! ignored.
-use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
+use super::{ParseError, address, line_reader::LineReader, line_reader::NumberedLine};
 use crate::{DataCenter, HostId, Rack};
 
 /// A node's own state, from `nodetool info`.

@@ -11,7 +11,7 @@
 //! …
 //! Gossip messages                 n/a         0            360         0
 //! ```
-use super::{ParseError, address, lines::LineReader};
+use super::{ParseError, address, line_reader::LineReader};
 use alloc::{string::String, vec::Vec};
 
 /// A node's operation mode and streams.

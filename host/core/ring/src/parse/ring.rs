@@ -21,7 +21,7 @@
 //! or a remark, show that no data center is lacking.
 use super::{
     ParseError, address,
-    lines::{LineReader, NumberedLine},
+    line_reader::{LineReader, NumberedLine},
 };
 use crate::{DataCenter, NodeMode, OwnedToken, Partitioner, Token};
 use alloc::{

@@ -10,7 +10,7 @@
 //!
 //! Note: Non-system keyspaces don't have the same replication settings, …
 //! ```
-use super::{ParseError, address, lines::LineReader, lines::NumberedLine};
+use super::{ParseError, address, line_reader::LineReader, line_reader::NumberedLine};
 use crate::{Address, DataCenter, HostId, NodeStatus, Rack, RingMember};
 use alloc::{
     collections::BTreeSet,
@@ -265,8 +265,8 @@ impl StatusHeader {
             return number.into();
         }
         let next = self.0.get(i + 1).and_then(|(_, start)| byte_offset(row, *start));
-        let begun = row.len() - rest.len();
-        if let Some(next) = next.filter(|next| *next >= begun && row[..*next].ends_with(' ')) {
+        let offset = row.len() - rest.len();
+        if let Some(next) = next.filter(|next| *next >= offset && row[..*next].ends_with(' ')) {
             *rest = &row[next..];
         }
         "?".into()

@@ -12,7 +12,7 @@
 //!
 //! 3.0 prints no total, and `Keyspace: shop` without the space, as 5.0 does. A keyspace without
 //! tables isn't listed; it holds nothing.
-use super::{ParseError, lines::LineReader};
+use super::{ParseError, line_reader::LineReader};
 use crate::KeyspaceName;
 use alloc::{collections::BTreeSet, format, vec::Vec};
 

@@ -1,5 +1,5 @@
 //! The answers of the nodes during one round, as they arrive.
-use super::members::{NodesByAddress, statuses_by_node};
+use super::member_matching::{NodesByAddress, statuses_by_node};
 use quorate_ports::{ClusterError, OwnState, SchemaReport};
 use quorate_ring::{NodeId, RingMember, RingShape, Topology};
 use quorate_schedule::{Gauge, Measurements, RingView, SubjectReport, SubjectState};

@@ -1,8 +1,8 @@
 //! The log event of a finished round.
 use quorate_schedule::Round;
 
-/// Logs the result of [`super::RoundRunner::run_round`]. Leaves out the text of a failure, which may
-/// quote a node's output.
+/// Logs the result of [`super::RoundRunner::run_round`]. Leaves out the text of a failure, which
+/// may quote a node's output.
 pub(crate) fn log_round(result: &Result<Option<Round>, String>) {
     match result {
         Ok(Some(round)) => {

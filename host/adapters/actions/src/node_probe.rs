@@ -1,0 +1,288 @@
+//! Probes a node before a job touches it: runs the probe script and parses its output into a
+//! `Probe`.
+use crate::{
+    remote::{self, Script, decode_name, job_id_from_dir},
+    script_shell::{ScriptInput, Shell},
+    script_site::RemoteNodes,
+};
+use bytes::Bytes;
+use quorate_ports::{
+    ClockSkew, DetachMethod, DirectoryPeer, LiveAction, NodeHost, Probe, ProbeRequest,
+    TransportErrorKind,
+};
+use quorate_ssh::{ChannelLifetime, ChannelOutput, SshConnection, TransportFault, one_line};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tokio::time::timeout;
+
+/// Enough for thousands of running actions, or of nodes that share a directory.
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
+
+/// Probes a node.
+///
+/// # Errors
+/// The node is unreachable, or does not run our shell.
+pub(crate) async fn probe(
+    nodes: &RemoteNodes,
+    target: &NodeHost,
+    request: &ProbeRequest,
+) -> Result<Probe, TransportFault> {
+    let root = nodes.remote_dir.as_deref();
+    let script = remote::probe(&target.key, request, root)?;
+    let connection = nodes.connections.get(&target.host).await?;
+    let output = run_script(nodes, &connection, script, request.timeout).await?;
+    let mut probe = parse_probe(&output)?;
+    if request.thorough {
+        probe.max_sessions = Some(connection.count_max_sessions().await?);
+        nodes.connections.evict(connection, &target.host).await;
+        let connection = nodes.connections.get(&target.host).await?;
+        let script = remote::outlived(&target.key, root)?;
+        let output = run_script(nodes, &connection, script, request.timeout).await?;
+        probe.survives_disconnect = parse_outlives(&output)?;
+    }
+    Ok(probe)
+}
+
+/// The output of a script, with its timing.
+pub(crate) struct ScriptOutput {
+    pub(crate) text: String,
+    sent_at: Duration,
+    /// When its first line arrived.
+    first_line_at: Duration,
+}
+
+fn now() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+}
+
+/// Runs a script within `limit`. Opening the shell is not counted, because many callers may be
+/// queued for it.
+pub(crate) async fn run_script(
+    nodes: &RemoteNodes,
+    connection: &SshConnection,
+    script: Script,
+    limit: Duration,
+) -> Result<ScriptOutput, TransportFault> {
+    match timeout(
+        limit,
+        collect_output(nodes.open_shell(connection, ChannelLifetime::Brief).await?, script),
+    )
+    .await
+    {
+        Ok(output) => output,
+        Err(_) => Err(TransportFault::new(
+            TransportErrorKind::TimedOut,
+            format!("its shell did not answer within {} s", limit.as_secs()),
+        )
+        .hint("is the machine overloaded, or does a directory hang (NFS)?")),
+    }
+}
+
+async fn collect_output(mut shell: Shell, script: Script) -> Result<ScriptOutput, TransportFault> {
+    let sent_at = now();
+    shell.start(script, ScriptInput::Bytes(Bytes::new()));
+    let mut bytes = Vec::new();
+    let (mut began, mut exit) = (None, None);
+    loop {
+        match shell.next().await? {
+            ChannelOutput::Stdout(more) => {
+                bytes.extend_from_slice(&more);
+                if bytes.len() > MAX_OUTPUT_BYTES {
+                    let message =
+                        format!("the look at the node printed more than {MAX_OUTPUT_BYTES} bytes");
+                    return Err(TransportFault::new(TransportErrorKind::TooMuchOutput, message));
+                }
+                if bytes.contains(&b'\n') {
+                    began.get_or_insert_with(now);
+                }
+            }
+            ChannelOutput::Stderr(_) => {}
+            ChannelOutput::Exit(how) => exit = Some(how),
+            ChannelOutput::Closed => break,
+        }
+    }
+    if !shell.has_started() {
+        return Err(shell.not_started_fault(exit));
+    }
+    let text = marked_lines(&String::from_utf8_lossy(&bytes), shell.mark());
+    Ok(ScriptOutput { text, sent_at, first_line_at: began.unwrap_or_else(now) })
+}
+
+/// Extracts our script's lines, which are the text after the mark. Ignores anything else that the
+/// node prints.
+fn marked_lines(printed: &str, mark: &str) -> String {
+    let head = format!("{mark} ");
+    let after_mark =
+        |line: &str| line.split_once(&head).map(|(_, after_mark)| format!("{after_mark}\n"));
+    printed.lines().filter_map(after_mark).collect()
+}
+
+/// Parses the output of the probe script.
+fn parse_probe(output: &ScriptOutput) -> Result<Probe, TransportFault> {
+    let mut probe = Probe::default();
+    let mut ended = false;
+    for line in output.text.lines() {
+        let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
+        let value = || one_line(rest);
+        match word {
+            "clock" => probe.clock_skew = clock_skew(rest, output.sent_at, output.first_line_at),
+            "user" => probe.user = value(),
+            "directory" => probe.directory = value(),
+            "boot" => probe.boot_id = Some(value()),
+            "missing" if probe.missing_tools.contains(&value()) => {}
+            "missing" => probe.missing_tools.push(value()),
+            "absent" => probe.missing_programs.push(value()),
+            "detaching" => {
+                probe.detach_method = match rest {
+                    "setsid" => DetachMethod::Setsid,
+                    "job-control" => DetachMethod::JobControl,
+                    "no" => DetachMethod::Impossible,
+                    _ => return Err(protocol_fault(line)),
+                }
+            }
+            // A disk that is more than full has a negative number.
+            "kib" => probe.free_kib = rest.parse::<i64>().ok().map(|free| free.max(0) as u64),
+            "files" => probe.free_files = rest.parse::<i64>().ok().map(|free| free.max(0) as u64),
+            "system" => probe.file_system = Some(value()),
+            "unwritable" => probe.write_error = Some(value()),
+            "unseen" => probe.shared_dir_error = Some(value()),
+            "sharing" => {
+                let (node, boot_id) = rest.split_once(' ').unwrap_or((rest, ""));
+                let boot_id = (!boot_id.is_empty() && boot_id != "-").then(|| one_line(boot_id));
+                probe
+                    .directory_peers
+                    .push(DirectoryPeer { node: one_line(&decode_name(node)), boot_id });
+            }
+            "live" => {
+                let (job, action) = rest.split_once(' ').ok_or_else(|| protocol_fault(line))?;
+                let (job, action) =
+                    (one_line(&job_id_from_dir(job)), one_line(&decode_name(action)));
+                probe.live_actions.push(LiveAction { job, action });
+            }
+            // From the prelude: there is no directory.
+            "fault" => {
+                probe.write_error = Some(value());
+                "the directory of actions".clone_into(&mut probe.directory);
+                "the login".clone_into(&mut probe.user);
+                // Nothing else was checked.
+                probe.detach_method = DetachMethod::Setsid;
+                ended = true;
+            }
+            "looked" => ended = true,
+            _ => return Err(protocol_fault(line)),
+        }
+    }
+    match ended {
+        true => Ok(probe),
+        false => Err(TransportFault::new(
+            TransportErrorKind::Disconnected,
+            "the look at the node broke off",
+        )),
+    }
+}
+
+/// Returns bounds for how far the node's clock is ahead. The clock was read after the script was
+/// sent and before its line arrived.
+fn clock_skew(clock: &str, sent: Duration, received_at: Duration) -> Option<ClockSkew> {
+    let (seconds, fraction) = clock.split_once('.').unwrap_or((clock, ""));
+    let seconds: i64 = seconds.parse().ok()?;
+    let digits: String = fraction.chars().chain("000".chars()).take(3).collect();
+    let read_ms = seconds.checked_mul(1000)?.checked_add(digits.parse().ok()?)?;
+    // Whole seconds were cut off.
+    let uncertain = if fraction.is_empty() { 999 } else { 0 };
+    let (sent, received_at) = (sent.as_millis() as i64, received_at.as_millis() as i64);
+    Some(ClockSkew { min_ms: read_ms - received_at, max_ms: read_ms + uncertain - sent })
+}
+
+fn parse_outlives(output: &ScriptOutput) -> Result<Option<bool>, TransportFault> {
+    let line = output.text.lines().next().unwrap_or_default();
+    match line {
+        "outlives yes" => Ok(Some(true)),
+        "outlives no" => Ok(Some(false)),
+        // No process could be left running, which the probe has already reported.
+        "outlives unknown" => Ok(None),
+        _ if line.starts_with("fault ") => Ok(None),
+        _ => Err(protocol_fault(line)),
+    }
+}
+
+fn protocol_fault(line: &str) -> TransportFault {
+    let excerpt = one_line(line);
+    TransportFault::new(
+        TransportErrorKind::Node,
+        format!("the look at the node printed what it never should: {excerpt:?}"),
+    )
+    .hint("does something on the node print into every session?")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn script_output(text: &str) -> ScriptOutput {
+        ScriptOutput {
+            text: text.into(),
+            sent_at: Duration::from_millis(99_900),
+            first_line_at: Duration::from_millis(100_300),
+        }
+    }
+
+    #[test]
+    fn parses_probe_lines() {
+        let probe = parse_probe(&script_output(
+            "clock 100.250\nuser ann\ndirectory /d e/.quorate\nboot b\nmissing ls -ln\nabsent nodetool\n\
+             detaching job-control\nfiles 12\nkib -3\nsystem nfs4\nsharing fe80%3A%3A1 c\nsharing n2 -\n\
+             live k3f9,00000000000000ab n%20x,main,1,2\nunwritable no room\nlooked\n",
+        ))
+        .unwrap();
+        assert_eq!(probe.clock_skew, Some(ClockSkew { min_ms: -50, max_ms: 350 }));
+        assert_eq!((probe.user.as_str(), probe.directory.as_str()), ("ann", "/d e/.quorate"));
+        assert_eq!(
+            (probe.missing_tools, probe.missing_programs),
+            (vec!["ls -ln".into()], vec!["nodetool".into()])
+        );
+        assert_eq!((probe.free_kib, probe.free_files), (Some(0), Some(12)));
+        assert_eq!(probe.detach_method, DetachMethod::JobControl);
+        let sharer = |node: &str, boot: Option<&str>| DirectoryPeer {
+            node: node.into(),
+            boot_id: boot.map(Into::into),
+        };
+        assert_eq!(probe.directory_peers, [sharer("fe80::1", Some("c")), sharer("n2", None)]);
+        assert_eq!(
+            probe.live_actions,
+            [LiveAction { job: "k3f9".into(), action: "n x,main,1,2".into() }]
+        );
+        assert_eq!(probe.write_error.as_deref(), Some("no room"));
+    }
+
+    #[test]
+    fn ignores_unmarked_output() {
+        let printed = "mk user ann\nwelcome\nWelcome back!mk directory /d\nmk\nlooked\nmk looked\n";
+        assert_eq!(marked_lines(printed, "mk"), "user ann\ndirectory /d\nlooked\n");
+    }
+
+    #[test]
+    fn rejects_truncated_or_foreign_output() {
+        for (text, kind) in [
+            ("", TransportErrorKind::Disconnected),
+            ("user ann\n", TransportErrorKind::Disconnected),
+            ("welcome\nlooked\n", TransportErrorKind::Node),
+            ("detaching perhaps\nlooked\n", TransportErrorKind::Node),
+        ] {
+            assert_eq!(parse_probe(&script_output(text)).unwrap_err().kind, kind, "{text}");
+        }
+        assert!(parse_outlives(&script_output("")).is_err());
+        let probe = parse_probe(&script_output("fault HOME is not set\n")).unwrap();
+        assert_eq!(probe.write_error.as_deref(), Some("HOME is not set"));
+    }
+
+    #[test]
+    fn whole_second_clock_widens_skew_bounds() {
+        let of = |clock: &str| {
+            parse_probe(&script_output(&format!("clock {clock}\nlooked\n"))).unwrap().clock_skew
+        };
+        assert_eq!(of("100"), Some(ClockSkew { min_ms: -300, max_ms: 1099 }));
+        assert_eq!(of("100.5"), Some(ClockSkew { min_ms: 200, max_ms: 600 }));
+        assert_eq!(of("%s"), None);
+        assert_eq!(of(""), None);
+    }
+}

@@ -1,0 +1,188 @@
+//! Implements the [`Cluster`] port with CQL first and nodetool as the fallback.
+use crate::{
+    CqlOptions,
+    connection_pool::ConnectionPool,
+    topology_from_tables::{ClusterTables, differences},
+};
+use quorate_ports::{
+    BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
+    CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
+};
+use quorate_ring::{RingMember, Topology};
+use std::sync::Arc;
+
+/// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
+/// Queries to a bare host still use nodetool: only a host id proves that a port belongs to the
+/// intended node.
+pub struct CqlFirstCluster {
+    nodetool: Arc<dyn Cluster>,
+    pool: ConnectionPool,
+}
+
+impl CqlFirstCluster {
+    /// Creates the adapter without connecting.
+    pub fn new(nodetool: Arc<dyn Cluster>, options: CqlOptions) -> Self {
+        Self { nodetool, pool: ConnectionPool::new(options) }
+    }
+
+    async fn read_tables(&self, node: &CqlNode) -> Result<Result<ClusterTables, String>, CqlError> {
+        let connection = self.pool.connection(node).await?;
+        let read = connection.with_session(|session| async move {
+            self.pool.client_addresses.refresh(&session).await?;
+            ClusterTables::read(&session).await
+        });
+        match read.await {
+            Err(error) if error.kind == CqlErrorKind::Unsupported => Ok(Err(error.message)),
+            read => read,
+        }
+    }
+
+    /// Reads the topology from the tables, or from nodetool with a note that gives the reason.
+    async fn read_with_fallback(
+        &self,
+        seed: &NodeHost,
+        given: &ReplicationOverrides,
+    ) -> Result<DiscoveredTopology, ClusterError> {
+        let node = CqlNode { host: seed.host.clone(), address: None, host_id: None };
+        let tables = match self.read_tables(&node).await {
+            Ok(tables) => tables,
+            Err(error) => return self.fall_back_to_nodetool(seed, given, error).await,
+        };
+        let mut notes = Vec::new();
+        let read = match tables {
+            Err(reason) => Err(reason),
+            Ok(tables) => {
+                tables.to_topology(self.nodetool.ring_members(seed).await?).and_then(|topology| {
+                    let found = differences(&seed.host, &tables.owners, &topology);
+                    notes.extend(found.ghosts);
+                    found.tokens.map_or(Ok(topology), Err)
+                })
+            }
+        };
+        match read {
+            Ok(topology) => {
+                Topology::check_given_replications(&topology.keyspaces, given).map_err(
+                    |error| ClusterError {
+                        kind: ClusterErrorKind::Unusable,
+                        message: format!("{}: {error}", seed.host),
+                        hint: "correct --rf, or leave it out".into(),
+                    },
+                )?;
+                Ok(DiscoveredTopology { topology, notes, from_tables: true })
+            }
+            Err(reason) => {
+                let mut map = self.nodetool.read_topology(seed, given).await?;
+                map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
+                map.notes.extend(notes);
+                Ok(map)
+            }
+        }
+    }
+
+    /// Reads the topology with nodetool after the seed's CQL port failed. If nodetool fails too,
+    /// the seed is down, and nodetool's error describes that better.
+    async fn fall_back_to_nodetool(
+        &self,
+        seed: &NodeHost,
+        given: &ReplicationOverrides,
+        mut error: CqlError,
+    ) -> Result<DiscoveredTopology, ClusterError> {
+        let mut map = self.nodetool.read_topology(seed, given).await?;
+        let nodes = &map.topology.nodes;
+        // Behind an alias or a NAT, the port may listen at an address that only the topology has.
+        if matches!(error.kind, CqlErrorKind::Closed | CqlErrorKind::Unreachable)
+            && nodes.iter().all(|node| node.address.to_string() != seed.host)
+            && let Ok(own) = self.nodetool.own_state(seed).await
+            && let Some(node) = nodes.iter().find(|it| it.host_id.as_ref() == Some(&own.host_id))
+        {
+            match self.read_tables(&CqlNode::new(seed, node)).await {
+                Err(again) => error = again,
+                Ok(_) => {
+                    let reason = format!("{} takes clients at {} only", seed.host, node.address);
+                    map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
+                    return Ok(map);
+                }
+            }
+        }
+        self.pool.fall_back(error)?;
+        Ok(map)
+    }
+}
+
+impl Cluster for CqlFirstCluster {
+    fn read_topology<'a>(
+        &'a self,
+        seed: &'a NodeHost,
+        given: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
+        Box::pin(self.read_with_fallback(seed, given))
+    }
+
+    fn read_topology_by_nodetool<'a>(
+        &'a self,
+        seed: &'a NodeHost,
+        given: &'a ReplicationOverrides,
+    ) -> BoxFuture<'a, Result<DiscoveredTopology, ClusterError>> {
+        self.nodetool.read_topology(seed, given)
+    }
+
+    fn cql(&self) -> Option<&dyn Cql> {
+        Some(&self.pool)
+    }
+
+    fn ring_members<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<RingMember>, ClusterError>> {
+        self.nodetool.ring_members(node)
+    }
+
+    fn own_state<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<OwnState, ClusterError>> {
+        self.nodetool.own_state(node)
+    }
+
+    fn streams<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<String>, ClusterError>> {
+        self.nodetool.streams(node)
+    }
+
+    fn schema_versions<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<SchemaReport, ClusterError>> {
+        self.nodetool.schema_versions(node)
+    }
+
+    fn mode<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
+        self.nodetool.mode(node)
+    }
+
+    fn version<'a>(&'a self, node: &'a NodeHost) -> BoxFuture<'a, Result<String, ClusterError>> {
+        self.nodetool.version(node)
+    }
+
+    fn measure<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        gauge: Gauge,
+    ) -> BoxFuture<'a, Result<u64, ClusterError>> {
+        self.nodetool.measure(node, gauge)
+    }
+
+    fn program(&self) -> &str {
+        self.nodetool.program()
+    }
+
+    fn runs_locally(&self) -> bool {
+        self.nodetool.runs_locally()
+    }
+
+    fn nodetool_command(&self, host: &str, args: &[String]) -> CommandLine {
+        self.nodetool.nodetool_command(host, args)
+    }
+}

@@ -1,0 +1,158 @@
+//! Reads the cluster's topology from one node.
+use crate::{
+    Nodetool, NodetoolError,
+    pre_4_0_topology::{LegacyDescription, all_ranges, describe_legacy},
+    read_ranges::describe_ranges,
+};
+use quorate_ports::{
+    ClusterError, ClusterErrorKind, DiscoveredTopology, NodeHost, ReplicationOverrides,
+};
+use quorate_ring::{
+    Address, ClusterDescription, Keyspace, NodeMode, OwnedToken, Partitioner, Replication,
+    RingMember, Topology, TopologyError,
+    parse::{self, DescribeClusterOutput},
+};
+
+/// Maximum number of ranges, over all keyspaces, that are read to compare them with the tokens. One
+/// keyspace of a thousand nodes with 256 tokens each prints some 100 MB.
+const MAX_COMPARED_RANGES: usize = 100_000;
+
+/// Failure to read the topology.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum TopologyReadError {
+    /// The node gave no usable answer.
+    #[error(transparent)]
+    Nodetool(#[from] NodetoolError),
+    /// Its answers don't fit together.
+    #[error("{host}: {error}")]
+    Topology {
+        /// The node.
+        host: String,
+        /// What doesn't fit.
+        error: TopologyError,
+        /// The commands with which the operator can see the inconsistency.
+        manual_command: String,
+    },
+}
+
+impl From<TopologyReadError> for ClusterError {
+    fn from(error: TopologyReadError) -> Self {
+        let message = error.to_string();
+        let hint = match error {
+            TopologyReadError::Nodetool(error) => return error.into(),
+            TopologyReadError::Topology {
+                error: TopologyError::UnknownReplication(keyspace),
+                ..
+            } => {
+                format!("say it: --rf {keyspace}:DC=N,DC=N")
+            }
+            TopologyReadError::Topology {
+                error:
+                    TopologyError::GivenFactorMismatch { .. }
+                    | TopologyError::GivenReplicationMismatch { .. },
+                ..
+            } => "correct --rf, or leave it out".into(),
+            TopologyReadError::Topology { manual_command, .. } => {
+                format!("look at it: {manual_command}")
+            }
+        };
+        Self { kind: ClusterErrorKind::Unusable, message, hint }
+    }
+}
+
+/// Reads the topology from one node. Inconsistent answers may be from different moments, so in that
+/// case all are read once more.
+pub(crate) async fn read(
+    nodetool: &Nodetool,
+    seed: &NodeHost,
+    given: &ReplicationOverrides,
+) -> Result<DiscoveredTopology, TopologyReadError> {
+    let first = read_once(nodetool, seed, given).await;
+    match &first {
+        Ok(map) if map.topology.mismatches.is_empty() => first,
+        Ok(_) | Err(TopologyReadError::Topology { .. }) => read_once(nodetool, seed, given).await,
+        Err(_) => first,
+    }
+}
+
+async fn read_once(
+    nodetool: &Nodetool,
+    seed: &NodeHost,
+    given: &ReplicationOverrides,
+) -> Result<DiscoveredTopology, TopologyReadError> {
+    let (rows, answer) = tokio::try_join!(
+        nodetool.query(seed, &["status"], parse::members),
+        nodetool.query(seed, &["describecluster"], parse::describecluster_of_any_version),
+    )?;
+    let inconsistent = |error| {
+        let manual_command = |command| nodetool.call.manual_command(&seed.host, &[command]);
+        let manual_command =
+            format!("{}; {}", manual_command("status"), manual_command("describecluster"));
+        TopologyReadError::Topology { host: seed.host.clone(), error, manual_command }
+    };
+    let class = match &answer {
+        DescribeClusterOutput::Full(description) => &description.partitioner,
+        DescribeClusterOutput::SchemaOnly(schema) => &schema.partitioner,
+    };
+    let partitioner = Partitioner::from_class(class)
+        .ok_or_else(|| inconsistent(TopologyError::UnknownPartitioner(class.clone())))?;
+    let ring = nodetool.query(seed, &["ring"], |text| parse::ring(partitioner, text));
+    let ring = ring.await?;
+    let (cluster, unknown_keyspaces, notes) = match answer {
+        DescribeClusterOutput::Full(description) => (description, Vec::new(), Vec::new()),
+        DescribeClusterOutput::SchemaOnly(schema) => {
+            let LegacyDescription { cluster, unknown_keyspaces, notes } =
+                describe_legacy(nodetool, seed, schema, &rows, given).await?;
+            (cluster, unknown_keyspaces, notes)
+        }
+    };
+    if !unknown_keyspaces.is_empty() {
+        let ranges = all_ranges(nodetool, seed, unknown_keyspaces).await?;
+        let topology =
+            Topology::from_ranges(rows, cluster, ring, ranges, given).map_err(inconsistent)?;
+        return Ok(DiscoveredTopology { topology, notes, from_tables: false });
+    }
+    Topology::check_given_replications(&cluster.keyspaces, given).map_err(inconsistent)?;
+    let compared = keyspaces_to_compare(&cluster, &rows, &ring);
+    let named = compared.into_iter().map(|ks| (ks.name.clone(), ks)).collect();
+    let ranges = describe_ranges(nodetool, seed, named).await?;
+    let metadata = metadata_service(nodetool, seed, &cluster).await?;
+    let mut topology = Topology::from_parts(rows, cluster, ring, &ranges).map_err(inconsistent)?;
+    for address in metadata {
+        let unknown_keyspaces = || TopologyError::UnknownOwner(address);
+        let id =
+            topology.by_address(address).ok_or_else(unknown_keyspaces).map_err(inconsistent)?;
+        topology.metadata_service.push(id);
+    }
+    Ok(DiscoveredTopology { topology, notes, from_tables: false })
+}
+
+/// Selects the keyspaces whose ranges are compared with the tokens: as many as the limit allows,
+/// and at least one. If a node is joining, selects all: it may be replacing a node that is shown
+/// nowhere else.
+fn keyspaces_to_compare(
+    cluster: &ClusterDescription,
+    rows: &[RingMember],
+    ring: &[OwnedToken],
+) -> Vec<Keyspace> {
+    let mut keyspaces = Topology::distinct_replications(cluster, rows);
+    if !rows.iter().any(|row| row.status.mode == NodeMode::Joining) {
+        keyspaces.truncate((MAX_COMPARED_RANGES / ring.len().max(1)).max(1));
+    }
+    keyspaces
+}
+
+/// Returns the members of the cluster metadata service, if there is one. Cassandra 6 and later show
+/// its keyspace.
+async fn metadata_service(
+    nodetool: &Nodetool,
+    seed: &NodeHost,
+    description: &ClusterDescription,
+) -> Result<Vec<Address>, NodetoolError> {
+    let is_meta = |keyspace: &Keyspace| matches!(keyspace.replication, Replication::Meta(_));
+    if !description.keyspaces.iter().any(is_meta) {
+        return Ok(Vec::new());
+    }
+    let query = nodetool.query(seed, &["cms", "describe"], parse::cms);
+    Ok(query.await?.members)
+}

@@ -1,0 +1,204 @@
+//! Checks each action of a command against what the operator granted.
+//!
+//! Capabilities are enforced by linking. This module enforces what lies within a capability: the
+//! programs and variables of `shell`, and the words of `nodetool`.
+mod nodetool_arguments;
+
+use quorate_contract::Manifest;
+use quorate_ports::{ActionKind, ActionRequest, CallError};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a command may do within its capabilities.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Permissions {
+    /// The command came with quorate, in this release or an earlier one, and needs no grant.
+    Bundled,
+    /// The command is held to its manifest and to what the operator granted besides.
+    Plugin {
+        /// Programs that `shell` may run besides the manifest's.
+        programs: BTreeSet<String>,
+        /// Variables that `shell` may set besides the manifest's.
+        variables: BTreeSet<String>,
+    },
+}
+
+/// The manifest and nothing besides.
+impl Default for Permissions {
+    fn default() -> Self {
+        Self::Plugin { programs: BTreeSet::new(), variables: BTreeSet::new() }
+    }
+}
+
+impl Permissions {
+    /// Returns the rules for one run of a plugin, or `None` for a bundled command.
+    pub(crate) fn rules(
+        &self,
+        manifest: &Manifest,
+        arguments: &BTreeMap<String, Value>,
+    ) -> Option<ActionRules> {
+        let Self::Plugin { programs, variables } = self else { return None };
+        if manifest.programs.is_empty() {
+            return Some(ActionRules { programs: None, variables: BTreeSet::new() });
+        }
+        let marked = manifest.arguments.iter().filter(|argument| argument.program);
+        let named = marked.filter_map(|argument| program_of(arguments.get(&argument.name)?));
+        let granted = manifest.programs.iter().chain(programs).map(String::as_str);
+        Some(ActionRules {
+            programs: Some(granted.chain(named).map(str::to_owned).collect()),
+            variables: manifest.variables.iter().chain(variables).cloned().collect(),
+        })
+    }
+}
+
+/// The limits on the actions of one run of a plugin.
+#[derive(Debug)]
+pub(crate) struct ActionRules {
+    /// `None`: any program, with any variables.
+    programs: Option<BTreeSet<String>>,
+    variables: BTreeSet<String>,
+}
+
+impl ActionRules {
+    /// Checks an action.
+    ///
+    /// # Errors
+    /// `Denied`, with the grant that the action needs.
+    pub(crate) fn check(&self, work: &ActionRequest) -> Result<(), CallError> {
+        match &work.kind {
+            ActionKind::Shell(argv) => self.check_shell(argv, &work.env),
+            ActionKind::Nodetool(args) => nodetool_arguments::check(args),
+            ActionKind::Script { .. } | ActionKind::Files(_) => Ok(()),
+        }
+        .map_err(CallError::Denied)
+    }
+
+    fn check_shell(&self, argv: &[String], env: &[(String, String)]) -> Result<(), String> {
+        let Some(programs) = &self.programs else { return Ok(()) };
+        if let Some(program) = argv.first().filter(|program| !programs.contains(*program)) {
+            let known = Vec::from_iter(programs.iter().map(String::as_str)).join(", ");
+            let line = if program.contains(' ') { "; each word is given by itself" } else { "" };
+            return Err(format!(
+                "{program} isn't among the programs that it may run, which are {known}: it needs \
+                 the grant `shell` for {program}, in `programs` of its manifest or of its entry \
+                 in plugins.lock{line}"
+            ));
+        }
+        let is_denied = |(name, value): &&(String, String)| {
+            !self.variables.contains(name) && !is_harmless(name, value)
+        };
+        match env.iter().find(is_denied) {
+            None => Ok(()),
+            Some((name, _)) => Err(format!(
+                "it may not set the variable {name}, since a variable can make a program run \
+                 another: it needs the grant `shell` for {name}, in `variables` of its manifest \
+                 or of its entry in plugins.lock"
+            )),
+        }
+    }
+}
+
+/// Whether a variable only picks a locale, a time zone or apt's dialogs by name, not by path.
+fn is_harmless(name: &str, value: &str) -> bool {
+    let is_word = |word: &str| {
+        word.starts_with(|c: char| c.is_ascii_alphanumeric())
+            && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-+.@".contains(c))
+    };
+    match name {
+        "TZ" => value.split('/').all(is_word),
+        "LANG" | "LC_ALL" => is_word(value),
+        "DEBIAN_FRONTEND" => value == "noninteractive",
+        _ => false,
+    }
+}
+
+/// Returns the program of an argument's value: the first word of a command line, or the first
+/// item of a list of words. `None`: the value names no program.
+pub fn program_of(value: &Value) -> Option<&str> {
+    let program = match value {
+        Value::String(line) => first_word(line),
+        Value::Array(words) => words.first()?.as_str()?,
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::Object(_) => return None,
+    };
+    (!program.is_empty()).then_some(program)
+}
+
+/// Returns the first word of a command line, without its quotes.
+pub(crate) fn first_word(line: &str) -> &str {
+    let line = line.trim_start();
+    let quoted =
+        ['\'', '"'].into_iter().find_map(|quote| line.strip_prefix(quote)?.split(quote).next());
+    quoted.unwrap_or_else(|| line.split_whitespace().next().unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json};
+
+    fn manifest() -> Manifest {
+        from_value(json!({
+            "name": "a", "version": "1.0.0", "summary": "s", "impact": "none",
+            "programs": ["sync"], "variables": ["DAYS"],
+            "arguments": [
+                {"name": "service", "kind": "text", "help": "h", "program": true},
+                {"name": "tool", "kind": "text", "help": "h", "program": true},
+                {"name": "argv", "kind": "text", "help": "h", "program": true, "repeated": true},
+                {"name": "mode", "kind": "text", "help": "h"},
+            ],
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn only_marked_arguments_add_programs() {
+        let arguments = from_value(json!({
+            "service": "systemctl {} cassandra", "tool": " '/opt/my tool' x",
+            "argv": ["echo", "rm"], "mode": "bash",
+        }))
+        .unwrap();
+        let rules = Permissions::default().rules(&manifest(), &arguments).unwrap();
+        let programs = Vec::from_iter(rules.programs.unwrap());
+        assert_eq!(programs, ["/opt/my tool", "echo", "sync", "systemctl"]);
+    }
+
+    #[test]
+    fn plugin_without_programs_runs_anything() {
+        let manifest = Manifest { programs: Vec::new(), ..manifest() };
+        let arguments = from_value(json!({"tool": "ls"})).unwrap();
+        let rules = Permissions::default().rules(&manifest, &arguments).unwrap();
+        assert_eq!(rules.check_shell(&["rm".into()], &[("PATH".into(), "/".into())]), Ok(()));
+    }
+
+    #[test]
+    fn unnamed_program_is_denied() {
+        let rules = Permissions::default().rules(&manifest(), &BTreeMap::new()).unwrap();
+        assert_eq!(rules.check_shell(&["sync".into()], &[]), Ok(()));
+        for other in ["rm", "/bin/sync", "syncs"] {
+            let error = rules.check_shell(&[other.into()], &[]).unwrap_err();
+            assert!(
+                error.contains(&format!("`shell` for {other},")) && error.contains("are sync:")
+            );
+        }
+    }
+
+    #[test]
+    fn only_declared_and_harmless_variables_pass() {
+        let rules = Permissions::default().rules(&manifest(), &BTreeMap::new()).unwrap();
+        for (name, value, passes) in [
+            ("DAYS", "any thing", true),
+            ("TZ", "America/Port-au-Prince", true),
+            ("LC_ALL", "de_DE.UTF-8@euro", true),
+            ("DEBIAN_FRONTEND", "noninteractive", true),
+            ("DEBIAN_FRONTEND", "editor", false),
+            ("TZ", ":/etc/shadow", false),
+            ("TZ", "Europe/../../../tmp/x", false),
+            ("LANG", "/tmp/x", false),
+            ("PATH", "bin", false),
+            ("days", "7", false),
+        ] {
+            let checked = rules.check_shell(&["sync".into()], &[(name.into(), value.into())]);
+            assert_eq!(checked.is_ok(), passes, "{name}={value}");
+        }
+    }
+}

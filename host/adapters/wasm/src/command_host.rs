@@ -1,0 +1,162 @@
+//! [`WasmCommand`]: a loaded command component, which implements [`CommandHost`].
+use crate::{
+    action_permissions::Permissions,
+    compile_cache::{CacheUse, CompiledComponent},
+    epoch_ticker::WithTicks,
+    guest_error::{self, printable},
+    guest_limits::GuestLimits,
+    guest_state::GuestPurpose,
+    import_capabilities::Capability,
+    linked_component::LinkedComponent,
+    manifest_parser::ComponentManifest as _,
+    v0_1::{CommandPlugin, GuestRefusal},
+};
+use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
+use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
+use std::sync::Arc;
+use wasmtime::Engine;
+
+/// The maximum length of a guest's final message. The rest is dropped.
+const MAX_MESSAGE_CHARS: usize = 4_000;
+
+/// A component that exports a command. Its runs are independent of each other, and their number is
+/// unlimited.
+pub struct WasmCommand {
+    component: LinkedComponent<CommandPlugin>,
+    capabilities: Vec<Capability>,
+    permissions: Permissions,
+    pub(crate) manifest: Manifest,
+    pub(crate) digest: String,
+    pub(crate) cache_use: CacheUse,
+}
+
+impl WasmCommand {
+    /// Checks and links a component, and asks it for its manifest where that isn't known yet.
+    pub(crate) async fn new(
+        engine: &Engine,
+        compiled: &CompiledComponent<Manifest>,
+        limits: GuestLimits,
+        permissions: Permissions,
+        name: &str,
+    ) -> Result<Self, CommandError> {
+        let (component, manifest) = LinkedComponent::link(engine, compiled, limits, name).await?;
+        Ok(Self {
+            capabilities: component.imports.capabilities(),
+            permissions,
+            component,
+            manifest,
+            digest: compiled.digest.clone(),
+            cache_use: CacheUse::None,
+        })
+    }
+
+    /// Returns the capabilities that it imports, beyond what every command may do.
+    pub fn capabilities(&self) -> &[Capability] {
+        &self.capabilities
+    }
+
+    /// Returns the role that the cache played in loading it.
+    pub fn cache_use(&self) -> &CacheUse {
+        &self.cache_use
+    }
+
+    /// Returns the name used for it in messages about a run.
+    fn label(&self) -> String {
+        format!("{} {}", Manifest::KIND, self.manifest.name)
+    }
+
+    async fn call_plan(&self, context: PlanContext) -> Result<PlanDocument, String> {
+        let context = serde_json::to_string(&context).map_err(|error| error.to_string())?;
+        let mut store = self.component.store(GuestPurpose::Sandbox("plan"));
+        let answer = async {
+            let answer = self.component.exports.plan(&mut store, &context).await?;
+            store.data().check_size(answer.as_ref().map_or(0, String::len))?;
+            Ok(answer)
+        };
+        let answer = answer.await.map_err(|error| store.data().describe_failure(&error))?;
+        let text = answer.map_err(|refused| printable(&refused.message, MAX_MESSAGE_CHARS))?;
+        wishes::read(&text).map_err(|error| {
+            printable(&format!("its plan can't be read: {error}"), MAX_MESSAGE_CHARS)
+        })
+    }
+
+    async fn call_run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> Outcome {
+        let RunInput { seed, now_ms, node, context } = input;
+        let rules = self.permissions.rules(&self.manifest, &context.arguments);
+        let documents = serde_json::to_string(&node)
+            .and_then(|node| Ok((node, serde_json::to_string(&context)?)));
+        let (node, context) = match documents {
+            Ok(documents) => documents,
+            Err(error) => {
+                let message = format!("the node's facts can't be written as JSON: {error}");
+                return Outcome::Failed { code: "plugin".into(), message };
+            }
+        };
+        let purpose = GuestPurpose::Run { seed, now_ms, rules, calls };
+        let mut store = self.component.store(purpose);
+        let end = self.component.exports.run(&mut store, &node, &context).await;
+        store.data().log.finish();
+        match end {
+            Ok(Ok(text)) => parse_outcome(&text),
+            Ok(Err(GuestRefusal { code, message })) => {
+                let code = match code.trim() {
+                    "" => "failed".to_owned(),
+                    code => printable(code, 40),
+                };
+                Outcome::Failed { code, message: printable(&message, MAX_MESSAGE_CHARS) }
+            }
+            Err(error) => {
+                let (code, mut message) =
+                    guest_error::describe_failure(&error, &self.label(), &self.component.limits);
+                if code == "trap" {
+                    message = store.data().log.with_last_warning(message);
+                }
+                Outcome::Failed { code: code.into(), message }
+            }
+        }
+    }
+}
+
+impl CommandHost for WasmCommand {
+    fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    fn digest(&self) -> &str {
+        &self.digest
+    }
+
+    fn plan(&self, context: PlanContext) -> BoxFuture<'_, Result<PlanDocument, CommandError>> {
+        Box::pin(WithTicks::new(async move {
+            let planned = self.call_plan(context).await;
+            planned.map_err(|message| CommandError {
+                kind: Manifest::KIND,
+                command: self.manifest.name.clone(),
+                message,
+            })
+        }))
+    }
+
+    fn run(&self, input: RunInput, calls: Arc<dyn HostCalls>) -> BoxFuture<'_, Outcome> {
+        Box::pin(WithTicks::new(self.call_run(input, calls)))
+    }
+}
+
+/// Parses the outcome of a run that ended without an error.
+fn parse_outcome(text: &str) -> Outcome {
+    match serde_json::from_str(text) {
+        Ok(contract::Outcome::Done(summary)) => {
+            Outcome::Done(printable(&summary, MAX_MESSAGE_CHARS))
+        }
+        Ok(contract::Outcome::Skipped(reason)) => {
+            Outcome::Skipped(printable(&reason, MAX_MESSAGE_CHARS))
+        }
+        Err(error) => {
+            let message = format!("its run ended with what is no outcome: {error}");
+            Outcome::Failed {
+                code: "plugin".into(),
+                message: printable(&message, MAX_MESSAGE_CHARS),
+            }
+        }
+    }
+}

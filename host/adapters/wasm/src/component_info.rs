@@ -1,0 +1,74 @@
+//! Reads a component's kind and capabilities before any of its code is compiled or run.
+use crate::{Capability, import_capabilities::CheckedImports};
+use quorate_ports::ComponentKind;
+use wasmparser::{BinaryReaderError, Encoding, Parser, Payload};
+
+/// The facts that follow from a component's imports and exports.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ComponentInfo {
+    /// Whether it is a command or a strategy.
+    pub kind: ComponentKind,
+    /// The capabilities that it imports, sorted and without duplicates. A host links nothing else.
+    pub capabilities: Vec<Capability>,
+}
+
+/// The names of a component's top-level imports and exports.
+#[derive(Default)]
+struct ExternalNames<'a> {
+    imports: Vec<&'a str>,
+    exports: Vec<&'a str>,
+}
+
+/// Inspects a component.
+///
+/// # Errors
+/// A message for the operator, if the bytes are not a component, are neither a command nor a
+/// strategy, or import something that this host does not offer.
+pub fn inspect(bytes: &[u8]) -> Result<ComponentInfo, String> {
+    let names = ExternalNames::read(bytes)?;
+    let is = |interface: &str| names.exports.iter().any(|name| name.contains(interface));
+    let kind = match (is("/command-plugin@"), is("/strategy-plugin@")) {
+        (true, true) => {
+            return Err(
+                "it is a command and a strategy at once: build one component of each".into()
+            );
+        }
+        (false, true) => ComponentKind::Strategy,
+        (_, false) => ComponentKind::Command,
+    };
+    let imports = CheckedImports::from_names(kind, &names.exports, &names.imports)?;
+    Ok(ComponentInfo { kind, capabilities: imports.capabilities() })
+}
+
+impl<'a> ExternalNames<'a> {
+    fn read(bytes: &'a [u8]) -> Result<Self, String> {
+        let fault = |error: BinaryReaderError| {
+            let what = error.message().lines().next().unwrap_or_default();
+            format!("it is no WebAssembly component: {}", what.trim_end_matches(['[', '=', ' ']))
+        };
+        let mut names = Self::default();
+        // Components lie within components; the outermost is the first that begins.
+        let mut depth = 0;
+        for payload in Parser::new(0).parse_all(bytes) {
+            match payload.map_err(fault)? {
+                Payload::Version { encoding: Encoding::Module, .. } if depth == 0 => {
+                    return Err("it is a core module of WebAssembly and no component: build it for wasm32-wasip2".into());
+                }
+                Payload::Version { .. } => depth += 1,
+                Payload::End(_) => depth -= 1,
+                Payload::ComponentImportSection(section) if depth == 1 => {
+                    for import in section {
+                        names.imports.push(import.map_err(fault)?.name.name);
+                    }
+                }
+                Payload::ComponentExportSection(section) if depth == 1 => {
+                    for export in section {
+                        names.exports.push(export.map_err(fault)?.name.name);
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(names)
+    }
+}

@@ -1,0 +1,386 @@
+//! Parses and validates a component's manifest.
+use crate::{
+    action_permissions::first_word,
+    epoch_ticker::WithTicks,
+    guest_error,
+    guest_limits::{ExceededLimit, GuestLimits},
+    v0_1::type_conversion::is_variable_name,
+};
+use quorate_contract::{Argument, ArgumentKind, Manifest, StrategyManifest, wishes};
+use quorate_ports::ComponentKind;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+
+/// An operator cannot be expected to review more programs than this.
+const MAX_PROGRAMS: usize = 50;
+
+/// The size limit of a manifest. quorate reads the manifests of all installed plugins at every
+/// start.
+const MAX_MANIFEST_BYTES: usize = 256 << 10;
+/// Arguments are compared with each other, and each is an option of the command line.
+const MAX_ARGUMENTS: usize = 200;
+
+/// The manifest of one kind of component.
+pub(crate) trait ComponentManifest:
+    Clone + Send + Serialize + DeserializeOwned + 'static
+{
+    /// The kind of component that has this manifest.
+    const KIND: ComponentKind;
+
+    /// Validates the manifest. The error is a message for the operator.
+    fn validate(&self) -> Result<(), String>;
+}
+
+/// The one field that is read first, in case the manifest is for a newer host.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct HostRequirement {
+    minimum_host: String,
+}
+
+/// Awaits a guest's `describe` call and parses its manifest.
+///
+/// # Errors
+/// A message for the operator, if the guest was ended or its manifest is invalid.
+pub(crate) async fn from_describe<M: ComponentManifest>(
+    describe: impl Future<Output = wasmtime::Result<String>> + Send,
+    limits: &GuestLimits,
+) -> Result<M, String> {
+    let text = WithTicks::new(describe).await;
+    let text = text.map_err(|error| guest_error::describe_failure(&error, "it", limits).1)?;
+    if text.len() as u64 > limits.request_bytes {
+        return Err(ExceededLimit::Request.message("it", limits));
+    }
+    parse(&text)
+}
+
+/// Parses and validates the result of `describe`.
+///
+/// # Errors
+/// A message for the operator, if the manifest is invalid.
+pub(crate) fn parse<M: ComponentManifest>(text: &str) -> Result<M, String> {
+    if text.len() > MAX_MANIFEST_BYTES {
+        let size = text.len();
+        return Err(format!(
+            "its manifest has {size} bytes, and {MAX_MANIFEST_BYTES} are the most"
+        ));
+    }
+    // Check the host version first: fields for a newer host make the rest unreadable.
+    if let Ok(HostRequirement { minimum_host }) = serde_json::from_str(text) {
+        check_minimum_host(Some(&minimum_host))
+            .map_err(|problem| format!("its manifest is wrong: {problem}"))?;
+    }
+    let manifest: M = wishes::read(text).map_err(|error| {
+        crate::guest_error::printable(&format!("its describe answers no manifest: {error}"), 400)
+    })?;
+    manifest.validate().map_err(|problem| format!("its manifest is wrong: {problem}"))?;
+    Ok(manifest)
+}
+
+impl ComponentManifest for Manifest {
+    const KIND: ComponentKind = ComponentKind::Command;
+
+    fn validate(&self) -> Result<(), String> {
+        check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
+        if self.programs.len() > MAX_PROGRAMS {
+            return Err(format!(
+                "it names {} programs, more than anybody reads: leave them out, which means any",
+                self.programs.len()
+            ));
+        }
+        for text in self.programs.iter().chain(&self.strategy).chain(&self.lighter_stages) {
+            check_printable(text)?;
+        }
+        if let Some(name) = self.variables.iter().find(|name| !is_variable_name(name)) {
+            return Err(format!("'{}' can't be the name of a variable", excerpt(name)));
+        }
+        check_minimum_host(self.minimum_host.as_deref())?;
+        check_arguments(&self.arguments)?;
+        self.arguments.iter().try_for_each(|argument| check_default(argument, &self.programs))
+    }
+}
+
+/// Rejects a default that would add a program. A default comes from the component, not from the
+/// operator.
+fn check_default(argument: &Argument, programs: &[String]) -> Result<(), String> {
+    let Some(default) = argument.default.as_deref().filter(|_| argument.program) else {
+        return Ok(());
+    };
+    let program = if argument.repeated { default } else { first_word(default) };
+    if program.is_empty() || programs.is_empty() || programs.iter().any(|known| known == program) {
+        return Ok(());
+    }
+    Err(format!(
+        "the default of the argument '{}' runs '{}', which `programs` has to name",
+        argument.name,
+        excerpt(program)
+    ))
+}
+
+impl ComponentManifest for StrategyManifest {
+    const KIND: ComponentKind = ComponentKind::Strategy;
+
+    fn validate(&self) -> Result<(), String> {
+        check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
+        check_minimum_host(self.minimum_host.as_deref())?;
+        check_arguments(&self.arguments)?;
+        match self.arguments.iter().find(|argument| argument.trailing) {
+            Some(argument) => Err(format!(
+                "the argument '{}' takes what follows --, which belongs to the command",
+                argument.name
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+fn check_identity(
+    kind: ComponentKind,
+    name: &str,
+    version: &str,
+    summary: &str,
+) -> Result<(), String> {
+    if !is_name(name) {
+        return Err(format!(
+            "'{}' can't be the name of a {kind}: letters, digits, - and _ can, a letter first",
+            excerpt(name)
+        ));
+    }
+    parse_version(version)
+        .ok_or_else(|| format!("its version '{}' isn't like 1.2.3", excerpt(version)))?;
+    check_printable(version)?;
+    check_printable(summary)
+}
+
+fn check_arguments(arguments: &[Argument]) -> Result<(), String> {
+    if arguments.len() > MAX_ARGUMENTS {
+        return Err(format!(
+            "it has {} arguments, and {MAX_ARGUMENTS} are the most",
+            arguments.len()
+        ));
+    }
+    for (index, argument) in arguments.iter().enumerate() {
+        check_argument(argument, arguments)
+            .map_err(|problem| format!("the argument '{}' {problem}", excerpt(&argument.name)))?;
+        if arguments[..index].iter().any(|other| other.name == argument.name) {
+            return Err(format!("there are two arguments '{}'", argument.name));
+        }
+    }
+    if arguments.iter().filter(|argument| argument.trailing).count() > 1 {
+        return Err("two arguments take what follows --".into());
+    }
+    Ok(())
+}
+
+fn check_minimum_host(minimum: Option<&str>) -> Result<(), String> {
+    let Some(minimum) = minimum else { return Ok(()) };
+    let host = env!("CARGO_PKG_VERSION");
+    match (parse_version(minimum), parse_version(host)) {
+        (None, _) => Err(format!("minimum-host '{}' isn't like 1.2.3", excerpt(minimum))),
+        (Some(needed), Some(own)) if needed > own => {
+            Err(format!("it needs quorate {minimum}, and this is {host}"))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
+    if !is_name(&argument.name) {
+        return Err("has a name that can't be typed as an option".into());
+    }
+    check_printable(&argument.help)?;
+    let default = argument.default.as_deref().unwrap_or_default();
+    if default.split('\n').any(|line| crate::guest_error::printable(line, usize::MAX) != line) {
+        return Err("has a default that can't be printed".into());
+    }
+    let given_without_name = argument.trailing && !argument.repeated;
+    let flag = argument.kind == ArgumentKind::Flag;
+    if given_without_name {
+        return Err("is trailing, and with that has to be repeated".into());
+    }
+    if flag && (argument.required || argument.default.is_some() || argument.repeated) {
+        return Err("is a flag, which is given or not and nothing else".into());
+    }
+    if argument.required && argument.default.is_some() {
+        return Err("is required and has a default".into());
+    }
+    let is_plain = matches!(
+        argument.kind,
+        ArgumentKind::Text | ArgumentKind::Integer | ArgumentKind::Duration
+    );
+    if argument.tunable && (!is_plain || argument.repeated || argument.trailing) {
+        return Err("is tunable, which only a single text, number or duration can be".into());
+    }
+    // Policies see a job's programs before it runs, and `quorate set` would change them later.
+    if argument.program && (argument.kind != ArgumentKind::Text || argument.tunable) {
+        return Err("is a program, which only a text that isn't tunable can be".into());
+    }
+    if argument.secret {
+        // A job's journal holds what it was given.
+        return Err("is secret, and this version can't keep a secret".into());
+    }
+    if matches!(argument.kind, ArgumentKind::File | ArgumentKind::Upload)
+        && argument.default.is_some()
+    {
+        return Err("is a file and has a default; only the operator names files".into());
+    }
+    for other in &argument.conflicts {
+        let known = all.iter().any(|argument| argument.name == *other);
+        if !known || *other == argument.name {
+            return Err(format!("conflicts with '{}', which is no other argument", excerpt(other)));
+        }
+    }
+    Ok(())
+}
+
+/// Letters, digits, dashes and underscores, beginning with a letter or digit and not ending with a
+/// dash.
+fn is_name(name: &str) -> bool {
+    let allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    name.len() <= 64
+        && name.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && !name.ends_with('-')
+        && name.chars().all(allowed)
+}
+
+/// `1.2.3` as numbers; what follows a `-` or `+` doesn't count.
+fn parse_version(version: &str) -> Option<[u64; 3]> {
+    let core = version.split(['-', '+']).next()?;
+    let mut parts = core.split('.').map(|part| part.parse().ok());
+    let all = [parts.next()??, parts.next()??, parts.next()??];
+    parts.next().is_none().then_some(all)
+}
+
+fn check_printable(text: &str) -> Result<(), String> {
+    // Also reject marks that reverse the text's direction: the operator reads this before granting
+    // anything.
+    if text.contains('\t') || crate::guest_error::printable(text, 1_000) != text {
+        return Err(format!("a text isn't one printable line: '{}'", excerpt(text)));
+    }
+    Ok(())
+}
+
+fn excerpt(text: &str) -> String {
+    crate::guest_error::printable(text, 60)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+
+    fn manifest_with(changes: Value) -> Result<Manifest, String> {
+        let mut manifest = json!({
+            "name": "restart", "version": "0.1.0", "summary": "s", "impact": "down",
+            "arguments": [
+                {"name": "a", "kind": "text", "help": "h"},
+                {"name": "b", "kind": "text", "help": "h"},
+            ],
+        });
+        for (key, value) in changes.as_object().unwrap() {
+            match key.strip_prefix("a.") {
+                Some(key) => manifest["arguments"][0][key] = value.clone(),
+                None => manifest[key] = value.clone(),
+            }
+        }
+        parse(&manifest.to_string())
+    }
+
+    #[test]
+    fn valid_manifest_is_parsed() {
+        assert_eq!(manifest_with(json!({})).unwrap().arguments.len(), 2);
+        assert!(
+            manifest_with(json!({"programs": ["ls"], "a.program": true, "a.default": "ls -l"}))
+                .is_ok()
+        );
+        assert!(manifest_with(json!({"minimum-host": env!("CARGO_PKG_VERSION")})).is_ok());
+        assert!(
+            manifest_with(json!({"a.trailing": true, "a.repeated": true, "a.conflicts": ["b"]}))
+                .is_ok()
+        );
+    }
+
+    #[test]
+    fn invalid_manifest_is_rejected_with_reason() {
+        for (changes, problem) in [
+            (json!({"name": "Re start"}), "name of a command"),
+            (json!({"name": "-x"}), "name of a command"),
+            (json!({"version": "1"}), "isn't like 1.2.3"),
+            (json!({"summary": "a\u{1b}[2J"}), "printable line"),
+            (json!({"summary": "a\u{202e}b"}), "printable line"),
+            (json!({"programs": vec!["x"; 51]}), "more than anybody reads"),
+            (
+                json!({"arguments": vec![json!({"name": "a", "kind": "text", "help": "h"}); 201]}),
+                "201 arguments, and 200",
+            ),
+            (json!({"\u{1b}[2J": 1}), "unknown field `\u{fffd}[2J`"),
+            (json!({"minimum-host": "999.0.0", "new-key": 1}), "needs quorate 999.0.0"),
+            (json!({"minimum-host": "999.0.0"}), "needs quorate 999.0.0"),
+            (json!({"new-key": 1}), "new-key"),
+            (json!({"impact": "huge"}), "huge"),
+            (json!({"a.name": "b"}), "two arguments 'b'"),
+            (json!({"a.name": "--b"}), "typed as an option"),
+            (json!({"a.trailing": true}), "has to be repeated"),
+            (json!({"a.kind": "flag", "a.required": true}), "is a flag"),
+            (json!({"a.required": true, "a.default": "x"}), "required and has a default"),
+            (json!({"a.default": "\u{1b}[2J"}), "can't be printed"),
+            (json!({"a.secret": true}), "is secret"),
+            (json!({"variables": ["A, B"]}), "name of a variable"),
+            (json!({"a.program": true, "a.tunable": true}), "is a program"),
+            (json!({"a.program": true, "a.kind": "file"}), "is a program"),
+            (json!({"programs": ["ls"], "a.program": true, "a.default": "sh -c"}), "runs 'sh'"),
+            (
+                json!({"programs": ["ls"], "a.program": true, "a.default": "ls x/sh",
+                    "a.repeated": true}),
+                "runs 'ls x/sh'",
+            ),
+            (json!({"a.kind": "file", "a.default": "/etc/passwd"}), "is a file"),
+            (json!({"a.conflicts": ["c"]}), "no other argument"),
+        ] {
+            let error = manifest_with(changes.clone()).unwrap_err();
+            assert!(error.contains(problem), "{changes}: {error}");
+        }
+        assert!(parse::<Manifest>("hello").unwrap_err().contains("no manifest"));
+    }
+
+    #[test]
+    fn strategy_manifest_is_validated() {
+        let with = |key: &str, value: Value| {
+            let mut manifest = json!({
+                "name": "rack", "version": "0.1.0", "summary": "s", "dynamic": true,
+                "arguments": [{"name": "first", "kind": "text", "help": "h"}],
+            });
+            manifest[key] = value;
+            parse::<StrategyManifest>(&manifest.to_string())
+        };
+        assert!(with("summary", json!("One rack at a time")).unwrap().dynamic);
+        let argument = |changes: Value| {
+            let mut argument = json!({"name": "first", "kind": "text", "help": "h"});
+            argument.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+            json!([argument])
+        };
+        for (key, value, problem) in [
+            ("name", json!("rack 1"), "name of a strategy"),
+            ("version", json!("1"), "isn't like 1.2.3"),
+            ("summary", json!("a\nb"), "printable line"),
+            ("minimum-host", json!("999.0.0"), "needs quorate 999.0.0"),
+            ("impact", json!("down"), "impact"),
+            ("arguments", argument(json!({"kind": "flag", "required": true})), "is a flag"),
+            (
+                "arguments",
+                argument(json!({"trailing": true, "repeated": true})),
+                "belongs to the command",
+            ),
+        ] {
+            let error = with(key, value).unwrap_err();
+            assert!(error.contains(problem), "{key}: {error}");
+        }
+    }
+
+    #[test]
+    fn versions_compare_by_number() {
+        assert!(parse_version("0.10.0") > parse_version("0.9.9"));
+        assert_eq!(parse_version("1.2.3-rc1"), Some([1, 2, 3]));
+        assert_eq!(parse_version("1.2"), None);
+        assert_eq!(parse_version("1.2.3.4"), None);
+    }
+}

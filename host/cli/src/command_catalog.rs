@@ -1,0 +1,127 @@
+//! Collects the manifests of all available commands (bundled, installed and scripts) and resolves
+//! name conflicts.
+use crate::{
+    args::Cli, error_output, terminal_client::open_components, ui::stdout_stderr::eprint_line,
+};
+use clap::CommandFactory;
+use quorate_contract::Manifest;
+use quorate_engine::{
+    EngineError, InstalledPlugin, LockEntry, PluginManifest, bundled_manifests, is_reserved,
+    script_name_conflict,
+};
+use quorate_ports::ComponentKind;
+use std::{collections::BTreeSet, ffi::OsString};
+
+/// Verbs that are added to the command line together with the commands.
+const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
+
+/// All commands that can be typed.
+#[derive(Debug, Default)]
+pub(crate) struct CommandCatalog {
+    pub(crate) manifests: Vec<Manifest>,
+    /// One line for each script that cannot be run, with the reason.
+    pub(crate) unusable: Vec<String>,
+}
+
+/// Loads all bundled commands, installed commands and scripts. `words` is the command line: an
+/// unusable command is an error only if the command line names it.
+///
+/// # Errors
+/// A bundled command or the named command is unusable.
+pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, EngineError> {
+    let components = open_components()?;
+    let installed = match components.installed() {
+        Ok(installed) => installed,
+        Err(error) => {
+            // Verbs and reserved names still work; any other name may be a plugin's.
+            eprint_line(&error_output::text(&error));
+            Vec::new()
+        }
+    };
+    let listed = components.scripts();
+    // This also holds if the user's command is unusable: typing its name does not mean the bundled
+    // one.
+    let is_users = |name: &str| {
+        let mut plugins = installed.iter().filter(|it| it.entry.kind == ComponentKind::Command);
+        plugins.any(|it| *it.name == *name) || listed.scripts.iter().any(|it| it.name == name)
+    };
+    let (mut all, hidden): (Vec<Manifest>, Vec<Manifest>) = bundled_manifests()?
+        .into_iter()
+        .partition(|it| is_reserved(&it.name, ComponentKind::Command) || !is_users(&it.name));
+    let verbs = verb_names();
+    // A verb always wins over a command of the same name.
+    let is_called =
+        |name: &str| !verbs.contains(name) && words.iter().take(3).any(|word| *word == *name);
+    let may_be_hidden =
+        |it: &Manifest| is_called(&it.name) && !is_reserved(&it.name, ComponentKind::Command);
+    let in_doubt = all.iter().find(|it| may_be_hidden(it)).map(|it| it.name.clone());
+    for InstalledPlugin { name, entry, manifest: described } in installed {
+        let name = name.to_string();
+        let manifest = match described {
+            Ok(PluginManifest::Command(manifest)) => {
+                match verbs.contains(&name) || all.iter().any(|known| known.name == name) {
+                    false => Ok(Manifest { name: name.clone(), ..manifest }),
+                    true => Err(shadowed_error(&name, &entry)),
+                }
+            }
+            Err(error) if entry.kind == ComponentKind::Command => Err(error),
+            // Strategies are not typed as commands.
+            Ok(PluginManifest::Strategy(_)) | Err(_) => continue,
+        };
+        match manifest {
+            Ok(manifest) => all.push(manifest),
+            Err(error) if is_called(&name) => return Err(error),
+            // `plugin list` reports it.
+            Err(_) => {}
+        }
+    }
+    let mut unusable = Vec::new();
+    let mut report =
+        |error: &EngineError| unusable.push(format!("{}: {}", error.at, error.message));
+    for error in listed.unreadable.into_iter().map(EngineError::from) {
+        if let Some(name) = &in_doubt {
+            return Err(error.hint(format!("a script `{name}` there would come before quorate's")));
+        }
+        report(&error);
+    }
+    for script in listed.scripts {
+        let is_taken =
+            verbs.contains(&script.name) || all.iter().any(|known| known.name == script.name);
+        // An unusable file, which anybody may have put there, blocks no plugin and no reserved
+        // name.
+        let is_meant = is_called(&script.name) && !(is_taken && script.manifest.is_err());
+        if is_meant && !is_taken {
+            script
+                .warnings()
+                .iter()
+                .for_each(|warning| eprint_line(&format!("warning: {warning}")));
+        }
+        let manifest = match (is_taken, &script.manifest) {
+            (true, Ok(_)) => Err(script_name_conflict(&script)),
+            _ => script.manifest.map_err(EngineError::from),
+        };
+        match manifest {
+            Ok(manifest) => all.push(manifest),
+            Err(error) if is_meant => return Err(error),
+            Err(error) => report(&error),
+        }
+    }
+    for own in all.iter_mut().filter(|own| hidden.iter().any(|it| it.name == own.name)) {
+        own.summary.push_str(" (yours; hides quorate's)");
+    }
+    Ok(CommandCatalog { manifests: all, unusable })
+}
+
+/// Returns the error for an installed command whose name a newer quorate uses itself.
+pub(crate) fn shadowed_error(name: &str, entry: &LockEntry) -> EngineError {
+    let what = format!("the plugin {name} can't be used: quorate has a command of that name");
+    let again = format!("quorate plugin add {} --as ANOTHER", entry.source);
+    EngineError::not_started(what).hint(format!("quorate plugin remove {name}")).hint(again)
+}
+
+/// Returns the names of the built-in verbs.
+pub(crate) fn verb_names() -> BTreeSet<String> {
+    let own = Cli::command();
+    let own = own.get_subcommands().map(clap::Command::get_name);
+    own.chain(GENERATED_VERBS).map(str::to_owned).collect()
+}

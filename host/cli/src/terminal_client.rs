@@ -1,0 +1,302 @@
+//! The command line's implementation of the engine's `Client`: prints messages, prompts for
+//! passwords and displays running jobs. Also opens engine sessions.
+use crate::{
+    args::{DisplayArgs, OutputFormat},
+    clock::{clock, now},
+    control::{
+        detach::{Detacher, HandoverStatus, Handovers, Predecessor, logout_warnings},
+        signals::{SignalReceiver, stop_requested},
+    },
+    error_output,
+    invoked_name::with_invoked_name,
+    ui::{
+        display_mode::{self, display_mode},
+        job_monitor::JobMonitor,
+        message_buffer::MessageBuffer,
+        prompt,
+        stdout_stderr::{print_line, start_queueing},
+    },
+    verbs::compile::compiler,
+};
+use quorate_engine::{
+    Client, ComponentLoader, EngineError, HandoverState, JobDisplay, JobEvents, JobOwner,
+    NotStartedReason, SecretRequest, Session,
+};
+use quorate_journal::{JobView, JournalEntry};
+use quorate_ports::{BoxFuture, JobId, Secret};
+use quorate_schedule::JobEnd;
+use quorate_store::Home;
+use quorate_views::{
+    detached_json, end_line, ended_json, event_json, event_line, interrupted_lines,
+    not_started_json,
+};
+use std::{
+    env,
+    io::{self, IsTerminal, Read},
+    path::PathBuf,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+/// How long the operator has to cancel after a warning.
+const COUNTDOWN: Duration = Duration::from_secs(5);
+
+/// Passwords given on the command line.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Passwords {
+    pub(crate) ssh: Option<Secret>,
+    pub(crate) jmx: Option<Secret>,
+}
+
+/// The client for verbs that only inspect clusters. Prints messages and prompts for passwords.
+#[derive(Default)]
+pub(crate) struct SurveyClient {
+    passwords: Passwords,
+    messages: Arc<MessageBuffer>,
+}
+
+impl SurveyClient {
+    /// Creates a client with these passwords.
+    pub(crate) fn new(passwords: Passwords) -> Arc<Self> {
+        Arc::new(Self { passwords, messages: Arc::default() })
+    }
+}
+
+/// The client for verbs that work with jobs.
+struct TerminalClient {
+    base: SurveyClient,
+    show: DisplayArgs,
+    /// The home directory, from which the display reads outputs.
+    home: Home,
+    handovers: Arc<Handovers>,
+    /// The process that waits until this one has taken a job over.
+    predecessor: Mutex<Option<Predecessor>>,
+}
+
+/// Opens the home directory: `QUORATE_HOME`, or `.quorate` in the user's home.
+pub(crate) fn home() -> Result<Home, EngineError> {
+    let root = match env::var_os("QUORATE_HOME").filter(|path| !path.is_empty()) {
+        Some(path) => PathBuf::from(path),
+        None => env::home_dir()
+            .filter(|path| !path.as_os_str().is_empty())
+            .ok_or_else(|| EngineError::not_started("no home directory is known").hint("set HOME"))?
+            .join(".quorate"),
+    };
+    Ok(Home::open(&root)?)
+}
+
+/// Returns the available components.
+pub(crate) fn open_components() -> Result<ComponentLoader, EngineError> {
+    Ok(ComponentLoader::new(&home()?))
+}
+
+/// Opens an engine session for the operator's command line.
+pub(crate) fn open_session(
+    show: DisplayArgs,
+    passwords: Passwords,
+) -> Result<Session, EngineError> {
+    open(show, passwords, None)
+}
+
+/// Opens an engine session for a process that takes a job over from another.
+pub(crate) fn open_successor_session(
+    show: DisplayArgs,
+    predecessor: Predecessor,
+) -> Result<Session, EngineError> {
+    open(show, Passwords::default(), Some(predecessor))
+}
+
+fn open(
+    show: DisplayArgs,
+    passwords: Passwords,
+    predecessor: Option<Predecessor>,
+) -> Result<Session, EngineError> {
+    let home = home()?;
+    let base = SurveyClient { passwords, messages: Arc::default() };
+    let (handovers, predecessor) = (Arc::default(), Mutex::new(predecessor));
+    let terminal = TerminalClient { base, show, home: home.clone(), handovers, predecessor };
+    let mut session = Session::open(home, Arc::new(clock()), Arc::new(terminal))?;
+    session.components.compiler = Some(compiler()?);
+    Ok(session)
+}
+
+impl Client for SurveyClient {
+    fn standard_input(&self) -> Option<Box<dyn Read>> {
+        Some(Box::new(io::stdin()))
+    }
+
+    fn report(&self, line: &str) {
+        self.messages.report(line);
+    }
+
+    fn warn(&self, error: &EngineError) {
+        self.report(&error_output::warning(error));
+    }
+
+    fn ask_secret(&self, request: SecretRequest<'_>) -> Option<Secret> {
+        match request {
+            SecretRequest::SshPassword => match &self.passwords.ssh {
+                Some(given) => {
+                    self.report(
+                        "--ssh-password: everybody on this machine can read it in the list of processes, and it \
+                         stays in the shell's history; --ssh-password-file and --ask-ssh-password don't have that",
+                    );
+                    Some(given.clone())
+                }
+                None => prompt::ask_secret("SSH password of the nodes: "),
+            },
+            SecretRequest::JmxPassword(user) => match &self.passwords.jmx {
+                Some(given) => {
+                    self.report(
+                        "others on this machine see --jmx-password in the list of processes; \
+                         --jmx-password-file, or no flag and a question, are better",
+                    );
+                    Some(given.clone())
+                }
+                None => prompt::ask_secret(&format!("JMX password of {user}: ")),
+            },
+            SecretRequest::CqlPassword(user) => {
+                match std::env::var(quorate_ports::CQL_PASSWORD_VARIABLE) {
+                    Ok(given) if !given.is_empty() => Some(Secret::new(given)),
+                    _ => prompt::ask_secret(&format!("CQL password of {user}: ")),
+                }
+            }
+            // No prompt is possible while the board occupies the screen.
+            SecretRequest::Passphrase(_) if self.messages.is_buffering() => None,
+            SecretRequest::Passphrase(question) => {
+                prompt::ask_secret(&format!("quorate: {question}"))
+            }
+        }
+    }
+}
+
+impl Client for TerminalClient {
+    fn standard_input(&self) -> Option<Box<dyn Read>> {
+        self.base.standard_input()
+    }
+
+    fn report(&self, line: &str) {
+        self.base.report(line);
+    }
+
+    fn warn(&self, error: &EngineError) {
+        self.base.warn(error);
+    }
+
+    fn ask_secret(&self, request: SecretRequest<'_>) -> Option<Secret> {
+        self.base.ask_secret(request)
+    }
+
+    /// Gives the operator of a terminal a moment to cancel.
+    fn confirm_outage<'a>(&'a self, warnings: &'a [String]) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            // No countdown if a program reads the output.
+            if !std::io::stdout().is_terminal() || self.show.output == OutputFormat::Json {
+                return true;
+            }
+            warnings.iter().for_each(|text| print_line(&format!("warning: {text}")));
+            print_line(&format!("starting in {} seconds; Ctrl-C ends it", COUNTDOWN.as_secs()));
+            let mut signals = SignalReceiver::new();
+            tokio::time::timeout(COUNTDOWN, signals.next()).await.is_err()
+        })
+    }
+
+    fn on_record(&self, view: &JobView, record: &JournalEntry) {
+        // A job never blocks on a reader, not even with its first line.
+        start_queueing();
+        let rendered = match self.show.output {
+            OutputFormat::Text => event_line(view, record, self.show.verbose),
+            OutputFormat::Json => {
+                event_json(view, record, self.show.verbose).map(|event| event.to_string())
+            }
+        };
+        if let Some(line) = rendered {
+            print_line(&line);
+        }
+    }
+
+    fn display_jobs(
+        &self,
+        views: Vec<JobView>,
+        events: JobEvents,
+        handover_state: HandoverState,
+    ) -> JobDisplay {
+        if display_mode(&self.show).0 {
+            print_line("");
+        }
+        let predecessor = self.predecessor.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let is_successor = predecessor.is_some();
+        predecessor.into_iter().for_each(Predecessor::acknowledge);
+        let (home, messages) = (self.home.clone(), self.base.messages.clone());
+        let detacher = Detacher::new(home.clone(), handover_state, self.handovers.clone());
+        let detacher = detacher.filter(|_| !is_successor);
+        let (signals, stop) = SignalReceiver::for_job(detacher.is_some());
+        let monitor = JobMonitor::new(views, home, self.show.clone(), clock(), detacher);
+        let showing =
+            async move { display_mode::display_jobs(monitor, &messages, events, signals).await };
+        JobDisplay { stop, views: Box::pin(showing) }
+    }
+
+    fn job_owner<'a>(&'a self, job: &'a JobId) -> BoxFuture<'a, JobOwner> {
+        Box::pin(async move {
+            match self.handovers.final_status(job).await {
+                Some(HandoverStatus::TakenOver(_)) => JobOwner::OtherProcess,
+                Some(HandoverStatus::Lost(why)) => {
+                    self.report(&why);
+                    JobOwner::SilentClient
+                }
+                Some(HandoverStatus::Failed(_) | HandoverStatus::Pending) | None => {
+                    JobOwner::ThisProcess
+                }
+            }
+        })
+    }
+
+    fn on_job_end(&self, view: &JobView, end: Option<&JobEnd>) {
+        let job = &view.definition.job;
+        if let Some(pid) = self.handovers.successor_pid(job) {
+            if self.show.output == OutputFormat::Json {
+                return print_line(&detached_json(view, now(), pid).to_string());
+            }
+            print_line(&with_invoked_name(&format!(
+                "job {job} goes on in the background, as process {pid}: `quorate watch {job}` shows it"
+            )));
+            return logout_warnings(job).iter().for_each(|line| self.report(line));
+        }
+        if self.show.output == OutputFormat::Json {
+            let code = crate::exit_code::job_exit_code(end);
+            return print_line(&with_invoked_name(&ended_json(view, now(), end, code).to_string()));
+        }
+        print_line(&with_invoked_name(&format!(
+            "job {}: {}",
+            view.definition.job,
+            end_line(view, end)
+        )));
+        if end.is_none() {
+            interrupted_lines(view).iter().for_each(|line| print_line(line));
+        }
+    }
+
+    fn on_not_started(&self, clusters: &[String], why: NotStartedReason) {
+        let why = match why {
+            NotStartedReason::StopAfter => ", by --stop-after",
+            NotStartedReason::Requested => ", on request",
+            NotStartedReason::Failed => "",
+        };
+        match self.show.output {
+            OutputFormat::Text => print_line(&format!("not started{why}: {}", clusters.join(", "))),
+            OutputFormat::Json => print_line(&not_started_json(now(), clusters).to_string()),
+        }
+    }
+
+    fn wait_for_stop(&self) -> BoxFuture<'_, ()> {
+        let mut signals = SignalReceiver::new();
+        Box::pin(async move {
+            signals.next().await;
+        })
+    }
+
+    fn stop_was_requested(&self) -> bool {
+        stop_requested()
+    }
+}

@@ -1,0 +1,327 @@
+//! Follows running jobs: holds their display state, prints plain lines or JSON, and handles signals
+//! and detaching. The board builds on it.
+use crate::{
+    args::{DisplayArgs, OutputFormat},
+    control::{
+        detach::Detacher,
+        instruction_thread::send_instruction,
+        signals::{self, SignalReceiver, StopRequests, StopSignal},
+    },
+    ui::{
+        displayed_job::DisplayedJob,
+        stdout_stderr::{eprint_line, has_reader, print_line, print_node_output},
+    },
+};
+use quorate_engine::{JobEvents, RunnerEvent, StopRequest};
+use quorate_journal::{JobView, JournalEntry};
+use quorate_ports::{Clock, Instruction, OutputStream};
+use quorate_ring::NodeId;
+use quorate_store::Home;
+use quorate_views::{
+    OutputLine, event_json, event_line, journal_status_json, journal_status_line, output_json,
+    stop_requested_json, waiting_json, waiting_lines,
+};
+use std::time::Duration;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+
+/// Without a board, the waiting nodes are printed again after this much silence.
+const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Follows jobs until their runners have ended.
+pub(crate) struct JobMonitor<C> {
+    pub(crate) jobs: Vec<DisplayedJob>,
+    /// The home directory, from which outputs are read.
+    pub(crate) home: Home,
+    pub(crate) show: DisplayArgs,
+    /// The stop requests so far. The signal listener keeps the same count.
+    pub(crate) requests: StopRequests,
+    pub(crate) clock: C,
+    /// Whether the jobs run in other processes. Quitting then leaves them running.
+    pub(crate) is_spectator: bool,
+    /// Hands the jobs over to other processes; `None` if that is not possible.
+    detacher: Option<Detacher>,
+    /// The terminal is gone.
+    is_hung_up: bool,
+}
+
+impl<C: Clock> JobMonitor<C> {
+    /// Creates a monitor for jobs of this process.
+    pub(crate) fn new(
+        views: Vec<JobView>,
+        home: Home,
+        show: DisplayArgs,
+        clock: C,
+        detacher: Option<Detacher>,
+    ) -> Self {
+        let jobs = views.into_iter().map(DisplayedJob::new).collect();
+        let (requests, is_spectator, is_hung_up) = (StopRequests::default(), false, false);
+        Self { jobs, home, show, requests, clock, is_spectator, detacher, is_hung_up }
+    }
+
+    /// Creates a monitor for jobs of other processes.
+    pub(crate) fn spectator(views: Vec<JobView>, home: Home, show: DisplayArgs, clock: C) -> Self {
+        Self { is_spectator: true, ..Self::new(views, home, show, clock, None) }
+    }
+
+    /// Starts handing the jobs over to other processes. Returns `None` on success, otherwise the
+    /// reason why it is impossible.
+    pub(crate) fn detach(&mut self) -> Option<&'static str> {
+        let jobs = self.jobs.iter().filter(|job| job.view.job.end().is_none());
+        let jobs: Vec<_> = jobs.map(|job| job.view.definition.job.clone()).collect();
+        match &mut self.detacher {
+            None => Some("the cluster is in this process: it can't be left"),
+            Some(detacher) if detacher.is_in_progress() => None,
+            Some(detacher) => {
+                detacher.start(jobs);
+                None
+            }
+        }
+    }
+
+    /// Returns whether other processes could take the jobs over.
+    pub(crate) fn can_detach(&self) -> bool {
+        self.detacher.is_some()
+    }
+
+    /// Returns whether a handover is in progress.
+    pub(crate) fn is_detaching(&self) -> bool {
+        self.detacher.as_ref().is_some_and(Detacher::is_in_progress)
+    }
+
+    /// Waits until other processes have the jobs, then stops running them here. Returns the reason
+    /// if the handover failed.
+    pub(crate) async fn wait_for_detach(&mut self) -> Option<String> {
+        let Some(detacher) = &mut self.detacher else { return std::future::pending().await };
+        let why = detacher.wait_for_successors().await;
+        // A job that finished before the handover needs no successor.
+        if self.jobs.iter().all(|job| job.view.job.end().is_some()) {
+            return None;
+        }
+        if why.is_none() {
+            signals::stop_jobs_now();
+        } else if self.is_hung_up {
+            // No operator is left to decide.
+            signals::dispatch(StopSignal::Terminate);
+        }
+        why
+    }
+
+    /// Handles a signal and returns the message to print. `None` means that a spectator quits.
+    pub(crate) fn handle_signal(&mut self, signal: StopSignal) -> Option<String> {
+        if self.is_spectator {
+            return None;
+        }
+        if signal == StopSignal::HangUp && self.detacher.is_some() {
+            self.is_hung_up = true;
+            self.detach();
+            return Some("the terminal is gone: another process takes over".into());
+        }
+        if self.is_detaching() {
+            // A successor that has the job already must stop too.
+            for job in &self.jobs {
+                let (home, job) = (self.home.clone(), job.view.definition.job.clone());
+                tokio::spawn(send_instruction(home, job, Instruction::Stop));
+            }
+        }
+        Some(self.record_stop_request(signal))
+    }
+
+    /// Prints plain lines or JSON until the runners have ended. Returns the final views.
+    pub(crate) async fn run(
+        mut self,
+        mut events: JobEvents,
+        mut signals: SignalReceiver,
+    ) -> Vec<JobView> {
+        let mut reminder = interval(Duration::from_secs(1));
+        reminder.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut last_printed = Instant::now();
+        let mut detaches = self.show.detach;
+        loop {
+            tokio::select! {
+                event = events.recv() => match event {
+                    None => {
+                        while let Some(signal) = signals.try_next() {
+                            let text = self.record_stop_request(signal);
+                            self.report_stop_request(&text);
+                        }
+                        return self.into_views();
+                    }
+                    Some((index, event)) => {
+                        if self.report_event(index, event) {
+                            last_printed = Instant::now();
+                        }
+                        // A run's limits are known only once it has started.
+                        let started = self.jobs.iter().all(|job| job.has_started);
+                        if started && std::mem::take(&mut detaches)
+                            && let Some(why) = self.detach()
+                        {
+                            eprint_line(&format!("quorate: --detach: {why}"));
+                        }
+                    }
+                },
+                _ = reminder.tick() => if self.is_spectator && !has_reader() {
+                    return self.into_views();
+                } else if last_printed.elapsed() >= REMINDER_INTERVAL {
+                    self.jobs.iter().for_each(|job| self.report_waiting(job));
+                    last_printed = Instant::now();
+                },
+                signal = signals.next() => match self.handle_signal(signal) {
+                    Some(text) => self.report_stop_request(&text),
+                    None => return self.into_views(),
+                },
+                why = self.wait_for_detach() => if let Some(why) = why {
+                    eprint_line(&format!("quorate: {why}"));
+                },
+            }
+        }
+    }
+
+    /// Applies an event and prints it if the verbosity calls for it. Returns whether anything was
+    /// printed.
+    fn report_event(&mut self, index: usize, event: RunnerEvent) -> bool {
+        let verbose = self.show.verbose;
+        let job = &mut self.jobs[index];
+        match event {
+            RunnerEvent::Record(record) => {
+                job.apply(&record);
+                let rest = job.take_partial_lines(&record);
+                let job = &self.jobs[index];
+                if verbose > 0 {
+                    for (node, stream, line) in rest {
+                        self.report_output(job, node, stream, 0, &[line]);
+                    }
+                }
+                self.report_record(job, &record)
+            }
+            RunnerEvent::Output { node, stream, skipped, bytes } => {
+                let lines = job.push_output(node, stream, skipped, &bytes);
+                if verbose > 0 {
+                    self.report_output(&self.jobs[index], node, stream, skipped, &lines);
+                }
+                verbose > 0
+            }
+            RunnerEvent::Holds(holds) => {
+                job.live.holds = holds;
+                false
+            }
+            RunnerEvent::JournalStalled(why) => {
+                job.live.journal_error = why;
+                self.report_journal_status(&self.jobs[index]);
+                true
+            }
+        }
+    }
+
+    fn report_record(&self, job: &DisplayedJob, record: &JournalEntry) -> bool {
+        let verbose = self.show.verbose;
+        match self.show.output {
+            OutputFormat::Text => event_line(&job.view, record, verbose)
+                .inspect(|line| self.print_job_line(job, line))
+                .is_some(),
+            OutputFormat::Json => event_json(&job.view, record, verbose)
+                .inspect(|event| print_line(&event.to_string()))
+                .is_some(),
+        }
+    }
+
+    fn report_output(
+        &self,
+        job: &DisplayedJob,
+        node: NodeId,
+        stream: OutputStream,
+        skipped: usize,
+        lines: &[OutputLine],
+    ) {
+        if self.show.output == OutputFormat::Text {
+            return job
+                .render_output(node, skipped, lines)
+                .iter()
+                .for_each(|l| print_node_output(l));
+        }
+        let now = self.clock.now();
+        let name = if stream == OutputStream::Stdout { "stdout" } else { "stderr" };
+        for (index, line) in lines.iter().enumerate() {
+            let skipped = if index == 0 { skipped } else { 0 };
+            print_node_output(&output_json(&job.view, now, node, name, skipped, line).to_string());
+        }
+    }
+
+    /// Prints whether the journal can be written, and if not, why.
+    fn report_journal_status(&self, job: &DisplayedJob) {
+        let (now, why) = (self.clock.now(), job.live.journal_error.as_deref());
+        match self.show.output {
+            OutputFormat::Text => self.print_job_line(job, &journal_status_line(now, why)),
+            OutputFormat::Json => print_line(&journal_status_json(&job.view, now, why).to_string()),
+        }
+    }
+
+    fn report_waiting(&self, job: &DisplayedJob) {
+        let now = self.clock.now();
+        if job.live.journal_error.is_some() {
+            self.report_journal_status(job);
+        }
+        match self.show.output {
+            OutputFormat::Text => {
+                waiting_lines(&job.view, now)
+                    .iter()
+                    .for_each(|line| self.print_job_line(job, line));
+            }
+            OutputFormat::Json => print_line(&waiting_json(&job.view, now).to_string()),
+        }
+    }
+
+    fn report_stop_request(&self, text: &str) {
+        if self.show.output == OutputFormat::Text {
+            return print_line(text);
+        }
+        eprint_line(text);
+        let at_once = self.requests.stop() == StopRequest::Detach;
+        for job in &self.jobs {
+            print_line(&stop_requested_json(&job.view, self.clock.now(), at_once).to_string());
+        }
+    }
+
+    /// Prints a line of one job. With several jobs, the cluster's name follows the time.
+    fn print_job_line(&self, job: &DisplayedJob, line: &str) {
+        match (self.jobs.len(), line.split_once(' ')) {
+            (1, _) | (_, None) => print_line(line),
+            (_, Some((time, rest))) => {
+                print_line(&format!("{time} {} {rest}", job.view.definition.topology.cluster));
+            }
+        }
+    }
+
+    /// Returns the current views of the jobs.
+    pub(crate) fn into_views(self) -> Vec<JobView> {
+        self.jobs.into_iter().map(|job| job.view).collect()
+    }
+
+    /// Records a stop request and returns the message for it. The signal thread notifies the jobs
+    /// itself.
+    fn record_stop_request(&mut self, signal: StopSignal) -> String {
+        if self.requests.record(signal) == StopRequest::Detach {
+            return "leaving".into();
+        }
+        let ids: Vec<_> = self.jobs.iter().map(|job| job.view.definition.job.to_string()).collect();
+        let signal = match signal {
+            StopSignal::Interrupt => "",
+            StopSignal::Terminate => "told to end: ",
+            StopSignal::HangUp => "told to end, for the terminal is gone: ",
+        };
+        format!(
+            "{signal}starting no further node; what runs is waited for. {} leaves at once, with nodes of job {} in the middle of it",
+            self.immediate_stop_hint(),
+            ids.join(", ")
+        )
+    }
+
+    /// Describes which further signals would cause an immediate stop.
+    pub(crate) fn immediate_stop_hint(&self) -> &'static str {
+        match self.requests.remaining_before_exit() {
+            _ if !self.requests.is_non_interactive() => "Ctrl-C again",
+            2 => "Ctrl-C, or SIGTERM 2 more times,",
+            1 => "Ctrl-C, or SIGTERM once more,",
+            _ => "Ctrl-C, or SIGTERM 3 times,",
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! A lower bound on the number of waves that a job needs in any order.
+use crate::{Guard, Policy, conflict_graph::ConflictGraph};
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    vec::Vec,
+};
+use quorate_ring::{DataCenter, KeyspaceName, Liveness, NodeId, Topology};
+
+/// A lower bound on the number of waves, and its cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WaveBound {
+    /// The minimum number of waves.
+    pub waves: usize,
+    /// The cause of the bound.
+    pub bottleneck: Bottleneck,
+}
+
+/// The constraint that determines a [`WaveBound`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Bottleneck {
+    /// Nothing: all targets run together.
+    Nothing,
+    /// A group of nodes in which every pair shares a range.
+    Clique {
+        /// The size of the group.
+        nodes: usize,
+        /// The group's data center.
+        data_center: DataCenter,
+        /// A keyspace in which they share ranges.
+        keyspace: KeyspaceName,
+    },
+    /// A range with several targets among its replicas, of which only some may be out at a time.
+    Replicas {
+        /// The keyspace.
+        keyspace: KeyspaceName,
+        /// The data center, or `None` for the whole cluster.
+        data_center: Option<DataCenter>,
+        /// Targets that hold the range.
+        targets: usize,
+        /// How many of them may be out at a time.
+        tolerated: usize,
+    },
+    /// `--max-out`, given or by default.
+    MaxOut {
+        /// The data center.
+        data_center: DataCenter,
+        /// Its targets.
+        targets: usize,
+        /// The maximum number of nodes out.
+        cap: usize,
+    },
+    /// `--max-concurrency`.
+    Concurrency(u32),
+    /// Strategy `one`.
+    OneAtATime(DataCenter),
+    /// The groups of the strategy's component.
+    Groups(usize),
+    /// Targets that are down go first, each alone.
+    DownFirst(usize),
+}
+
+impl Bottleneck {
+    /// Describes the bottleneck for the operator.
+    pub fn text(&self) -> String {
+        match self {
+            Self::Nothing => String::from("nothing"),
+            Self::Clique { nodes, data_center, keyspace } => format!(
+                "{nodes} nodes of {data_center}, any two of which hold a range of {keyspace} together"
+            ),
+            Self::Replicas { keyspace, data_center, targets, tolerated } => {
+                let place = data_center.as_ref().map(|dc| format!(" in {dc}")).unwrap_or_default();
+                format!(
+                    "{keyspace}: ranges on {targets} nodes{place} that bear {tolerated} out at a time"
+                )
+            }
+            Self::MaxOut { data_center, targets, cap } => {
+                format!("--max-out: {cap} of the {targets} nodes of {data_center} at a time")
+            }
+            Self::Concurrency(n) => format!("--max-concurrency {n}"),
+            Self::OneAtATime(dc) => format!("strategy one: the nodes of {dc} one after the other"),
+            Self::Groups(1) => String::from("the one group of the strategy"),
+            Self::Groups(n) => format!("the {n} groups of the strategy"),
+            Self::DownFirst(1) => String::from("1 node that is down, which goes first"),
+            Self::DownFirst(n) => format!("{n} nodes that are down, which go first, each alone"),
+        }
+    }
+}
+
+/// Computes a lower bound on the waves that any order needs.
+pub(crate) fn lower_bound(
+    topology: &Topology,
+    guard: &Guard,
+    policy: &Policy,
+    targets: &BTreeSet<NodeId>,
+    conflicts: &ConflictGraph,
+) -> WaveBound {
+    let is_down = |id: &&NodeId| topology.node(**id).status.liveness == Liveness::Down;
+    let down = targets.iter().filter(is_down).count();
+    let down = if policy.observes() && !policy.ignore_down_nodes { down } else { 0 };
+    let up = targets.iter().filter(|id| !is_down(id)).copied();
+    let mut centers: BTreeMap<&DataCenter, BTreeSet<NodeId>> = BTreeMap::new();
+    for id in up {
+        centers.entry(&topology.node(id).data_center).or_default().insert(id);
+    }
+    let bounds: Vec<WaveBound> = centers
+        .iter()
+        .map(|(dc, nodes)| data_center_bound(guard, policy, dc, nodes, conflicts))
+        .collect();
+    let all: usize = centers.values().map(BTreeSet::len).sum();
+    let most = bounds.iter().max_by_key(|bound| bound.waves).cloned();
+    let mut whole = most.unwrap_or(WaveBound { waves: 0, bottleneck: Bottleneck::Nothing });
+    if !policy.dc_parallel {
+        whole.waves = bounds.iter().map(|bound| bound.waves).sum();
+    }
+    if let Some(n) = policy.concurrency_limit() {
+        let waves = all.div_ceil(n as usize);
+        if waves > whole.waves {
+            whole = WaveBound { waves, bottleneck: Bottleneck::Concurrency(n) };
+        }
+    }
+    if down > whole.waves {
+        whole.bottleneck = Bottleneck::DownFirst(down);
+    }
+    whole.waves += down;
+    whole
+}
+
+fn data_center_bound(
+    guard: &Guard,
+    policy: &Policy,
+    center: &DataCenter,
+    nodes: &BTreeSet<NodeId>,
+    conflicts: &ConflictGraph,
+) -> WaveBound {
+    let mut best =
+        WaveBound { waves: usize::from(!nodes.is_empty()), bottleneck: Bottleneck::Nothing };
+    let mut offer = |waves: usize, limit: &dyn Fn() -> Bottleneck| {
+        if waves > best.waves {
+            best = WaveBound { waves, bottleneck: limit() };
+        }
+    };
+    let rule = policy.strategy.rule();
+    if let Some((waves, limit)) = rule.wave_bound(center, nodes.len()) {
+        offer(waves, &|| limit.clone());
+    }
+    let apart = rule.keeps_neighbours_apart();
+    if policy.is_guarded() || apart {
+        for set in guard.sets.ids() {
+            let head = guard.sets.header(set);
+            let targets = guard.sets.members(set).iter().filter(|id| nodes.contains(id)).count();
+            let tolerated = match head.member_count().saturating_sub(head.required) {
+                _ if apart => 1,
+                0 => 1,
+                slack => usize::from(slack),
+            };
+            let family = guard.sets.group(set);
+            offer(targets.div_ceil(tolerated), &|| Bottleneck::Replicas {
+                keyspace: family.keyspaces[0].clone(),
+                data_center: family.data_center.clone(),
+                targets,
+                tolerated,
+            });
+        }
+    }
+    let clique = conflicts.clique(nodes);
+    offer(clique.len(), &|| Bottleneck::Clique {
+        nodes: clique.len(),
+        data_center: center.clone(),
+        keyspace: conflicts.shared_keyspace(guard, &clique),
+    });
+    if let Some(cap) = guard.max_out(center).filter(|cap| policy.is_guarded() && *cap > 0) {
+        let targets = nodes.len();
+        offer(targets.div_ceil(cap), &|| Bottleneck::MaxOut {
+            data_center: center.clone(),
+            targets,
+            cap,
+        });
+    }
+    best
+}

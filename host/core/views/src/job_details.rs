@@ -1,0 +1,144 @@
+//! Renders the output of `show`: a job's header and one line for each target, or JSON.
+use crate::{
+    event_lines::{failure_text, hold_reason, timeout_text},
+    job_list::job_summary_json,
+    job_progress::{count_phases, interrupted_text, job_state_word},
+    json_events::{gate_json, outcome_json},
+    rolled_back_nodes::is_still_out,
+    stage_text::{counted_stage_suffix, dropped_targets, stages_json, stages_table},
+    time_format::{duration, timestamp},
+    wait_explanations::reason_json,
+};
+use quorate_journal::{JobView, StoredSpec};
+use quorate_ring::NodeId;
+use quorate_schedule::{NodePhase, NodeRun, Outcome};
+use serde_json::{Value, json};
+use std::fmt::Write;
+
+/// Renders one job: its header, then one line per target.
+pub fn job_report(view: &JobView, running: bool) -> String {
+    let mut text = String::new();
+    let sum = count_phases(view);
+    let elapsed = duration(view.last_record_at - view.created_at);
+    let _ = writeln!(text, "job      {}", view.definition.job);
+    let _ = writeln!(text, "command  {}", view.definition.command.summary);
+    let _ = writeln!(text, "cluster  {}", view.definition.topology.cluster);
+    let _ = writeln!(
+        text,
+        "state    {}, {} of {} done, {} failed, {} skipped{}, {elapsed}",
+        job_state_word(view, running),
+        sum.done,
+        sum.targets,
+        sum.failed,
+        sum.skipped,
+        counted_stage_suffix(view)
+    );
+    text.push_str(&stages_table(view));
+    let dropped = dropped_targets(view).join(", ");
+    if view.job.stage().is_some() && !dropped.is_empty() {
+        let _ = writeln!(text, "left out {dropped}");
+    }
+    let _ = writeln!(text);
+    // A job ends with running nodes only if they wait for a claim.
+    let left = if view.job.end().is_some() { "stopped" } else { "cut off" };
+    let width = view.roster.hosts.iter().map(|h| h.key.0.len()).max().unwrap_or(0);
+    for (node, run) in view.job.nodes() {
+        let place = view.job.topology().node(*node);
+        let spent = match (run.started_at, run.confirmed_at.or(run.ended_at)) {
+            (Some(start), Some(end)) => duration(end.saturating_sub(start)),
+            _ => String::new(),
+        };
+        let line = format!(
+            "{:<width$}  {:<6} {:<6} {:<10} {:>7}  {}",
+            view.key(*node),
+            place.data_center,
+            place.rack,
+            if run.phase == NodePhase::Running && !running { left } else { run.phase.as_str() },
+            spent,
+            node_detail(view, *node, run, running),
+        );
+        let _ = writeln!(text, "{}", line.trim_end());
+    }
+    text
+}
+
+fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> String {
+    let topology = view.job.topology();
+    let gate = || run.gate.as_ref().map(|gate| gate.text(topology)).unwrap_or_default();
+    match (&run.outcome, run.phase) {
+        (Some(Outcome::Failed { code, message }), _) => {
+            let out = if is_still_out(view, run) { ", still out" } else { "" };
+            format!("{}{out}", failure_text(code, message))
+        }
+        (None, NodePhase::Failed) => timeout_text(view, node, run),
+        (_, NodePhase::Confirming) => gate(),
+        (Some(Outcome::Done(text) | Outcome::Skipped(text)), _) => text.clone(),
+        (None, NodePhase::Running) if !running => interrupted_text(view, node),
+        // The reason that held it when the job ended is out of date.
+        (None, NodePhase::Waiting) if running => {
+            hold_reason(view, run).map(|reason| reason.text(topology)).unwrap_or_default()
+        }
+        (None, _) => String::new(),
+    }
+}
+
+/// Returns one line for each node that was interrupted in its command, which `continue` picks up.
+pub fn interrupted_lines(view: &JobView) -> Vec<String> {
+    let line = |node: NodeId| format!("{} was {}", view.key(node), interrupted_text(view, node));
+    view.job.in_phase(NodePhase::Running).map(line).collect()
+}
+
+/// Renders one job as JSON: its summary and each of its targets.
+pub fn job_json(view: &JobView, running: bool) -> Value {
+    let mut value = job_summary_json(view, running);
+    value["format"] = json!(1);
+    if let Some(StoredSpec::Known(spec)) = &view.definition.spec {
+        value["line"] = json!(spec.to_command_line());
+    }
+    if !view.job.policy().stages.is_empty() {
+        value["stages"] = stages_json(view);
+        value["left_out"] = json!(dropped_targets(view));
+    }
+    value["nodes"] =
+        view.job.nodes().iter().map(|(node, run)| node_json(view, *node, run, running)).collect();
+    value
+}
+
+fn node_json(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> Value {
+    let (topology, place) = (view.job.topology(), view.job.topology().node(node));
+    let mut value = json!({
+        "node": view.key(node).0,
+        "host": view.roster.hosts[node.index()].host,
+        "data_center": place.data_center.as_str(),
+        "rack": place.rack.as_str(),
+        "state": run.phase.as_str(),
+        "out": run.out,
+        "attempt": run.attempt,
+        // Its command was interrupted, and no process continues it.
+        "left": run.phase == NodePhase::Running && !running,
+    });
+    let times = [
+        ("started", run.started_at),
+        ("command_ended", run.ended_at),
+        ("confirmed", run.confirmed_at),
+    ];
+    for (name, at) in times {
+        if let Some(at) = at {
+            value[name] = json!(timestamp(at));
+        }
+    }
+    if let Some(outcome) = &run.outcome {
+        value["outcome"] = outcome_json(outcome);
+    }
+    if let Some(gate) = &run.gate {
+        value["gate"] = gate_json(topology, gate);
+    }
+    // The reason that held it when the job ended is out of date.
+    if let (NodePhase::Waiting, true, Some(reason)) = (run.phase, running, hold_reason(view, run)) {
+        value["reason"] = reason_json(topology, &reason);
+    }
+    if let Some(progress) = view.progress.get(&node) {
+        value["progress"] = json!(progress);
+    }
+    value
+}

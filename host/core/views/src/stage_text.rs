@@ -1,0 +1,193 @@
+//! Renders a job's stages: its current position, and each stage in a plan or report.
+use crate::{
+    column_layout::table,
+    counted,
+    time_format::{date_time, duration, timestamp},
+};
+use quorate_journal::JobView;
+use quorate_ring::NodeId;
+use quorate_schedule::{Impact, NodePhase, Policy, StagePolicy, StopCause};
+use serde_json::{Value, json};
+
+pub(crate) fn impact_text(impact: Impact) -> &'static str {
+    match impact {
+        Impact::None => "no impact",
+        Impact::Load => "load",
+        Impact::Down => "takes its node down",
+    }
+}
+
+/// Renders a stage of a plan: a heading and indented details. `extent` says how many nodes take
+/// part.
+pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
+    let StagePolicy { planned, impact, gates, .. } = &policy.stages[index];
+    let name = &planned.name;
+    let impact = if planned.claims { "takes turns on replicas" } else { impact_text(*impact) };
+    let stops = |until: &str| match policy.is_stage_approved(index) {
+        true => "--yes-through passes this".to_owned(),
+        false => format!("the job stops first, until {until}"),
+    };
+    let gates: Vec<String> = gates.iter().map(ToString::to_string).collect();
+    let only = |what: &str, stage: &Option<String>| {
+        stage.as_ref().map(|stage| format!("only nodes that {what} in {stage}"))
+    };
+    let more = [
+        Some(planned.summary.clone()).filter(|summary| !summary.is_empty()),
+        only("had something to do", &planned.select.done_of),
+        only("failed", &planned.select.failed_of),
+        (!gates.is_empty()).then(|| format!("gates: {}", gates.join(", "))),
+        planned.pause.as_ref().map(|text| format!("pause ({}): {text}", stops("`continue`"))),
+        planned.no_way_back.as_ref().map(|text| {
+            format!("NO WAY BACK ({}): {text}", stops(&format!("--yes-through {name}")))
+        }),
+        (planned.soak_ms > 0)
+            .then(|| format!("soak: {} after the stage before", duration(planned.soak_ms))),
+    ];
+    let head = format!("{}. {name}  {extent}, {impact}", index + 1);
+    [head]
+        .into_iter()
+        .chain(more.into_iter().flatten().map(|line| format!("     {line}")))
+        .collect()
+}
+
+/// Describes a job's position in its stages in one line. Returns `None` for a job without stages.
+pub(crate) fn position_text(view: &JobView, now: u64) -> Option<String> {
+    let (job, all) = (&view.job, view.job.policy().stages.len());
+    let started = job.stages().len();
+    let is_between = job.stages().last().is_none_or(|run| run.ended_at.is_some());
+    let Some(next) = job.next_stage().filter(|_| is_between) else {
+        return Some(format!("stage {started} of {all}, {}", job.stage()?.planned.name));
+    };
+    let soak = job.soaks_until().filter(|until| *until > now);
+    let soak = soak.map(|until| format!(", which begins no sooner than {} UTC", date_time(until)));
+    Some(format!(
+        "before stage {} of {all}, {}{}",
+        started + 1,
+        next.planned.name,
+        soak.unwrap_or_default()
+    ))
+}
+
+/// Describes a stage that has just started.
+pub(crate) fn stage_started_text(view: &JobView, nodes: usize, now: u64) -> Option<String> {
+    let (position, summary) = (position_text(view, now)?, &view.job.stage()?.planned.summary);
+    Some(match nodes {
+        0 => format!("{position}: no node takes part"),
+        _ if summary.is_empty() => format!("{position}, on {}", counted(nodes, "node")),
+        _ => format!("{position}, on {}: {summary}", counted(nodes, "node")),
+    })
+}
+
+/// Says what to type next if the job has stopped between two stages. `job` is the argument for
+/// `continue`.
+pub(crate) fn stopped_between_stages_text(view: &JobView, job: &str) -> Option<String> {
+    let is_between = view.job.stages().last().is_none_or(|run| run.ended_at.is_some());
+    view.job.next_stage().filter(|_| is_between)?;
+    let (why, flag) = match view.job.stopping()? {
+        StopCause::NoWayBack { stage, text } => {
+            (format!("no way back: {text}"), format!(" --yes-through {stage}"))
+        }
+        StopCause::BeforeStage { text, .. } => (text.clone(), String::new()),
+        other => (other.to_string(), String::new()),
+    };
+    let (position, why) = (position_text(view, view.last_record_at)?, why.trim_end_matches(';'));
+    Some(format!("stopped {position}: {why}; go on with `quorate continue {job}{flag}`"))
+}
+
+/// Returns the phase of each node in the stage at this index.
+fn phases(view: &JobView, index: usize) -> Vec<(NodeId, NodePhase)> {
+    let Some(run) = view.job.stages().get(index) else { return Vec::new() };
+    let present = |node: &NodeId| view.job.nodes().get(node).filter(|_| run.ended_at.is_none());
+    run.nodes.iter().map(|(id, phase)| (*id, present(id).map_or(*phase, |it| it.phase))).collect()
+}
+
+fn stage_state_word(view: &JobView, index: usize) -> &'static str {
+    match view.job.stages().get(index).map(|run| run.ended_at) {
+        None => "waiting",
+        Some(None) => "begun",
+        Some(Some(_)) => "ended",
+    }
+}
+
+/// Returns the targets that later stages leave out.
+pub(crate) fn dropped_targets(view: &JobView) -> Vec<&str> {
+    let dropped = view.definition.targets.iter().filter(|node| view.job.is_dropped(**node));
+    dropped.map(|node| view.key(*node).0.as_str()).collect()
+}
+
+/// Says which stage a count of nodes is of; empty in a job without stages.
+pub(crate) fn counted_stage_suffix(view: &JobView) -> String {
+    let stages = &view.job.policy().stages;
+    let index = view.job.stages().iter().rposition(|run| !run.nodes.is_empty());
+    let render = |index: usize| {
+        format!(
+            " (nodes of stage {} of {}, {})",
+            index + 1,
+            stages.len(),
+            stages[index].planned.name
+        )
+    };
+    index.map(render).unwrap_or_default()
+}
+
+/// Renders one line for each stage of a job.
+pub(crate) fn stages_table(view: &JobView) -> String {
+    let line = |(index, stage): (usize, &StagePolicy)| {
+        let phases = phases(view, index);
+        let all = [
+            NodePhase::Done,
+            NodePhase::Skipped,
+            NodePhase::Failed,
+            NodePhase::Running,
+            NodePhase::Confirming,
+            NodePhase::Waiting,
+        ];
+        let count = |phase: NodePhase| {
+            let count = phases.iter().filter(|(_, is)| *is == phase).count();
+            (count > 0).then(|| format!("{count} {}", phase.as_str()))
+        };
+        let run = view.job.stages().get(index);
+        let took = run.and_then(|run| Some(duration(run.ended_at?.saturating_sub(run.started_at))));
+        let more = match (run, &stage.planned.no_way_back, &stage.planned.pause) {
+            (None, Some(text), _) => format!("no way back: {text}"),
+            (None, None, Some(text)) => format!("pause: {text}"),
+            _ => all.into_iter().filter_map(count).collect::<Vec<_>>().join(", "),
+        };
+        let number = format!("stage {}", index + 1);
+        [
+            number,
+            stage.planned.name.clone(),
+            stage_state_word(view, index).into(),
+            took.unwrap_or_default(),
+            more,
+        ]
+    };
+    table(&view.job.policy().stages.iter().enumerate().map(line).collect::<Vec<_>>())
+}
+
+/// Returns the members that every JSON form of a stage has.
+pub(crate) fn planned_json(stage: &StagePolicy) -> Value {
+    let planned = &stage.planned;
+    json!({
+        "name": planned.name,
+        "summary": planned.summary,
+        "impact": stage.impact,
+        "pause": planned.pause,
+        "no_way_back": planned.no_way_back,
+        "soak_ms": planned.soak_ms,
+    })
+}
+
+/// Renders each stage of a job as JSON, with its state.
+pub(crate) fn stages_json(view: &JobView) -> Value {
+    let render = |(index, stage): (usize, &StagePolicy)| {
+        let (mut value, run) = (planned_json(stage), view.job.stages().get(index));
+        let node = |(id, phase): (NodeId, NodePhase)| json!({ "node": view.key(id).0, "state": phase.as_str() });
+        value["state"] = json!(stage_state_word(view, index));
+        value["began"] = json!(run.map(|run| timestamp(run.started_at)));
+        value["ended"] = json!(run.and_then(|run| run.ended_at).map(timestamp));
+        value["nodes"] = phases(view, index).into_iter().map(node).collect();
+        value
+    };
+    view.job.policy().stages.iter().enumerate().map(render).collect()
+}

@@ -1,0 +1,104 @@
+//! Opens the SSH, nodetool and CQL adapters as a spec says. The rest of the engine uses them
+//! through their ports.
+use crate::{
+    Caller, EngineError, SecretRequest, Session,
+    access::{cql_options, passwords},
+};
+use quorate_actions::{ActionOptions, LocalTransport, SshTransport, SudoOptions};
+use quorate_cql::CqlFirstCluster;
+use quorate_nodetool::{Nodetool, NodetoolCall};
+use quorate_ports::{Cluster, LoginTransport, Secret, Transport};
+use quorate_spec::{CqlSettings, ExecutionSite, LoginSettings};
+use quorate_ssh::SshOptions;
+use std::{sync::Arc, time::Duration};
+
+/// Creates the SSH client for `login`. A password is tried after the keys.
+///
+/// # Errors
+/// A file or an option of the SSH configuration is unusable.
+pub(crate) fn open_ssh(
+    caller: &Caller,
+    login: &LoginSettings,
+    password: passwords::PasswordNeed,
+) -> Result<Arc<SshTransport>, EngineError> {
+    for file in &login.identity_files {
+        if let Err(error) = std::fs::File::open(file) {
+            let what = format!("--ssh-identity-file: {}: {error}", file.display());
+            return Err(EngineError::usage(what));
+        }
+    }
+    let mut options = SshOptions::from_env()?;
+    options.config_file.clone_from(&login.config);
+    options.user.clone_from(&login.user);
+    options.identity_files.clone_from(&login.identity_files);
+    options.max_handshakes = login.max_handshakes.max(1);
+    options.jump.clone_from(&login.jump);
+    options.password = passwords::ssh_password(caller, login.password.as_ref(), password)?;
+    let (prompter, reporter) = (caller.clone(), caller.clone());
+    options.passphrase_prompt = Some(Arc::new(move |question: &str| -> Option<Secret> {
+        prompter.secret(SecretRequest::Passphrase(question))
+    }));
+    options.notice = Arc::new(move |line: &str| reporter.report(line));
+    let sudo = login.sudo.clone();
+    let actions = ActionOptions {
+        remote_dir: login.remote_dir.clone(),
+        sudo: sudo.map(|sudo| SudoOptions { user: sudo.user, args: sudo.args }),
+        ..ActionOptions::default()
+    };
+    Ok(Arc::new(SshTransport::new(options, actions)?))
+}
+
+/// Returns the transport for a job's actions and queries: SSH, or this machine.
+///
+/// # Errors
+/// The home directory cannot store the state of actions.
+pub(crate) fn open_transport(
+    session: &Session,
+    logins: &Arc<SshTransport>,
+    place: &ExecutionSite,
+) -> Result<Arc<dyn Transport>, EngineError> {
+    let ExecutionSite::Local { directory, nodetool } = place else { return Ok(logins.clone()) };
+    let logins = (!nodetool).then(|| logins.clone() as Arc<dyn Transport>);
+    Ok(Arc::new(LocalTransport::new(session.home.root().to_owned(), directory.into(), logins)?))
+}
+
+/// The options for querying a cluster through nodetool and CQL.
+pub(crate) struct QueryOptions<'a> {
+    pub(crate) call: &'a NodetoolCall,
+    pub(crate) nodetool_timeout_ms: u64,
+    pub(crate) cql: &'a CqlSettings,
+    pub(crate) place: &'a ExecutionSite,
+}
+
+/// The adapters through which one request reaches its nodes. They hold the passwords, because a
+/// pipe yields a password only once, and a wrong one must be tried only once.
+pub(crate) struct ClusterAccess {
+    pub(crate) logins: Arc<dyn LoginTransport>,
+    /// The transport of actions and queries: SSH, or this machine.
+    pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) cluster: Arc<dyn Cluster>,
+}
+
+impl ClusterAccess {
+    /// Opens the cluster adapter. May ask for a password.
+    ///
+    /// # Errors
+    /// The CQL options are unusable.
+    pub(crate) fn new(
+        caller: &Caller,
+        ssh: Arc<SshTransport>,
+        transport: Arc<dyn Transport>,
+        query_options: QueryOptions<'_>,
+    ) -> Result<Self, EngineError> {
+        let timeout = Duration::from_millis(query_options.nodetool_timeout_ms);
+        let nodetool =
+            Arc::new(Nodetool::new(transport.clone(), query_options.call.clone(), timeout));
+        let cluster: Arc<dyn Cluster> =
+            match cql_options::build_options(caller, query_options.cql, &ssh, query_options.place)?
+            {
+                Some(options) => Arc::new(CqlFirstCluster::new(nodetool, options)),
+                None => nodetool,
+            };
+        Ok(Self { logins: ssh, transport, cluster })
+    }
+}

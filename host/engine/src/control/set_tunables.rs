@@ -1,0 +1,47 @@
+//! Changes to a command's tunable arguments while its job exists.
+use crate::{EngineError, Session, prepare::command_arguments};
+use quorate_contract::PlanContext;
+use quorate_ports::JobId;
+use quorate_schedule::JobSetting;
+
+impl Session {
+    /// Parses `NAME=VALUE` texts into settings for a job. The job's own component validates all
+    /// values together.
+    ///
+    /// # Errors
+    /// An argument is not tunable, or the command rejects a value.
+    pub async fn parse_tunables(
+        &self,
+        job: &JobId,
+        texts: &[String],
+    ) -> Result<Vec<JobSetting>, EngineError> {
+        if texts.is_empty() {
+            return Ok(Vec::new());
+        }
+        let view = self.view(job)?;
+        let command = self.components.load_job_command(&view.definition).await?;
+        let tunable = || command.manifest().arguments.iter().filter(|argument| argument.tunable);
+        let mut all = view.definition.command.arguments.clone();
+        all.extend(view.job.tunables().clone());
+        let mut settings = Vec::new();
+        for text in texts {
+            let (name, given) = text
+                .split_once('=')
+                .ok_or_else(|| EngineError::usage(format!("{text:?} isn't NAME=VALUE")))?;
+            let Some(argument) = tunable().find(|argument| argument.name == name) else {
+                let names: Vec<&str> = tunable().map(|argument| argument.name.as_str()).collect();
+                let names = if names.is_empty() { "none".into() } else { names.join(", ") };
+                let command = &view.definition.command.name;
+                return Err(EngineError::usage(format!(
+                    "`{command}` has no tunable {name}; it has {names}"
+                )));
+            };
+            let value = command_arguments::parse_value(argument, given)?;
+            all.insert(name.into(), value.clone());
+            settings.push(JobSetting::Tunable { name: name.into(), value });
+        }
+        let context = PlanContext { arguments: all, ..PlanContext::default() };
+        command.plan(context).await.map_err(EngineError::usage)?;
+        Ok(settings)
+    }
+}

@@ -1,0 +1,303 @@
+//! Reads clusters and checks their nodes for `topology`, `health` and `doctor`. Starts nothing.
+use crate::{
+    Caller, EngineError,
+    access::{
+        nodetool_jmx_options,
+        open_adapters::{ClusterAccess, QueryOptions, open_ssh},
+        passwords::PasswordNeed,
+    },
+    hosts::{ansible_inventory::connection_variables::LoginFlags, host_map::HostMap},
+    preflight::{PreflightContext, lease_check, open_file_limit::prepare_connections},
+    prepare::{
+        cluster_discovery::{TargetCluster, read_clusters},
+        policy::build_guarantee,
+        targets::{default_host, named_hosts, resolve_targets, seed_hosts},
+    },
+};
+use quorate_journal::NodeHost;
+use quorate_ports::{Cluster, LoginTransport, NodeKey};
+use quorate_ring::{NodeId, Topology};
+use quorate_runner::{Discovery, HealthCheck, discover, second_view};
+use quorate_schedule::{
+    ClusterHealth, Guard, Policy, PreflightIssue, PreflightReport, ServiceIssue, ServiceIssueKind,
+    pick_observers, preflight_issues,
+};
+use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec};
+use quorate_views::{findings, concurrent_activity, counted, transient_findings};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+/// The default of `--service` in the bundled commands.
+const DEFAULT_SERVICE: &str = "service cassandra {verb}";
+
+/// The clusters that a read-only request inspects.
+pub struct ClusterSurvey {
+    caller: Caller,
+    logins: Arc<dyn LoginTransport>,
+    cluster: Arc<dyn Cluster>,
+    host_map: HostMap,
+    guarantee: GuaranteeSettings,
+    lease_dir: Option<String>,
+    clusters: Vec<TargetCluster>,
+}
+
+/// The findings of `doctor` for one cluster.
+#[derive(Clone, Debug)]
+pub struct DoctorReport {
+    /// The key of each node.
+    pub keys: Vec<NodeKey>,
+    /// The results of the nodes' probes.
+    pub preflight: PreflightReport,
+    /// The issues that would hinder a job.
+    pub issues: Vec<PreflightIssue>,
+    /// Findings that the ring is not settled.
+    pub unsettled: Vec<String>,
+    /// Further notes for the operator.
+    pub notes: Vec<String>,
+}
+
+/// The health of a cluster's nodes.
+#[derive(Clone, Debug)]
+pub struct HealthReport {
+    /// The key of each node.
+    pub keys: Vec<NodeKey>,
+    /// The nodes' answers.
+    pub health: ClusterHealth,
+    /// Other work on the cluster, and further notes for the operator.
+    pub notes: Vec<String>,
+}
+
+impl ClusterSurvey {
+    /// Reads the clusters of the spec's targets. The spec's command is ignored.
+    ///
+    /// # Errors
+    /// A host cannot be read, or a ring cannot be parsed.
+    pub async fn read(caller: &Caller, spec: &Spec) -> Result<Self, EngineError> {
+        spec.validate()?;
+        if spec.addressing.resolve_hostnames || !spec.targets.data_centers.is_empty() {
+            let what = "a look calls nodes by their addresses, and leaves out no data center";
+            return Err(EngineError::usage(what));
+        }
+        let login_flags = LoginFlags::from_login(&spec.login);
+        let (seeds, named) =
+            (seed_hosts(&spec.targets)?, named_hosts(caller, &spec.targets, login_flags)?);
+        let host_map = HostMap::read(caller, &spec.targets, &spec.addressing, login_flags)?;
+        // Last, because these may prompt the operator.
+        let call = nodetool_jmx_options::build_call(caller, &spec.nodetool, &ExecutionSite::Node)?;
+        let ssh = open_ssh(caller, &spec.login, PasswordNeed::IfNamed)?;
+        let (cql, nodetool_timeout_ms) = (&spec.cql, spec.nodetool.timeout_ms);
+        let query_options =
+            QueryOptions { call: &call, nodetool_timeout_ms, cql, place: &ExecutionSite::Node };
+        let ClusterAccess { logins, cluster, .. } =
+            ClusterAccess::new(caller, ssh.clone(), ssh, query_options)?;
+        let given = spec.guarantee.replications();
+        let clusters =
+            read_clusters(caller, &logins, &*cluster, &seeds, &named, &given, &host_map).await?;
+        let (guarantee, lease_dir) = (spec.guarantee.clone(), spec.login.lease_dir.clone());
+        Ok(Self {
+            caller: caller.clone(),
+            logins,
+            cluster,
+            host_map,
+            guarantee,
+            lease_dir,
+            clusters,
+        })
+    }
+
+    /// Returns the clusters as they were read.
+    pub fn clusters(&self) -> impl ExactSizeIterator<Item = &Discovery> {
+        self.clusters.iter().map(|found| &found.discovered)
+    }
+
+    /// Returns a default policy with the spec's guarantee for this cluster.
+    ///
+    /// # Errors
+    /// The spec names a keyspace that does not exist.
+    pub fn policy(&self, topology: &Topology) -> Result<Policy, EngineError> {
+        Ok(Policy { guarantee: build_guarantee(&self.guarantee, topology)?, ..Policy::default() })
+    }
+
+    /// Compares the cluster at `index` with another node's view of the ring. Returns findings if
+    /// the views differ or cannot be compared.
+    ///
+    /// # Errors
+    /// The host map cannot be applied.
+    pub async fn second_view(&self, index: usize) -> Result<Vec<String>, EngineError> {
+        let Discovery { topology, seed, .. } = &self.clusters[index].discovered;
+        let hosts = self.hosts(topology).await?;
+        Ok(second_view(&*self.cluster, topology, seed, &hosts).await.findings())
+    }
+
+    async fn hosts(&self, topology: &Topology) -> Result<Vec<NodeHost>, EngineError> {
+        let mut hosts: Vec<NodeHost> = topology.nodes.iter().map(default_host).collect();
+        self.host_map.apply(&self.logins, topology, &mut hosts).await?;
+        Ok(hosts)
+    }
+
+    /// Returns the hosts of the cluster at `index`, and its named nodes, or all if none is named.
+    async fn selected_nodes(
+        &self,
+        index: usize,
+    ) -> Result<(Vec<NodeHost>, BTreeSet<NodeId>), EngineError> {
+        let TargetCluster { discovered: Discovery { topology, .. }, named_hosts } =
+            &self.clusters[index];
+        let mut hosts = self.hosts(topology).await?;
+        let nodes = match named_hosts.is_empty() {
+            true => topology.ids().collect(),
+            false => {
+                resolve_targets(&*self.logins, topology, named_hosts, &self.host_map, &mut hosts)
+                    .await?
+            }
+        };
+        Ok((hosts, nodes))
+    }
+
+    /// Reads the clusters again, from other nodes if a seed is gone.
+    ///
+    /// # Errors
+    /// None of the tried nodes can be read.
+    pub async fn reload(&mut self) -> Result<(), EngineError> {
+        for index in 0..self.clusters.len() {
+            let Discovery { topology, seed, .. } = &self.clusters[index].discovered;
+            let hosts = self.hosts(topology).await?;
+            let others = pick_observers(topology, &BTreeSet::new(), 0, 3);
+            let mut seeds = vec![seed.clone()];
+            seeds.extend(others.iter().map(|id| hosts[id.index()].clone()));
+            let read = discover(&*self.cluster, &seeds, &self.guarantee.replications()).await;
+            self.clusters[index].discovered =
+                read.map_err(|error| EngineError::not_started(&error).hint(error.hint()))?;
+        }
+        Ok(())
+    }
+
+    /// Queries the health of the nodes of the cluster at `index`. With `quick`, only observers run
+    /// nodetool. `now` is milliseconds since 1970.
+    ///
+    /// # Errors
+    /// As [`doctor`](Self::doctor).
+    pub async fn health(
+        &self,
+        index: usize,
+        max_latency_ms: u64,
+        quick: bool,
+        now: u64,
+    ) -> Result<HealthReport, EngineError> {
+        let Discovery { topology, notes, .. } = &self.clusters[index].discovered;
+        let (hosts, nodes) = self.selected_nodes(index).await?;
+        let queried = nodes.iter().map(|id| hosts[id.index()].host.clone());
+        prepare_connections(&self.caller, &*self.logins, queried.collect()).await?;
+        let keys: Vec<NodeKey> = hosts.iter().map(|host| host.key.clone()).collect();
+        let checkup = HealthCheck { max_latency_ms, quick, ..self.quick_checkup(topology, &hosts) };
+        let health = Arc::new(checkup).health(&nodes).await;
+        let others = concurrent_activity(topology, &keys, &health.nodes, now);
+        let mut notes = [transient_findings(topology), others, notes.clone()].concat();
+        if quick && self.cluster.cql().is_none() {
+            notes.push("no node was asked whether it accepts clients: that needs CQL, or a look that isn't quick".into());
+        }
+        Ok(HealthReport { keys, health, notes })
+    }
+
+    /// Creates a quick checkup without a latency limit.
+    fn quick_checkup(&self, topology: &Topology, hosts: &[NodeHost]) -> HealthCheck {
+        let (cluster, topology) = (self.cluster.clone(), topology.clone());
+        HealthCheck {
+            cluster,
+            topology,
+            hosts: hosts.to_vec(),
+            max_latency_ms: u64::MAX,
+            quick: true,
+        }
+    }
+
+    /// Runs a thorough preflight on the named nodes of the cluster at `index`, or on all. `now` is
+    /// milliseconds since 1970. `service` is the value of `--service`, if one was given.
+    ///
+    /// # Errors
+    /// The host map cannot be applied, or this process may not open enough files for the
+    /// connections.
+    pub async fn doctor(
+        &self,
+        index: usize,
+        now: u64,
+        service: Option<&str>,
+    ) -> Result<DoctorReport, EngineError> {
+        let is_usable = |text: &&str| text.contains("{verb}") && shlex::split(text).is_some();
+        if let Some(text) = service.filter(|text| !is_usable(text)) {
+            return Err(EngineError::usage(format!(
+                "--service '{text}' lacks {{verb}} or a closing quote"
+            )));
+        }
+        let discovered = &self.clusters[index].discovered;
+        let topology = &discovered.topology;
+        let (hosts, nodes) = self.selected_nodes(index).await?;
+        let node_count = counted(nodes.len(), "node");
+        self.caller.report(&format!("looking at {node_count} of {}", topology.cluster));
+        let context = PreflightContext {
+            caller: &self.caller,
+            logins: &self.logins,
+            cluster: &self.cluster,
+            topology,
+            hosts: &hosts,
+            lease_dir: self.lease_dir.clone(),
+            down: None,
+        };
+        let mut preflight =
+            context.probe_nodes(&nodes, true, Some(service.unwrap_or(DEFAULT_SERVICE))).await?;
+        let service_notes = take_service_notes(&mut preflight, &context.keys(), service.is_some());
+        let policy = self.policy(topology)?;
+        let mut unsettled = transient_findings(topology);
+        let mut notes = findings(topology, &Guard::new(topology, &policy), &policy);
+        notes.retain(|note| !unsettled.contains(note));
+        let second = second_view(&*self.cluster, topology, &discovered.seed, &hosts).await;
+        unsettled.extend(second.findings());
+        notes.extend(discovered.notes.iter().cloned());
+        let passed = discovered.skipped_seeds.iter();
+        notes.extend(passed.map(|why| format!("a seed was passed over: {why}")));
+        notes.extend(
+            lease_check::lease_notes(&self.logins, self.lease_dir.clone(), topology, &hosts).await,
+        );
+        let uses_cql = self.cluster.cql().is_some_and(|cql| cql.is_worth_trying());
+        let reached = preflight.nodes.iter().filter(|it| uses_cql && it.probe.is_ok());
+        let reached = reached.map(|checked| checked.node).collect();
+        let readings = Arc::new(self.quick_checkup(topology, &hosts)).check_nodes(&reached).await;
+        notes.extend(concurrent_activity(topology, &context.keys(), &readings, now));
+        let problem = readings.values().find_map(|node| node.problem.as_ref());
+        notes.extend(problem.map(|why| format!("{why}; `quorate health` shows all CQL ports")));
+        notes.extend(service_notes);
+        let reached =
+            preflight.nodes.iter().filter(|it| it.probe.is_ok()).map(|it| it.node).collect();
+        notes.extend(context.downtime_notes(&reached).await);
+        let issues = preflight_issues(&preflight);
+        Ok(DoctorReport { keys: context.keys(), preflight, issues, unsettled, notes })
+    }
+}
+
+/// Turns the findings about the service that are no fault of a node into notes: what can't be
+/// checked, and a default service that doesn't exist, since jobs may name another.
+fn take_service_notes(
+    report: &mut PreflightReport,
+    keys: &[NodeKey],
+    is_named: bool,
+) -> Vec<String> {
+    let mut notes: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for checked in &mut report.nodes {
+        let Ok(probe) = &mut checked.probe else { continue };
+        let is_note = |issue: &mut ServiceIssue| match issue.kind {
+            ServiceIssueKind::Unchecked => true,
+            ServiceIssueKind::Missing => !is_named,
+            ServiceIssueKind::Denied => false,
+        };
+        for issue in probe.service_issues.extract_if(.., is_note) {
+            let nodes = notes.entry(format!("{}; {}", issue.text, issue.hint)).or_default();
+            nodes.push(&keys[checked.node.index()].0);
+        }
+    }
+    let line = |(text, nodes): (String, Vec<&str>)| match nodes.len() {
+        1 => format!("{}: {text}", nodes[0]),
+        count => format!("{} and {} more: {text}", nodes[0], count - 1),
+    };
+    notes.into_iter().map(line).collect()
+}

@@ -1,0 +1,338 @@
+//! Loads commands and strategies by name from bundled components, plugins and scripts, and pins
+//! them for jobs.
+mod logged_load;
+mod replace_missing;
+
+use crate::{
+    EngineError,
+    plugins::{
+        AliasedComponent, AllowedPlugin, InstalledPlugin,
+        bundled_lookup::{self, is_reserved},
+        check_script_allowed,
+        parse_resource_limits::parse_plugin_limits,
+    },
+};
+use quorate_bundled::strategies;
+use quorate_catalog::plugins::PluginStore;
+use quorate_catalog::scripts::{Script, ScriptDirectories};
+use quorate_journal::{GrantRecord, JobCommand, JobDefinition, StrategyComponent};
+use quorate_ports::{CommandHost, ComponentKind, StoreError, StrategyHost};
+use quorate_schedule::Strategy;
+use quorate_store::{Home, PinnedComponents};
+use quorate_wasm::{CompilerProcess, Permissions, WasmEngine, WasmEngineOptions};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+/// The loader of components. Each is compiled once and cached.
+#[derive(Clone, Debug)]
+pub struct ComponentLoader {
+    /// The home directory, in which plugins are installed.
+    pub(crate) home: PathBuf,
+    cache: PathBuf,
+    pub(crate) pinned: PinnedComponents,
+    pub(crate) scripts: ScriptDirectories,
+    /// The compiler for plugins, which are untrusted. With `None`, this process compiles them
+    /// without limits.
+    pub compiler: Option<CompilerProcess>,
+    /// The components built from scripts, by digest. A job pins the one that was loaded, even if
+    /// the script changes afterwards.
+    script_components: Arc<Mutex<BTreeMap<String, Vec<u8>>>>,
+}
+
+impl ComponentLoader {
+    /// Creates a loader with the cache and the pinned components of `home`.
+    pub fn new(home: &Home) -> Self {
+        let pinned = PinnedComponents::new(home);
+        let scripts = ScriptDirectories::new(home.root(), std::env::home_dir().as_deref());
+        let (home, cache) = (home.root().to_owned(), home.cache());
+        Self { home, cache, pinned, scripts, compiler: None, script_components: Arc::default() }
+    }
+
+    /// Creates a WebAssembly engine with limits given as `NAME=VALUE`. Bundled components and those
+    /// built from scripts are trusted.
+    fn wasm_engine(&self, given: &[String], trusted: bool) -> Result<WasmEngine, EngineError> {
+        let (limits, cache_dir) = (parse_plugin_limits(given)?, Some(self.cache.clone()));
+        let compiler = self.compiler.clone().filter(|_| !trusted);
+        WasmEngine::new(WasmEngineOptions { cache_dir, limits, compiler })
+            .map_err(EngineError::not_started)
+    }
+
+    /// Loads a command, with limits for its component. A user's plugin or script comes before a
+    /// bundled command, unless the name is reserved.
+    ///
+    /// # Errors
+    /// There is no such command, or it can't be used.
+    pub async fn load_command(
+        &self,
+        name: &str,
+        limits: &[String],
+    ) -> Result<Arc<dyn CommandHost>, EngineError> {
+        let is_reserved = is_reserved(name, ComponentKind::Command);
+        let plugin = match is_reserved {
+            true => None,
+            false => AllowedPlugin::find(&self.home, name, ComponentKind::Command)?,
+        };
+        let engine = self.wasm_engine(limits, plugin.is_none())?;
+        let script = self.scripts.find(name);
+        let is_taken = is_reserved || plugin.is_some();
+        // A script that cannot run, which anybody may have put there, does not hide these commands.
+        if let Some(script) = script.as_ref().filter(|s| is_taken && s.manifest.is_ok()) {
+            return Err(script_name_conflict(script));
+        }
+        match (plugin, script.filter(|_| !is_reserved)) {
+            (Some(plugin), _) => {
+                let permissions = plugin.permissions();
+                Ok(AliasedComponent::command(
+                    name,
+                    logged_load::command(&engine, name, plugin.bytes, permissions).await?,
+                ))
+            }
+            (None, Some(script)) => {
+                let bytes = script.component()?;
+                check_script_allowed(&self.home, name, None)?;
+                let command =
+                    logged_load::command(&engine, name, bytes.clone(), Permissions::default())
+                        .await?;
+                let mut made =
+                    self.script_components.lock().unwrap_or_else(PoisonError::into_inner);
+                made.insert(command.digest().to_owned(), bytes);
+                Ok(command)
+            }
+            (None, None) => {
+                let bytes =
+                    bundled_lookup::component(name, ComponentKind::Command)?.ok_or_else(|| {
+                        EngineError::not_started(format!("there is no command {name}"))
+                            .hint("`quorate --help` lists the commands")
+                    })?;
+                Ok(logged_load::command(&engine, name, bytes, Permissions::Bundled).await?)
+            }
+        }
+    }
+
+    /// Lists the installed plugins by name. Neither reads nor runs a component.
+    ///
+    /// # Errors
+    /// The plugin store cannot be read.
+    pub fn installed(&self) -> Result<Vec<InstalledPlugin>, EngineError> {
+        InstalledPlugin::list(&self.home)
+    }
+
+    /// Checks that policy files allow a command and a strategy on this cluster. Policies apply to
+    /// plugins and scripts, not to bundled components.
+    ///
+    /// # Errors
+    /// Names the cause and the policy file.
+    pub(crate) fn check_policies(
+        &self,
+        command: &dyn CommandHost,
+        strategy: Option<&StrategyComponent>,
+        cluster: &str,
+    ) -> Result<(), EngineError> {
+        let command = (&command.manifest().name, command.digest(), ComponentKind::Command);
+        let strategy = strategy.map(|s| (&s.name, s.digest.as_str(), ComponentKind::Strategy));
+        for (name, digest, kind) in [command].into_iter().chain(strategy) {
+            if bundled_lookup::by_digest(name, kind, digest).is_some() {
+                continue;
+            }
+            match (AllowedPlugin::find(&self.home, name, kind)?, kind) {
+                (Some(plugin), _) => plugin.check_allowed(Some(cluster))?,
+                // A loaded command that is not installed is a script, even if its file is gone now.
+                (None, ComponentKind::Command) => {
+                    check_script_allowed(&self.home, name, Some(cluster))?;
+                }
+                // Removed since it was loaded: `pin` will refuse the job.
+                (None, ComponentKind::Strategy) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Loads a strategy's component, with limits for it.
+    ///
+    /// # Errors
+    /// There is no such strategy, or it can't be used.
+    pub async fn load_strategy(
+        &self,
+        name: &str,
+        limits: &[String],
+    ) -> Result<Arc<dyn StrategyHost>, EngineError> {
+        if let Some(bytes) = bundled_lookup::component(name, ComponentKind::Strategy)? {
+            let engine = self.wasm_engine(limits, true)?;
+            return Ok(logged_load::strategy(&engine, name, bytes).await?);
+        }
+        if let Some(plugin) = AllowedPlugin::find(&self.home, name, ComponentKind::Strategy)? {
+            let engine = self.wasm_engine(limits, false)?;
+            return Ok(AliasedComponent::strategy(
+                name,
+                logged_load::strategy(&engine, name, plugin.bytes).await?,
+            ));
+        }
+        let mut names: Vec<String> =
+            Strategy::NATIVE.iter().map(|strategy| strategy.name().to_owned()).collect();
+        names.extend(strategies().iter().map(|strategy| strategy.name.to_owned()));
+        let installed = PluginStore::new(&self.home).entries()?.into_iter();
+        let strategies = installed.filter(|(_, entry)| entry.kind == ComponentKind::Strategy);
+        names.extend(strategies.map(|(name, _)| name.to_string()));
+        Err(EngineError::usage(format!("there is no strategy {name}"))
+            .hint(format!("there are: {}", names.join(", "))))
+    }
+
+    /// Stores the components of a job that is about to start. Returns the grants of those that are
+    /// plugins.
+    ///
+    /// # Errors
+    /// The components cannot be written.
+    pub(crate) fn pin(&self, created: &JobDefinition) -> Result<Vec<GrantRecord>, EngineError> {
+        let command = &created.command;
+        let command = self.pin_one(&command.name, ComponentKind::Command, &command.digest)?;
+        let strategy = match &created.strategy {
+            Some(StrategyComponent { name, digest, .. }) => {
+                self.pin_one(name, ComponentKind::Strategy, digest)?
+            }
+            None => None,
+        };
+        Ok(command.into_iter().chain(strategy).collect())
+    }
+
+    fn pin_one(
+        &self,
+        name: &str,
+        kind: ComponentKind,
+        digest: &str,
+    ) -> Result<Option<GrantRecord>, EngineError> {
+        let made = self
+            .script_components
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(digest)
+            .cloned();
+        if let Some(bytes) = made.or_else(|| bundled_lookup::by_digest(name, kind, digest)) {
+            self.pinned.store(digest, &bytes)?;
+            return Ok(None);
+        }
+        match AllowedPlugin::find(&self.home, name, kind)? {
+            Some(plugin) if plugin.entry.sha256.to_string() == *digest => {
+                self.pinned.store(digest, &plugin.bytes)?;
+                Ok(Some(plugin.grant_record()))
+            }
+            _ => Err(EngineError::not_started(format!(
+                "the plugin {name} was changed or removed meanwhile"
+            ))
+            .hint("start the job again")),
+        }
+    }
+
+    /// Removes compiled components that are no longer used.
+    ///
+    /// # Errors
+    /// They cannot be removed.
+    pub(crate) fn clean_cache(&self) -> Result<(), EngineError> {
+        self.wasm_engine(&[], true)?.clean_cache().map_err(EngineError::unreadable)
+    }
+
+    /// Removes the pinned components whose digests are not in `digests`.
+    ///
+    /// # Errors
+    /// They cannot be removed.
+    pub(crate) fn retain_pinned(&self, digests: &BTreeSet<String>) -> Result<(), EngineError> {
+        Ok(self.pinned.remove_unused(digests)?)
+    }
+
+    /// Loads the command that a job started with.
+    ///
+    /// # Errors
+    /// The component is gone or unusable.
+    pub(crate) async fn load_job_command(
+        &self,
+        created: &JobDefinition,
+    ) -> Result<Arc<dyn CommandHost>, EngineError> {
+        self.load_job_command_with(created, Permissions::default()).await
+    }
+
+    /// Loads the command that a job started with, to run it with these permissions.
+    ///
+    /// # Errors
+    /// As [`ComponentLoader::load_job_command`].
+    pub(crate) async fn load_job_command_with(
+        &self,
+        created: &JobDefinition,
+        permissions: Permissions,
+    ) -> Result<Arc<dyn CommandHost>, EngineError> {
+        let JobCommand { name, version, digest, limits, .. } = &created.command;
+        let stored = self.pinned.read(digest);
+        if let Ok(Some(bytes)) = stored {
+            let loaded =
+                logged_load::command(&self.wasm_engine(limits, false)?, name, bytes, permissions)
+                    .await;
+            // A component from before the contract was frozen no longer loads.
+            return loaded.map(|command| command as Arc<dyn CommandHost>).map_err(|error| {
+                EngineError::from(error).hint("continue the job with the quorate that began it")
+            });
+        }
+        // This release may bundle the same component, whatever the name means now.
+        if let Some(bytes) = bundled_lookup::by_digest(name, ComponentKind::Command, digest) {
+            return Ok(logged_load::command(
+                &self.wasm_engine(limits, true)?,
+                name,
+                bytes,
+                permissions,
+            )
+            .await?);
+        }
+        match self.load_command(name, limits).await {
+            Ok(command) if command.digest() == digest => Ok(command),
+            _ => Err(missing_component_error(
+                created,
+                &format!("version {version} of `{name}`"),
+                stored.err(),
+            )),
+        }
+    }
+
+    /// Loads the strategy that a job started with; `None` if the strategy is not a component.
+    ///
+    /// # Errors
+    /// The component is gone or unusable.
+    pub(crate) async fn load_job_strategy(
+        &self,
+        created: &JobDefinition,
+    ) -> Result<Option<Arc<dyn StrategyHost>>, EngineError> {
+        let Some(StrategyComponent { name, version, digest, .. }) = &created.strategy else {
+            return Ok(None);
+        };
+        let limits = &created.command.limits;
+        let stored = self.pinned.read(digest);
+        if let Ok(Some(bytes)) = stored {
+            return Ok(Some(
+                logged_load::strategy(&self.wasm_engine(limits, false)?, name, bytes).await?,
+            ));
+        }
+        match self.load_strategy(name, limits).await {
+            Ok(strategy) if strategy.digest() == digest => Ok(Some(strategy)),
+            _ => {
+                let what = format!("version {version} of the strategy `{name}`");
+                Err(missing_component_error(created, &what, stored.err()))
+            }
+        }
+    }
+}
+
+/// Builds the error for a script that has the name of another command.
+pub fn script_name_conflict(script: &Script) -> EngineError {
+    let what = format!("{} is the name of a script and of another command", script.name);
+    EngineError::not_started(what).at(script.path.display()).hint("rename the script")
+}
+
+/// Builds the error for a component that is gone. `why` is set if the pinned copy is unusable.
+fn missing_component_error(
+    created: &JobDefinition,
+    what: &str,
+    why: Option<StoreError>,
+) -> EngineError {
+    let gone = why.map_or("which isn't here any more".to_owned(), |why| format!("and {why}"));
+    EngineError::not_started(format!("job {} began with {what}, {gone}", created.job))
+        .hint("continue it with the quorate that began it, or start a new job for what is left")
+}

@@ -1,0 +1,262 @@
+//! Continuing a job whose bundled component is gone, with the component of this release.
+//!
+//! Jobs of format 2 kept no components, and those that early jobs of format 3 kept predate the
+//! plugin contract. The replacement is journalled and kept, so that the rest of the job, a replay
+//! included, uses one component.
+use super::{ComponentLoader, missing_component_error};
+use crate::{
+    EngineError, Session,
+    plugins::bundled_lookup,
+    prepare::{command_arguments, stage_validation},
+    recover::pending_records::PendingRecords,
+};
+use quorate_catalog::plugins::ComponentDigest;
+use quorate_contract::{Argument, ArgumentKind, PlanContext, Stage};
+use quorate_journal::{
+    ComponentReplacement, ComponentRole, JobCommand, JobView, Record, StrategyComponent,
+};
+use quorate_ports::{CommandHost, ComponentKind, StrategyHost as _};
+use quorate_runner::{RecoveryPlan, node_facts};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// The first journal format of which every job has components that fit the plugin contract, and a
+/// record for each installed plugin.
+const FIRST_STABLE_FORMAT: u32 = 4;
+
+/// The version of every command that is made of a script.
+const SCRIPT_VERSION: &str = "0.0.0";
+
+impl Session {
+    /// Replaces each missing bundled component of a job by this release's, and adds the records of
+    /// that to `pending`. Leaves every other component alone.
+    ///
+    /// # Errors
+    /// A node is in the middle of the old command, or the new command does not fit the job.
+    pub(crate) async fn replace_lost_components(
+        &self,
+        recovery: &RecoveryPlan,
+        view: &mut JobView,
+        pending: &mut PendingRecords,
+    ) -> Result<(), EngineError> {
+        // The process that hands its run over has done this already.
+        if recovery.same_run {
+            return Ok(());
+        }
+        let command = self.components.replace_command(view, recovery).await?;
+        let strategy = self.components.replace_strategy(view).await?;
+        pending.apply(
+            self.clock.now(),
+            view,
+            command.into_iter().chain(strategy).flatten().collect(),
+        )
+    }
+}
+
+impl ComponentLoader {
+    async fn replace_command(
+        &self,
+        view: &JobView,
+        recovery: &RecoveryPlan,
+    ) -> Result<Option<[Record; 2]>, EngineError> {
+        let JobCommand { name, version, digest, arguments, limits, .. } = &view.definition.command;
+        let kind = ComponentKind::Command;
+        let Some(bytes) = self.successor(view, kind, name, version, digest).await? else {
+            return Ok(None);
+        };
+        let old = format!("version {version} of `{name}`");
+        let refusal = |why: String| {
+            let mut error = missing_component_error(&view.definition, &old, None);
+            error.message = format!("{}; this release's cannot replace it: {why}", error.message);
+            error
+        };
+        // A run is replayed call by call, and another component may make other calls.
+        if let Some(node) = recovery.interrupted.keys().next() {
+            return Err(refusal(format!("{} is in the middle of the command", view.key(*node))));
+        }
+        let command = self.wasm_engine(limits, true)?.load(name, bytes.clone()).await?;
+        let manifest = command.manifest();
+        let defaults = missing_defaults(&manifest.arguments, arguments).map_err(&refusal)?;
+        check_plan(&*command, view, &defaults).await.map_err(&refusal)?;
+        let (version, digest) = (manifest.version.clone(), command.digest().to_owned());
+        self.pinned.store(&digest, &bytes)?;
+        Ok(Some(replacement_records(
+            &old,
+            ComponentReplacement { role: ComponentRole::Command, version, digest, defaults },
+        )))
+    }
+
+    /// A strategy keeps no state between its answers, so that it may be replaced at any time.
+    async fn replace_strategy(&self, view: &JobView) -> Result<Option<[Record; 2]>, EngineError> {
+        let Some(StrategyComponent { name, version, digest, arguments }) =
+            &view.definition.strategy
+        else {
+            return Ok(None);
+        };
+        let kind = ComponentKind::Strategy;
+        let Some(bytes) = self.successor(view, kind, name, version, digest).await? else {
+            return Ok(None);
+        };
+        let old = format!("version {version} of the strategy `{name}`");
+        let engine = self.wasm_engine(&view.definition.command.limits, true)?;
+        let strategy = engine.load_strategy(name, bytes.clone()).await?;
+        let manifest = strategy.manifest();
+        let defaults = missing_defaults(&manifest.arguments, arguments)
+            .map_err(|why| missing_component_error(&view.definition, &old, None).hint(why))?;
+        let (version, digest) = (manifest.version.clone(), strategy.digest().to_owned());
+        self.pinned.store(&digest, &bytes)?;
+        Ok(Some(replacement_records(
+            &old,
+            ComponentReplacement { role: ComponentRole::Strategy, version, digest, defaults },
+        )))
+    }
+
+    /// Returns this release's component if the job's was bundled and is gone; otherwise `None`.
+    async fn successor(
+        &self,
+        view: &JobView,
+        kind: ComponentKind,
+        name: &str,
+        version: &str,
+        digest: &str,
+    ) -> Result<Option<Vec<u8>>, EngineError> {
+        let format = view.definition.format;
+        let is_plugin = view.grants.iter().any(|granted| granted.digest == digest);
+        if is_plugin || !was_bundled(format, kind, name, version) {
+            return Ok(None);
+        }
+        let bundled = bundled_lookup::component(name, kind)?;
+        let Some(bytes) =
+            bundled.filter(|bytes| ComponentDigest::from_bytes(bytes).to_string() != digest)
+        else {
+            return Ok(None);
+        };
+        let is_gone = match self.pinned.read(digest) {
+            Ok(None) => true,
+            Ok(Some(stored)) if format < FIRST_STABLE_FORMAT => {
+                let engine = self.wasm_engine(&view.definition.command.limits, false)?;
+                match kind {
+                    ComponentKind::Command => engine.load(name, stored).await.is_err(),
+                    ComponentKind::Strategy => engine.load_strategy(name, stored).await.is_err(),
+                }
+            }
+            // A file that is damaged or unreadable is reported when it is loaded.
+            Ok(Some(_)) | Err(_) => false,
+        };
+        Ok(is_gone.then_some(bytes))
+    }
+}
+
+/// Whether the journal proves that a component without a grant was bundled. A user's script may
+/// have the name of a bundled command, and a journal doesn't tell one script from another.
+fn was_bundled(format: u32, kind: ComponentKind, name: &str, version: &str) -> bool {
+    bundled_lookup::is_reserved(name, kind)
+        || format >= FIRST_STABLE_FORMAT && version != SCRIPT_VERSION
+}
+
+/// Returns the default values of the arguments that the job has no value for.
+fn missing_defaults(
+    known: &[Argument],
+    given: &BTreeMap<String, Value>,
+) -> Result<BTreeMap<String, Value>, String> {
+    if let Some(name) = given.keys().find(|name| known.iter().all(|known| known.name != **name)) {
+        return Err(format!("it has no argument `{name}`"));
+    }
+    let mut defaults = BTreeMap::new();
+    for argument in known.iter().filter(|argument| !given.contains_key(&argument.name)) {
+        let value = match &argument.default {
+            _ if argument.kind == ArgumentKind::Flag => Value::Bool(false),
+            Some(text) => {
+                let value = command_arguments::parse_value(argument, text)
+                    .map_err(|error| error.message)?;
+                if argument.repeated { Value::Array(vec![value]) } else { value }
+            }
+            None if argument.required => return Err(format!("it needs `{}`", argument.name)),
+            None => continue,
+        };
+        defaults.insert(argument.name.clone(), value);
+    }
+    Ok(defaults)
+}
+
+/// Checks that the command accepts the job's arguments and plans the job's stages.
+async fn check_plan(
+    command: &dyn CommandHost,
+    view: &JobView,
+    defaults: &BTreeMap<String, Value>,
+) -> Result<(), String> {
+    let created = &view.definition;
+    let nodes = created.topology.nodes.iter().zip(&created.hosts);
+    let context = PlanContext {
+        cluster: created.topology.cluster.to_string(),
+        arguments: defaults.clone().into_iter().chain(created.command.arguments.clone()).collect(),
+        nodes: nodes.map(|(node, host)| node_facts(node, host)).collect(),
+        targets: created.targets.iter().map(|id| view.key(*id).0.clone()).collect(),
+    };
+    let plan = command.plan(context).await.map_err(|error| error.message)?;
+    let planned = stage_validation::validate_plan(command.manifest(), plan)?;
+    let new: Vec<&str> = planned.iter().map(|stage| stage.name.as_str()).collect();
+    let old: Vec<&str> = match &created.policy.stages[..] {
+        [] => vec![&created.command.stage],
+        stages => stages.iter().map(|stage| stage.planned.name.as_str()).collect(),
+    };
+    if new != old {
+        return Err(format!("it has the stages {}, the job {}", new.join(", "), old.join(", ")));
+    }
+    // The job's policy guards each stage by the impact that the old command declared.
+    let mut pairs = created.policy.stages.iter().map(|stage| &stage.planned).zip(&planned);
+    let impact = |stage: &Stage| stage.impact.unwrap_or(command.manifest().impact);
+    let needs_more = |(old, new): &(&Stage, &Stage)| {
+        impact(new) > impact(old)
+            || new.claims && !old.claims
+            || old.keeps_serving && !new.keeps_serving
+            || old.read_only && !new.read_only
+    };
+    match pairs.find(needs_more) {
+        Some((old, _)) => Err(format!("its stage {} needs another guard", old.name)),
+        None => Ok(()),
+    }
+}
+
+fn replacement_records(old: &str, replacement: ComponentReplacement) -> [Record; 2] {
+    let text = format!(
+        "the job began with {old} of an earlier quorate, which is not available here; \
+         it continues with this release's (version {})",
+        replacement.version
+    );
+    [Record::ComponentReplaced(Box::new(replacement)), Record::Warning { text }]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_catalog::scripts::Script;
+    use serde_json::{from_value, json};
+
+    #[test]
+    fn only_provably_bundled_components_are_replaced() {
+        let command = ComponentKind::Command;
+        assert!(was_bundled(2, command, "run", "0.1.0"));
+        assert!(was_bundled(2, ComponentKind::Strategy, "canary", "0.1.0"));
+        assert!(was_bundled(4, command, "backup", "0.1.0"));
+        assert!(!was_bundled(3, command, "backup", "0.1.0"), "may be a user's plugin");
+        let script = Script::bundled(&quorate_bundled::scripts()[0]).manifest.unwrap();
+        assert!(!was_bundled(4, command, "backup", &script.version), "may be a user's script");
+    }
+
+    #[test]
+    fn new_arguments_get_their_defaults() {
+        let known: Vec<Argument> = from_value(json!([
+            {"name": "old", "kind": "text", "default": "a", "help": ""},
+            {"name": "wait", "kind": "duration", "default": "2s", "help": ""},
+            {"name": "force", "kind": "flag", "help": ""},
+            {"name": "optional", "kind": "text", "help": ""},
+        ]))
+        .unwrap();
+        let given = |value| from_value::<BTreeMap<String, Value>>(value).unwrap();
+        let found = missing_defaults(&known, &given(json!({"old": "b"})));
+        assert_eq!(found, Ok(given(json!({"wait": 2000, "force": false}))));
+        let refused = missing_defaults(&known, &given(json!({"removed": true})));
+        assert_eq!(refused, Err("it has no argument `removed`".into()));
+    }
+}

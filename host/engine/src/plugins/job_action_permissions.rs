@@ -1,0 +1,162 @@
+//! Checks a job's plugins against the current policies and grants, and derives what its actions may
+//! do.
+use super::load_authorization::{
+    AllowedPlugin, check_grant_and_policies, check_script_allowed, with_additions,
+};
+use crate::{ComponentLoader, EngineError, Session, plugins::bundled_lookup};
+use quorate_catalog::plugins::{LockEntry, PermissionRequest, PluginStore, Signature};
+use quorate_catalog::scripts::is_wrapped_script;
+use quorate_journal::{GrantRecord, JobView};
+use quorate_ports::{CommandHost, ComponentKind};
+use quorate_runner::RecoveryPlan;
+use quorate_wasm::Permissions;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Checks the plugins of a job that is being continued. If one is now forbidden, no node starts. An
+/// interrupted node, which may be stopped, still continues.
+///
+/// # Errors
+/// A plugin is forbidden, and no node was interrupted.
+pub(crate) fn check_job_plugins(
+    session: &Session,
+    recovery: &mut RecoveryPlan,
+    view: &JobView,
+) -> Result<(), EngineError> {
+    match session.components.check_may_continue(view) {
+        Err(error) if !recovery.interrupted.is_empty() => {
+            recovery.finish_interrupted_only();
+            let why = error.to_string().replace('\n', "; ");
+            session.caller.report(&format!("no other node is started: {why}"));
+            Ok(())
+        }
+        result => result,
+    }
+}
+
+impl ComponentLoader {
+    /// Checks that a job may start further nodes with its plugins, under the current policies and
+    /// signers.
+    ///
+    /// The job stores its grants, so an update or a removal of the plugin changes nothing. If the
+    /// very same component is installed, its current grant counts.
+    ///
+    /// # Errors
+    /// Names the cause and the file that forbids it.
+    pub(crate) fn check_may_continue(&self, view: &JobView) -> Result<(), EngineError> {
+        let (created, cluster) = (&view.definition, view.job.topology().cluster.as_str());
+        let command = (&created.command.name, &created.command.digest, ComponentKind::Command);
+        let strategy = created.strategy.as_ref();
+        let strategy = strategy.map(|s| (&s.name, &s.digest, ComponentKind::Strategy));
+        for (name, digest, kind) in [command].into_iter().chain(strategy) {
+            // Bundled components and scripts have no grant.
+            match view.grants.iter().find(|granted| granted.digest == *digest) {
+                Some(granted) => {
+                    let arguments = &created.command.arguments;
+                    self.check_still_allowed((name, kind), granted, cluster, arguments)?;
+                }
+                None if self.is_bundled(name, kind, digest) => {}
+                // This includes a script that is no longer pinned, and will be built again.
+                None => check_script_allowed(&self.home, name, Some(cluster))?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the programs that a new job's arguments name, if its command is a plugin.
+    ///
+    /// # Errors
+    /// A policy or the plugin's grant doesn't allow one of them.
+    pub(crate) fn check_named_programs(
+        &self,
+        command: &dyn CommandHost,
+        arguments: &BTreeMap<String, Value>,
+        cluster: &str,
+    ) -> Result<(), EngineError> {
+        let (name, kind) = (&command.manifest().name, ComponentKind::Command);
+        if bundled_lookup::is_reserved(name, kind) {
+            return Ok(());
+        }
+        let plugin = AllowedPlugin::find(&self.home, name, kind)?;
+        plugin.map_or(Ok(()), |plugin| plugin.check_allowed_with(Some(cluster), arguments))
+    }
+
+    /// Returns what the actions of a job's command may do when the job continues.
+    ///
+    /// # Errors
+    /// `plugins.lock` can't be read.
+    pub(crate) fn job_permissions(&self, view: &JobView) -> Result<Permissions, EngineError> {
+        let (name, digest) = (&view.definition.command.name, &view.definition.command.digest);
+        let Some(granted) = view.grants.iter().find(|granted| granted.digest == *digest) else {
+            return Ok(match self.is_bundled(name, ComponentKind::Command, digest) {
+                true => Permissions::Bundled,
+                false => Permissions::default(),
+            });
+        };
+        // Interrupted runs go on even if the plugin is forbidden now, but gain nothing new.
+        let entry = match self.check_may_continue(view) {
+            Ok(()) => self.installed_entry(name, granted)?,
+            Err(_) => None,
+        };
+        let (programs, variables) =
+            with_additions(&granted.programs, &granted.variables, entry.as_ref());
+        Ok(Permissions::Plugin { programs, variables })
+    }
+
+    /// Returns `true` if a job's component without a grant is bundled, and not a user's script. A
+    /// script that was bundled with another release counts as a user's.
+    pub fn is_bundled(&self, name: &str, kind: ComponentKind, digest: &str) -> bool {
+        if bundled_lookup::by_digest(name, kind, digest).is_some() {
+            return true;
+        }
+        match self.pinned.read(digest) {
+            Ok(Some(bytes)) => {
+                !is_wrapped_script(&bytes)
+                    && matches!(bundled_lookup::component(name, kind), Ok(Some(_)))
+            }
+            _ => bundled_lookup::is_reserved(name, kind),
+        }
+    }
+
+    fn check_still_allowed(
+        &self,
+        (name, kind): (&str, ComponentKind),
+        granted: &GrantRecord,
+        cluster: &str,
+        arguments: &BTreeMap<String, Value>,
+    ) -> Result<(), EngineError> {
+        let Ok(Some(bytes)) = self.pinned.read(&granted.digest) else {
+            // The installed component replaces the pinned one, if it is the same.
+            let plugin = AllowedPlugin::find(&self.home, name, kind)?;
+            return plugin
+                .map_or(Ok(()), |plugin| plugin.check_allowed_with(Some(cluster), arguments));
+        };
+        let signature = granted.signature.as_ref().map(|text| Signature::verify(text, &bytes));
+        let signature = signature.transpose().map_err(|why| {
+            EngineError::not_started(format!("the signature of {name} can't be used: {why}"))
+        })?;
+        let request = PermissionRequest {
+            name,
+            own_name: &granted.own_name,
+            capabilities: &granted.capabilities,
+            programs: &granted.programs,
+            variables: &granted.variables,
+            program_arguments: &granted.program_arguments,
+            signature: signature.as_ref(),
+            installed_at: granted.installed_at,
+        };
+        let entry = self.installed_entry(name, granted)?;
+        check_grant_and_policies(&self.home, &request, entry.as_ref(), Some(cluster), arguments)
+    }
+
+    /// Returns the entry in `plugins.lock` if the job's very component is installed.
+    fn installed_entry(
+        &self,
+        name: &str,
+        granted: &GrantRecord,
+    ) -> Result<Option<LockEntry>, EngineError> {
+        let is_it = |entry: &LockEntry| entry.sha256.to_string() == granted.digest;
+        let installed = PluginStore::new(&self.home).entries()?.into_iter();
+        Ok(installed.filter(|(known, _)| **known == *name).map(|(_, entry)| entry).find(is_it))
+    }
+}

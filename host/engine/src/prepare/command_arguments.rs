@@ -1,0 +1,296 @@
+//! Parses the arguments of a command or strategy: texts from the spec in, JSON values out. File
+//! arguments are read here, because a component cannot read local files.
+use crate::{EngineError, prepare::upload_arguments};
+use quorate_contract::{Argument, ArgumentKind, Manifest};
+use quorate_spec::{ArgumentValue, ExecutionSite, Spec, parse_duration, shell_quote};
+use serde_json::Value;
+use std::{collections::BTreeMap, fs};
+
+/// The name that the operator types for a command that runs locally.
+pub(crate) const LOCAL_COMMAND_NAME: &str = "par";
+
+/// Returns the texts given for an argument; `None` if its default applies.
+fn given_texts<'a>(spec: &'a Spec, argument: &Argument) -> Option<&'a [String]> {
+    if argument.trailing {
+        return (!spec.words.is_empty()).then_some(&spec.words);
+    }
+    match spec.arguments.get(&argument.name)? {
+        ArgumentValue::Flag(_) => None,
+        ArgumentValue::Texts(texts) => Some(texts),
+    }
+}
+
+/// Returns `true` if the spec gives anything for `argument`.
+fn is_given(spec: &Spec, argument: &Argument) -> bool {
+    match spec.arguments.get(&argument.name) {
+        Some(ArgumentValue::Flag(given)) => *given,
+        Some(ArgumentValue::Texts(_)) => true,
+        None => argument.trailing && !spec.words.is_empty(),
+    }
+}
+
+/// Rejects arguments that would otherwise be ignored silently. A command line cannot express them,
+/// but a JSON spec can.
+fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), EngineError> {
+    let command = &manifest.name;
+    for (name, given) in &spec.arguments {
+        let known = manifest.arguments.iter().find(|known| known.name == *name);
+        let Some(argument) = known else {
+            return Err(EngineError::usage(format!("`{command}` has no argument {name}")));
+        };
+        let invalid = match given {
+            _ if argument.trailing => Some("stands behind `--`"),
+            ArgumentValue::Flag(_) if argument.kind != ArgumentKind::Flag => Some("needs a value"),
+            ArgumentValue::Texts(_) if argument.kind == ArgumentKind::Flag => {
+                Some("takes no value")
+            }
+            ArgumentValue::Texts(texts) if texts.len() > 1 && !argument.repeated => {
+                Some("is given twice")
+            }
+            ArgumentValue::Flag(_) | ArgumentValue::Texts(_) => None,
+        };
+        if let Some(invalid) = invalid {
+            return Err(EngineError::usage(format!("--{name} {invalid}")));
+        }
+        let conflicts =
+            |other: &&Argument| argument.conflicts.contains(&other.name) && is_given(spec, other);
+        if is_given(spec, argument)
+            && let Some(other) = manifest.arguments.iter().find(conflicts)
+        {
+            return Err(EngineError::usage(format!(
+                "--{name} can't be given beside --{}",
+                other.name
+            )));
+        }
+    }
+    if !spec.words.is_empty() && !manifest.arguments.iter().any(|argument| argument.trailing) {
+        let what = format!("`{command}` takes nothing behind `--`: {}", spec.words.join(" "));
+        return Err(EngineError::usage(what));
+    }
+    Ok(())
+}
+
+/// Parses the values of a command's arguments.
+///
+/// # Errors
+/// An argument is unknown or missing, or its text is not a value of its kind.
+pub(crate) fn parse_command_arguments(
+    manifest: &Manifest,
+    spec: &Spec,
+) -> Result<BTreeMap<String, Value>, EngineError> {
+    check_against_manifest(manifest, spec)?;
+    let mut values = BTreeMap::new();
+    for argument in &manifest.arguments {
+        if argument.kind == ArgumentKind::Flag {
+            let given = spec.arguments.get(&argument.name) == Some(&ArgumentValue::Flag(true));
+            values.insert(argument.name.clone(), Value::Bool(given));
+            continue;
+        }
+        let default: Vec<String> = argument.default.iter().cloned().collect();
+        let given = given_texts(spec, argument).unwrap_or(&default);
+        if given.is_empty() && !argument.required {
+            continue;
+        }
+        let mut read = given.iter().map(|text| parse_value(argument, text));
+        let value = if argument.repeated || argument.trailing {
+            Value::Array(read.collect::<Result<_, _>>()?)
+        } else {
+            match read.next() {
+                Some(value) => value?,
+                None => {
+                    let what = format!("--{} is missing: {}", argument.name, argument.help);
+                    return Err(EngineError::usage(what));
+                }
+            }
+        };
+        values.insert(argument.name.clone(), value);
+    }
+    if let Some(line) = &spec.local_command_line {
+        values.insert("argv".into(), split_command_line(line)?);
+    }
+    Ok(values)
+}
+
+/// The largest whole number that every language reads exactly from JSON: 2^53 - 1.
+const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
+
+pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, EngineError> {
+    let invalid = |why: String| EngineError::usage(format!("--{}: {why}", argument.name));
+    Ok(match argument.kind {
+        ArgumentKind::Text | ArgumentKind::Flag => Value::String(text.to_owned()),
+        ArgumentKind::Integer => {
+            let number =
+                text.parse::<i64>().map_err(|_| invalid(format!("{text:?} is no whole number")))?;
+            if number.unsigned_abs() > MAX_SAFE_INTEGER {
+                return Err(invalid(format!("{MAX_SAFE_INTEGER} is the largest number")));
+            }
+            Value::from(number)
+        }
+        ArgumentKind::Duration => Value::from(parse_duration(text).map_err(invalid)?),
+        ArgumentKind::Upload => upload_arguments::argument_value(text).map_err(invalid)?,
+        ArgumentKind::File => {
+            Value::String(fs::read_to_string(text).map_err(|e| invalid(format!("{text}: {e}")))?)
+        }
+    })
+}
+
+/// Checks that each default is a valid value of its argument.
+///
+/// # Errors
+/// Names the invalid default and the cause.
+pub(crate) fn check_defaults(arguments: &[Argument]) -> Result<(), EngineError> {
+    for argument in arguments {
+        if let Some(default) = &argument.default {
+            parse_value(argument, default).map_err(|error| {
+                let what = error.message;
+                EngineError::unreadable(format!(
+                    "its manifest has a default that can't be used: {what}"
+                ))
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// Wraps an argument's first value in a list if the argument may be repeated.
+fn first_value(argument: &Argument, value: Value) -> Value {
+    if argument.repeated { Value::Array(vec![value]) } else { value }
+}
+
+/// Parses a strategy's arguments, each given as `NAME=VALUE`, or as `NAME` for a flag.
+pub(crate) fn parse_strategy_arguments(
+    arguments: &[Argument],
+    texts: &[String],
+) -> Result<BTreeMap<String, Value>, EngineError> {
+    let mut values = BTreeMap::new();
+    for text in texts {
+        let (name, given) =
+            text.split_once('=').map_or((text.as_str(), None), |(n, v)| (n, Some(v)));
+        let argument =
+            arguments.iter().find(|argument| argument.name == name).ok_or_else(|| {
+                let names: Vec<&str> = arguments.iter().map(|a| a.name.as_str()).collect();
+                let hint = match names.is_empty() {
+                    true => "it takes no arguments".to_owned(),
+                    false => {
+                        format!("it takes NAME=VALUE, where NAME is one of {}", names.join(", "))
+                    }
+                };
+                EngineError::usage(format!("--strategy-arg: the strategy has no argument {name}"))
+                    .hint(hint)
+            })?;
+        let read = match (argument.kind, given) {
+            (ArgumentKind::Flag, None) => Value::Bool(true),
+            (ArgumentKind::Flag, Some(_)) => {
+                return Err(EngineError::usage(format!("--strategy-arg {name} takes no value")));
+            }
+            (_, None) => {
+                return Err(EngineError::usage(format!(
+                    "--strategy-arg {name}=VALUE: it has no value"
+                )));
+            }
+            (_, Some(given)) => parse_value(argument, given)?,
+        };
+        match values.get_mut(name) {
+            Some(Value::Array(several)) if argument.repeated => several.push(read),
+            _ => drop(values.insert(name.to_owned(), first_value(argument, read))),
+        }
+    }
+    for argument in arguments {
+        if let Some(default) = &argument.default
+            && !values.contains_key(&argument.name)
+        {
+            values.insert(
+                argument.name.clone(),
+                first_value(argument, parse_value(argument, default)?),
+            );
+        }
+    }
+    match arguments
+        .iter()
+        .find(|argument| argument.required && !values.contains_key(&argument.name))
+    {
+        None => Ok(values),
+        Some(missing) => Err(EngineError::usage(format!(
+            "the strategy needs --strategy-arg {}=VALUE: {}",
+            missing.name, missing.help
+        ))),
+    }
+}
+
+/// Returns the command as one shortened line for lists and headers: its name and the given
+/// arguments, without the contents of files.
+pub(crate) fn command_summary(manifest: &Manifest, spec: &Spec) -> String {
+    let name = match &spec.site {
+        ExecutionSite::Node => manifest.name.clone(),
+        ExecutionSite::Local { .. } => LOCAL_COMMAND_NAME.into(),
+    };
+    let mut words = vec![name];
+    words.extend(spec.local_command_line.iter().map(|line| shell_quote(line)));
+    for argument in manifest.arguments.iter().filter(|argument| is_given(spec, argument)) {
+        words.push(if argument.trailing { "--".into() } else { format!("--{}", argument.name) });
+        for text in given_texts(spec, argument).unwrap_or_default() {
+            words.push(shell_quote(text));
+        }
+    }
+    shortened_line(&words)
+}
+
+/// Joins words into one line, cut after 120 characters.
+fn shortened_line(words: &[String]) -> String {
+    let line: String =
+        words.join(" ").chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+    match line.char_indices().nth(120) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line,
+    }
+}
+
+/// Splits a command line that was given as a single word.
+fn split_command_line(line: &str) -> Result<Value, EngineError> {
+    let words = shlex::split(line).ok_or_else(|| {
+        EngineError::usage(format!("{}: a quote is opened and not closed", shell_quote(line)))
+    })?;
+    match words.is_empty() {
+        true => Err(EngineError::usage("the command line is empty")),
+        false => Ok(Value::Array(words.into_iter().map(Value::String).collect())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn strategy_argument_may_be_repeated() {
+        let rack = json!({"name": "rack", "kind": "text", "help": "h", "repeated": true,
+            "default": "r1"});
+        let arguments: Vec<Argument> = serde_json::from_value(json!([rack])).unwrap();
+        let given = |texts: &[&str]| {
+            let texts: Vec<String> = texts.iter().map(|&text| text.to_owned()).collect();
+            serde_json::to_value(parse_strategy_arguments(&arguments, &texts).unwrap()).unwrap()
+        };
+        assert_eq!(given(&["rack=a", "rack=b"]), json!({"rack": ["a", "b"]}));
+        assert_eq!(given(&[]), json!({"rack": ["r1"]}));
+    }
+
+    #[test]
+    fn integers_are_limited_to_json_safe_range() {
+        let argument = json!({"name": "n", "kind": "integer", "help": "h"});
+        let argument: Argument = serde_json::from_value(argument).unwrap();
+        let most = "9007199254740991";
+        assert_eq!(parse_value(&argument, most).unwrap(), json!(9_007_199_254_740_991_i64));
+        for invalid in ["9007199254740992", "-9007199254740992", "1.5"] {
+            assert!(parse_value(&argument, invalid).is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn line_is_split_like_cstarpar() {
+        let of = |line: &str| split_command_line(line).unwrap();
+        let expected = serde_json::json!(["ssh", "{}", "echo a  b", "$HOME", "it's", ""]);
+        assert_eq!(of("ssh {}  'echo a  b' $HOME \"it's\" ''"), expected);
+        assert!(split_command_line("ssh {} 'oops").unwrap_err().to_string().contains("not closed"));
+        assert!(split_command_line("  ").unwrap_err().to_string().contains("empty"));
+    }
+}

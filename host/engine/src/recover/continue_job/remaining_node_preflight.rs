@@ -1,0 +1,152 @@
+//! The preflight of a job's remaining nodes before it is continued.
+use super::ContinueRequest;
+use crate::{
+    EngineError, Session,
+    access::{open_adapters::ClusterAccess, stored_spec::stored_login},
+    preflight::{PreflightChecks, PreflightContext, allows_long_down, hides_restarts},
+    recover::pending_records::PendingRecords,
+};
+use quorate_journal::{ExecutionSite, JobView, Record, RunHistory};
+use quorate_ring::NodeId;
+use quorate_runner::RecoveryPlan;
+use quorate_schedule::{Impact, NodePhase, NodeRun};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// An interrupted run younger than this always continues: its node was checked when it started.
+const RECENT_RUN_MS: u64 = 3_600_000;
+
+/// Restricts the run to its interrupted nodes, which may be stopped and must continue despite
+/// `obstacle`. Returns the message that says so.
+///
+/// # Errors
+/// Returns `obstacle` if no node was interrupted.
+pub(super) fn block_new_starts(
+    recovery: &mut RecoveryPlan,
+    obstacle: EngineError,
+) -> Result<String, EngineError> {
+    if recovery.interrupted.is_empty() {
+        return Err(obstacle);
+    }
+    recovery.finish_interrupted_only();
+    Ok(format!("no other node is started: {}", obstacle.summary()))
+}
+
+/// Returns `true` if a node is still to run a stage that takes it down.
+fn has_restarts_left(view: &JobView, recovery: &RecoveryPlan) -> bool {
+    let job = &view.job;
+    let has_runs = job.in_phase(NodePhase::Waiting).next().is_some()
+        || !recovery.interrupted.is_empty()
+        || !recovery.retry_nodes.is_empty();
+    let mut later = job.policy().stages.iter().skip(job.stages().len());
+    has_runs && job.policy().impact == Impact::Down
+        || later.any(|stage| stage.impact == Impact::Down)
+}
+
+/// Returns those of `nodes` that `--ignore-down-nodes` doesn't skip: an earlier attempt left them
+/// without a part of their data, so the scheduler runs them although they are down.
+fn never_skipped(runs: &BTreeMap<NodeId, NodeRun>, nodes: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+    let lacks_data = |id: &NodeId| runs.get(id).is_some_and(|run| run.lacks_data);
+    nodes.iter().copied().filter(lacks_data).collect()
+}
+
+/// Returns the nodes to check, and the nodes that would also run but cannot be checked. The latter
+/// have not confirmed their host ids, so their hosts may be other nodes.
+fn nodes_to_check(view: &JobView, recovery: &RecoveryPlan) -> (BTreeSet<NodeId>, BTreeSet<NodeId>) {
+    let nodes = view.job.nodes().iter();
+    // An interrupted node may be stopped: do not delay it with checks of nodes that will not start.
+    let starts = recovery.stop_after != Some(0);
+    let runs =
+        |phase: NodePhase| phase == NodePhase::Running || phase == NodePhase::Waiting && starts;
+    // Do not wait for a node that is away because its command rebooted it.
+    let away = |id: &NodeId| recovery.interrupted.get(id).is_some_and(RunHistory::awaits_reboot);
+    let nodes = nodes.filter(|(id, run)| runs(run.phase) || recovery.retry_nodes.contains(id));
+    nodes
+        .map(|(id, _)| *id)
+        .chain(view.job.targets_for_later_stages().into_iter().filter(|_| starts))
+        .filter(|id| !away(id))
+        .partition(|id| !view.roster.unverified.contains(id))
+}
+
+/// Checks that the nodes which have not started can take the job. If they cannot, interrupted
+/// nodes, which may be stopped, still continue, and no other node starts.
+pub(super) async fn run_preflight(
+    session: &Session,
+    request: &ContinueRequest,
+    ClusterAccess { logins, cluster, .. }: &ClusterAccess,
+    recovery: &mut RecoveryPlan,
+    down: Option<BTreeSet<NodeId>>,
+    view: &mut JobView,
+    pending: &mut PendingRecords,
+) -> Result<(), EngineError> {
+    let policy = &view.definition.policy;
+    let (topology, hosts) = (view.job.topology(), view.roster.hosts.as_slice());
+    let caller = &session.caller;
+    let lease_dir = stored_login(&view.definition)?.lease_dir;
+    let context = PreflightContext { caller, logins, cluster, topology, hosts, lease_dir, down };
+    let (nodes, unproved) = nodes_to_check(view, recovery);
+    if !unproved.is_empty()
+        && policy.observes()
+        && view.definition.execution_site == ExecutionSite::Node
+    {
+        let keys: Vec<&str> = unproved.iter().map(|id| view.key(*id).0.as_str()).collect();
+        let which = if keys.len() == 1 { "this node" } else { "these nodes" };
+        caller.report(&format!(
+            "nothing looks at {which} before the job goes on, since no host has told the host id yet: {}",
+            keys.join(", ")
+        ));
+    }
+    let allow_long_down = request.allow_long_down || allows_long_down(&view.definition)?;
+    let checks = PreflightChecks {
+        restarts: has_restarts_left(view, recovery),
+        allow_long_down,
+        never_skipped: never_skipped(view.job.nodes(), &nodes),
+    };
+    let mut messages = Vec::new();
+    if checks.restarts || hides_restarts(&view.definition)? {
+        // These continue whatever else is refused, so their long downtime refuses the whole job.
+        let now = session.clock.now();
+        let is_old = |run: &RunHistory| now.saturating_sub(run.start.now_ms) > RECENT_RUN_MS;
+        let old =
+            recovery.interrupted.iter().filter(|(id, run)| is_old(run) && !unproved.contains(id));
+        let old = old.map(|(id, _)| *id).collect();
+        messages = context.check_downtime(&view.definition, &old, allow_long_down).await?;
+    }
+    match context.check_nodes(&view.definition, nodes, checks).await {
+        Err(error) => messages.push(block_new_starts(recovery, error)?),
+        Ok(warnings) => {
+            let new: Vec<String> =
+                warnings.into_iter().filter(|it| !messages.contains(it)).collect();
+            messages.extend(new);
+        }
+    }
+    let warnings = messages.into_iter().map(|text| Record::Warning { text }).collect();
+    pending.apply(session.clock.now(), view, warnings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_fixtures::{ClusterFixture, created_record, view_of};
+    use quorate_schedule::Policy;
+
+    #[test]
+    fn retried_node_that_lacks_data_keeps_the_downtime_check() {
+        let run = |lacks_data| NodeRun { lacks_data, ..NodeRun::default() };
+        let runs = [(NodeId(0), run(false)), (NodeId(1), run(true)), (NodeId(2), run(true))];
+        let retried = [NodeId(0), NodeId(1)].into();
+        assert_eq!(never_skipped(&runs.into(), &retried), [NodeId(1)].into());
+    }
+
+    #[test]
+    fn node_with_unconfirmed_host_id_is_not_checked() {
+        let topology = ClusterFixture::new("dc1 r1 3").keyspace("shop", "dc1=3").topology();
+        let mut view = view_of(created_record(topology, Policy::default()), 0);
+        view.roster.unverified = [NodeId(1)].into();
+        let (looked, unproved) = nodes_to_check(&view, &RecoveryPlan::default());
+        assert_eq!(looked, [NodeId(0), NodeId(2)].into());
+        assert_eq!(unproved, [NodeId(1)].into());
+        // No node starts, so none is checked.
+        let none = RecoveryPlan { stop_after: Some(0), ..RecoveryPlan::default() };
+        assert_eq!(nodes_to_check(&view, &none).0, BTreeSet::new());
+    }
+}

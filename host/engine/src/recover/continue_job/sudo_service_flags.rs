@@ -1,0 +1,73 @@
+//! `continue --sudo` and `continue --service`.
+use super::ContinueRequest;
+use crate::{EngineError, Session, access::stored_spec::stored_spec, prepare::command_arguments};
+use quorate_contract::PlanContext;
+use quorate_journal::{Correction, ExecutionSite, JobView, Record};
+use quorate_runner::RecoveryPlan;
+use quorate_spec::ArgumentValue;
+
+/// Returns the records that correct the job as `request` says; none if it has no correction.
+///
+/// # Errors
+/// The job has no use for the flag, the command rejects the value, or a run is under way.
+pub(super) async fn correction_records(
+    session: &Session,
+    request: &ContinueRequest,
+    view: &JobView,
+    recovery: &RecoveryPlan,
+) -> Result<Vec<Record>, EngineError> {
+    let (created, job) = (&view.definition, &view.definition.job);
+    let spec = stored_spec(created)?;
+    // Values that the job has already are no correction, so the same line can be typed again.
+    let sudo = (request.sudo.clone())
+        .filter(|sudo| spec.is_none_or(|spec| spec.login.sudo.as_ref() != Some(sudo)));
+    let before = created.command.arguments.get("service").and_then(|value| value.as_str());
+    let service = request.service.clone().filter(|service| before != Some(service));
+    if sudo.is_none() && service.is_none() {
+        return Ok(Vec::new());
+    }
+    // A run is replayed with the arguments that it began with, and its actions are in the
+    // directory of the account that began them.
+    if let Some(node) = recovery.interrupted.keys().next() {
+        let what = "cannot change --sudo or --service while a node is in the middle of its command";
+        return Err(EngineError::usage(what).at(view.key(*node)).hint(format!(
+            "`quorate continue {job} --stop-after 0` finishes that node and starts no other"
+        )));
+    }
+    if sudo.is_some() {
+        if matches!(created.execution_site, ExecutionSite::Local { nodetool: true, .. }) {
+            let what = "--sudo is for what runs on nodes; with --local-nodetool nothing does";
+            return Err(EngineError::usage(what));
+        }
+        if let Some((node, _)) = view.unsettled.iter().find(|(_, open)| !open.is_empty()) {
+            let what = "cannot change --sudo while an action of the earlier account may still run";
+            return Err(EngineError::usage(what).at(view.key(*node)).hint(
+                "correct the service command alone: --service 'sudo -n systemctl {verb} cassandra'",
+            ));
+        }
+    }
+    let mut summary = created.command.summary.clone();
+    if let Some(service) = &service {
+        let command = session.components.load_job_command(created).await?;
+        let manifest = command.manifest();
+        let Some(argument) = manifest.arguments.iter().find(|it| it.name == "service") else {
+            return Err(EngineError::usage(format!("`{}` takes no --service", manifest.name)));
+        };
+        let mut values = created.command.arguments.clone();
+        values.insert("service".into(), command_arguments::parse_value(argument, service)?);
+        let context = PlanContext { arguments: values, ..PlanContext::default() };
+        command.plan(context).await.map_err(EngineError::usage)?;
+        if let Some(mut spec) = spec.cloned() {
+            spec.arguments.insert("service".into(), ArgumentValue::Texts(vec![service.clone()]));
+            summary = command_arguments::command_summary(manifest, &spec);
+        }
+    }
+    let changed = [
+        sudo.as_ref().map(|sudo| format!("--sudo={}", sudo.user.as_deref().unwrap_or("root"))),
+        service.as_ref().map(|service| format!("--service {}", quorate_spec::shell_quote(service))),
+    ];
+    let changed: Vec<String> = changed.into_iter().flatten().collect();
+    let text = format!("from now on the job runs with {}", changed.join(" "));
+    let correction = Correction { sudo, service, summary };
+    Ok(vec![Record::Corrected(Box::new(correction)), Record::Warning { text }])
+}

@@ -1,0 +1,318 @@
+//! Acquires and renews the cluster's lease in a background task, and builds and removes the fences
+//! of nodes.
+use super::Driver;
+use crate::{clock_wait::sleep_until_ms, host_calls::DriverMessage, locate::locator::NodeLocator};
+use quorate_ports::{Clock, Fence, Lease, LeaseResponse, Leases, NodeHost};
+use quorate_ring::{NodeId, Topology};
+use quorate_schedule::{
+    JobEvent, LeaseState, LeaseVotes, MissingLease, NodePhase, StopCause, lease_nodes,
+};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+use tokio::{
+    sync::{mpsc::UnboundedSender, watch},
+    task::{AbortHandle, JoinSet},
+    time::timeout,
+};
+use tracing::Instrument;
+
+/// How often the lease is renewed on its nodes. A preempted job learns of it within this time.
+const RENEW_INTERVAL_MS: u64 = 5_000;
+
+/// The time within which a preempting job has the lease on all nodes.
+const TAKEOVER_GRACE_MS: u64 = 60_000;
+
+/// A node that hasn't answered by then counts as silent.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long the end of a job waits for the release of the lease. The lease also expires by itself.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Set in the run number after a preemption; run numbers are otherwise even. The preempting job
+/// ignores the run's earlier lease, but not its later requests.
+const PREEMPTED_BIT: u32 = 1;
+
+/// Returns the name of a node in its fences: its host id, or else its address.
+pub(super) fn fence_id(topology: &Topology, node: NodeId) -> String {
+    let known = topology.node(node);
+    known.host_id.as_ref().map_or_else(|| known.address.to_string(), ToString::to_string)
+}
+
+/// The lease of a job, through which jobs that may take nodes of one cluster down see each other.
+#[derive(Clone)]
+pub struct LeaseConfig {
+    /// Asks the nodes.
+    pub leases: Arc<dyn Leases>,
+    /// The lease to request.
+    pub lease: Lease,
+    /// Continue with the nodes that answer, however few (`--accept-missing-leases`).
+    pub accepts_missing: bool,
+}
+
+/// Requests and renews the lease until the job ends.
+struct LeaseKeeper {
+    leased: LeaseConfig,
+    locator: Arc<NodeLocator>,
+    clock: Arc<dyn Clock>,
+    messages: UnboundedSender<DriverMessage>,
+    votes: LeaseVotes,
+    /// The job only waits for its window.
+    is_idle: watch::Receiver<bool>,
+    /// The nodes that store the lease.
+    nodes: BTreeSet<NodeId>,
+    /// The lease as last requested, shared with the driver for the final release.
+    current_lease: Arc<Mutex<Lease>>,
+}
+
+/// The handle of a running [`LeaseKeeper`].
+pub(super) struct LeaseTask {
+    task: AbortHandle,
+    current_lease: Arc<Mutex<Lease>>,
+}
+
+impl LeaseKeeper {
+    async fn run(mut self) {
+        if self.leased.lease.identity.run & PREEMPTED_BIT != 0 {
+            self.yield_to_preemptor().await;
+        }
+        loop {
+            if *self.is_idle.borrow_and_update() {
+                self.wait_for_window().await;
+            }
+            let started_at = self.clock.now();
+            self.follow_topology().await;
+            if self.request_on_all_nodes(started_at).await {
+                self.leased.lease.identity.run |= PREEMPTED_BIT;
+                self.reset_votes();
+                self.yield_to_preemptor().await;
+                continue;
+            }
+            if !self.votes.should_yield(self.clock.now()) {
+                tokio::select! {
+                    () = sleep_until_ms(&*self.clock, started_at.saturating_add(RENEW_INTERVAL_MS)) => {}
+                    Ok(()) = self.is_idle.changed() => {}
+                }
+                continue;
+            }
+            // Another job bid at the same time, and neither has enough votes. Each backs off for a
+            // different time.
+            release_on(&self.leased, self.targets(&self.nodes)).await;
+            self.leased.lease.release_count += 1;
+            self.reset_votes();
+            let turn = self.leased.lease.release_count.wrapping_mul(13);
+            let random = self.leased.lease.identity.nonce.0.rotate_right(turn);
+            sleep_until_ms(
+                &*self.clock,
+                self.clock.now().saturating_add(random % RENEW_INTERVAL_MS),
+            )
+            .await;
+        }
+    }
+
+    /// Releases the lease, and returns when the job needs it again.
+    async fn wait_for_window(&mut self) {
+        self.report(LeaseState::Missing(MissingLease::Requesting));
+        release_on(&self.leased, self.targets(&self.nodes)).await;
+        self.leased.lease.release_count += 1;
+        self.reset_votes();
+        if self.is_idle.wait_for(|is_idle| !is_idle).await.is_err() {
+            // The job is over.
+            std::future::pending::<()>().await;
+        }
+    }
+
+    /// Waits until the preempting job has the lease. A preempted run then requests it again,
+    /// because a node in the middle of its command may need the lease once it is free.
+    async fn yield_to_preemptor(&self) {
+        sleep_until_ms(&*self.clock, self.clock.now().saturating_add(TAKEOVER_GRACE_MS)).await;
+    }
+
+    /// Discards the votes, which were for the previous request, and publishes the new one.
+    fn reset_votes(&mut self) {
+        self.votes.set_nodes(&BTreeSet::new());
+        self.current_lease
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone_from(&self.leased.lease);
+    }
+
+    /// Moves the lease to the lease nodes of the latest topology.
+    async fn follow_topology(&mut self) {
+        let nodes = lease_nodes(&self.locator.topology());
+        let former_nodes: BTreeSet<NodeId> = self.nodes.difference(&nodes).copied().collect();
+        if !former_nodes.is_empty() {
+            release_on(&self.leased, self.targets(&former_nodes)).await;
+        }
+        self.votes.set_nodes(&nodes);
+        self.nodes = nodes;
+    }
+
+    fn targets(&self, nodes: &BTreeSet<NodeId>) -> Vec<NodeHost> {
+        nodes.iter().map(|node| self.locator.target(*node)).collect()
+    }
+
+    /// Requests the lease on all its nodes at once, and reports the state to the job. A held lease
+    /// is reported without waiting for slow nodes. Returns `true` if the lease was stolen.
+    async fn request_on_all_nodes(&mut self, started_at: u64) -> bool {
+        let mut answers = JoinSet::new();
+        for node in self.nodes.iter().copied() {
+            let (config, clock) = (self.leased.clone(), self.clock.clone());
+            let locator = self.locator.clone();
+            answers.spawn(async move {
+                let queried_at = clock.now();
+                (node, queried_at, request_on_node(&config, &locator, node).await)
+            });
+        }
+        // Unless the lease was held, one node that reports it stolen proves nothing yet.
+        let was_held = matches!(self.votes.state(started_at), LeaseState::Held { .. });
+        let mut reported = false;
+        while let Some(answered) = answers.join_next().await {
+            let Ok((node, queried_at, answer)) = answered else { continue };
+            self.votes.record_response(node, queried_at, answer);
+            let state = self.votes.state(self.clock.now());
+            let counts = match state {
+                LeaseState::Held { queried_at, .. } => queried_at >= started_at,
+                LeaseState::Stolen(_) => was_held,
+                LeaseState::Missing(_) => false,
+            };
+            if !reported && counts {
+                reported = true;
+                self.report(state);
+            }
+        }
+        let state = self.votes.state(self.clock.now());
+        let is_stolen = matches!(state, LeaseState::Stolen(_));
+        if !reported || matches!(state, LeaseState::Missing(_)) {
+            self.report(state);
+        }
+        is_stolen
+    }
+
+    fn report(&self, state: LeaseState) {
+        match &state {
+            LeaseState::Held { .. } => tracing::debug!(nodes = self.nodes.len(), "lease held"),
+            LeaseState::Missing(_) => tracing::debug!("lease not held"),
+            LeaseState::Stolen(_) => tracing::warn!("lease taken by another job"),
+        }
+        // If the loop has ended, nobody needs the state.
+        let _ = self.messages.send(DriverMessage::Event(JobEvent::Lease(state)));
+    }
+}
+
+async fn request_on_node(
+    config: &LeaseConfig,
+    locator: &Arc<NodeLocator>,
+    node: NodeId,
+) -> LeaseResponse {
+    let acquisition = async {
+        // Locate a moved node here, because no round is made without a lease.
+        let target = locator.locate(node).await.map_err(|error| error.to_string())?;
+        config.leases.acquire(&target, &config.lease).await.map_err(|error| error.to_string())
+    };
+    match timeout(QUERY_TIMEOUT, acquisition).await {
+        Ok(answer) => answer.unwrap_or_else(LeaseResponse::Silent),
+        Err(_) => {
+            let (host, seconds) = (locator.target(node).host, QUERY_TIMEOUT.as_secs());
+            LeaseResponse::Silent(format!("{host} did not answer within {seconds} s"))
+        }
+    }
+}
+
+/// Releases the lease on those of these nodes that answer in time.
+async fn release_on(config: &LeaseConfig, targets: Vec<NodeHost>) {
+    tracing::debug!(nodes = targets.len(), "releasing the lease");
+    let mut releases = JoinSet::new();
+    for target in targets {
+        let config = config.clone();
+        releases.spawn(async move { config.leases.release(&target, &config.lease).await });
+    }
+    // A lease that is not released expires.
+    let _ = timeout(RELEASE_TIMEOUT, async { while releases.join_next().await.is_some() {} }).await;
+}
+
+impl Driver {
+    /// Starts the task that requests the lease, if the job needs one.
+    pub(super) fn start_lease_task(&mut self) -> Option<LeaseTask> {
+        self.publish_idleness();
+        let config = self.deps.lease_config.as_mut()?;
+        let was_preempted = matches!(self.job.stopping(), Some(StopCause::LeaseStolen(_)));
+        config.lease.identity.run =
+            2 * self.job.run_number() + if was_preempted { PREEMPTED_BIT } else { 0 };
+        let config = config.clone();
+        // A preempted job that no process runs needs no time to notice.
+        let notices = config.lease.stolen_from().is_some();
+        let votes = LeaseVotes::new(config.accepts_missing, notices);
+        let current_lease = Arc::new(Mutex::new(config.lease.clone()));
+        let keeper = LeaseKeeper {
+            current_lease: current_lease.clone(),
+            leased: config,
+            locator: self.locator.clone(),
+            clock: self.deps.clock.clone(),
+            messages: self.messages.clone(),
+            votes,
+            is_idle: self.is_idle.subscribe(),
+            nodes: BTreeSet::new(),
+        };
+        let (messages, lease_task) = (self.messages.clone(), keeper.run().in_current_span());
+        let task = tokio::spawn(async move {
+            tokio::select! {
+                () = lease_task => {}
+                () = messages.closed() => {}
+            }
+        });
+        Some(LeaseTask { task: task.abort_handle(), current_lease })
+    }
+
+    pub(super) fn publish_idleness(&self) {
+        let is_idle = self.job.is_idle();
+        self.is_idle.send_if_modified(|known| std::mem::replace(known, is_idle) != is_idle);
+    }
+
+    /// Releases the lease at the job's end, and the fences of failed nodes on which nothing of the
+    /// job runs.
+    pub(super) async fn release_lease(&self, lease_task: Option<LeaseTask>) {
+        let (Some(lease_task), Some(config)) = (lease_task, &self.deps.lease_config) else {
+            return;
+        };
+        lease_task.task.abort();
+        for (node, run) in self.job.nodes() {
+            if run.phase == NodePhase::Failed && run.out && !self.may_still_run(*node) {
+                self.remove_fence(*node);
+            }
+        }
+        let nodes = lease_nodes(self.job.topology());
+        let targets = nodes.iter().map(|node| self.locator.target(*node)).collect();
+        let mut config = config.clone();
+        config
+            .lease
+            .clone_from(&lease_task.current_lease.lock().unwrap_or_else(PoisonError::into_inner));
+        release_on(&config, targets).await;
+    }
+
+    /// Returns the fence that keeps other jobs off a node while this job works there.
+    pub(super) fn fence(&self, node: NodeId) -> Option<Fence> {
+        let Lease { shared_dir, identity, preempted, .. } =
+            self.deps.lease_config.as_ref()?.lease.clone();
+        let abandoned_jobs =
+            preempted.iter().filter(|victim| victim.is_gone).map(|victim| victim.nonce);
+        let abandoned_jobs = abandoned_jobs.collect();
+        let node = fence_id(self.job.topology(), node);
+        Some(Fence { shared_dir, node, identity, abandoned_jobs, is_first_action: true })
+    }
+
+    /// Removes the node's fence in the background, so that other jobs may work there.
+    pub(super) fn remove_fence(&self, node: NodeId) {
+        let (Some(fence), Some(config)) = (self.fence(node), &self.deps.lease_config) else {
+            return;
+        };
+        let (leases, target) = (config.leases.clone(), self.locator.target(node));
+        let mut cleanup_tasks = self.cleanup_tasks.lock().unwrap_or_else(PoisonError::into_inner);
+        cleanup_tasks.spawn(async move {
+            // A fence that is not removed expires.
+            let _ = leases.remove_fence(&target, &fence).await;
+        });
+    }
+}

@@ -1,0 +1,139 @@
+//! Decides whether a run may send an action now. The states are `Contact` and `Admission`.
+use super::{
+    claim_calls::ReplicaClaims,
+    driver_link::{DriverLink, DriverMessage},
+    node_access::NodeAccess,
+    outage_hold::OutageHold,
+    run_config::NodeRunConfig,
+    state::RunState,
+    unsettled_actions::UnsettledActions,
+};
+use crate::action_io::output_capture::ActionObserver;
+use quorate_ports::{ActionListener, ActionRequest, CallError, OutputStream};
+use quorate_schedule::JobEvent;
+use std::sync::{Arc, OnceLock};
+
+/// The checks between a run and each of its actions: guard, windows, suspects and claim.
+pub(super) struct AdmissionControl {
+    pub(super) state: Arc<RunState>,
+    pub(super) access: Arc<NodeAccess>,
+    pub(super) link: DriverLink,
+    pub(super) settings: Arc<NodeRunConfig>,
+    pub(super) claims: Arc<ReplicaClaims>,
+    pub(super) handed_on: Arc<UnsettledActions>,
+    pub(super) hold: OutageHold,
+}
+
+impl AdmissionControl {
+    /// Ends the run and makes the node wait again, because the admission of its start is out of
+    /// date.
+    async fn requeue(&self) -> ! {
+        self.link.end_run(DriverMessage::Event(JobEvent::Requeued(self.access.node))).await
+    }
+
+    /// Returns why the node's start must be requeued, if something has happened since and nothing
+    /// has reached the node yet.
+    fn requeue_reason(&self) -> Option<&'static str> {
+        if self.state.is_touched() {
+            None
+        } else if !self.settings.windows.is_open(self.access.clock.wall_now()) {
+            Some("the window has closed meanwhile")
+        } else {
+            let is_new = self.link.has_new_suspect() || self.link.must_ask(self.access.node);
+            is_new.then_some("a node has come under suspicion meanwhile")
+        }
+    }
+
+    /// Asks the guard again before an action if the run was interrupted, this machine was
+    /// suspended, or another node has gone out. A node that is drained or stopped continues at
+    /// once: waiting would keep it down. Returns `true` if the guard was asked; its answer expires.
+    pub(super) async fn ensure_admitted(&self) -> Result<bool, CallError> {
+        if self.requeue_reason().is_some() {
+            self.requeue().await;
+        }
+        self.claims.renew_claim().await;
+        let slept = self.link.suspends();
+        self.state.begin_admission();
+        let is_allowed = self.state.is_admitted(slept) && !self.link.must_ask(self.access.node);
+        if is_allowed || !self.settings.observes {
+            return Ok(false);
+        }
+        if !self.state.is_touched() {
+            self.requeue().await;
+        }
+        let is_stopped = self.hold.wait_for_guard().await?;
+        match is_stopped {
+            true => self.state.admit_as_down(slept),
+            false => self.state.admit(slept),
+        }
+        // Restart the time limit, so that the time spent on hold does not count against it.
+        if let Some(limit) = self.settings.limit {
+            self.state.extend_deadline(self.access.clock.now().saturating_add(limit));
+        }
+        Ok(!is_stopped)
+    }
+
+    /// Returns why an action that was allowed a while ago must not be sent now.
+    pub(super) fn withhold_reason(&self, work: &ActionRequest) -> Option<&'static str> {
+        let is_exempt = self.state.is_never_held(&work.kind) || self.state.is_admitted_as_down();
+        let is_held = self.link.must_ask(self.access.node) && !is_exempt;
+        self.requeue_reason().or(is_held.then_some("another node has gone out meanwhile"))
+    }
+
+    /// Returns the age of an action's admission if the observation behind it is now too old.
+    /// Returns `None` if the admission is fresh enough, or does not expire.
+    pub(super) fn stale_admission_ms(&self, allowed_at: Option<u64>) -> Option<u64> {
+        let (max_age_ms, at) = (self.settings.max_round_age_ms?, allowed_at?);
+        let took = self.access.clock.now().saturating_sub(at);
+        self.handed_on.note_delay(took, max_age_ms).then_some(took)
+    }
+}
+
+/// Watches an action, and stops its redelivery once the action is withheld.
+pub(super) struct DeliveryObserver<'a> {
+    admission: &'a AdmissionControl,
+    work: &'a ActionRequest,
+    watch: &'a ActionObserver<'a>,
+    withheld_reason: OnceLock<&'static str>,
+}
+
+impl<'a> DeliveryObserver<'a> {
+    pub(super) fn new(
+        admission: &'a AdmissionControl,
+        work: &'a ActionRequest,
+        watch: &'a ActionObserver<'a>,
+    ) -> Self {
+        Self { admission, work, watch, withheld_reason: OnceLock::new() }
+    }
+
+    /// Returns why a redelivery was stopped, if one was.
+    pub(super) fn withheld_reason(&self) -> Option<&'static str> {
+        self.withheld_reason.get().copied()
+    }
+}
+
+impl ActionListener for DeliveryObserver<'_> {
+    fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String> {
+        self.watch.on_output(stream, bytes)
+    }
+
+    fn on_claimed(&self) {
+        self.watch.on_claimed();
+    }
+
+    fn on_disconnected(&self, text: &str) {
+        self.watch.on_disconnected(text);
+    }
+
+    fn on_attached(&self, text: &str) {
+        self.watch.on_attached(text);
+    }
+
+    fn may_deliver(&self) -> bool {
+        self.admission.withhold_reason(self.work).map(|why| self.withheld_reason.set(why)).is_none()
+    }
+
+    fn expects_disconnect(&self) -> bool {
+        self.watch.expects_disconnect()
+    }
+}

@@ -1,0 +1,29 @@
+//! Turns a component's action request into the program that runs on the node.
+use super::file_script;
+use quorate_contract::NODETOOL_CALL;
+use quorate_ports::{ActionKind, Cluster, CommandLine, PrivateFile, Program};
+
+/// Returns the program of an action on this host, and the private files that the program needs.
+pub(super) fn action_program(
+    kind: ActionKind,
+    cluster: &dyn Cluster,
+    host: &str,
+) -> (Program, Vec<PrivateFile>) {
+    match kind {
+        ActionKind::Shell(argv) => (Program::Argv(argv), Vec::new()),
+        ActionKind::Files(words) => (file_script::program(words), Vec::new()),
+        ActionKind::Nodetool(args) => {
+            let CommandLine { argv, private_files } = cluster.nodetool_command(host, &args);
+            (Program::Argv(argv), private_files)
+        }
+        ActionKind::Script { text, interpreter, mut args } => {
+            let mut private_files = Vec::new();
+            if args.pop_if(|last| last.as_str() == NODETOOL_CALL).is_some() {
+                let call = cluster.nodetool_command(host, &[]);
+                args.extend(call.argv);
+                private_files = call.private_files;
+            }
+            (Program::Script { text, interpreter, args }, private_files)
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Reaches a run's node: finds it if it has moved, and waits for it in the middle of its command.
+use super::state::RunState;
+use crate::{action_io::output_storage::RunOutputs, locate::locator::NodeLocator};
+use quorate_ports::{
+    BootId, BoxFuture, Clock, Cluster, ClusterError, NodeHost, ReadyNode, Transport,
+    TransportError, TransportErrorKind,
+};
+use quorate_ring::NodeId;
+use std::{sync::Arc, time::Duration};
+
+/// How long to wait for a node that is unreachable in the middle of its command.
+const RECONNECT_TIMEOUT_MS: u64 = 600_000;
+
+/// The pause between two attempts to reach the node.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// A run's node, and the ports through which it is reached.
+pub(crate) struct NodeAccess {
+    pub(crate) node: NodeId,
+    pub(crate) locator: Arc<NodeLocator>,
+    pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) cluster: Arc<dyn Cluster>,
+    pub(crate) clock: Arc<dyn Clock>,
+    /// The node's stored outputs.
+    pub(crate) outputs: Arc<RunOutputs>,
+    /// Actions run on the operator's machine, not on the node.
+    pub(crate) is_local: bool,
+    /// The run's state, which decides how long to wait for an unreachable node.
+    pub(crate) state: Arc<RunState>,
+}
+
+impl NodeAccess {
+    /// Returns `true` if the node's time limit has passed.
+    pub(super) fn is_timed_out(&self) -> bool {
+        self.state.deadline().is_some_and(|deadline| deadline <= self.clock.now())
+    }
+
+    /// Returns the time until the node's time limit passes, or `None` if there is no limit.
+    pub(super) fn remaining_ms(&self) -> Option<u64> {
+        self.state.deadline().map(|at| at.saturating_sub(self.clock.now()).max(1))
+    }
+
+    /// Returns the node's current host. A node that has moved must have proved its identity, so
+    /// that nothing runs on another node in its place. After an interruption its Cassandra may be
+    /// stopped and report no host id; the boot id then serves as proof, since no two machines share
+    /// one.
+    pub(super) async fn target(&self) -> Result<NodeHost, ClusterError> {
+        // For local actions, the boot id is that of this machine.
+        let unknown = |_: &BootId| !self.is_local && !self.locator.is_verified(self.node);
+        if let Some(boot) = self.state.boot_before().filter(unknown) {
+            let target = self.locator.target(self.node);
+            if self.connect(&target).await.is_ok_and(|ready| *ready.boot() == boot) {
+                self.locator.mark_verified(self.node);
+            }
+        }
+        self.locator.locate(self.node).await
+    }
+
+    /// Like `target`, but retries for a while in the middle of an interrupted command, since nobody
+    /// else would start the node.
+    pub(super) async fn relocate_target(&self) -> Result<NodeHost, ClusterError> {
+        let until = self.clock.now().saturating_add(RECONNECT_TIMEOUT_MS);
+        loop {
+            let target = self.target().await;
+            let waits = self.state.boot_before().is_some() && !self.is_timed_out();
+            if target.is_ok() || !waits || self.clock.now() >= until {
+                return target;
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Opens the connection for an action. In the middle of a command, waits for a node that is
+    /// briefly unreachable: its Cassandra may be stopped, and nobody else would start it.
+    pub(super) async fn connect<'a>(
+        &'a self,
+        target: &'a NodeHost,
+    ) -> Result<Box<dyn ReadyNode + 'a>, TransportError> {
+        self.retry_until_reached(|| self.transport.prepare_action(target)).await
+    }
+
+    /// Retries an operation on connection errors, if the node is in the middle of its command.
+    pub(super) async fn retry_until_reached<'a, T>(
+        &self,
+        once: impl Fn() -> BoxFuture<'a, Result<T, TransportError>>,
+    ) -> Result<T, TransportError> {
+        let began = self.clock.now();
+        let mut reported = false;
+        loop {
+            let tried = once().await;
+            let Err(error) = &tried else { return tried };
+            // A node that is booting, or has lost its directory service, refuses logins for a
+            // while.
+            let passes = matches!(
+                error.kind,
+                TransportErrorKind::Unreachable
+                    | TransportErrorKind::Disconnected
+                    | TransportErrorKind::TimedOut
+                    | TransportErrorKind::Authentication
+            );
+            let waited = self.clock.now().saturating_sub(began);
+            if !passes
+                || !self.state.may_be_touched()
+                || waited > RECONNECT_TIMEOUT_MS
+                || self.is_timed_out()
+            {
+                return tried;
+            }
+            if !std::mem::replace(&mut reported, true) {
+                self.outputs
+                    .report_stalled(format!("{error}; trying again, in the middle of its command"));
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Holds a run between two actions until the guard allows its node to be out.
+//!
+//! A node whose Cassandra is drained or stopped is never held. A node that is held serves clients:
+//! if its command has closed the CQL port ahead of a stop, the port is opened for that time.
+use super::{
+    call_log::CallLog,
+    driver_link::{DriverLink, DriverMessage},
+    node_access::NodeAccess,
+    state::RunState,
+    stopped_error,
+};
+use quorate_ports::{CallError, ClusterErrorKind, CommandLine, Exit, LogLevel, Query};
+use quorate_schedule::JobEvent;
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::oneshot, time::sleep};
+
+/// The first and the longest pause between two probes of a held node. Each may start a JVM.
+const FIRST_PAUSE: Duration = Duration::from_secs(10);
+const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+const NODETOOL_TIMEOUT: Duration = Duration::from_secs(60);
+const NODETOOL_MAX_OUTPUT: usize = 1 << 20;
+
+/// The operation modes in which a node is not a live replica.
+const DOWN_MODES: [&str; 3] = ["DRAINING", "DRAINED", "STARTING"];
+
+/// The state of a node's Cassandra, as the node reports it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CassandraState {
+    /// It is stopped, drained or starting.
+    Down,
+    /// It accepts CQL clients.
+    Serving,
+    /// It may be a live replica, and is not known to accept clients.
+    NotServing,
+}
+
+/// Holds a run while another node is out.
+pub(super) struct OutageHold {
+    pub(super) state: Arc<RunState>,
+    pub(super) access: Arc<NodeAccess>,
+    pub(super) link: DriverLink,
+    pub(super) log: Arc<CallLog>,
+}
+
+impl OutageHold {
+    /// Waits until the guard readmits the node, or its Cassandra is found down. Returns `true` in
+    /// the second case.
+    pub(super) async fn wait_for_guard(&self) -> Result<bool, CallError> {
+        let mut state = self.probe_cassandra().await;
+        if state == CassandraState::Down {
+            return Ok(true);
+        }
+        let (wake, mut woken) = oneshot::channel();
+        self.link.send(DriverMessage::Readmit(self.access.node, wake));
+        let closed_by = self.state.port_closed_by();
+        // An earlier process may have opened the port.
+        let mut may_be_open = state == CassandraState::Serving;
+        // After a crash the next round usually readmits the node, so that wait is not yet a hold.
+        let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
+        if is_held {
+            let text = "held before its next action: another node is out";
+            self.log.message(LogLevel::Warn, text.into());
+        }
+        loop {
+            if is_held && closed_by.is_some() && state == CassandraState::NotServing {
+                may_be_open = true;
+                self.switch_port(&["enablebinary".into()], "open the CQL port while held").await;
+            }
+            // Rounds may fail for as long as the outage lasts, so the node is asked as well.
+            let probe = async {
+                sleep(pause).await;
+                self.probe_cassandra().await
+            };
+            state = tokio::select! {
+                biased;
+                woken = &mut woken => break woken.map_err(|_| stopped_error())?,
+                state = probe => state,
+            };
+            if state == CassandraState::Down {
+                self.link.event(JobEvent::ContinuedWithoutGuard(self.access.node));
+                return Ok(true);
+            }
+            (is_held, pause) = (true, (pause * 2).min(MAX_PAUSE));
+        }
+        if let Some(args) = closed_by.filter(|_| may_be_open) {
+            self.switch_port(&args, "close the CQL port again").await;
+        }
+        Ok(false)
+    }
+
+    async fn probe_cassandra(&self) -> CassandraState {
+        let is_drained = self.state.is_drained();
+        let unknown = if is_drained { CassandraState::Down } else { CassandraState::NotServing };
+        let Ok(target) = self.access.target().await else { return unknown };
+        match self.access.cluster.own_state(&target).await {
+            Ok(own) if own.serving => CassandraState::Serving,
+            Ok(_) => match self.access.cluster.mode(&target).await {
+                Ok(mode) if DOWN_MODES.contains(&mode.as_str()) => CassandraState::Down,
+                Ok(_) => CassandraState::NotServing,
+                Err(_) => unknown,
+            },
+            Err(error) if error.kind == ClusterErrorKind::Stopped => CassandraState::Down,
+            Err(_) => unknown,
+        }
+    }
+
+    /// Runs `enablebinary` or `disablebinary` as a query, not as an action: it may run twice, and
+    /// must not appear among the command's calls on replay.
+    async fn switch_port(&self, args: &[String], purpose: &str) {
+        let switched = async {
+            // The empty write fails if another process has taken over the job.
+            self.log.journal.write(Vec::new()).await.map_err(|error| error.to_string())?;
+            let target = self.access.target().await.map_err(|error| error.to_string())?;
+            let CommandLine { argv, private_files } =
+                self.access.cluster.nodetool_command(&target.host, args);
+            let (timeout, max_output_bytes) = (NODETOOL_TIMEOUT, NODETOOL_MAX_OUTPUT);
+            let query = self
+                .access
+                .transport
+                .query(&target, Query { argv, timeout, max_output_bytes, private_files });
+            match query.await.map_err(|error| error.to_string())?.exit {
+                Exit::Code(0) => Ok(()),
+                exit => Err(exit.to_string()),
+            }
+        };
+        let command = format!("nodetool {}", args.join(" "));
+        match switched.await {
+            Ok(()) => self.log.message(LogLevel::Info, format!("ran {command} to {purpose}")),
+            Err(why) => {
+                self.log.message(LogLevel::Warn, format!("cannot {purpose}: {command}: {why}"))
+            }
+        }
+    }
+}

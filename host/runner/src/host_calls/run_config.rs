@@ -1,0 +1,34 @@
+//! The job's limits and options as they were when a run began.
+use crate::clock_wait::sleep_until_ms;
+use quorate_ports::Clock;
+use quorate_schedule::Windows;
+
+/// The longest pause between two queries. Each query may start a JVM on the node.
+const MAX_PAUSE_MS: u64 = 30_000;
+
+/// The part of the job's policy and arguments that a run needs.
+pub(crate) struct NodeRunConfig {
+    /// `true` if the job runs observation rounds. Without them there is no health to wait for.
+    pub(crate) observes: bool,
+    /// The longest delay between an action's admission and its sending, in milliseconds: the round
+    /// that allowed it is too old afterwards.
+    pub(crate) max_round_age_ms: Option<u64>,
+    /// The times at which the run's first action may be sent.
+    pub(crate) windows: Windows,
+    /// The shortest pause between two queries of a wait, in milliseconds.
+    pub(crate) round_pause_ms: u64,
+    /// The time limit of the node's command, in milliseconds.
+    pub(crate) limit: Option<u64>,
+    /// The job's argument `service`, if its command has one.
+    pub(crate) service: Option<String>,
+}
+
+impl NodeRunConfig {
+    /// Pauses between two queries of a wait, for a tenth of the time waited so far, so that long
+    /// waits put little load on the node.
+    pub(super) async fn pause(&self, clock: &dyn Clock, began: u64, limit_ms: u64) {
+        let now = clock.now();
+        let pause = (now.saturating_sub(began) / 10).min(MAX_PAUSE_MS).max(self.round_pause_ms);
+        sleep_until_ms(clock, (now + pause).min(began.saturating_add(limit_ms))).await;
+    }
+}

@@ -1,0 +1,292 @@
+//! Waits for health, which the rounds decide, and for other conditions, which are polled
+//! independently of the rounds. Also reads fresh facts of a node.
+use super::{
+    call_error,
+    driver_link::{DriverLink, DriverMessage},
+    node_access::NodeAccess,
+    run_config::NodeRunConfig,
+    stopped_error,
+};
+use crate::{
+    NodeQueries,
+    clock_wait::sleep_until_ms,
+    node_probes::service_check,
+    observe::rounds::{schema_by_node, statuses_by_node},
+};
+use quorate_contract::{Condition, LiveFacts, NodeFacts, NodeState, WaitResult};
+use quorate_ports::{CallError, ClusterError, ClusterErrorKind, Gauge, NodeHost};
+use quorate_ring::{NodeId, NodeStatus};
+use quorate_schedule::{GaugeExcess, ServiceIssue, pick_observers};
+use std::sync::Arc;
+use tokio::sync::oneshot;
+
+/// How many other nodes are tried for their view of this node.
+const MAX_WITNESSES: usize = 3;
+
+fn error_text(error: ClusterError) -> String {
+    error.waiting_text()
+}
+
+/// Fails unless the node's `what` has the expected value.
+fn require_equal(what: &str, actual: &str, expected: &str) -> Result<(), String> {
+    if actual == expected { Ok(()) } else { Err(format!("its {what} is {actual}")) }
+}
+
+/// Answers a run's waits.
+pub(super) struct ConditionWaiter {
+    access: Arc<NodeAccess>,
+    link: DriverLink,
+    settings: Arc<NodeRunConfig>,
+    /// `true` if a query runs in the same environment as the action that controls the service.
+    can_check_service: bool,
+}
+
+impl ConditionWaiter {
+    /// Creates a waiter. `variables` are the node's own, which actions get and queries do not.
+    pub(super) fn new(
+        access: Arc<NodeAccess>,
+        link: DriverLink,
+        settings: Arc<NodeRunConfig>,
+        variables: &[(String, String)],
+    ) -> Self {
+        let has_other_environment = variables
+            .iter()
+            .any(|(name, _)| service_check::SENSITIVE_VARIABLES.contains(&name.as_str()));
+        let can_check_service = !access.is_local && !has_other_environment;
+        Self { access, link, settings, can_check_service }
+    }
+
+    pub(super) async fn wait(
+        &self,
+        condition: &Condition,
+        timeout_ms: Option<u64>,
+    ) -> Result<WaitResult, CallError> {
+        match condition {
+            Condition::Healthy {} => self.wait_healthy(timeout_ms).await,
+            other => self.poll(other, timeout_ms).await,
+        }
+    }
+
+    /// Returns the error for a health wait that timed out. It names the failing gate, if a round
+    /// has found one.
+    async fn health_timeout_error(&self, limit_ms: u64) -> CallError {
+        let (reply_sender, reply) = oneshot::channel();
+        self.link.send(DriverMessage::QueryFailedGate(self.access.node, reply_sender));
+        let Ok(Some(failure)) = reply.await else { return CallError::TimedOut(limit_ms) };
+        let why = failure.text(&self.access.locator.topology());
+        CallError::NotHealthy { limit_ms, gate: failure.kind().into(), why }
+    }
+
+    async fn wait_healthy(&self, timeout_ms: Option<u64>) -> Result<WaitResult, CallError> {
+        if !self.settings.observes {
+            let what = "with --impact none nodes aren't observed: there is no health to wait for";
+            return Err(CallError::Invalid(what.into()));
+        }
+        let started_at = self.access.clock.now();
+        let (wake, woken) = oneshot::channel();
+        self.link.send(DriverMessage::WaitHealthy(self.access.node, wake));
+        let woken = match timeout_ms {
+            None => woken.await.is_ok(),
+            Some(limit) => tokio::select! {
+                biased;
+                woken = woken => woken.is_ok(),
+                () = sleep_until_ms(&*self.access.clock, started_at.saturating_add(limit)) => {
+                    return Err(self.health_timeout_error(limit).await);
+                }
+            },
+        };
+        if !woken {
+            return Err(stopped_error());
+        }
+        let mut node = self.access.locator.facts()[self.access.node.index()].clone();
+        node.state = NodeState("UN".into());
+        Ok(WaitResult { waited_ms: self.access.clock.now().saturating_sub(started_at), node })
+    }
+
+    /// Waits for any condition but `healthy`. Queries the node at least once.
+    async fn poll(
+        &self,
+        condition: &Condition,
+        timeout_ms: Option<u64>,
+    ) -> Result<WaitResult, CallError> {
+        if self.access.is_local
+            && matches!(condition, Condition::Reachable {} | Condition::BootChanged { .. })
+        {
+            let what = "where actions run here, nothing is asked of the node's shell";
+            return Err(CallError::Invalid(what.into()));
+        }
+        let (clock, limit_ms) = (&*self.access.clock, timeout_ms.unwrap_or(u64::MAX));
+        let started_at = clock.now();
+        if matches!(condition, Condition::ServiceControllable {}) {
+            self.check_service().await?;
+        }
+        while let Err(why) = self.check_condition(condition).await {
+            if clock.now().saturating_sub(started_at) >= limit_ms {
+                return Err(CallError::NotHealthy { limit_ms, gate: condition.to_string(), why });
+            }
+            self.settings.pause(clock, started_at, limit_ms).await;
+        }
+        let mut node = self.access.locator.facts()[self.access.node.index()].clone();
+        match condition {
+            Condition::Version { is } => node.version = Some(is.clone()),
+            Condition::State { is } => node.state = NodeState(is.clone()),
+            _ => {}
+        }
+        Ok(WaitResult { waited_ms: clock.now().saturating_sub(started_at), node })
+    }
+
+    /// Checks a condition once.
+    ///
+    /// # Errors
+    /// The reason why the condition does not hold, or cannot be checked.
+    async fn check_condition(&self, condition: &Condition) -> Result<(), String> {
+        let (cluster, topology) = (&*self.access.cluster, &*self.access.locator.topology());
+        let target = || async { self.access.target().await.map_err(error_text) };
+        let below = |gauge, limit| async move {
+            let queries =
+                NodeQueries { cluster, topology, node: self.access.node, host: target().await? };
+            let excess =
+                GaugeExcess::check(gauge, limit, &queries.measure(gauge).await.map_err(error_text));
+            excess.map_or(Ok(()), |excess| Err(format!("it {}", excess.text())))
+        };
+        match condition {
+            Condition::Healthy {} => Err("only rounds tell whether a node is healthy".into()),
+            Condition::State { is } => {
+                let status = self.observed_status().await?.ok_or("it isn't in the ring")?;
+                require_equal("state", &status.to_string(), is)
+            }
+            Condition::Left {} => self
+                .observed_status()
+                .await?
+                .map_or(Ok(()), |status| Err(format!("its state is {status}"))),
+            Condition::Mode { is } => require_equal(
+                "mode",
+                &cluster.mode(&target().await?).await.map_err(error_text)?,
+                is,
+            ),
+            Condition::Version { is } => require_equal(
+                "release",
+                &cluster.version(&target().await?).await.map_err(error_text)?,
+                is,
+            ),
+            Condition::SchemaAgreed {} => {
+                let schema = cluster.schema_versions(&target().await?).await.map_err(error_text)?;
+                match schema_by_node(topology, &schema).versions_per_release().into_values().max() {
+                    Some(1) => Ok(()),
+                    count => Err(format!(
+                        "it shows {} schema versions of one release",
+                        count.unwrap_or(0)
+                    )),
+                }
+            }
+            Condition::NoStreams {} => below(Gauge::Streams, 1).await,
+            Condition::NoRepair {} => below(Gauge::Repairs, 1).await,
+            Condition::PendingCompactions { below: limit } => {
+                below(Gauge::Compactions, *limit).await
+            }
+            Condition::Stopped {} => match cluster.own_state(&target().await?).await {
+                Err(error) if error.kind == ClusterErrorKind::Stopped => Ok(()),
+                Err(error) => Err(error_text(error)),
+                Ok(_) => Err("its Cassandra answers".into()),
+            },
+            // `poll` has checked it: waiting would not change the answer.
+            Condition::ServiceControllable {} => Ok(()),
+            Condition::Reachable {} => self.read_boot_id(&target().await?).await.map(drop),
+            Condition::BootChanged { from } => match self.read_boot_id(&target().await?).await? {
+                None => Err("it doesn't tell one boot from another".into()),
+                Some(boot) if boot == *from => Err("it wasn't started anew".into()),
+                Some(_) => Ok(()),
+            },
+        }
+    }
+
+    /// Fails if the job's `--service` is certain to fail on the node. The preflight has already
+    /// warned about cases that cannot be checked.
+    async fn check_service(&self) -> Result<(), CallError> {
+        let query = self.settings.service.as_deref().and_then(service_check::query);
+        let Some(query) = query.filter(|_| self.can_check_service) else {
+            return Ok(());
+        };
+        let target = self
+            .access
+            .relocate_target()
+            .await
+            .map_err(|error| call_error("transport", error_text(error)))?;
+        let answer = self
+            .access
+            .retry_until_reached(|| self.access.transport.query(&target, query.clone()))
+            .await;
+        let answer = answer.map_err(|error| call_error("transport", error.to_string()))?;
+        match service_check::parse_issues(&answer).into_iter().find(ServiceIssue::is_certain) {
+            Some(ServiceIssue { text, hint, .. }) => {
+                Err(call_error("service", format!("Cassandra was not stopped: {text}; {hint}")))
+            }
+            None => Ok(()),
+        }
+    }
+
+    async fn read_boot_id(&self, target: &NodeHost) -> Result<Option<String>, String> {
+        let ready = self
+            .access
+            .transport
+            .prepare_action(target)
+            .await
+            .map_err(|error| error.to_string())?;
+        Ok(Some(ready.boot().0.clone()).filter(|boot| !boot.is_empty()))
+    }
+
+    /// Returns this node's status as the first other node that answers sees it, or `None` if that
+    /// node does not list it. The only node of a cluster is asked itself.
+    async fn observed_status(&self) -> Result<Option<NodeStatus>, String> {
+        let topology = self.access.locator.topology();
+        let mut witnesses = pick_observers(
+            &topology,
+            &[self.access.node].into(),
+            self.access.node.0.into(),
+            MAX_WITNESSES,
+        );
+        witnesses.extend(witnesses.is_empty().then_some(self.access.node));
+        let mut why = String::new();
+        for witness in witnesses {
+            match async {
+                self.access.cluster.ring_members(&self.access.locator.locate(witness).await?).await
+            }
+            .await
+            {
+                Ok(members) => {
+                    return Ok(statuses_by_node(&topology, &members).remove(&self.access.node));
+                }
+                Err(error) => why = error_text(error),
+            }
+        }
+        Err(why)
+    }
+
+    pub(super) async fn read_facts(&self, node: NodeId) -> Result<NodeFacts, CallError> {
+        let to_call_error = |error| call_error("nodetool", error_text(error));
+        let target = &self.access.locator.locate(node).await.map_err(to_call_error)?;
+        let (cluster, topology) = (&*self.access.cluster, &*self.access.locator.topology());
+        let (version, members) =
+            tokio::try_join!(cluster.version(target), cluster.ring_members(target))
+                .map_err(to_call_error)?;
+        let status = statuses_by_node(topology, &members).remove(&node).ok_or_else(|| {
+            call_error(
+                "nodetool",
+                format!("{}: its own nodetool status doesn't list it", target.host),
+            )
+        })?;
+        let (own, mode) = tokio::join!(cluster.own_state(target), cluster.mode(target));
+        let boot = if !self.access.is_local {
+            self.read_boot_id(target).await.ok().flatten()
+        } else {
+            None
+        };
+        let (generation, serving) = own.ok().map(|own| (own.generation, own.serving)).unzip();
+        Ok(NodeFacts {
+            version: Some(version),
+            state: NodeState(status.to_string()),
+            live: Some(Box::new(LiveFacts { generation, serving, mode: mode.ok(), boot })),
+            ..self.access.locator.facts()[node.index()].clone()
+        })
+    }
+}

@@ -1,0 +1,151 @@
+//! The preflight: probes all targets concurrently before anything is done to them, and returns the
+//! facts per node.
+pub(crate) mod lease_holders;
+pub(crate) mod service_check;
+
+use quorate_ports::{
+    Cluster, ClusterErrorKind, LoginTransport, NodeHost, ProbeRequest, SharedDir, TransportError,
+    TransportErrorKind,
+};
+use quorate_ring::NodeId;
+use quorate_schedule::{NodePreflight, ProbeFailure, ProbeFailureKind, VersionFailure};
+use std::{sync::Arc, time::Duration};
+use tokio::task::JoinSet;
+
+/// The options of a preflight.
+#[derive(Clone)]
+pub struct PreflightOptions {
+    /// A name that is unique to this preflight.
+    pub name: String,
+    /// Check everything possible: query Cassandra, and reconnect to see what outlives a connection.
+    pub thorough: bool,
+    /// Asks Cassandra.
+    pub cluster: Arc<dyn Cluster>,
+    /// The directory on the nodes through which jobs of all accounts see each other.
+    pub shared_dir: SharedDir,
+    /// The value of `--service`, if it is to be checked.
+    pub service: Option<String>,
+    /// After this long a node counts as silent.
+    pub timeout: Duration,
+}
+
+impl PreflightOptions {
+    /// Returns `true` if a node's variable of this name changes what `--service` runs or reaches.
+    /// The check runs without those variables, so it proves nothing then.
+    pub fn affects_service(variable: &str) -> bool {
+        service_check::SENSITIVE_VARIABLES.contains(&variable)
+    }
+}
+
+/// Probes these nodes concurrently; the transport limits how many connect at a time. Returns the
+/// results in node order.
+pub async fn run_preflight(
+    prober: Arc<dyn LoginTransport>,
+    targets: Vec<(NodeId, NodeHost)>,
+    options: PreflightOptions,
+) -> Vec<NodePreflight> {
+    let request = Arc::new(ProbeRequest {
+        preflight_id: options.name.clone(),
+        programs: vec![options.cluster.program().to_owned()],
+        shared_dir: options.shared_dir.clone(),
+        thorough: options.thorough,
+        timeout: options.timeout,
+    });
+    let mut probes = JoinSet::new();
+    for (node, target) in targets {
+        let (prober, request, options) = (prober.clone(), request.clone(), options.clone());
+        probes.spawn(async move {
+            let mut probe = prober.probe(&target, &request).await;
+            if let Ok(probe) = &mut probe
+                && let Some(query) = options.service.as_deref().and_then(service_check::query)
+            {
+                probe.service_issues = match prober.query(&target, query).await {
+                    Ok(answer) => service_check::parse_issues(&answer),
+                    Err(error) => {
+                        vec![service_check::unchecked_issue(&classify_error(&error).message)]
+                    }
+                };
+            }
+            let version = match &probe {
+                Ok(probe) if options.thorough && probe.missing_programs.is_empty() => {
+                    Some(read_version(&*options.cluster, &target).await)
+                }
+                _ => None,
+            };
+            NodePreflight { node, probe: probe.map_err(|error| classify_error(&error)), version }
+        });
+    }
+    let mut nodes = Vec::new();
+    while let Some(joined) = probes.join_next().await {
+        match joined {
+            Ok(checked) => nodes.push(checked),
+            Err(panic) => std::panic::resume_unwind(panic.into_panic()),
+        }
+    }
+    nodes.sort_by_key(|checked| checked.node);
+    nodes
+}
+
+async fn read_version(cluster: &dyn Cluster, target: &NodeHost) -> Result<String, VersionFailure> {
+    let answer = cluster.version(target).await;
+    answer.map_err(|error| {
+        let prefix = format!("{}: ", target.host);
+        let message = error.to_string();
+        let message = message.strip_prefix(&prefix).unwrap_or(&message).to_owned();
+        // Expected of a node that is down: it is not reached, or its error is transient.
+        let not_reached =
+            matches!(error.kind, ClusterErrorKind::Unreachable | ClusterErrorKind::Refused);
+        let expected = not_reached || error.is_transient();
+        VersionFailure { message, hint: error.hint, expected_if_down: expected }
+    })
+}
+
+/// Classifies a transport error. Strips the node's own address from the message, so that the same
+/// fault on two nodes reads the same.
+fn classify_error(error: &TransportError) -> ProbeFailure {
+    let kind = match error.kind {
+        TransportErrorKind::Unreachable
+        | TransportErrorKind::Disconnected
+        | TransportErrorKind::TimedOut => ProbeFailureKind::NoAnswer,
+        TransportErrorKind::HostKey | TransportErrorKind::Authentication => {
+            ProbeFailureKind::NoLogin
+        }
+        TransportErrorKind::Sudo => ProbeFailureKind::SudoDenied,
+        TransportErrorKind::Node => ProbeFailureKind::NoShell,
+        TransportErrorKind::TooMuchOutput
+        | TransportErrorKind::Configuration
+        | TransportErrorKind::Foreign
+        | TransportErrorKind::Fenced
+        | TransportErrorKind::Local => ProbeFailureKind::Local,
+    };
+    let message = error.message.strip_prefix(&format!("{}:", error.host));
+    let message = match message.and_then(|rest| rest.split_once(": ")) {
+        Some((port, rest)) if port.chars().all(|c| c.is_ascii_digit()) => {
+            format!("port {port}: {rest}")
+        }
+        _ => error.message.clone(),
+    };
+    ProbeFailure { kind, message, hint: error.hint.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn same_fault_on_two_nodes_has_same_message() {
+        let of = |host: &str, message: &str| {
+            let (host, message, hint) = (host.into(), message.into(), String::new());
+            classify_error(&TransportError {
+                host,
+                kind: TransportErrorKind::Unreachable,
+                message,
+                hint,
+            })
+            .message
+        };
+        assert_eq!(of("10.0.0.1", "10.0.0.1:22: refused"), "port 22: refused");
+        assert_eq!(of("10.0.0.1", "10.0.0.2:22: refused"), "10.0.0.2:22: refused");
+        assert_eq!(of("n", "the name n: unknown"), "the name n: unknown");
+    }
+}

@@ -1,0 +1,578 @@
+//! State machine of all nodes over simulated time. It takes commands and the time, and records
+//! events. It does no I/O and reads no clock.
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::background_work::{BackgroundWork, POOLS};
+use crate::heartbeat::HeartbeatCounter;
+use crate::node_events::SimEvent;
+use crate::node_properties::SimMember;
+use crate::quorum_judge::QuorumJudge;
+use crate::repair_history::RepairRecord;
+use crate::sim_spec::{FreshView, Timings};
+
+/// The phase of a node's process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProcessPhase {
+    /// It doesn't run.
+    Down,
+    /// Launched, not yet up.
+    Starting,
+    /// Up in its own view.
+    Up,
+    /// Being drained.
+    Draining,
+    /// Drained; the process runs and serves nobody.
+    Drained,
+    /// Told to stop.
+    Stopping,
+}
+
+/// One entry of the history: time since the start of the simulation, node, and event.
+pub type HistoryEntry = (Duration, usize, SimEvent);
+
+/// One node as another sees it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PeerView {
+    pub(crate) node: usize,
+    pub(crate) up: bool,
+}
+
+/// The changing part of one node.
+#[derive(Debug)]
+pub(crate) struct NodeState {
+    pub(crate) phase: ProcessPhase,
+    /// When the phase began.
+    since: Duration,
+    /// When it ends by itself.
+    until: Option<Duration>,
+    /// Unix time of the launch, always higher than before.
+    pub(crate) generation: u64,
+    launched: Duration,
+    uptime_before: Duration,
+    /// A replica that answers its peers.
+    live: bool,
+    /// What the peers show, and when that changes.
+    pub(crate) seen_up: bool,
+    seen_up_at: Option<Duration>,
+    seen_down_at: Option<Duration>,
+    /// The last shutdown was announced to the peers.
+    pub(crate) announced: bool,
+    serving: bool,
+    serving_at: Option<Duration>,
+    /// While set, only the own data center is known.
+    fresh_until: Option<Duration>,
+    // Faults and settings.
+    pub(crate) never_comes_back: bool,
+    /// The newest process can't run with its installation.
+    pub(crate) launch_fails: bool,
+    pub(crate) start_duration: Option<Duration>,
+    pub(crate) native_off: bool,
+    /// By `nodetool disablebinary`: until `enablebinary`, or the process's end.
+    pub(crate) binary_disabled: bool,
+    pub(crate) schema_disagrees: bool,
+    /// Its data directory is empty, or isn't mounted: a process that starts begins as a new node.
+    pub(crate) data_is_missing: bool,
+    /// Its service counts as started, and no process runs: to start it does nothing.
+    pub(crate) service_has_exited: bool,
+    /// The process started with an empty data directory.
+    pub(crate) started_empty: bool,
+    pub(crate) pending_compactions: usize,
+    pub(crate) compaction_throughput: u64,
+    pub(crate) background: BackgroundWork,
+    pub(crate) heartbeat: HeartbeatCounter,
+    /// The nodes that this node's `nodetool status` shows as up or down, whatever is true.
+    pub(crate) misreported: BTreeMap<usize, bool>,
+}
+
+/// All nodes.
+#[derive(Debug)]
+pub(crate) struct ClusterState {
+    members: Arc<[SimMember]>,
+    timings: Timings,
+    fresh_view: FreshView,
+    /// Unix time at the start of the simulation.
+    epoch_s: u64,
+    nodes: Vec<NodeState>,
+    judge: QuorumJudge,
+    history: Vec<HistoryEntry>,
+    pub(crate) repairs: Vec<RepairRecord>,
+}
+
+impl ClusterState {
+    /// Every node is up and has been for a day or so.
+    pub(crate) fn new(
+        members: Arc<[SimMember]>,
+        timings: Timings,
+        fresh_view: FreshView,
+        epoch_s: u64,
+        judge: QuorumJudge,
+    ) -> Self {
+        let nodes = (0..members.len() as u64)
+            .map(|number| {
+                let uptime_s = 86_400 - number * 37 % 3600;
+                let generation = epoch_s.saturating_sub(uptime_s);
+                NodeState {
+                    phase: ProcessPhase::Up,
+                    since: Duration::ZERO,
+                    until: None,
+                    generation,
+                    launched: Duration::ZERO,
+                    uptime_before: Duration::from_secs(uptime_s),
+                    live: true,
+                    seen_up: true,
+                    seen_up_at: None,
+                    seen_down_at: None,
+                    announced: false,
+                    serving: true,
+                    serving_at: None,
+                    fresh_until: None,
+                    never_comes_back: false,
+                    launch_fails: false,
+                    start_duration: None,
+                    native_off: false,
+                    binary_disabled: false,
+                    schema_disagrees: false,
+                    data_is_missing: false,
+                    service_has_exited: false,
+                    started_empty: false,
+                    pending_compactions: 0,
+                    compaction_throughput: 64,
+                    background: BackgroundWork::default(),
+                    heartbeat: HeartbeatCounter::new(generation, Duration::from_secs(uptime_s)),
+                    misreported: BTreeMap::new(),
+                }
+            })
+            .collect();
+        Self {
+            members,
+            timings,
+            fresh_view,
+            epoch_s,
+            nodes,
+            judge,
+            history: Vec::new(),
+            repairs: Vec::new(),
+        }
+    }
+
+    pub(crate) fn node(&self, node: usize) -> &NodeState {
+        &self.nodes[node]
+    }
+
+    pub(crate) fn node_mut(&mut self, node: usize) -> &mut NodeState {
+        &mut self.nodes[node]
+    }
+
+    /// The host id that a node's newest process has.
+    pub(crate) fn host_id(&self, node: usize) -> String {
+        let own = &self.members[node].host_id;
+        match self.nodes[node].started_empty {
+            // Its first half is another one.
+            true => format!("00000000-0000-4000{}", &own[18..]),
+            false => own.clone(),
+        }
+    }
+
+    /// A node's thread pools. Only its coordinator shows a repair: the other replicas of a real
+    /// repair are idle for most of its time.
+    pub(crate) fn pools(&self, node: usize) -> Vec<String> {
+        let repairs = self.repairs.iter().zip(1..);
+        let own =
+            repairs.filter(|(repair, _)| repair.coordinator == node && repair.ended.is_none());
+        own.map(|(_, number)| format!("Repair#{number}")).chain(POOLS.map(str::to_owned)).collect()
+    }
+
+    pub(crate) fn history(&self) -> &[HistoryEntry] {
+        &self.history
+    }
+
+    pub(crate) const fn judge(&self) -> &QuorumJudge {
+        &self.judge
+    }
+
+    pub(crate) fn record_event(&mut self, at: Duration, node: usize, event: SimEvent) {
+        self.history.push((at, node, event));
+    }
+
+    /// Returns the time of the next scheduled change.
+    pub(crate) fn next_deadline(&self) -> Option<Duration> {
+        self.nodes.iter().filter_map(NodeState::next_deadline).min()
+    }
+
+    /// Applies all changes that are due at `now`, each at its own time.
+    pub(crate) fn advance(&mut self, now: Duration) {
+        loop {
+            let next = self
+                .nodes
+                .iter()
+                .enumerate()
+                .filter_map(|(node, state)| Some((state.next_deadline()?, node)))
+                .min();
+            match next {
+                Some((at, node)) if at <= now => self.fire_deadline(at, node),
+                _ => return,
+            }
+        }
+    }
+
+    fn fire_deadline(&mut self, at: Duration, node: usize) {
+        let state = &mut self.nodes[node];
+        let due = |deadline: &mut Option<Duration>| {
+            deadline.take_if(|deadline| *deadline <= at).is_some()
+        };
+        if due(&mut state.until) {
+            self.finish_phase(at, node);
+        } else if due(&mut state.seen_down_at) {
+            state.seen_up = false;
+            self.record_event(at, node, SimEvent::SeenDown);
+        } else if due(&mut state.seen_up_at) {
+            state.seen_up = true;
+            state.live = true;
+            self.judge.set_live(at, node, true);
+            self.record_event(at, node, SimEvent::SeenUp);
+        } else if due(&mut state.serving_at) {
+            state.serving = true;
+            self.record_event(at, node, SimEvent::Serving);
+        } else if due(&mut state.fresh_until) {
+            self.record_event(at, node, SimEvent::ViewComplete);
+        }
+    }
+
+    fn finish_phase(&mut self, at: Duration, node: usize) {
+        let timings = self.timings;
+        let state = &mut self.nodes[node];
+        let (phase, event) = match state.phase {
+            ProcessPhase::Draining => (ProcessPhase::Drained, SimEvent::Drained),
+            ProcessPhase::Stopping => (ProcessPhase::Down, SimEvent::Stopped),
+            ProcessPhase::Starting if state.never_comes_back || state.launch_fails => {
+                (ProcessPhase::Down, SimEvent::StartFailed)
+            }
+            ProcessPhase::Starting => {
+                state.seen_down_at = None;
+                state.announced = false;
+                state.heartbeat.restart(at, state.generation);
+                state.seen_up_at = Some(at + timings.gossip_up);
+                state.serving_at = Some(at + timings.gossip_up + timings.native_after_up);
+                state.fresh_until = Some(at + timings.fresh_view);
+                (ProcessPhase::Up, SimEvent::Up)
+            }
+            steady @ (ProcessPhase::Down | ProcessPhase::Up | ProcessPhase::Drained) => {
+                (steady, SimEvent::Up)
+            }
+        };
+        state.phase = phase;
+        state.since = at;
+        self.record_event(at, node, event);
+    }
+
+    fn enter_phase(
+        &mut self,
+        at: Duration,
+        node: usize,
+        phase: ProcessPhase,
+        duration: Option<Duration>,
+        event: SimEvent,
+    ) {
+        let state = &mut self.nodes[node];
+        state.phase = phase;
+        state.since = at;
+        state.until = duration.map(|duration| at + duration);
+        self.record_event(at, node, event);
+    }
+
+    /// Takes the node out of service. Its peers notice after `lag`, or earlier if they were about
+    /// to.
+    fn leave_service(&mut self, at: Duration, node: usize, lag: Duration) {
+        let state = &mut self.nodes[node];
+        state.live = false;
+        state.heartbeat.stop(at);
+        state.serving = false;
+        state.serving_at = None;
+        state.seen_up_at = None;
+        state.fresh_until = None;
+        if state.seen_up {
+            let noticed = at + lag;
+            state.seen_down_at =
+                Some(state.seen_down_at.map_or(noticed, |earlier| earlier.min(noticed)));
+        }
+        self.judge.set_live(at, node, false);
+    }
+
+    /// Begins a drain; `false` where nothing runs that could be drained.
+    pub(crate) fn drain(&mut self, at: Duration, node: usize) -> bool {
+        match self.nodes[node].phase {
+            ProcessPhase::Up => {
+                self.nodes[node].announced = true;
+                self.leave_service(at, node, self.timings.announced_down);
+                self.enter_phase(
+                    at,
+                    node,
+                    ProcessPhase::Draining,
+                    Some(self.timings.drain),
+                    SimEvent::DrainStarted,
+                );
+                true
+            }
+            ProcessPhase::Draining | ProcessPhase::Drained => true,
+            ProcessPhase::Down | ProcessPhase::Starting | ProcessPhase::Stopping => false,
+        }
+    }
+
+    /// Begins a stop; nothing to do where the process doesn't run.
+    pub(crate) fn stop(&mut self, at: Duration, node: usize) {
+        match self.nodes[node].phase {
+            ProcessPhase::Up
+            | ProcessPhase::Draining
+            | ProcessPhase::Drained
+            | ProcessPhase::Starting => {
+                self.nodes[node].announced = true;
+                self.leave_service(at, node, self.timings.announced_down);
+                self.enter_phase(
+                    at,
+                    node,
+                    ProcessPhase::Stopping,
+                    Some(self.timings.stop),
+                    SimEvent::StopStarted,
+                );
+            }
+            ProcessPhase::Down | ProcessPhase::Stopping => {}
+        }
+    }
+
+    /// Launches the process where none runs.
+    pub(crate) fn start(&mut self, at: Duration, node: usize) {
+        if self.nodes[node].phase != ProcessPhase::Down {
+            return;
+        }
+        let state = &mut self.nodes[node];
+        state.generation = (self.epoch_s + at.as_secs()).max(state.generation + 1);
+        state.launched = at;
+        state.binary_disabled = false;
+        state.started_empty = state.data_is_missing;
+        state.uptime_before = Duration::ZERO;
+        let duration = state.start_duration.unwrap_or(self.timings.start);
+        self.enter_phase(at, node, ProcessPhase::Starting, Some(duration), SimEvent::Launched);
+    }
+
+    /// The process dies at once, and nobody is told.
+    pub(crate) fn kill(&mut self, at: Duration, node: usize) {
+        if self.nodes[node].phase == ProcessPhase::Down {
+            return;
+        }
+        self.leave_service(at, node, self.timings.gossip_down);
+        self.enter_phase(at, node, ProcessPhase::Down, None, SimEvent::Killed);
+    }
+
+    /// Returns the nodes that `observer` shows, in order. It always shows itself.
+    pub(crate) fn view(&self, observer: usize) -> Vec<PeerView> {
+        let fresh = self.nodes[observer].fresh_until.is_some();
+        let own_dc = &self.members[observer].dc;
+        let seen = |(node, state): (usize, &NodeState)| {
+            let up = node == observer || state.seen_up;
+            if fresh && self.members[node].dc != *own_dc {
+                return (self.fresh_view == FreshView::Down)
+                    .then_some(PeerView { node, up: false });
+            }
+            Some(PeerView { node, up })
+        };
+        self.nodes.iter().enumerate().filter_map(seen).collect()
+    }
+
+    /// Whether `observer` has heard of `node`: a fresh observer knows only its own data center.
+    pub(crate) fn knows_node(&self, observer: usize, node: usize) -> bool {
+        self.nodes[observer].fresh_until.is_none()
+            || self.members[node].dc == self.members[observer].dc
+    }
+
+    /// Whether `node` is up in the view of `observer`.
+    pub(crate) fn sees_up(&self, observer: usize, node: usize) -> bool {
+        node == observer || (self.nodes[node].seen_up && self.knows_node(observer, node))
+    }
+
+    /// Whether a message from another node would be answered now.
+    pub(crate) fn is_live(&self, node: usize) -> bool {
+        self.nodes[node].live
+    }
+}
+
+impl NodeState {
+    fn next_deadline(&self) -> Option<Duration> {
+        [self.until, self.seen_up_at, self.seen_down_at, self.serving_at, self.fresh_until]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// Whether clients are served.
+    pub(crate) const fn serves_clients(&self) -> bool {
+        self.serving && !self.native_off && !self.binary_disabled
+    }
+
+    /// The tasks that run in a thread pool. As on real nodes, pending compactions don't wait in
+    /// their pool.
+    pub(crate) fn active_tasks(&self, pool: &str) -> usize {
+        match pool {
+            "CompactionExecutor" => usize::from(self.pending_compactions > 0),
+            "ValidationExecutor" => usize::from(self.background.repairing),
+            _ => 0,
+        }
+    }
+
+    /// Seconds since the launch.
+    pub(crate) fn uptime_s(&self, now: Duration) -> u64 {
+        (self.uptime_before + now.saturating_sub(self.launched)).as_secs()
+    }
+
+    /// The management port of a starting node opens some time before the node can answer.
+    pub(crate) fn management_port_open(&self, now: Duration) -> bool {
+        match self.phase {
+            ProcessPhase::Down | ProcessPhase::Stopping => false,
+            ProcessPhase::Starting => {
+                self.until.is_some_and(|until| (now - self.since) * 4 >= until - self.since)
+            }
+            ProcessPhase::Up | ProcessPhase::Draining | ProcessPhase::Drained => true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+    use crate::node_properties::members;
+    use crate::oracle_placement::place;
+    use crate::sim_spec::SimSpec;
+
+    fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    fn cluster(spec: &SimSpec) -> ClusterState {
+        let members: Arc<[SimMember]> =
+            members(spec, &vec![Ipv4Addr::LOCALHOST; spec.node_count()]).into();
+        let held: Vec<_> =
+            spec.keyspaces.iter().map(|keyspace| place(&members, &keyspace.replication)).collect();
+        let judge = QuorumJudge::new(&members, &spec.keyspaces, &held);
+        ClusterState::new(members, Timings::fast(), spec.fresh_view, 1_800_000_000, judge)
+    }
+
+    fn timeline(cluster: &ClusterState) -> Vec<(u128, SimEvent)> {
+        cluster.history().iter().map(|(at, _, event)| (at.as_millis(), *event)).collect()
+    }
+
+    #[test]
+    fn graceful_restart_passes_every_phase_on_time() {
+        use SimEvent::{
+            DrainStarted, Drained, Launched, SeenDown, SeenUp, Serving, StopStarted, Stopped, Up,
+            ViewComplete,
+        };
+        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+        let before = cluster.node(0).generation;
+        assert!(cluster.drain(ms(0), 0));
+        cluster.advance(ms(20));
+        cluster.stop(ms(20), 0);
+        cluster.advance(ms(40));
+        cluster.start(ms(40), 0);
+        cluster.advance(ms(1000));
+        let expected = [
+            (0, DrainStarted),
+            (10, SeenDown),
+            (20, Drained),
+            (20, StopStarted),
+            (40, Stopped),
+            (40, Launched),
+            (80, Up),
+            (110, SeenUp),
+            (130, Serving),
+            (140, ViewComplete),
+        ];
+        assert_eq!(timeline(&cluster), expected);
+        assert!(cluster.node(0).generation > before);
+        assert_eq!(cluster.node(0).uptime_s(ms(3040)), 3);
+        assert!(cluster.judge().losses().is_empty());
+        assert_eq!(cluster.next_deadline(), None);
+    }
+
+    #[test]
+    fn killed_node_looks_up_until_noticed() {
+        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+        cluster.kill(ms(0), 0);
+        cluster.advance(ms(199));
+        assert!(cluster.view(1)[0].up);
+        assert!(!cluster.is_live(0));
+        cluster.advance(ms(200));
+        assert!(!cluster.view(1)[0].up);
+    }
+
+    #[test]
+    fn quick_restart_never_looks_down() {
+        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+        cluster.kill(ms(0), 0);
+        cluster.start(ms(1), 0);
+        cluster.advance(ms(60));
+        assert!(cluster.view(1)[0].up);
+        assert!(!cluster.is_live(0), "up in gossip, but not answering its peers yet");
+        cluster.advance(ms(1000));
+        assert!(cluster.is_live(0));
+        assert!(!timeline(&cluster).iter().any(|(_, event)| *event == SimEvent::SeenDown));
+    }
+
+    #[test]
+    fn second_kill_does_not_delay_detection() {
+        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+        cluster.kill(ms(0), 0);
+        cluster.start(ms(100), 0);
+        cluster.kill(ms(120), 0);
+        cluster.advance(ms(199));
+        assert!(cluster.view(1)[0].up);
+        cluster.advance(ms(200));
+        assert!(!cluster.view(1)[0].up);
+    }
+
+    #[test]
+    fn fresh_node_sees_only_its_data_center() {
+        let mut spec = SimSpec::uniform(2, 3, 1);
+        for (fresh_view, shown) in [(FreshView::Absent, 3), (FreshView::Down, 6)] {
+            spec.fresh_view = fresh_view;
+            let mut cluster = cluster(&spec);
+            cluster.kill(ms(0), 0);
+            cluster.start(ms(0), 0);
+            cluster.advance(ms(40));
+            let view = cluster.view(0);
+            assert_eq!(view.len(), shown);
+            assert!(view.iter().all(|seen| seen.up == (seen.node < 3)));
+            cluster.advance(ms(100));
+            assert_eq!(cluster.view(0).iter().filter(|seen| seen.up).count(), 6);
+        }
+    }
+
+    #[test]
+    fn a_start_that_fails_leaves_the_node_down() {
+        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+        cluster.node_mut(0).never_comes_back = true;
+        cluster.stop(ms(0), 0);
+        cluster.advance(ms(20));
+        cluster.start(ms(20), 0);
+        cluster.advance(ms(1000));
+        assert_eq!(cluster.node(0).phase, ProcessPhase::Down);
+        assert_eq!(timeline(&cluster).last(), Some(&(60, SimEvent::StartFailed)));
+    }
+
+    #[test]
+    fn two_racks_out_lose_quorum_despite_gossip() {
+        let mut cluster = cluster(&SimSpec::uniform(1, 3, 1));
+        cluster.stop(ms(0), 0);
+        cluster.advance(ms(20));
+        cluster.start(ms(20), 0);
+        // Up in its own view at 60, in the peers' at 90: a second node that leaves in between is
+        // too early.
+        cluster.advance(ms(80));
+        assert_eq!(cluster.node(0).phase, ProcessPhase::Up);
+        cluster.stop(ms(80), 1);
+        assert_eq!(cluster.judge().losses().len(), 1);
+        assert_eq!(cluster.judge().max_down("dc1"), 2);
+    }
+}

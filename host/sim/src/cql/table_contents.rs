@@ -1,0 +1,201 @@
+//! Contents of the simulated tables. Each function returns one cell for a row key and a column
+//! name.
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::PORT;
+use super::column_types::{CellValue, scalar};
+use super::port_faults::CqlPortFault;
+use crate::background_work::STREAM_ID;
+use crate::cluster_state::ClusterState;
+use crate::seeded_rng::SeededRng;
+use crate::shared_state::World;
+use crate::sim_spec::SimReplication;
+
+/// The rows of `system_views.settings`.
+pub(super) const SETTINGS: [&str; 7] = [
+    "cluster_name",
+    "endpoint_snitch",
+    "hinted_handoff_enabled",
+    "native_transport_port",
+    "num_tokens",
+    "partitioner",
+    "storage_port",
+];
+
+/// The cluster state against which one node answers a query.
+pub(super) struct QueryContext<'a> {
+    pub(super) world: &'a World,
+    pub(super) cluster: &'a ClusterState,
+    /// The node that is asked.
+    pub(super) node: usize,
+    pub(super) now: Duration,
+    pub(super) fault: Option<CqlPortFault>,
+}
+
+/// The facts of a node, under all the names that the tables have for a fact.
+pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
+    let (member, state) = (&context.world.members[node], context.cluster.node(node));
+    match column {
+        "key" => scalar("local"),
+        "bootstrapped" => scalar("COMPLETED"),
+        "cluster_name" => scalar(context.world.spec.cluster_name.as_str()),
+        "partitioner" => scalar("org.apache.cassandra.dht.Murmur3Partitioner"),
+        "data_center" | "dc" => scalar(member.dc.as_str()),
+        "rack" => scalar(member.rack.as_str()),
+        "gossip_generation" => scalar(state.generation),
+        "host_id" => scalar(context.cluster.host_id(node)),
+        "release_version" => scalar(context.world.version_of(node)),
+        "schema_version" | "schema" => {
+            scalar(context.world.schema_version(node, state.schema_disagrees))
+        }
+        "tokens" => tokens(member.tokens.iter().copied()),
+        "native_port" | "native_transport_port" | "rpc_port" => scalar(PORT),
+        "port" | "broadcast_port" | "listen_port" | "peer_port" | "storage_port" => scalar(7000),
+        _ if column == "peer" || column.ends_with("address") => scalar(member.address),
+        _ => CellValue::Null,
+    }
+}
+
+pub(super) fn peer(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let ghost = row.checked_sub(context.world.members.len());
+    match (ghost, column) {
+        (None, "tokens") if context.fault == Some(CqlPortFault::WrongTokens(row)) => {
+            other_tokens(context)
+        }
+        (None, _) => member(context, row, column),
+        (Some(0), "peer") => scalar("192.0.2.1"),
+        (Some(0), _) if column != "peer_port" => CellValue::Null,
+        (Some(_), "peer" | "native_address" | "rpc_address") => scalar("192.0.2.2"),
+        (Some(_), "host_id") => scalar("deaddead-dead-4ead-8ead-deaddeaddead"),
+        (Some(_), "tokens") => other_tokens(context),
+        (Some(_), _) => member(context, context.node, column),
+    }
+}
+
+/// A set of texts is sorted as texts are.
+fn tokens(numbers: impl Iterator<Item = i64>) -> CellValue {
+    let mut texts: Vec<String> = numbers.map(|token| token.to_string()).collect();
+    texts.sort_unstable();
+    CellValue::Many(texts)
+}
+
+fn other_tokens(context: &QueryContext<'_>) -> CellValue {
+    let mut random = SeededRng::new(!context.world.spec.seed);
+    tokens((0..context.world.spec.vnodes).map(|_| random.next().cast_signed()))
+}
+
+pub(super) fn keyspace(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let keyspace = &context.world.spec.keyspaces[row];
+    match column {
+        "keyspace_name" => scalar(keyspace.name.as_str()),
+        "durable_writes" => scalar(true),
+        _ => replication(&keyspace.replication),
+    }
+}
+
+/// One table for each keyspace, with the `gc_grace_seconds` that real nodes have by default.
+pub(super) fn table(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    let keyspace = context.world.spec.keyspaces[row].name.as_str();
+    let (name, gc_grace_seconds) = match keyspace {
+        "system" => ("local", 0),
+        "system_schema" => ("tables", 604_800),
+        "system_traces" => ("events", 0),
+        "system_auth" => ("roles", 7_776_000),
+        "system_distributed" => ("repair_history", 864_000),
+        _ => ("items", 864_000),
+    };
+    match column {
+        "keyspace_name" => scalar(keyspace),
+        "table_name" => scalar(name),
+        _ => scalar(gc_grace_seconds),
+    }
+}
+
+fn replication(replication: &SimReplication) -> CellValue {
+    let (class, factors) = match replication {
+        SimReplication::NetworkTopology(per_dc) => ("NetworkTopologyStrategy", per_dc.clone()),
+        SimReplication::Simple(rf) => {
+            ("SimpleStrategy", vec![("replication_factor".to_owned(), *rf)])
+        }
+        SimReplication::Local => ("LocalStrategy", Vec::new()),
+    };
+    let mut map: BTreeMap<String, String> =
+        factors.into_iter().map(|(key, rf)| (key, rf.to_string())).collect();
+    map.insert("class".to_owned(), format!("org.apache.cassandra.locator.{class}"));
+    CellValue::Many(map.into_iter().flat_map(|(key, value)| [key, value]).collect())
+}
+
+pub(super) fn pool(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    match column {
+        "name" => scalar(&context.cluster.pools(context.node)[row]),
+        "active_tasks" => scalar(
+            context
+                .cluster
+                .node(context.node)
+                .active_tasks(&context.cluster.pools(context.node)[row]),
+        ),
+        "active_tasks_limit" => scalar(1),
+        "completed_tasks" => scalar(54),
+        _ => scalar(0),
+    }
+}
+
+pub(super) fn setting(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    match SETTINGS[row] {
+        name if column == "name" => scalar(name),
+        "endpoint_snitch" => scalar("GossipingPropertyFileSnitch"),
+        "hinted_handoff_enabled" => scalar(true),
+        "num_tokens" => scalar(context.world.spec.vnodes),
+        name => member(context, context.node, name),
+    }
+}
+
+pub(super) fn gossip(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
+    let state = context.cluster.node(node);
+    let shut_down = state.announced && !state.seen_up;
+    match column {
+        "generation" => scalar(state.heartbeat.generation),
+        // Real peers give the highest heartbeat to a node that has announced its shutdown.
+        "heartbeat" if shut_down => scalar(i32::MAX),
+        "heartbeat" => scalar(state.heartbeat.beats(context.now)),
+        "load" => scalar(format!("{}.0", context.world.members[node].load_bytes)),
+        "rpc_ready" => {
+            scalar(context.cluster.sees_up(context.node, node) && state.serves_clients())
+        }
+        "status" | "status_with_port" if shut_down => scalar("shutdown,true"),
+        "status" | "status_with_port" => {
+            scalar(format!("NORMAL,{}", context.world.members[node].tokens[0]))
+        }
+        _ => member(context, node, column),
+    }
+}
+
+pub(super) fn hints(context: &QueryContext<'_>, target: usize, column: &str) -> CellValue {
+    match column {
+        "files" => scalar(context.cluster.node(context.node).background.hints[&target]),
+        "status" => {
+            scalar(if context.cluster.sees_up(context.node, target) { "UP" } else { "DOWN" })
+        }
+        _ => member(context, target, column),
+    }
+}
+
+/// A stream comes from the next node of the spec.
+pub(super) fn stream(context: &QueryContext<'_>, node: usize, column: &str) -> CellValue {
+    let peer = context.world.members[(node + 1) % context.world.members.len()].address;
+    match column {
+        "id" => scalar(STREAM_ID),
+        "follower" => scalar(false),
+        "operation" => context
+            .cluster
+            .node(node)
+            .background
+            .streaming
+            .as_deref()
+            .map_or(CellValue::Null, scalar),
+        "peers" => CellValue::Many(vec![format!("/{peer}:7000")]),
+        "status" => scalar("start"),
+        _ => CellValue::Null,
+    }
+}

@@ -1,0 +1,63 @@
+//! Test controls and counters of the CQL ports.
+use super::port_faults::CqlPortFault;
+use super::pushed_events::CqlEvent;
+use crate::sim::Sim;
+
+impl Sim {
+    /// The CQL port on every node's SSH address, with [`crate::CqlSpec::direct`]. Otherwise the
+    /// port is 9042, which only tunnels reach.
+    #[must_use]
+    pub fn cql_port(&self) -> u16 {
+        self.cql_port
+    }
+
+    /// Has a node's SSH server prohibit new tunnels, or allow tunnels again.
+    pub fn refuse_tunnels(&self, node: usize, refuse: bool) {
+        self.world.with_access(node, |desk| desk.refuses_tunnels = refuse);
+    }
+
+    /// Sets or clears a fault of a node's CQL port.
+    pub fn cql_fault(&self, node: usize, fault: Option<CqlPortFault>) {
+        self.world.with_ports(|ports| ports.faults[node] = fault);
+    }
+
+    /// Has `observer` send an event, true or not, unless a fault silences the observer.
+    pub fn push_event(&self, observer: usize, event: CqlEvent) {
+        self.world.with_ports(|ports| ports.push(observer, &event));
+    }
+
+    /// Stops a node's heartbeat in every `system_views.gossip_info`, or lets the heartbeat go on.
+    pub fn freeze_heartbeat(&self, node: usize, frozen: bool) {
+        self.world
+            .with_cluster(|cluster, now| cluster.node_mut(node).heartbeat.freeze(now, frozen));
+    }
+
+    /// Closes a node's CQL connections and returns their number. The node accepts new connections.
+    pub fn drop_cql_connections(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.close(|other| other == node))
+    }
+
+    /// How many passwords were tried, right or wrong, on all nodes together.
+    #[must_use]
+    pub fn cql_logins(&self) -> usize {
+        self.world.with_ports(|ports| ports.logins)
+    }
+
+    /// How many CQL connections to a node are open.
+    #[must_use]
+    pub fn cql_connections(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.connections(node))
+    }
+
+    /// The highest number of `OPTIONS` that one open connection to a node has sent.
+    #[must_use]
+    pub fn cql_pings(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.max_pings(node))
+    }
+
+    /// How many open CQL connections to a node have registered for events.
+    #[must_use]
+    pub fn cql_subscriptions(&self, node: usize) -> usize {
+        self.world.with_ports(|ports| ports.subscriptions(node))
+    }
+}

@@ -1,0 +1,92 @@
+//! Reads the top level of a `cassandra.yaml` in block style. The reader shares no code with the
+//! product's editor.
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::sim_spec::SimRelease;
+
+/// The keys of every release. A real node knows hundreds more.
+const KEYS: [&str; 16] = [
+    "client_encryption_options",
+    "cluster_name",
+    "commitlog_directory",
+    "compaction_throughput_mb_per_sec",
+    "concurrent_compactors",
+    "concurrent_reads",
+    "concurrent_writes",
+    "data_file_directories",
+    "endpoint_snitch",
+    "hints_directory",
+    "listen_address",
+    "num_tokens",
+    "partitioner",
+    "read_request_timeout_in_ms",
+    "saved_caches_directory",
+    "seed_provider",
+];
+
+/// Each key with its value, or with the items of its list.
+#[derive(Debug, Default)]
+pub(super) struct YamlSettings(BTreeMap<String, Vec<String>>);
+
+impl YamlSettings {
+    /// Refuses a key that the release doesn't know, in Cassandra's words.
+    pub(super) fn read(text: &str, version: SimRelease) -> io::Result<Self> {
+        let mut found: Vec<(String, Vec<String>)> = Vec::new();
+        for line in text.lines().filter(|line| !line.starts_with('#')) {
+            let line = line.split(" #").next().unwrap_or_default().trim_end();
+            let item = line.trim_start().strip_prefix("- ");
+            if let (Some(item), Some((_, values))) = (item, found.last_mut()) {
+                values.extend(scalar(item));
+            } else if !line.is_empty() && !line.starts_with(' ') {
+                let (key, value) = line.split_once(':').ok_or(io::Error::other("Invalid yaml"))?;
+                if !is_known_key(version, key) {
+                    return Err(io::Error::other(format!(
+                        "Invalid yaml. Please remove properties [{key}] from your cassandra.yaml"
+                    )));
+                }
+                found.push((key.to_owned(), scalar(value).into_iter().collect()));
+            }
+        }
+        let settings = Self(found.into_iter().collect());
+        match ["partitioner", "endpoint_snitch"].iter().find(|key| settings.values(key).is_empty())
+        {
+            Some(key) => Err(io::Error::other(format!("Missing directive: {key}"))),
+            None => Ok(settings),
+        }
+    }
+
+    pub(super) fn values(&self, key: &str) -> &[String] {
+        self.0.get(key).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn data_directories(&self, home: &Path) -> Vec<PathBuf> {
+        match self.values("data_file_directories") {
+            [] => vec![home.join("data/data")],
+            named => named.iter().map(PathBuf::from).collect(),
+        }
+    }
+
+    /// The format of the SSTables that the release writes with these settings.
+    pub(super) fn format(&self, version: SimRelease) -> &'static str {
+        match (version, self.values("storage_compatibility_mode")) {
+            (SimRelease::V3_11_17, _) => "me",
+            (SimRelease::V5_0_4, [mode]) if mode != "CASSANDRA_4" => "oa",
+            _ => "nb",
+        }
+    }
+}
+
+fn scalar(text: &str) -> Option<String> {
+    Some(text.trim().trim_matches(['"', '\'']).to_owned()).filter(|value| !value.is_empty())
+}
+
+fn is_known_key(version: SimRelease, key: &str) -> bool {
+    match key {
+        "rpc_port" | "start_rpc" => version < SimRelease::V4_0_17,
+        "compaction_throughput" | "read_request_timeout" => version >= SimRelease::V4_1_9,
+        "storage_compatibility_mode" => version >= SimRelease::V5_0_4,
+        _ => KEYS.contains(&key),
+    }
+}

@@ -1,0 +1,90 @@
+//! Finds and ends the processes that belong to one simulation, and no others: those that carry its
+//! root folder in their environment or work inside it. A process that left both behind is no longer
+//! recognisable.
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use crate::path_shims;
+
+/// The variable of every process of a simulation; its value is the simulation's root folder.
+pub(crate) const MARKER: &str = "QUORATE_SIM";
+
+const ROUNDS: u32 = 400;
+const PAUSE: Duration = Duration::from_millis(5);
+
+/// The variable of every process of a node; its value is where the node's /proc is made up.
+pub(crate) const PROC: &str = "QUORATE_TEST_PROC";
+
+/// The process ids of the simulation in `root`. Processes that have ended but weren't collected yet
+/// aren't among them.
+pub(crate) fn list(root: &Path) -> Vec<u32> {
+    find_marked(MARKER, root, root)
+}
+
+/// Returns the processes that have this variable or whose working directory is inside `place`.
+fn find_marked(variable: &str, value: &Path, place: &Path) -> Vec<u32> {
+    let mut marker = format!("{variable}=").into_bytes();
+    marker.extend_from_slice(value.as_os_str().as_bytes());
+    let own = std::process::id();
+    let Ok(entries) = fs::read_dir("/proc") else {
+        return Vec::new();
+    };
+    entries
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok())
+        .filter(|pid| *pid != own)
+        .filter(|pid| {
+            let folder = Path::new("/proc").join(pid.to_string());
+            let marked = fs::read(folder.join("environ")).is_ok_and(|environment| {
+                environment.split(|byte| *byte == 0).any(|variable| variable == marker)
+            });
+            marked || fs::read_link(folder.join("cwd")).is_ok_and(|cwd| cwd.starts_with(place))
+        })
+        .collect()
+}
+
+/// Kills them all, and those that they start meanwhile. Returns those that are still there after
+/// two seconds.
+pub(crate) fn kill_all(root: &Path) -> Vec<u32> {
+    kill_until_gone(|| list(root))
+}
+
+/// Like [`kill_all`], for the processes of one node.
+pub(crate) fn kill_node(root: &Path, node: usize) -> Vec<u32> {
+    let files = path_shims::proc(root, node);
+    kill_until_gone(|| find_marked(PROC, &files, &path_shims::home(root, node)))
+}
+
+fn kill_until_gone(all: impl Fn() -> Vec<u32>) -> Vec<u32> {
+    for _ in 0..ROUNDS {
+        let pids = all();
+        if pids.is_empty() {
+            return pids;
+        }
+        let targets: Vec<String> = pids.iter().map(u32::to_string).collect();
+        signal("KILL", &targets);
+        std::thread::sleep(PAUSE);
+    }
+    all()
+}
+
+/// Sends a signal, named without `SIG`, to a process group.
+pub(crate) fn signal_group(name: &str, group: u32) {
+    signal(name, &[format!("-{group}")]);
+}
+
+/// The shell's own `kill`: sending signals from here would need unsafe code. That a target is gone
+/// already is no error.
+fn signal(name: &str, targets: &[String]) {
+    let script = r#"name=$1; shift; kill -s "$name" -- "$@""#;
+    let _ = Command::new("sh")
+        .args(["-c", script, "sh", name])
+        .args(targets)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status();
+}

@@ -1,0 +1,212 @@
+//! The shared state of a simulation: the cluster behind a lock, its clock, and its subscribers.
+use std::collections::VecDeque;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use quorate_oracle::HeldRange;
+use tokio::sync::{Notify, broadcast};
+
+use crate::cluster_state::{ClusterState, HistoryEntry, ProcessPhase};
+use crate::cql::CqlPorts;
+use crate::disk::NodeDisk;
+use crate::held_calls::CallHolds;
+use crate::node_properties::SimMember;
+use crate::nodetool::NodetoolFault;
+use crate::proc_and_mounts::RebootControl;
+use crate::sim_spec::{SimRelease, SimSpec};
+
+/// Commands that are remembered per node; older ones are only counted.
+const REMEMBERED_COMMANDS: usize = 1000;
+
+/// Number of events that a subscriber may lag before it misses some.
+const EVENT_BUFFER: usize = 4096;
+
+/// The log of a node's SSH commands and nodetool calls, and the faults injected into them.
+#[derive(Debug, Default)]
+pub(crate) struct NodeAccess {
+    pub(crate) fault: Option<NodetoolFault>,
+    pub(crate) refuses_tunnels: bool,
+    pub(crate) commands_run: usize,
+    pub(crate) commands: VecDeque<String>,
+    pub(crate) nodetool_calls: usize,
+    pub(crate) nodetool_arguments: VecDeque<Vec<String>>,
+}
+
+impl NodeAccess {
+    pub(crate) fn record_command(&mut self, command: String) {
+        self.commands_run += 1;
+        self.commands.push_back(command);
+        if self.commands.len() > REMEMBERED_COMMANDS {
+            self.commands.pop_front();
+        }
+    }
+
+    pub(crate) fn record_nodetool_call(&mut self, arguments: &[String]) {
+        self.nodetool_calls += 1;
+        self.nodetool_arguments.push_back(arguments.to_vec());
+        if self.nodetool_arguments.len() > REMEMBERED_COMMANDS {
+            self.nodetool_arguments.pop_front();
+        }
+    }
+}
+
+pub(crate) struct World {
+    pub(crate) spec: SimSpec,
+    pub(crate) root: PathBuf,
+    pub(crate) members: Arc<[SimMember]>,
+    /// The ranges of each keyspace of the spec.
+    pub(crate) keyspace_ranges: Vec<Vec<HeldRange>>,
+    /// The nodes' installations; empty where the spec asks for none.
+    pub(crate) disks: Vec<NodeDisk>,
+    pub(crate) holds: CallHolds,
+    /// The release of each node's newest process.
+    versions: Mutex<Vec<SimRelease>>,
+    started: Instant,
+    cluster: Mutex<ClusterState>,
+    access: Mutex<Vec<NodeAccess>>,
+    ports: Mutex<CqlPorts>,
+    pub(crate) reboots: RebootControl,
+    events: broadcast::Sender<HistoryEntry>,
+    changed: Notify,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    // A panic in one task leaves plain data behind; the others go on.
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl World {
+    pub(crate) fn new(
+        spec: SimSpec,
+        root: PathBuf,
+        members: Arc<[SimMember]>,
+        keyspace_ranges: Vec<Vec<HeldRange>>,
+        cluster: ClusterState,
+        reboots: RebootControl,
+    ) -> Self {
+        let access = Mutex::new(members.iter().map(|_| NodeAccess::default()).collect());
+        let ports = Mutex::new(CqlPorts::new(members.len()));
+        let (events, _) = broadcast::channel(EVENT_BUFFER);
+        Self {
+            versions: Mutex::new((0..members.len()).map(|node| spec.version_of(node)).collect()),
+            disks: Vec::new(),
+            holds: CallHolds::default(),
+            spec,
+            root,
+            members,
+            keyspace_ranges,
+            started: Instant::now(),
+            cluster: Mutex::new(cluster),
+            access,
+            ports,
+            reboots,
+            events,
+            changed: Notify::new(),
+        }
+    }
+
+    /// Advances the cluster to the present and runs `act` on it. The second argument is the time
+    /// since the start.
+    pub(crate) fn with_cluster<T>(&self, act: impl FnOnce(&mut ClusterState, Duration) -> T) -> T {
+        let mut cluster = lock(&self.cluster);
+        let now = self.started.elapsed();
+        let (known, deadline) = (cluster.history().len(), cluster.next_deadline());
+        cluster.advance(now);
+        let result = act(&mut cluster, now);
+        self.with_ports(|ports| ports.apply_events(&cluster, &cluster.history()[known..]));
+        for entry in &cluster.history()[known..] {
+            // Nobody needs to listen.
+            let _ = self.events.send(*entry);
+        }
+        if cluster.next_deadline() != deadline {
+            self.changed.notify_one();
+        }
+        result
+    }
+
+    /// Launches a node's process from its installation, where no process runs.
+    pub(crate) fn launch(&self, cluster: &mut ClusterState, now: Duration, node: usize) {
+        let was_down = cluster.node(node).phase == ProcessPhase::Down;
+        cluster.start(now, node);
+        let Some(disk) = self.disks.get(node).filter(|_| was_down) else { return };
+        let (opened, state) = (disk.launch(), cluster.node_mut(node));
+        state.launch_fails = opened.is_none();
+        if let Some(opened) = opened {
+            state.started_empty |= !opened.has_host_id;
+            lock(&self.versions)[node] = opened.version;
+        }
+    }
+
+    pub(crate) fn version_of(&self, node: usize) -> SimRelease {
+        lock(&self.versions)[node]
+    }
+
+    pub(crate) fn ranges(&self, keyspace: &str) -> Option<&[HeldRange]> {
+        let index = self.spec.keyspaces.iter().position(|known| known.name == keyspace)?;
+        Some(&self.keyspace_ranges[index])
+    }
+
+    pub(crate) fn with_access<T>(&self, node: usize, act: impl FnOnce(&mut NodeAccess) -> T) -> T {
+        act(&mut lock(&self.access)[node])
+    }
+
+    /// `act` must not call [`Self::with_cluster`]: the cluster is locked before the ports, never
+    /// after.
+    pub(crate) fn with_ports<T>(&self, act: impl FnOnce(&mut CqlPorts) -> T) -> T {
+        let mut ports = lock(&self.ports);
+        act(&mut ports)
+    }
+
+    pub(crate) fn subscribe(&self) -> broadcast::Receiver<HistoryEntry> {
+        self.events.subscribe()
+    }
+
+    /// Makes things happen when their time has come; never returns.
+    pub(crate) async fn drive(&self) {
+        loop {
+            let deadline = self.with_cluster(|cluster, _| cluster.next_deadline());
+            match deadline {
+                Some(deadline) => {
+                    let until = tokio::time::Instant::from_std(self.started + deadline);
+                    tokio::select! {
+                        () = tokio::time::sleep_until(until) => {}
+                        () = self.changed.notified() => {}
+                    }
+                }
+                None => self.changed.notified().await,
+            }
+        }
+    }
+
+    /// Waits until `holds` does; it is asked again whenever something happened.
+    pub(crate) async fn wait_until(&self, mut holds: impl FnMut(&ClusterState) -> bool) {
+        let mut events = self.subscribe();
+        while !self.with_cluster(|cluster, _| holds(cluster)) {
+            // Having missed some is as good a reason to look again as a new one; the sender lives
+            // as long as `self`.
+            let _ = events.recv().await;
+        }
+    }
+
+    /// Waits until the node leaves `phase`, and returns its new phase.
+    pub(crate) async fn phase_after(&self, node: usize, phase: ProcessPhase) -> ProcessPhase {
+        let mut last = phase;
+        self.wait_until(|cluster| {
+            last = cluster.node(node).phase;
+            last != phase
+        })
+        .await;
+        last
+    }
+
+    /// The name of the schema version that a node has. Each release has its own.
+    pub(crate) fn schema_version(&self, node: usize, other: bool) -> String {
+        let release = match self.version_of(node) {
+            version if version == self.spec.version => 0,
+            version => version as u64 + 1,
+        };
+        let kind = if other { 0x5eed } else { 0x5c4e };
+        crate::seeded_rng::SeededRng::new(self.spec.seed ^ kind ^ (release << 32)).uuid(3)
+    }
+}
