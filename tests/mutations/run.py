@@ -68,9 +68,6 @@ def copy(to: Path) -> None:
     # Else cargo would take what is built of the copies for the workspace's own crates.
     manifest, renamed = re.subn(r'^version = ".*"$', 'version = "0.0.0"', manifest, count=1, flags=re.M)
     assert renamed == 1, "the workspace's version isn't where it was"
-    # The workspace's own profile, so that what it has built of others serves here as well.
-    for slow in ["quorate-ring", "quorate-schedule", "quorate-oracle"]:
-        manifest += f"\n[profile.dev.package.{slow}]\nopt-level = 1\n"
     (to / "Cargo.toml").write_text(manifest)
 
 

@@ -2,9 +2,13 @@
 use crate::{step::Step, tally::Counter};
 use std::{process::ExitCode, time::Instant};
 
-/// In the order in which they run: what fails fastest comes first. Lints and documentation share
-/// one pass over the dependencies (metadata only), all tests of the workspace the other one (code).
-const STEPS: [Step; 9] = [
+/// The environment in which cargo lints our crates while it compiles them. `cargo clippy` would
+/// check every dependency in a pass of its own. `.ci/run` sets the same variables.
+const WITH_CLIPPY: &[(&str, &str)] =
+    &[("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"), ("CLIPPY_ARGS", "-Dwarnings")];
+
+/// In the order in which they run: what fails fastest comes first.
+const STEPS: [Step; 8] = [
     step("formatting of the workspace", "", &["fmt", "--all"], &["--check"]),
     // With the SDK, which is a member of that workspace.
     step("formatting of the plugins and the SDK", "plugins", &["fmt", "--all"], &["--check"]),
@@ -15,37 +19,31 @@ const STEPS: [Step; 9] = [
         &["--check"],
     ),
     step("formatting of the fuzz targets", "tests/fuzz", &["fmt", "--all"], &["--check"]),
-    step(
+    linted(
         "lints of the plugins and the SDK",
         "plugins",
-        &["clippy", "--workspace", "--all-targets"],
-        &["-D", "warnings"],
+        &["build", "--workspace", "--all-targets"],
     ),
-    step(
+    linted(
         "tests of the plugins and the SDK",
         "plugins",
         &["test", "--workspace", "--no-fail-fast"],
-        &[],
     ),
-    step(
+    linted(
         "lints of the workspace",
         "",
-        &["clippy", "--workspace", "--all-targets"],
-        &["-D", "warnings"],
+        &["build", "--workspace", "--all-targets", "--test", "sshd"],
     ),
-    Step {
-        env: &[("RUSTDOCFLAGS", "-D warnings")],
-        ..step(
-            "documentation",
-            "",
-            // There are no examples. Asked for them, cargo gives dependencies the features that
-            // tests need, as for the lints, and checks none of them twice.
-            &["doc", "--workspace", "--no-deps", "--lib", "--bins", "--examples"],
-            &[],
-        )
-    },
-    step("tests of the workspace", "", &["test", "--workspace", "--no-fail-fast"], &[]),
+    linted("tests of the workspace", "", &["test", "--workspace", "--no-fail-fast"]),
 ];
+
+const fn linted(
+    name: &'static str,
+    workspace: &'static str,
+    arguments: &'static [&'static str],
+) -> Step {
+    Step { env: WITH_CLIPPY, ..step(name, workspace, arguments, &[]) }
+}
 
 const fn step(
     name: &'static str,

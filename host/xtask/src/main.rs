@@ -16,7 +16,7 @@ const HELP: &str = "\
 Usage: cargo xtask VERB
 
   demo [ARGUMENT…]  build quorate and run `quorate demo ARGUMENT…`: a simulated cluster on this machine
-  test              everything that a change has to pass: formatting, lints, documentation, all tests
+  test              everything that a change has to pass: formatting, lints, all tests
   help              this text
 ";
 

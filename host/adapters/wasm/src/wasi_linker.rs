@@ -1,5 +1,5 @@
-//! Links WASI to a guest: the stubs of [`crate::wasi`], and a monotonic clock that cannot be waited
-//! on.
+//! Links WASI to a guest: the stubs of [`crate::wasi_stubs`], and a monotonic clock that cannot be
+//! waited on.
 use crate::{guest_error::GuestAbort, guest_state::GuestState};
 use wasmtime::component::{HasSelf, Linker, Resource};
 use wasmtime_wasi::p2::{DynPollable, bindings::clocks::monotonic_clock};

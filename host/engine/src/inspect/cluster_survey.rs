@@ -23,7 +23,7 @@ use quorate_schedule::{
     pick_observers, preflight_issues,
 };
 use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec};
-use quorate_views::{findings, concurrent_activity, counted, transient_findings};
+use quorate_views::{concurrent_activity, counted, findings, transient_findings};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,

@@ -29,35 +29,27 @@ async fn capabilities_match_imports() {
     assert_eq!(behaves.capabilities(), []);
 }
 
+/// One test, since compiling every command is slow.
 #[tokio::test]
-async fn stored_manifests_match_the_components() {
+async fn stored_manifests_and_inspect_match_compiled_components() {
     let mut manifests = Vec::new();
     for component in quorate_bundled::commands() {
-        manifests.push(command(component.name).await.manifest().clone());
-    }
-    let text = serde_json::to_string_pretty(&manifests).unwrap() + "\n";
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../support/bundled/manifests.json");
-    if std::env::var_os("UPDATE_EXPECTED").is_some() {
-        std::fs::write(path, &text).unwrap();
-    }
-    assert!(
-        std::fs::read_to_string(path).unwrap() == text,
-        "a manifest changed: run `UPDATE_EXPECTED=1 cargo test --workspace stored_manifests`"
-    );
-}
-
-#[tokio::test]
-async fn inspect_matches_compiled_component() {
-    let manifests: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
-    assert_eq!(manifests.len(), quorate_bundled::commands().len());
-    for (component, manifest) in quorate_bundled::commands().iter().zip(&manifests) {
         let compiled = command(component.name).await;
-        assert_eq!((component.name, compiled.manifest()), (manifest.name.as_str(), manifest));
+        assert_eq!(component.name, compiled.manifest().name);
+        manifests.push(compiled.manifest().clone());
         let inspected = inspect(component.bytes).unwrap();
         assert_eq!(inspected.kind, ComponentKind::Command);
         assert_eq!(inspected.capabilities, compiled.capabilities());
         // Half a file is none.
         assert!(inspect(&component.bytes[..component.bytes.len() / 2]).is_err());
+    }
+    if std::env::var_os("UPDATE_EXPECTED").is_some() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../support/bundled/manifests.json");
+        std::fs::write(path, serde_json::to_string_pretty(&manifests).unwrap() + "\n").unwrap();
+    } else {
+        let stored: Vec<Manifest> = serde_json::from_str(quorate_bundled::manifests()).unwrap();
+        let hint = "run `UPDATE_EXPECTED=1 cargo test --workspace stored_manifests`";
+        assert!(stored == manifests, "a manifest changed: {hint}");
     }
     for component in quorate_bundled::strategies() {
         let inspected = inspect(component.bytes).unwrap();

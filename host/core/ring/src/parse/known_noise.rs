@@ -1,9 +1,9 @@
 //! Recognizes noise before an answer: messages of a JVM, a shell, `sudo` or a container client, on
 //! either stream.
 //!
-//! Every parser skips known noise ([`LineReader`](super::lines::LineReader)). Any other text before
-//! an answer is found by the `unknown_prefix` module. It is reported and rejected, never taken for
-//! part of the answer.
+//! Every parser skips known noise ([`LineReader`](super::line_reader::LineReader)). Any other text
+//! before an answer is found by the `unknown_prefix` module. It is reported and rejected, never
+//! taken for part of the answer.
 
 /// Prefixes of noise lines.
 const PREFIXES: [&str; 32] = [

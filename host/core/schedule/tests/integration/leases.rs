@@ -15,7 +15,7 @@ use std::{
 
 const SECOND: u64 = 1_000;
 const HOUR: u64 = 3_600 * SECOND;
-/// As `shared.rs` has them, in milliseconds.
+/// As `lease_scripts.rs` has them, in milliseconds.
 const LEASE_TERM_MS: u64 = 600 * SECOND;
 const RENEW_AFTER_MS: u64 = 60 * SECOND;
 /// As the runner has them.
