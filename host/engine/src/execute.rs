@@ -1,5 +1,5 @@
-//! Step 3 of a job, after `prepare` and `preflight`: runs journalled jobs and delivers their
-//! notices.
+//! Runs journalled jobs and delivers their notices. A new job comes here after `prepare` and
+//! `preflight`, a continued job from `recover`.
 
 pub(crate) mod notifier_setup;
 pub(crate) mod notifier_tasks;

@@ -1,5 +1,5 @@
-//! Step 2 of a job, after `prepare` and before `execute`: checks its nodes. An issue that would
-//! break the job refuses it; the others become warnings.
+//! Checks a job's nodes, after `prepare` and before `execute`. An issue that would break the job
+//! refuses it; the others become warnings.
 mod gc_grace_refusal;
 pub(crate) mod lease_check;
 mod measure_downtime;

@@ -1,5 +1,5 @@
-//! Step 1 of a new job: reads the clusters, and decides targets, arguments and policy. Changes
-//! nothing on a node or in a journal.
+//! The start of a new job, before `preflight`: reads the clusters, and decides targets, arguments
+//! and policy. Changes nothing on a node or in a journal.
 
 pub(crate) mod build_jobs;
 pub(crate) mod cluster_discovery;

@@ -1,4 +1,5 @@
-//! One file for each verb of `quorate`, named as it is typed.
+//! The verbs of `quorate`, one module for each. `command` serves every command, such as `restart`;
+//! `compile` and `successor` are internal.
 pub(crate) mod cancel;
 pub(crate) mod cleanup_jobs;
 pub(crate) mod command;
