@@ -244,7 +244,8 @@ async fn queries_run_locally_without_ssh() {
 async fn children_do_not_inherit_ignored_signals() {
     const STARTED: &str = "QUORATE_STARTED_TO_IGNORE";
     if std::env::var_os(STARTED).is_none() {
-        let name = "local_transport::tests::children_do_not_inherit_ignored_signals";
+        let (_, module) = module_path!().split_once("::").unwrap();
+        let name = format!("{module}::children_do_not_inherit_ignored_signals");
         let text = format!("trap '' HUP TERM USR2; exec \"$0\" --exact {name}");
         let child = std::process::Command::new("sh")
             .args(["-c", &text])

@@ -303,7 +303,8 @@ mod tests {
         // The same test in a process whose files end after 1 KiB.
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out");
-        let name = "outputs::tests::partial_append_is_rolled_back";
+        let (_, module) = module_path!().split_once("::").unwrap();
+        let name = format!("{module}::partial_append_is_rolled_back");
         let child = std::process::Command::new("bash")
             .args(["-c", &format!("ulimit -f 1; trap '' XFSZ; exec \"$0\" --exact {name}")])
             .arg(std::env::current_exe().unwrap())
