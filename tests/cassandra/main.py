@@ -66,7 +66,7 @@ LONG += ["a_busy_machine_costs_no_request"]
 LONG += ["restart_by_nodetool_costs_no_request", *(scenario.name for scenario in NIGHTLY)]
 # A minute each: a control of the load generator, and what the simulator's scenarios show as well.
 LONG += ["two_nodes_stopped_at_once_cost_requests", "a_killed_node_is_suspected_between_rounds"]
-LONG += ["restart_brings_a_dead_node_back"]
+LONG += ["restart_brings_a_dead_node_back", "run_reaches_every_node_and_costs_no_request"]
 # Six nodes are the most costly cluster to bring up.
 LONG += [scenario.name for scenario in two_centers.SCENARIOS + discovery.SHORT]
 
