@@ -171,10 +171,18 @@ DURABLE = [
     Mutation(
         "container-restart-not-seen",
         "a container that lost its claims as it was restarted runs the command again",
+        "host/adapters/actions/src/remote/claim.sh",
+        '[ "$boot" = "$booted" ]',
+        '[ "${boot%%:*}" = "${booted%%:*}" ]',
+        by="actions/lib/action_is_lost_after_reboot_and_never_reruns",
+    ),
+    Mutation(
+        "boot-differs-from-greeting",
+        "a running action is reported as lost, although its node was not restarted",
         "host/adapters/actions/src/remote/prelude.sh",
         "  booted=$booted:${began#-}\n",
         "",
-        by="actions/lib/action_is_lost_after_reboot_and_never_reruns",
+        by="actions/lib/reattach_replays_output_without_rerunning",
     ),
     Mutation(
         "ended-and-started",
