@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 
 fn limits() -> GuestLimits {
     GuestLimits {
-        cpu_ms: 300,
+        cpu_ms: 60_000,
         actions: 50,
         log_lines: 100,
         log_bytes: 10_000,
@@ -17,10 +17,16 @@ fn limits() -> GuestLimits {
     }
 }
 
+/// Only a guest that loops gets a short CPU limit: on a busy machine, any other might hit it before
+/// the limit under test.
+fn limits_for(loops: bool) -> GuestLimits {
+    if loops { GuestLimits { cpu_ms: 300, ..limits() } } else { limits() }
+}
+
 /// Runs a hostile component and a well-behaved one on one thread. Returns the hostile one's failure
 /// code and message.
 async fn run_with_good_guest(name: &str) -> (String, String) {
-    let engine = engine(limits());
+    let engine = engine(limits_for(matches!(name, "loops" | "random")));
     let (bad, good) = (load(&engine, name).await, load(&engine, "behaves").await);
     let (for_bad, for_good) = (FakeCalls::new(), FakeCalls::new());
     let (bad_end, good_end) =
@@ -219,12 +225,12 @@ async fn default_of_a_program_argument_must_be_declared() {
 
 #[tokio::test]
 async fn rejects_invalid_describe() {
-    let engine = engine(limits());
     for (name, what) in [
         ("describes_garbage", "answers no manifest"),
         ("describes_slowly", "cpu-ms is 300 ms"),
         ("describes_the_cluster", "called cluster.topology in its describe"),
     ] {
+        let engine = engine(limits_for(name == "describes_slowly"));
         let error = engine.load(name, hostile(name)).await.err().unwrap();
         assert_eq!(error.command, name);
         assert!(error.message.contains(what), "{error}");
@@ -272,7 +278,6 @@ async fn load_error(engine: &WasmEngine, name: &str, bytes: Vec<u8>) -> String {
 
 #[tokio::test]
 async fn host_memory_of_small_file_is_limited() {
-    let engine = engine(limits());
     let behaves = hostile("behaves");
     let memory = "it wanted too much memory: its limit memory-bytes is 67108864 bytes \
                   (--plugin-limit memory-bytes=VALUE raises it)";
@@ -285,12 +290,12 @@ async fn host_memory_of_small_file_is_limited() {
         ("starts", made::loops_at_its_start(), 1, "its limit cpu-ms is 300 ms"),
     ] {
         let bytes = made::with_module(&behaves, &module, instances);
-        let text = load_error(&engine, name, bytes).await;
+        let text = load_error(&engine(limits_for(name == "starts")), name, bytes).await;
         assert!(text.contains(limit), "{text}");
     }
     // As many as real components have do no harm.
     let usual = made::with_module(&behaves, &made::globals(500), 50);
-    engine.load("usual", usual).await.unwrap();
+    engine(limits()).load("usual", usual).await.unwrap();
 }
 
 #[tokio::test]
@@ -318,8 +323,8 @@ async fn describe_is_deterministic() {
 
 #[tokio::test]
 async fn invalid_plan_or_outcome_is_component_error() {
-    let engine = engine(limits());
-    let command = load(&engine, "answers_badly").await;
+    let relaxed = load(&engine(limits()), "answers_badly").await;
+    let strict = load(&engine(limits_for(true)), "answers_badly").await;
     for (how, of_plan, of_run) in [
         ("trap", "it trapped", "answers-badly trapped"),
         ("loop", "cpu-ms is 300 ms", "cpu-ms is 300 ms"),
@@ -330,6 +335,7 @@ async fn invalid_plan_or_outcome_is_component_error() {
         ("escape", "can't be read", "no outcome"),
         ("[", "can't be read", "no outcome"),
     ] {
+        let command = if how == "loop" { &strict } else { &relaxed };
         let arguments = json!({"plan": how, "run": how});
         let input = input("UN", arguments);
         let context = PlanContext {
@@ -338,7 +344,7 @@ async fn invalid_plan_or_outcome_is_component_error() {
             ..Default::default()
         };
         let planned = command.plan(context).await.unwrap_err().to_string();
-        let Outcome::Failed { message: ran, .. } = run(&command, input, &FakeCalls::new()).await
+        let Outcome::Failed { message: ran, .. } = run(command, input, &FakeCalls::new()).await
         else {
             panic!("{how}: it ended well");
         };

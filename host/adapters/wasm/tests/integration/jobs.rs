@@ -36,8 +36,9 @@ impl CommandHost for SplitCommand {
 }
 
 async fn assert_fails_first_node_only(hostile: &str, code: &str) {
+    let cpu_ms = if code == "cpu-limit" { 300 } else { 60_000 };
     let limits =
-        GuestLimits { cpu_ms: 300, log_lines: 100, log_bytes: 10_000, ..GuestLimits::default() };
+        GuestLimits { cpu_ms, log_lines: 100, log_bytes: 10_000, ..GuestLimits::default() };
     let engine = support::engine(limits);
     let first = support::load(&engine, hostile).await;
     let rest = support::load(&engine, "behaves").await;
