@@ -10,7 +10,7 @@ use std::{
 pub(crate) fn run(arguments: &[OsString]) -> Result<ExitCode, String> {
     crate::target::ensure()?;
     let root = crate::root()?;
-    let built = Command::new(crate::cargo())
+    let built = crate::cargo()
         .arg("build")
         .arg("--manifest-path")
         .arg(root.join("Cargo.toml"))

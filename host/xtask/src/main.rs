@@ -10,7 +10,12 @@ mod step;
 mod tally;
 mod target;
 
-use std::{env, ffi::OsString, path::PathBuf, process::ExitCode};
+use std::{
+    env,
+    ffi::OsString,
+    path::PathBuf,
+    process::{Command, ExitCode},
+};
 
 const HELP: &str = "\
 Usage: cargo xtask VERB
@@ -49,7 +54,15 @@ fn root() -> Result<PathBuf, String> {
     root.canonicalize().map_err(|e| format!("{}: {e}", root.display()))
 }
 
-/// The cargo that runs this.
-fn cargo() -> OsString {
-    env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
+/// Returns a command for the cargo that runs this, without the variables that describe xtask's own
+/// package. Build scripts watch some of them, so a later plain `cargo` would rebuild their crates.
+fn cargo() -> Command {
+    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    for (name, _) in env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            cargo.env_remove(&name);
+        }
+    }
+    cargo
 }

@@ -41,7 +41,7 @@ impl Step {
 
     fn command(&self, root: &Path) -> Command {
         let manifest: PathBuf = root.join(self.workspace).join("Cargo.toml");
-        let mut command = Command::new(crate::cargo());
+        let mut command = crate::cargo();
         let (verb, arguments) = self.arguments.split_first().unwrap_or((&"help", &[]));
         command.arg(verb).arg("--manifest-path").arg(manifest).args(arguments);
         if !self.passed_on.is_empty() {
