@@ -55,7 +55,8 @@ start_tier() {
 # Interrupts the tiers that still run, so that they remove their servers.
 stop_started_tiers() {
     local group
-    for group in $(jobs -p); do kill -INT -- "-$group"; done
+    ((${#started[@]} > 0)) || return 0
+    for group in $(jobs -pr); do kill -INT -- "-$group"; done
     wait
 }
 
