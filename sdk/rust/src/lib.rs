@@ -7,8 +7,7 @@
 //! ```
 //! use quorate_sdk::{Args, Failure, Healthy, Host, Node, Nodetool, Outcome, Shell};
 //!
-//! pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure>
-//! {
+//! pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
 //!     node.nodetool(["drain"]).check()?;
 //!     node.shell(["systemctl", "restart", "cassandra"]).check()?;
 //!     node.wait(Healthy, args.duration_ms("wait-timeout")?)?;

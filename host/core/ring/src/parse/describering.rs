@@ -3,8 +3,7 @@
 //! ```text
 //! Schema Version:4631f8b1-ca56-39c7-8dd5-52ba2e8b8a76
 //! TokenRange:
-//!     TokenRange(start_token:-1, end_token:7, endpoints:[127.0.0.2, 127.0.0.3], rpc_endpoints:[…],
-//!     endpoint_details:[EndpointDetails(host:127.0.0.2, datacenter:dc1, rack:rack2), …])
+//!     TokenRange(start_token:-1, end_token:7, endpoints:[127.0.0.2, 127.0.0.3], rpc_endpoints:[…], endpoint_details:[EndpointDetails(host:127.0.0.2, datacenter:dc1, rack:rack2), …])
 //! ```
 //!
 //! Names of data centers and racks are printed as they are and may hold any of the punctuation, so
