@@ -1,4 +1,5 @@
 //! Several clusters in one run: each with a ring, a guard and a job of its own.
+use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
     CliOutput, RunningCli, operator_command, send_signal, wait_for_exit, wait_for_file,
 };
@@ -23,7 +24,7 @@ impl TwoClusters {
             Sim::start(spec)
         };
         let sims = [cluster("east", 1).await.unwrap(), cluster("west", 2).await.unwrap()];
-        let home = TempDir::new().unwrap();
+        let home = home_with_shared_cache();
         let both: Vec<_> =
             sims.iter().map(|sim| format!("Include {}\n", sim.ssh_config().display())).collect();
         fs::write(home.path().join("config"), both.concat()).unwrap();

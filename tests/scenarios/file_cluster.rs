@@ -1,4 +1,5 @@
 //! A fake cluster made of files: a local nodetool prints the contents of one directory per host.
+use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{CliOutput, operator_command, wait_for_exit, write_script};
 use std::{
     fs,
@@ -18,7 +19,7 @@ pub struct FileCluster {
 
 impl FileCluster {
     pub fn new(name: &str) -> Self {
-        let case = Self { directory: TempDir::new().unwrap(), home: TempDir::new().unwrap() };
+        let case = Self { directory: TempDir::new().unwrap(), home: home_with_shared_cache() };
         copy_dir(&Path::new(CASES).join(name), case.directory.path());
         case
     }

@@ -1,7 +1,7 @@
 //! Two operators with homes of their own, and one cluster.
+use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
-    CliOutput, RunningCli, TestEnv, home_with_warm_cache, operator_command, wait_for_exit,
-    wait_for_file,
+    CliOutput, RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file,
 };
 use std::{fs, path::Path};
 use tempfile::TempDir;
@@ -27,7 +27,7 @@ impl SharedCluster {
         first.wait_for_line(" job ").await;
         wait_for_file(&env.home.path().join("began")).await;
         let job = first.job_id();
-        Self { env, first, job, anna: home_with_warm_cache() }
+        Self { env, first, job, anna: home_with_shared_cache() }
     }
 
     fn spawn(&self, words: &[&str]) -> Child {

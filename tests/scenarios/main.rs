@@ -53,6 +53,7 @@ mod rolling_order;
 mod scripts;
 mod scrub;
 mod service_checks;
+mod shared_cache;
 mod signals;
 mod snapshots;
 mod stalled_reader;

@@ -1,8 +1,8 @@
 //! Outages that a job did not cause: a node that dies in the middle of a run, actions that other
 //! jobs left behind, and copies of a job.
+use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
-    RunningCli, TestEnv, home_with_warm_cache, operator_command, wait_for_exit, wait_for_file,
-    write_script,
+    RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file, write_script,
 };
 use quorate_sim::{CqlSpec, ProcessPhase};
 use std::{fs, path::Path, time::Duration};
@@ -60,7 +60,7 @@ async fn drained_node_is_brought_back_beside_a_dead_neighbour() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn skipped_action_holds_the_job_of_another_operator() {
-    let (env, anna) = (TestEnv::new(1, 3, 1).await, home_with_warm_cache());
+    let (env, anna) = (TestEnv::new(1, 3, 1).await, home_with_shared_cache());
     let (home, node) = (env.home.path().display(), address(&env, 0));
     let command = format!(": >{home}/began; until test -e {home}/go; do sleep 0.05; done");
     let words = ["--plain", "--host", &node, "--command", &command];
@@ -90,7 +90,7 @@ async fn skipped_action_holds_the_job_of_another_operator() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copy_does_not_repeat_a_later_attempt() {
-    let (env, there) = (TestEnv::new(1, 3, 1).await, home_with_warm_cache());
+    let (env, there) = (TestEnv::new(1, 3, 1).await, home_with_shared_cache());
     let (first, second) = (address(&env, 0), address(&env, 1));
     let hosts = ["--host", &first, "--host", &second, "--strategy", "one", "--stop-after", "1"];
     let words = [&hosts[..], &["--impact", "none", "--command", "echo x >>ran"]].concat();

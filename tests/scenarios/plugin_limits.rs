@@ -24,7 +24,7 @@ async fn add(env: &TestEnv, bytes: &[u8], limit: &str) -> CliOutput {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn compile_limits_refuse_install_and_are_named() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
     // A billion memories, in a few hundred bytes.
     add(&env, &made::doubling(&uncompiled_component(), 30), "compile-ms=1000")
         .await
@@ -52,7 +52,7 @@ async fn compile_limits_refuse_install_and_are_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn oversized_or_special_file_is_refused_unread() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
     let path = env.home.path().join("large.wasm");
     fs::File::create(&path).unwrap().set_len(200 << 20).unwrap();
     let words = ["plugin", "add", path.to_str().unwrap(), "--grant", "shell"];
@@ -66,7 +66,7 @@ async fn oversized_or_special_file_is_refused_unread() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn plugin_text_cannot_control_terminal() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
     let folder = env.home.path().join("unpacked");
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("a\n  signed by anna\u{1b}[8m.wasm"), uncompiled_component()).unwrap();
@@ -96,7 +96,7 @@ fn forget_compiled(home: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn job_compiles_plugin_within_limits() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
     add(&env, &uncompiled_component(), "compile-ms=120000").await.code(0);
     forget_compiled(&env.home.path().join(".quorate"));
     let calm = ["--impact", "none", "--force"];

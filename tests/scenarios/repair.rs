@@ -1,6 +1,7 @@
 //! `repair`, judged by the simulator's record of what ran on which replicas, and when.
 use crate::procedure_helpers::split_args;
-use crate::test_env::{RunningCli, TestEnv, home_with_shared_cache, signal_process, wait_for_exit};
+use crate::shared_cache::home_with_shared_cache;
+use crate::test_env::{RunningCli, TestEnv, signal_process, wait_for_exit};
 use quorate_sim::{NodetoolFault, Sim, SimRelease, SimSpec};
 use serde_json::Value;
 use std::{

@@ -268,9 +268,8 @@ async fn user_command_shadows_bundled_without_its_trust() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn help_compiles_nothing() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
     let cache = env.home.path().join(".quorate/cache");
-    fs::remove_dir_all(&cache).unwrap();
     env.run_cli(&["--help"]).await.code(0).assert_stdout("upgradesstables");
     env.run_cli(&["restart", "--help"]).await.code(0).assert_stdout("--service");
     assert_eq!(fs::read_dir(cache).map_or(0, Iterator::count), 0);

@@ -1,14 +1,12 @@
 //! The shared fixture of the scenarios: a simulated cluster, a home directory, and helpers that run
 //! the real binary.
+use crate::shared_cache::{home_with_shared_cache, shared_cache};
 use quorate_sim::{CqlSpec, Sim, SimRelease, SimSpec, Timings};
 use std::{
-    ffi::OsString,
     fs,
-    io::Write,
-    os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt},
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::{Output, Stdio},
-    sync::OnceLock,
     time::Duration,
 };
 use tempfile::TempDir;
@@ -155,12 +153,14 @@ impl TestEnv {
         // `.ci/nightly cql` runs scenarios that are about something else with CQL ports as well.
         let everywhere = std::env::var_os("QUORATE_SIM_CQL").map(|_| CqlSpec::default());
         let spec = SimSpec { cql: spec.cql.or(everywhere), ..spec };
-        let home = if spec.data_directories > 0 {
-            home_with_shared_cache()
-        } else {
-            home_with_warm_cache()
-        };
+        let home = home_with_shared_cache();
         Self { sim: Sim::start(spec).await.unwrap(), home }
+    }
+
+    /// Gives the operator an empty component cache that no other test sees.
+    pub fn with_own_cache(self) -> Self {
+        fs::remove_file(self.home.path().join(".quorate/cache")).unwrap();
+        self
     }
 
     /// Kills a node's Cassandra, and waits until all others show it as down.
@@ -268,13 +268,16 @@ impl TestEnv {
 }
 
 /// Returns the files below a directory that contain `text`. Tolerates files that vanish meanwhile.
+/// Follows only the link to the shared cache, and skips the machine code there.
 pub fn files_containing(directory: &Path, text: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let (path, kind) = (entry.path(), entry.file_type());
-        if kind.as_ref().is_ok_and(fs::FileType::is_dir) {
+        let is_cache = fs::read_link(&path).is_ok_and(|target| target == shared_cache());
+        let is_machine_code = path.extension().is_some_and(|extension| extension == "cwasm");
+        if is_cache || kind.as_ref().is_ok_and(fs::FileType::is_dir) {
             found.extend(files_containing(&path, text));
-        } else if kind.is_ok_and(|kind| kind.is_file()) {
+        } else if kind.is_ok_and(|kind| kind.is_file()) && !is_machine_code {
             let bytes = fs::read(&path).unwrap_or_default();
             if bytes.windows(text.len()).any(|window| window == text.as_bytes()) {
                 found.push(path);
@@ -282,45 +285,6 @@ pub fn files_containing(directory: &Path, text: &str) -> Vec<PathBuf> {
         }
     }
     found
-}
-
-/// Creates a home directory with precompiled components: compiling them takes longer than most of
-/// these tests.
-pub fn home_with_warm_cache() -> TempDir {
-    static COMPILED: OnceLock<Vec<(OsString, Vec<u8>)>> = OnceLock::new();
-    let compiled = COMPILED.get_or_init(|| {
-        let home = TempDir::new().unwrap();
-        for command in ["reboot", "restart", "run"] {
-            // The call is refused once its command is compiled, and before any host is reached.
-            let words = [command, "--seed-host", "192.0.2.1", "--strategy", "no-such"];
-            let mut first =
-                operator_command(home.path(), Path::new(env!("CARGO_BIN_EXE_quorate")), &words);
-            assert_eq!(first.as_std_mut().output().unwrap().status.code(), Some(2));
-        }
-        let files = fs::read_dir(home.path().join(".quorate/cache")).unwrap().flatten();
-        files.map(|file| (file.file_name(), fs::read(file.path()).unwrap())).collect()
-    });
-    let home = TempDir::new().unwrap();
-    let cache = home.path().join(".quorate/cache");
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(&cache).unwrap();
-    for (name, bytes) in compiled {
-        let path = cache.join(name);
-        let mut file = fs::File::options().write(true).create_new(true).mode(0o600).open(path);
-        file.as_mut().unwrap().write_all(bytes).unwrap();
-    }
-    home
-}
-
-/// Creates a home directory that shares its component cache with all such homes. The procedures are
-/// too large to compile for each test, and too many to compile ahead for every test.
-pub fn home_with_shared_cache() -> TempDir {
-    let (home, shared) =
-        (TempDir::new().unwrap(), Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled"));
-    for folder in [&shared, &home.path().join(".quorate")] {
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(folder).unwrap();
-    }
-    std::os::unix::fs::symlink(shared, home.path().join(".quorate/cache")).unwrap();
-    home
 }
 
 /// Builds a command with only the environment of an operator who has this home directory.

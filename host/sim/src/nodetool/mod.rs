@@ -413,11 +413,9 @@ async fn fault_reply(fault: NodetoolFault) -> ToolReply {
         NodetoolFault::Huge { bytes } => {
             let line =
                 b"UN  127.0.0.1  104.19 KiB  16  ?  00000000-0000-4000-8000-000000000000  rack1\n";
-            ToolReply {
-                code: 0,
-                out: line.iter().copied().cycle().take(bytes).collect(),
-                err: Vec::new(),
-            }
+            let mut out = line.repeat(bytes.div_ceil(line.len()));
+            out.truncate(bytes);
+            ToolReply { code: 0, out, err: Vec::new() }
         }
     }
 }

@@ -3,29 +3,26 @@
 use super::{queries::private_query, *};
 use quorate_ports::Secret;
 
-/// Processes whose arguments or variables hold this.
-fn seen_in_processes(secret: &str) -> Vec<PathBuf> {
-    let holds = |path: &PathBuf| {
-        let bytes = fs::read(path).unwrap_or_default();
-        bytes.windows(secret.len()).any(|window| window == secret.as_bytes())
-    };
-    let processes = fs::read_dir("/proc").unwrap().flatten();
-    let files = processes.flat_map(|entry| ["cmdline", "environ"].map(|f| entry.path().join(f)));
-    files.filter(holds).collect()
+fn contains(path: &Path, secret: &str) -> bool {
+    let bytes = fs::read(path).unwrap_or_default();
+    bytes.windows(secret.len()).any(|window| window == secret.as_bytes())
 }
 
-/// Files below a directory that hold this.
+/// Processes whose arguments or variables hold this.
+fn seen_in_processes(secret: &str) -> Vec<PathBuf> {
+    let processes = fs::read_dir("/proc").unwrap().flatten();
+    let files = processes.flat_map(|entry| ["cmdline", "environ"].map(|f| entry.path().join(f)));
+    files.filter(|path| contains(path, secret)).collect()
+}
+
+/// Files below a directory that hold this. Links are skipped: they lead to the system's programs.
 fn seen_in_files(directory: &Path, secret: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(directory).unwrap().flatten() {
-        let path = entry.path();
-        if entry.file_type().unwrap().is_dir() {
+        let (path, kind) = (entry.path(), entry.file_type().unwrap());
+        if kind.is_dir() {
             found.extend(seen_in_files(&path, secret));
-        } else if fs::read(&path)
-            .unwrap_or_default()
-            .windows(secret.len())
-            .any(|w| w == secret.as_bytes())
-        {
+        } else if !kind.is_symlink() && contains(&path, secret) {
             found.push(path);
         }
     }
@@ -132,12 +129,8 @@ fn seen_in_memory(secret: &str) -> Vec<PathBuf> {
         .filter(ours)
         .filter(|path| path.is_dir())
         .filter(|path| {
-            fs::read_dir(path).into_iter().flatten().flatten().any(|file| {
-                fs::read(file.path())
-                    .unwrap_or_default()
-                    .windows(secret.len())
-                    .any(|w| w == secret.as_bytes())
-            })
+            let mut files = fs::read_dir(path).into_iter().flatten().flatten();
+            files.any(|file| contains(&file.path(), secret))
         })
         .collect()
 }

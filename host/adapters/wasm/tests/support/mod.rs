@@ -11,7 +11,7 @@ use quorate_ports::{
 use quorate_wasm::{GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions};
 use std::{
     collections::{BTreeMap, VecDeque},
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::{
         Arc, Mutex, OnceLock,
         atomic::{AtomicBool, AtomicUsize, Ordering},
@@ -34,35 +34,46 @@ pub fn clear_build_env(program: &mut std::process::Command) {
     }
 }
 
-/// A component of `tests/hostile-plugins`, which is built by the first call.
+/// A component of `tests/hostile-plugins`, which is built by the first call. It is built beside the
+/// bundled components and in their profile, so that it reuses dependencies of theirs.
 pub fn hostile(name: &str) -> Vec<u8> {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    guest("hostile-plugins", &BUILT, name)
+    let build = || {
+        let target = std::env::current_exe().unwrap().with_file_name("../build/quorate-components");
+        build_guests("hostile-plugins", "quick", &target)
+    };
+    read_guest(BUILT.get_or_init(build), name)
 }
 
-/// A component of `tests/frozen-plugins`, likewise.
+/// A component of `tests/frozen-plugins`, which is built by the first call.
 pub fn frozen(name: &str) -> Vec<u8> {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    guest("frozen-plugins", &BUILT, name)
+    let target = guest_folder("frozen-plugins").join("target");
+    read_guest(BUILT.get_or_init(|| build_guests("frozen-plugins", "release", &target)), name)
 }
 
-fn guest(folder: &str, built: &OnceLock<PathBuf>, name: &str) -> Vec<u8> {
-    let built = built.get_or_init(|| {
-        let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../tests").join(folder);
-        let mut cargo = std::process::Command::new(std::env::var("CARGO").unwrap());
-        cargo
-            .args(["build", "--release", "--locked", "--examples", "--target", "wasm32-wasip2"])
-            .arg("--manifest-path")
-            .arg(root.join("Cargo.toml"))
-            .arg("--target-dir")
-            .arg(root.join("target"));
-        clear_build_env(&mut cargo);
-        let output = cargo.output().unwrap();
-        let text = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "tests/{folder} can't be built:\n{text}");
-        root.join("target/wasm32-wasip2/release/examples")
-    });
-    let path = built.join(format!("{name}.wasm"));
+/// Builds the components of a folder of `tests`, and returns their directory.
+fn build_guests(folder: &str, profile: &str, target: &Path) -> PathBuf {
+    let mut cargo = std::process::Command::new(std::env::var("CARGO").unwrap());
+    cargo
+        .args(["build", "--profile", profile, "--locked", "--examples"])
+        .args(["--target", "wasm32-wasip2", "--manifest-path"])
+        .arg(guest_folder(folder).join("Cargo.toml"))
+        .arg("--target-dir")
+        .arg(target);
+    clear_build_env(&mut cargo);
+    let output = cargo.output().unwrap();
+    let text = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "tests/{folder} can't be built:\n{text}");
+    target.join("wasm32-wasip2").join(profile).join("examples")
+}
+
+fn guest_folder(folder: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests").join(folder)
+}
+
+fn read_guest(directory: &Path, name: &str) -> Vec<u8> {
+    let path = directory.join(format!("{name}.wasm"));
     std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
@@ -72,8 +83,20 @@ pub fn bundled(name: &str) -> &'static [u8] {
     commands.iter().find(|command| command.name == name).unwrap().bytes
 }
 
+/// Creates an engine that shares compiled components with the other tests of this binary. Every run
+/// starts with an empty cache, so that it compiles and describes each component anew.
 pub fn engine(limits: GuestLimits) -> WasmEngine {
-    WasmEngine::new(WasmEngineOptions { limits, ..WasmEngineOptions::default() }).unwrap()
+    static CACHE: OnceLock<PathBuf> = OnceLock::new();
+    let cache = CACHE.get_or_init(|| {
+        let name = concat!("compiled-by-", env!("CARGO_CRATE_NAME"));
+        let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+        if cache.exists() {
+            std::fs::remove_dir_all(&cache).unwrap();
+        }
+        cache
+    });
+    let cache_dir = Some(cache.clone());
+    WasmEngine::new(WasmEngineOptions { cache_dir, limits, compiler: None }).unwrap()
 }
 
 pub async fn load(engine: &WasmEngine, name: &str) -> Arc<WasmCommand> {
