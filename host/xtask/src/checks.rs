@@ -29,11 +29,7 @@ const STEPS: [Step; 8] = [
         "plugins",
         &["test", "--workspace", "--no-fail-fast"],
     ),
-    linted(
-        "lints of the workspace",
-        "",
-        &["build", "--workspace", "--all-targets", "--test", "sshd"],
-    ),
+    linted("lints of the workspace", "", &["build", "--workspace", "--all-targets"]),
     linted("tests of the workspace", "", &["test", "--workspace", "--no-fail-fast"]),
 ];
 
