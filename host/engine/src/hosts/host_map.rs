@@ -3,12 +3,9 @@
 use crate::{
     Caller, EngineError,
     hosts::{
-        ansible_inventory::{
-            self, InventoryHost,
-            connection_variables::{HostRefusal, LoginFlags},
-        },
+        ansible_inventory::{self, connection_variables::LoginFlags},
         dns_lookup::{resolve_host, try_resolve_host},
-        unique_pairs::UniquePairs,
+        host_map_entry::{HostMapEntry, entry_from_inventory, parse_entries},
     },
 };
 use quorate_journal::NodeHost;
@@ -92,41 +89,6 @@ impl fmt::Display for NodeIdentifiers {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct HostMapEntry {
-    /// Host ids, addresses or names; the first that matches a node counts.
-    nodes: Vec<String>,
-    /// The SSH destination.
-    host: String,
-    /// The entry's file and position, for errors.
-    location: String,
-    /// The entry must match a node. Those of an inventory need not: it may list other machines.
-    must_match: bool,
-    /// The entry says how its host is reached, so it must not be ignored.
-    has_connection_settings: bool,
-    /// The reason why the host cannot be reached as its inventory says.
-    refused: Option<HostRefusal>,
-}
-
-impl HostMapEntry {
-    /// Fails if the host cannot be reached as its inventory says. Called only for hosts that are
-    /// needed.
-    fn check_usable(&self) -> Result<(), EngineError> {
-        match &self.refused {
-            None => Ok(()),
-            Some(refusal) => Err(refusal.to_error(&self.location)),
-        }
-    }
-
-    /// Builds the error for an entry whose node cannot be identified.
-    fn unresolved_error(&self, what: &str) -> EngineError {
-        EngineError::not_started(format!("{}: {what}", self.location)).hint(match self.must_match {
-            true => "NODE is a host id, an address that `nodetool status` shows, or a name of that address",
-            false => "give the host ansible_host=ADDRESS, or quorate_node=ADDRESS where the node has another one, or take it out",
-        })
-    }
-}
-
 impl HostMap {
     /// Reads the host map and the inventory that the spec names.
     ///
@@ -142,7 +104,7 @@ impl HostMap {
         let mut map = Self { caller: caller.clone(), entries: Vec::new(), used, warned };
         if let Some(path) = &reach.host_map {
             let text = caller.read_file("--host-map", path)?;
-            map.entries.extend(entries(&text, &path.display().to_string())?);
+            map.entries.extend(parse_entries(&text, &path.display().to_string())?);
         }
         if let Some(path) = &targets.inventory {
             let place = path.display().to_string();
@@ -450,194 +412,14 @@ fn same_address(one: &str, other: &str) -> bool {
     }
 }
 
-/// Converts `[USER@]HOST[:PORT]` to a destination for SSH.
-///
-/// # Errors
-/// The text does not have that form.
-pub(crate) fn parse_destination(text: &str) -> Result<String, String> {
-    let wrong = || format!("{text:?} is no host: [USER@]HOST[:PORT]");
-    if text.starts_with("ssh://") {
-        return Ok(text.to_owned());
-    }
-    let (user, place) = match text.rsplit_once('@') {
-        Some((user, place)) => (format!("{user}@"), place),
-        None => (String::new(), text),
-    };
-    let (host, port) =
-        match place.strip_prefix('[').map(|rest| rest.split_once(']').ok_or_else(wrong)) {
-            Some(split) => match split? {
-                (host, "") => (host, None),
-                (host, rest) => (host, Some(rest.strip_prefix(':').ok_or_else(wrong)?)),
-            },
-            // An address of IPv6 has more than one colon.
-            None => match place.split_once(':') {
-                Some((host, port)) if !port.contains(':') => (host, Some(port)),
-                _ => (place, None),
-            },
-        };
-    let spaced = |text: &str| text.contains(char::is_whitespace);
-    if host.is_empty() || host.starts_with('-') || spaced(host) || spaced(&user) {
-        return Err(wrong());
-    }
-    match port.map(str::parse::<u16>) {
-        None => Ok(format!("{user}{host}")),
-        Some(Ok(port @ 1..)) if host.contains(':') => Ok(format!("ssh://{user}[{host}]:{port}")),
-        Some(Ok(port @ 1..)) => Ok(format!("ssh://{user}{host}:{port}")),
-        Some(_) => Err(wrong()),
-    }
-}
-
-/// Parses a host map: lines `NODE HOST`, or a JSON object.
-fn entries(text: &str, file: &str) -> Result<Vec<HostMapEntry>, EngineError> {
-    let entry = |location: String, node: &str, host: &str| match parse_destination(host) {
-        Ok(host) => {
-            let nodes = vec![node.to_owned()];
-            Ok(HostMapEntry {
-                nodes,
-                host,
-                location,
-                must_match: true,
-                has_connection_settings: true,
-                refused: None,
-            })
-        }
-        Err(what) => Err(EngineError::usage(format!("{location}: {what}"))),
-    };
-    let mut found = Vec::new();
-    if text.trim_start().starts_with('{') {
-        let UniquePairs::<String>(pairs) = serde_json::from_str(text)
-            .map_err(|error| EngineError::usage(format!("--host-map {file}: {error}")))?;
-        for (node, host) in &pairs {
-            found.push(entry(format!("--host-map {file}: {node:?}"), node, host)?);
-        }
-    } else {
-        for (number, line) in (1..).zip(text.lines()) {
-            let location = format!("--host-map {file}:{number}");
-            let words: Vec<&str> =
-                line.split('#').next().unwrap_or_default().split_whitespace().collect();
-            match words.as_slice() {
-                [] => {}
-                [node, host] => found.push(entry(location, node, host)?),
-                _ => {
-                    return Err(EngineError::usage(format!("{location}: a line is NODE HOST"))
-                        .hint(
-                            "NODE is a host id, an address or a name; HOST is what ssh is given",
-                        ));
-                }
-            }
-        }
-    }
-    match found.is_empty() {
-        true => Err(EngineError::usage(format!("--host-map {file}: it maps no node"))),
-        false => Ok(found),
-    }
-}
-
-/// Converts a host of an inventory to an entry.
-fn entry_from_inventory(host: InventoryHost, file: &str) -> HostMapEntry {
-    let location = format!("--inventory {file}: {}", host.name);
-    let (reached, refused) = match inventory_destination(&host) {
-        Ok(reached) => (reached, host.refused),
-        Err(refusal) => (host.name.clone(), Some(refusal)),
-    };
-    let has_connection_settings = refused.is_some()
-        || host.port.is_some()
-        || [&host.node, &host.host, &host.user].into_iter().any(Option::is_some);
-    let nodes = match host.node {
-        Some(node) => vec![node],
-        None => [Some(host.name), host.host].into_iter().flatten().collect(),
-    };
-    HostMapEntry {
-        nodes,
-        host: reached,
-        location,
-        must_match: false,
-        has_connection_settings,
-        refused,
-    }
-}
-
-/// Returns the SSH destination of an inventory's host, with its user and port.
-///
-/// # Errors
-/// The host's variables do not form a valid destination.
-pub(crate) fn inventory_destination(host: &InventoryHost) -> Result<String, HostRefusal> {
-    let user = host.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
-    let name = host.host.as_ref().unwrap_or(&host.name);
-    let port = host.port.map(|port| format!(":{port}")).unwrap_or_default();
-    let name =
-        if name.contains(':') && host.port.is_some() { format!("[{name}]") } else { name.clone() };
-    let hint = "look at ansible_host, ansible_user and ansible_port";
-    parse_destination(&format!("{user}{name}{port}"))
-        .map_err(|message| HostRefusal { message, hint })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::session::client::tests::silent_caller;
 
     #[test]
-    fn destination_may_have_user_and_port() {
-        for (text, login_flags) in [
-            ("n1", "n1"),
-            ("ann@n1", "ann@n1"),
-            ("n1:2222", "ssh://n1:2222"),
-            ("ann@n1:2222", "ssh://ann@n1:2222"),
-            ("::1", "::1"),
-            ("[::1]", "::1"),
-            ("ann@[fe80::1]:22", "ssh://ann@[fe80::1]:22"),
-            ("ssh://ann@n1:22", "ssh://ann@n1:22"),
-        ] {
-            assert_eq!(parse_destination(text).as_deref(), Ok(login_flags), "{text}");
-        }
-        for text in [
-            "",
-            "ann@",
-            "n1:",
-            "n1:0",
-            "n1:x",
-            "-oProxyCommand=x",
-            "[::1",
-            "[::1]22",
-            "a b",
-            "a b@n1",
-        ] {
-            assert!(parse_destination(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn parses_lines_and_json_object() {
-        let pairs = |text: &str| {
-            let entries = entries(text, "map").unwrap();
-            entries
-                .into_iter()
-                .map(|e| format!("{} {} {}", e.location, e.nodes[0], e.host))
-                .collect::<Vec<_>>()
-        };
-        let lines = pairs("# nodes\n\n10.0.0.1 n1 # the first\n 10.0.0.2\tann@n2:22\n");
-        assert_eq!(
-            lines,
-            ["--host-map map:3 10.0.0.1 n1", "--host-map map:4 10.0.0.2 ssh://ann@n2:22"]
-        );
-        assert_eq!(pairs(r#" {"a": "n1"}"#), [r#"--host-map map: "a" a n1"#]);
-        for (text, error) in [
-            ("10.0.0.1\n", "map:1: a line is NODE HOST"),
-            ("a b c\n", "map:1: a line is NODE HOST"),
-            ("a b:0\n", "map:1: \"b:0\" is no host"),
-            ("# none\n", "it maps no node"),
-            (r#"{"a": 1}"#, "expected a string"),
-            (r#"{"a": "x", "a": "y"}"#, "\"a\" is there twice"),
-        ] {
-            let rendered = entries(text, "map").unwrap_err().to_string();
-            assert!(rendered.contains(error), "{text:?}: {rendered}");
-        }
-    }
-
-    #[test]
     fn seed_matches_any_spelling_of_its_address() {
-        let entries = entries("fe80:0::1 n1\nid-2 n2:22\n", "map").unwrap();
+        let entries = parse_entries("fe80:0::1 n1\nid-2 n2:22\n", "map").unwrap();
         let (caller, used, warned) = (silent_caller(), Mutex::default(), Mutex::default());
         let map = HostMap { caller, entries, used, warned };
         let nothing = NodeIdentifiers::default();

@@ -6,7 +6,8 @@ use crate::{
             self,
             connection_variables::{HostRefusal, LoginFlags},
         },
-        host_map::{HostMap, inventory_destination, is_host_id, parse_destination},
+        destination::{inventory_destination, parse_destination},
+        host_map::{HostMap, is_host_id},
     },
 };
 use quorate_journal::NodeHost;
