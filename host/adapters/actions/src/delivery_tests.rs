@@ -15,11 +15,11 @@ use std::{
 use tokio::{sync::Semaphore, task::JoinSet};
 
 #[path = "idle_shell_tests.rs"]
-mod idle;
-#[path = "reboot_tests.rs"]
-mod restart;
+mod idle_shell;
 #[path = "reattach_tests.rs"]
-mod take_up;
+mod reattach;
+#[path = "reboot_tests.rs"]
+mod reboot;
 
 /// Longer than any of these tests may take, so that an endless retry fails its test.
 const LIMIT: Duration = Duration::from_secs(120);

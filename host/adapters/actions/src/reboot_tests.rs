@@ -1,7 +1,7 @@
 //! Machines that reboot in the middle of an action, losing all their processes, and disks that fill
 //! up. Runs under every installed shell; creating such machines needs root.
 use super::{
-    take_up::{WAITS, assert_lost, journalled, run_reattach, wait_for_file},
+    reattach::{WAITS, assert_lost, journalled, run_reattach, wait_for_file},
     *,
 };
 use std::{

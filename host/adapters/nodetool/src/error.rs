@@ -10,20 +10,20 @@ pub enum NodetoolError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     /// The program or one of its wrappers is missing or not executable.
-    #[error("{}: {}", asked.host, gone(asked, word, *denied))]
+    #[error("{}: {}", invocation.host, missing_program(invocation, word, *denied))]
     NotFound {
         /// The failed call.
-        asked: Box<Invocation>,
+        invocation: Box<Invocation>,
         /// The word of its command line that wasn't found, or what that wanted to run.
         word: String,
         /// It is there, and the login can't run it.
         denied: bool,
     },
     /// It ran and failed.
-    #[error("{}: {} ended with {exit}: {message}", asked.host, asked.command)]
+    #[error("{}: {} ended with {exit}: {message}", invocation.host, invocation.command)]
     Failed {
         /// The failed call.
-        asked: Box<Invocation>,
+        invocation: Box<Invocation>,
         /// How it ended.
         exit: Exit,
         /// The line of its output that says most.
@@ -32,36 +32,36 @@ pub enum NodetoolError {
         cause: Option<FailureCause>,
     },
     /// Unknown output precedes the answer.
-    #[error("{}: the node prints `{line}` before the answer of {}", asked.host, asked.command)]
+    #[error("{}: the node prints `{line}` before the answer of {}", invocation.host, invocation.command)]
     Noise {
         /// The failed call.
-        asked: Box<Invocation>,
+        invocation: Box<Invocation>,
         /// The first line that isn't known.
         line: String,
     },
     /// It printed something else than this command prints.
-    #[error("{}: {error}", asked.host)]
+    #[error("{}: {error}", invocation.host)]
     Unreadable {
         /// The failed call.
-        asked: Box<Invocation>,
+        invocation: Box<Invocation>,
         /// What was expected, and what came.
         error: ParseError,
         /// What that looks like.
         unread: UnreadableKind,
     },
     /// The output is not UTF-8.
-    #[error("{}: {} printed bytes that aren't UTF-8, in `{line}`", asked.host, asked.command)]
+    #[error("{}: {} printed bytes that aren't UTF-8, in `{line}`", invocation.host, invocation.command)]
     NotText {
         /// The failed call.
-        asked: Box<Invocation>,
+        invocation: Box<Invocation>,
         /// The first line that isn't text.
         line: String,
     },
 }
 
-fn gone(asked: &Invocation, word: &str, denied: bool) -> String {
+fn missing_program(invocation: &Invocation, word: &str, denied: bool) -> String {
     let what = if denied { "can't be executed" } else { "wasn't found" };
-    match asked.program.as_slice() {
+    match invocation.program.as_slice() {
         [program] if program == word => format!("{word} {what}"),
         words => format!("{}: {word} {what}", words.join(" ")),
     }
@@ -80,19 +80,27 @@ impl NodetoolError {
     pub fn hint(&self) -> String {
         match self {
             Self::Transport(error) => error.hint.clone(),
-            Self::NotFound { asked, word, .. } => error_hints::for_missing_program(asked, word),
-            Self::Failed { asked, cause: Some(cause), .. } => error_hints::for_cause(asked, *cause),
-            Self::Failed { asked, .. } => format!("see what it says: {}", asked.manual_command),
-            Self::Noise { asked, .. } => format!(
+            Self::NotFound { invocation, word, .. } => {
+                error_hints::for_missing_program(invocation, word)
+            }
+            Self::Failed { invocation, cause: Some(cause), .. } => {
+                error_hints::for_cause(invocation, *cause)
+            }
+            Self::Failed { invocation, .. } => {
+                format!("see what it says: {}", invocation.manual_command)
+            }
+            Self::Noise { invocation, .. } => format!(
                 "nothing but the answer may come on standard output: quiet what prints it there (the login's \
                  profile, a wrapper, JVM options), or --nodetool names the program behind it; see it: {}",
-                asked.manual_command
+                invocation.manual_command
             ),
-            Self::Unreadable { asked, unread, .. } => error_hints::for_unreadable(asked, *unread),
-            Self::NotText { asked, .. } => format!(
+            Self::Unreadable { invocation, unread, .. } => {
+                error_hints::for_unreadable(invocation, *unread)
+            }
+            Self::NotText { invocation, .. } => format!(
                 "it must print UTF-8: --jmx-args '-Dfile.encoding=UTF-8 -Dstdout.encoding=UTF-8', or a UTF-8 locale \
                  there; see it: {}",
-                asked.manual_command
+                invocation.manual_command
             ),
         }
     }

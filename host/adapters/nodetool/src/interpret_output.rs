@@ -18,7 +18,7 @@ impl Invocation {
         };
         let start = parse::classify_start(self.subcommand(), text);
         if let OutputStart::NoiseBefore(line) = start {
-            return Err(NodetoolError::Noise { line: sanitize_line(line), asked: self });
+            return Err(NodetoolError::Noise { line: sanitize_line(line), invocation: self });
         }
         parse(text).map_err(|error| {
             let failure = self.failure_from_output(answer);
@@ -29,9 +29,14 @@ impl Invocation {
             {
                 // A wrapper may have lost its program's exit status.
                 let ToolFailure { message, cause, .. } = failure;
-                return NodetoolError::Failed { asked: self, exit: answer.exit, message, cause };
+                return NodetoolError::Failed {
+                    invocation: self,
+                    exit: answer.exit,
+                    message,
+                    cause,
+                };
             }
-            NodetoolError::Unreadable { asked: self, error, unread }
+            NodetoolError::Unreadable { invocation: self, error, unread }
         })
     }
 
@@ -57,17 +62,17 @@ impl Invocation {
                 .or_else(alone);
             if let Some(word) = word {
                 let denied = answer.exit == Exit::Code(126);
-                return NodetoolError::NotFound { asked: self, word, denied };
+                return NodetoolError::NotFound { invocation: self, word, denied };
             }
         }
-        NodetoolError::Failed { asked: self, exit: answer.exit, message, cause }
+        NodetoolError::Failed { invocation: self, exit: answer.exit, message, cause }
     }
 
     fn encoding_error(self: Box<Self>, bytes: &[u8]) -> NodetoolError {
         let is_other = |line: &&[u8]| std::str::from_utf8(line).is_err();
         let line = bytes.split(|byte| *byte == b'\n').find(is_other).unwrap_or_default();
         let line = sanitize_line(&String::from_utf8_lossy(line));
-        NodetoolError::NotText { asked: self, line }
+        NodetoolError::NotText { invocation: self, line }
     }
 }
 

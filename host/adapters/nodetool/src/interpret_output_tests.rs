@@ -25,12 +25,12 @@ fn parse_output(
     command: &str,
     answer: &QueryOutput,
 ) -> Result<String, NodetoolError> {
-    let asked = Invocation::nodetool(call, &target(), &[command]);
+    let invocation = Invocation::nodetool(call, &target(), &[command]);
     match command {
-        "version" => asked.parse_answer(answer, parse::version),
-        "info" => asked
+        "version" => invocation.parse_answer(answer, parse::version),
+        "info" => invocation
             .parse_answer(answer, |text| parse::info(text).map(|info| info.generation.to_string())),
-        _ => asked
+        _ => invocation
             .parse_answer(answer, |text| parse::status(text).map(|rows| rows.len().to_string())),
     }
 }

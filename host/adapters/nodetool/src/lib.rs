@@ -127,7 +127,7 @@ impl Nodetool {
         error: ParseError,
     ) -> NodetoolError {
         let invocation = Invocation::nodetool(&self.call, target, args);
-        NodetoolError::Unreadable { asked: invocation, error, unread: UnreadableKind::Truncated }
+        NodetoolError::Unreadable { invocation, error, unread: UnreadableKind::Truncated }
     }
 }
 

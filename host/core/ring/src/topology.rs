@@ -117,12 +117,12 @@ pub enum TopologyError {
         shown: u32,
     },
     /// The operator gave a replication that differs from the one that the cluster reports.
-    #[error("--rf {keyspace}: the cluster says that it is replicated otherwise ({told})")]
+    #[error("--rf {keyspace}: the cluster says that it is replicated otherwise ({reported})")]
     GivenReplicationMismatch {
         /// The keyspace.
         keyspace: KeyspaceName,
         /// As the cluster says it.
-        told: Replication,
+        reported: Replication,
     },
     /// The partitioner isn't one of those whose tokens are understood.
     #[error(

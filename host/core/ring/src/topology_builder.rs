@@ -120,7 +120,7 @@ impl Topology {
             None => Ok(()),
             Some(keyspace) => Err(TopologyError::GivenReplicationMismatch {
                 keyspace: keyspace.name.clone(),
-                told: keyspace.replication.clone(),
+                reported: keyspace.replication.clone(),
             }),
         }
     }

@@ -28,14 +28,14 @@ const ADDRESS_CHECK_INTERVAL_MS: u64 = 30_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum MovedNodeError {
     /// Another node answers there.
-    #[error("{host} is the node with the host id {told} now, not {meant}")]
+    #[error("{host} is the node with the host id {reported} now, not {expected}")]
     WrongNode {
         /// Where it was asked.
         host: String,
         /// The host id that was reported.
-        told: HostId,
+        reported: HostId,
         /// The expected host id.
-        meant: HostId,
+        expected: HostId,
     },
     /// It can't be asked at the address that gossip has or had for it.
     #[error(
@@ -304,8 +304,11 @@ impl NodeLocator {
             return Ok(());
         }
         now.roster.unverified.insert(node);
-        let error =
-            MovedNodeError::WrongNode { host: queried.host.clone(), told: reported.clone(), meant };
+        let error = MovedNodeError::WrongNode {
+            host: queried.host.clone(),
+            reported: reported.clone(),
+            expected: meant,
+        };
         Err(error.into())
     }
 

@@ -16,7 +16,7 @@ use std::{
 };
 
 #[path = "upload_tests.rs"]
-mod arrival;
+mod upload;
 
 #[path = "copies_tests.rs"]
 mod copies;
@@ -25,7 +25,7 @@ mod copies;
 mod fence;
 
 #[path = "removal_tests.rs"]
-mod forgotten;
+mod removal;
 
 #[path = "killed_tests.rs"]
 mod killed;
@@ -37,7 +37,7 @@ mod lease;
 mod ownership;
 
 #[path = "private_file_tests.rs"]
-mod private;
+mod private_file;
 
 #[path = "probe_tests.rs"]
 mod probe;
