@@ -51,30 +51,22 @@ def arguments() -> argparse.Namespace:
     binary = Path(os.environ.get("QUORATE_BIN") or DEFAULT_BINARY)
     parser.add_argument("--quorate", type=Path, default=binary, help="the binary under test, or env QUORATE_BIN")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
-    parser.add_argument("--short", action="store_true", help="leave out what others show as well")
+    parser.add_argument("--short", action="store_true", help="only a restart under load, and a dead node")
+    parser.add_argument("--install-only", action="store_true", help="install what the tests need, and run none")
     parser.add_argument("--keep", action="store_true", help="keep the logs also where everything passes")
     parser.add_argument("names", nargs="*", metavar="NAME", help="tests whose name contains one of these; all")
     return parser.parse_args()
 
 
-# Five minutes each, for what `a_node_killed_beside_a_job_holds_its_neighbours_alone` shows as
-# well, and what `tests/killed` shows over a real sshd without Cassandra.
-LONG = ["a_target_killed_mid_job_holds_its_neighbours_alone", "a_restart_that_was_killed_goes_on"]
-# Most of a minute, for a test of the harness alone.
-LONG += ["a_busy_machine_costs_no_request"]
-# Measurements, and what needs a cluster of its own.
-LONG += ["restart_by_nodetool_costs_no_request", *(scenario.name for scenario in NIGHTLY)]
-# A minute each: a control of the load generator, and what the simulator's scenarios show as well.
-LONG += ["two_nodes_stopped_at_once_cost_requests", "a_killed_node_is_suspected_between_rounds"]
-LONG += ["restart_brings_a_dead_node_back", "run_reaches_every_node_and_costs_no_request"]
-# Six nodes are the most costly cluster to bring up.
-LONG += [scenario.name for scenario in two_centers.SCENARIOS + discovery.SHORT]
+# What every change passes. Both run on one cluster of three nodes.
+SHORT = ("restart_takes_one_node_at_a_time_and_costs_no_request", "a_dead_node_holds_the_others")
 
 
 def chosen(names: list[str], short: bool) -> list[Scenario]:
     found = [s for s in SCENARIOS if not names or any(name in s.name for name in names)]
     if short:
-        found = [s for s in found if s.shape == Shape() and s.name not in LONG]
+        by_name = {s.name: s for s in SCENARIOS}
+        found = [by_name[name] for name in SHORT if by_name[name] in found]
     if not found:
         raise Missing(f"no test is called like {names}: {', '.join(s.name for s in SCENARIOS)}")
     return found
@@ -150,6 +142,8 @@ def main() -> int:
     except (Missing, NodeFault) as fault:
         print(f"cannot test: {fault}", file=sys.stderr)
         return 2
+    if args.install_only:
+        return 0
     passed = 0
     for shape in dict.fromkeys(test.shape for test in tests):
         of_shape = [test for test in tests if test.shape == shape]

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from cluster import Cluster, Shape
 from events import JSON, beyond_stable, events, spread
 from node import Node, NodeFault
-from quorate import Quorate
+from quorate import Quorate, Running
 from traffic import Traffic
 from watch import Watch
 
@@ -113,14 +113,28 @@ def restart_by_hand(cluster: Cluster) -> list[float]:
     return times
 
 
-def restart_costs_nothing(via: str, cluster: Cluster, quorate: Quorate) -> None:
-    # Under the same load, or the comparison would flatter the hand.
-    with Traffic(cluster, f"restart-by-hand-{via}") as by_hand:
-        floor = sum(restart_by_hand(cluster))
+def restart_under_load(via: str, cluster: Cluster, quorate: Quorate) -> tuple[Running, float, Traffic]:
+    """Restarts every node and checks what that cost. Returns the run, its seconds and its load."""
     with Traffic(cluster, f"restart-{via}") as traffic, Watch(cluster.nodes) as watch:
         with quorate.start("restart", "--seed-host", cluster.nodes[0].address, "--via", via, *JSON) as run:
             seconds = run.succeeds(RESTART_TIMEOUT)
     say(f"quorate restart: {watch}")
+    run.check_no_fallback()
+    watch.check_one_restart_each()
+    traffic.check_goodbyes_alone(seconds)
+    cluster.wait_up()
+    return run, seconds, traffic
+
+
+def restart_costs_nothing(cluster: Cluster, quorate: Quorate) -> None:
+    restart_under_load("auto", cluster, quorate)
+
+
+def restart_beside_one_by_hand(via: str, cluster: Cluster, quorate: Quorate) -> None:
+    # Under the same load, or the comparison would flatter the hand.
+    with Traffic(cluster, f"restart-by-hand-{via}") as by_hand:
+        floor = sum(restart_by_hand(cluster))
+    run, seconds, traffic = restart_under_load(via, cluster, quorate)
     say(f"quorate restart took {seconds:.1f} s, by hand {floor:.1f} s: ratio {seconds / floor:.2f}")
     say(f"FIGURES quorate {seconds:.0f} s, ratio {seconds / floor:.2f}, {traffic.figures()}")
     say(f"FIGURES by hand {floor:.0f} s, {by_hand.figures()}")
@@ -128,10 +142,6 @@ def restart_costs_nothing(via: str, cluster: Cluster, quorate: Quorate) -> None:
     aim = 1.2 * floor + stable * len(cluster.nodes)
     say(f"FIGURES --via {via} {seconds:.1f} s, aim {aim:.1f} s (1.2 x by hand + {stable:.0f} s a node)")
     say(f"FIGURES healthy to the next start, beyond --stable: {spread(beyond_stable(run))}")
-    run.check_no_fallback()
-    watch.check_one_restart_each()
-    traffic.check_goodbyes_alone(seconds)
-    cluster.wait_up()
 
 
 def killed_restart_goes_on(cluster: Cluster, quorate: Quorate) -> None:
@@ -208,8 +218,9 @@ SCENARIOS = [
     Scenario("two_nodes_stopped_at_once_cost_requests", both_stopped_costs_requests),
     Scenario("a_busy_machine_costs_no_request", busy_machine_costs_nothing),
     Scenario("run_reaches_every_node_and_costs_no_request", run_reaches_all),
-    Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", functools.partial(restart_costs_nothing, "auto")),
-    Scenario("restart_by_nodetool_costs_no_request", functools.partial(restart_costs_nothing, "nodetool")),
+    Scenario("restart_takes_one_node_at_a_time_and_costs_no_request", restart_costs_nothing),
+    Scenario("restart_by_cql_costs_no_request", functools.partial(restart_beside_one_by_hand, "auto")),
+    Scenario("restart_by_nodetool_costs_no_request", functools.partial(restart_beside_one_by_hand, "nodetool")),
     Scenario("a_restart_that_was_killed_goes_on", killed_restart_goes_on),
     Scenario("a_dead_node_holds_the_others", dead_node_holds_others),
     Scenario("restart_brings_a_dead_node_back", restart_revives),
