@@ -1,15 +1,11 @@
 //! SSH passwords, which are never journalled, and the limits of the operator's machine.
-use crate::test_env::{RunningCli, TestEnv, operator_command, suspend_process, wait_for_exit};
+use crate::test_env::{
+    RunningCli, TestEnv, files_containing, operator_command, suspend_process, wait_for_exit,
+};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Stdio};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const PASSWORD: &str = "open-sesame-4711";
-
-/// Every file below a directory.
-fn files(directory: &Path) -> Vec<std::path::PathBuf> {
-    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn password_is_not_stored_and_continue_needs_it() {
@@ -29,11 +25,8 @@ async fn password_is_not_stored_and_continue_needs_it() {
         .assert_stderr("--ssh-password-file");
     let output = env.run_cli(&["continue", &job, "--ssh-password-file", &file]).await.code(0);
     output.assert_stdout("all 2 nodes done");
-    for path in files(&env.home.path().join(".quorate")) {
-        let bytes = fs::read(&path).unwrap();
-        let found = bytes.windows(PASSWORD.len()).any(|window| window == PASSWORD.as_bytes());
-        assert!(!found, "the password is in {}", path.display());
-    }
+    let found = files_containing(&env.home.path().join(".quorate"), PASSWORD);
+    assert!(found.is_empty(), "the password is in {found:?}");
     env.shutdown().await;
 }
 

@@ -176,7 +176,7 @@ async fn name_conflicts_affect_only_the_plugin() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn install_accepts_limits_and_respects_ulimit() {
-    let env = TestEnv::new(1, 1, 1).await;
+    let env = TestEnv::new(1, 1, 1).await.with_own_cache();
     let file = component(&env, "rack");
     let add = ["add", text(&file), "--as", "racks", "--yes"];
     let with = |limit| [&add[..], &["--plugin-limit", limit]].concat();

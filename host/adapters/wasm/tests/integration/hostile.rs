@@ -1,9 +1,11 @@
 //! Guests that misbehave end with the right code, and harm nobody else.
 
-use crate::support::{FakeCalls, default_input, engine, hostile, input, load, made, run};
+use crate::support::{
+    FakeCalls, default_input, engine, hostile, input, load, made, run, uncached_engine,
+};
 use quorate_contract::PlanContext;
 use quorate_ports::{CommandHost, Outcome};
-use quorate_wasm::{GuestLimits, Permissions, WasmEngine, WasmEngineOptions, inspect};
+use quorate_wasm::{GuestLimits, Permissions, WasmEngine, inspect};
 use serde_json::json;
 use std::sync::atomic::Ordering;
 
@@ -315,9 +317,7 @@ async fn rejects_trapping_or_oversized_describe() {
 async fn describe_is_deterministic() {
     let mut manifests = Vec::new();
     for _ in 0..2 {
-        // Without a cache, which would answer with the first manifest.
-        let engine = WasmEngine::new(WasmEngineOptions::default()).unwrap();
-        let command = load(&engine, "describes_by_chance").await;
+        let command = load(&uncached_engine(), "describes_by_chance").await;
         manifests.push(command.manifest().clone());
     }
     assert_eq!(manifests[0], manifests[1]);

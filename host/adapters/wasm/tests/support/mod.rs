@@ -83,8 +83,8 @@ pub fn bundled(name: &str) -> &'static [u8] {
     commands.iter().find(|command| command.name == name).unwrap().bytes
 }
 
-/// Creates an engine that shares compiled components with the other tests of this binary. Every run
-/// starts with an empty cache, so that it compiles and describes each component anew.
+/// Creates an engine that shares compiled components with the other tests of this binary. The first
+/// call in a process empties the cache, so a child process must use [`uncached_engine`].
 pub fn engine(limits: GuestLimits) -> WasmEngine {
     static CACHE: OnceLock<PathBuf> = OnceLock::new();
     let cache = CACHE.get_or_init(|| {
@@ -97,6 +97,11 @@ pub fn engine(limits: GuestLimits) -> WasmEngine {
     });
     let cache_dir = Some(cache.clone());
     WasmEngine::new(WasmEngineOptions { cache_dir, limits, compiler: None }).unwrap()
+}
+
+/// Creates an engine that compiles each component and calls its `describe` at every load.
+pub fn uncached_engine() -> WasmEngine {
+    WasmEngine::new(WasmEngineOptions::default()).unwrap()
 }
 
 pub async fn load(engine: &WasmEngine, name: &str) -> Arc<WasmCommand> {
