@@ -19,7 +19,7 @@ pub enum EngineErrorKind {
     Lost,
 }
 
-/// A line that belongs to [`Error::message`].
+/// A line that belongs to [`EngineError::message`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Detail {
     /// One of several causes, as a sentence.

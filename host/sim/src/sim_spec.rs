@@ -42,8 +42,8 @@ pub struct SimSpec {
     pub inner_addresses: bool,
     /// The nodes' CQL ports; with `None` the ports are closed.
     pub cql: Option<CqlSpec>,
-    /// The data directories of each node's [installation](crate::Disk). With 0 the nodes have no
-    /// installation, which keeps large clusters cheap.
+    /// The data directories of each node's [installation](crate::NodeDisk). With 0 the nodes have
+    /// no installation, which keeps large clusters cheap.
     pub data_directories: usize,
 }
 

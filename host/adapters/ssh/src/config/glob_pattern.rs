@@ -36,7 +36,8 @@ pub(crate) fn list_matches<'a>(patterns: impl IntoIterator<Item = &'a str>, text
     any_matches(patterns, |pattern| glob(&pattern.to_lowercase(), &text))
 }
 
-/// As [`list_matches`], but case-sensitive.
+/// Returns `true` if `text` matches at least one pattern, and none of those negated by `!`. Case
+/// counts.
 pub fn list_matches_with_case<'a>(patterns: impl IntoIterator<Item = &'a str>, text: &str) -> bool {
     any_matches(patterns, |pattern| glob(pattern, text))
 }

@@ -47,8 +47,8 @@ impl Job {
         &self.external_outages.occupied
     }
 
-    /// Holds every start until [`super::Event::OtherActions`] comes. Returns the nodes to check for
-    /// it: the targets, and the nodes that share a replica set with a target.
+    /// Holds every start until [`super::JobEvent::OtherActions`] comes. Returns the nodes to check
+    /// for it: the targets, and the nodes that share a replica set with a target.
     pub fn check_other_actions(&mut self) -> BTreeSet<NodeId> {
         self.external_outages.is_checking = true;
         let mut scheduling = None;
