@@ -59,14 +59,14 @@ def arguments() -> argparse.Namespace:
 
 
 # What every change passes. Both run on one cluster of three nodes.
-SHORT = ("restart_takes_one_node_at_a_time_and_costs_no_request", "a_dead_node_holds_the_others")
+EVERY_CHANGE = ("restart_takes_one_node_at_a_time_and_costs_no_request", "a_dead_node_holds_the_others")
 
 
 def chosen(names: list[str], short: bool) -> list[Scenario]:
     found = [s for s in SCENARIOS if not names or any(name in s.name for name in names)]
     if short:
         by_name = {s.name: s for s in SCENARIOS}
-        found = [by_name[name] for name in SHORT if by_name[name] in found]
+        found = [by_name[name] for name in EVERY_CHANGE if by_name[name] in found]
     if not found:
         raise Missing(f"no test is called like {names}: {', '.join(s.name for s in SCENARIOS)}")
     return found

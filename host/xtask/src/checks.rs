@@ -12,13 +12,9 @@ const STEPS: [Step; 8] = [
     step("formatting of the workspace", "", &["fmt", "--all"], &["--check"]),
     // With the SDK, which is a member of that workspace.
     step("formatting of the plugins and the SDK", "plugins", &["fmt", "--all"], &["--check"]),
-    step(
-        "formatting of the hostile plugins",
-        "tests/hostile-plugins",
-        &["fmt", "--all"],
-        &["--check"],
-    ),
-    step("formatting of the fuzz targets", "tests/fuzz", &["fmt", "--all"], &["--check"]),
+    // Without `--all`, which would check their path dependencies again.
+    step("formatting of the hostile plugins", "tests/hostile-plugins", &["fmt"], &["--check"]),
+    step("formatting of the fuzz targets", "tests/fuzz", &["fmt"], &["--check"]),
     linted(
         "lints of the plugins and the SDK",
         "plugins",
