@@ -7,23 +7,23 @@ mod targets;
 
 /// A fuzz target, by the kind of input that it takes.
 #[derive(Clone, Copy)]
-enum NodeHost {
+enum FuzzTarget {
     /// The adapters reject bytes that are not text before a parser sees them.
     Text(fn(&str)),
     #[cfg(feature = "outside")]
     Bytes(fn(&[u8])),
 }
 
-fn all() -> Vec<(&'static str, NodeHost)> {
-    let all = targets::ALL.into_iter().map(|(name, run)| (name, NodeHost::Text(run)));
+fn all() -> Vec<(&'static str, FuzzTarget)> {
+    let all = targets::ALL.into_iter().map(|(name, run)| (name, FuzzTarget::Text(run)));
     #[cfg(feature = "outside")]
-    let all = all.chain(outside::ALL.into_iter().map(|(name, run)| (name, NodeHost::Bytes(run))));
+    let all = all.chain(outside::ALL.into_iter().map(|(name, run)| (name, FuzzTarget::Bytes(run))));
     all.collect()
 }
 
 #[cfg(fuzzing)]
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
-    static TARGET: std::sync::OnceLock<NodeHost> = std::sync::OnceLock::new();
+    static TARGET: std::sync::OnceLock<FuzzTarget> = std::sync::OnceLock::new();
     let target = TARGET.get_or_init(|| {
         let name =
             std::env::var("QUORATE_FUZZ_TARGET").expect("QUORATE_FUZZ_TARGET names a target");
@@ -31,13 +31,13 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
         found.unwrap_or_else(|| panic!("there is no target {name}")).1
     });
     match target {
-        NodeHost::Text(run) => {
+        FuzzTarget::Text(run) => {
             if let Ok(text) = core::str::from_utf8(data) {
                 run(text);
             }
         }
         #[cfg(feature = "outside")]
-        NodeHost::Bytes(run) => run(data),
+        FuzzTarget::Bytes(run) => run(data),
     }
 });
 
