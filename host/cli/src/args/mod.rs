@@ -1,6 +1,7 @@
 //! The clap definition of the command line, without the arguments that commands declare themselves.
 mod cql;
 mod cstar;
+mod demo;
 mod display;
 mod hosts;
 mod instructions;
@@ -18,6 +19,7 @@ mod windows;
 
 pub(crate) use cql::CqlArgs;
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
+pub(crate) use demo::DemoArgs;
 pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, OutputFormat};
 pub(crate) use hosts::{AddressingArgs, HostArgs, VariablesArgs};
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};
@@ -34,8 +36,8 @@ pub(crate) use plugin::{
 pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};
 pub(crate) use verbs::{
-    CleanupArgs, CompileArgs, CompletionsArgs, ContinueArgs, DemoArgs, DoctorArgs, ExplainArgs,
-    HealthArgs, LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyFormat, WatchArgs,
+    CleanupArgs, CompileArgs, CompletionsArgs, ContinueArgs, DoctorArgs, ExplainArgs, HealthArgs,
+    LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyFormat, WatchArgs,
 };
 
 use crate::invoked_name::{COMPILER_VERB, SUCCESSOR_VERB};
