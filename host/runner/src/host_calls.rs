@@ -91,7 +91,7 @@ fn call_error(code: &str, message: String) -> CallError {
 }
 
 fn stopped_error() -> CallError {
-    call_error("stopped", "the job, or the time of its node, is over".into())
+    call_error("stopped", "the job has ended, or this node has timed out".into())
 }
 
 /// Returns the value. After an error the job has ended, so this waits until the run is cancelled.

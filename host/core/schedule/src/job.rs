@@ -137,7 +137,7 @@ pub enum JobError {
     #[error("there is no node to run on")]
     NoTargets,
     /// A target that isn't in the topology.
-    #[error("a target isn't a node of the cluster")]
+    #[error("a target is not a node of the cluster")]
     UnknownTarget,
 }
 
@@ -457,7 +457,7 @@ impl Job {
             JobEvent::Slept(ms) => {
                 let seconds = ms.div_ceil(1000);
                 let reason = format!(
-                    "this machine slept for {seconds} s; what was seen before counts for nothing"
+                    "this machine was suspended for {seconds} s; checking the cluster again"
                 );
                 self.on_round_failed(reason, now);
             }

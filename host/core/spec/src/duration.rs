@@ -16,9 +16,9 @@ pub fn parse_duration(text: &str) -> Result<u64, String> {
         "" | "s" => 1_000,
         "m" => 60_000,
         "h" => 3_600_000,
-        _ => return Err("a duration is a number with ms, s, m or h, such as 90s".into()),
+        _ => return Err("expected a number with ms, s, m or h, such as 90s".into()),
     };
-    let wrong = |_| "a duration begins with a number, such as 90s".to_owned();
+    let wrong = |_| "expected a number first, such as 90s".to_owned();
     let (whole, part) = digits.split_once('.').unwrap_or((digits, ""));
     let number: u64 = whole.parse().map_err(wrong)?;
     // Ignore fractional digits beyond the ninth.
@@ -29,7 +29,7 @@ pub fn parse_duration(text: &str) -> Result<u64, String> {
     };
     match number.checked_mul(factor).and_then(|ms| ms.checked_add(more)) {
         Some(ms) if ms <= YEAR_MS => Ok(ms),
-        _ => Err("a year is the most".into()),
+        _ => Err("the maximum is one year".into()),
     }
 }
 

@@ -63,10 +63,10 @@ impl NotifySettings {
             address.validate().map_err(|error| format!("--notify-url: {error}"))?;
         }
         if self.commands.iter().any(|command| command.trim().is_empty()) {
-            return Err("--notify: there is no command in it".into());
+            return Err("--notify: the command is empty".into());
         }
         if self.after_ms > YEAR_MS {
-            return Err("--notify-after: a year is the most".into());
+            return Err("--notify-after: the maximum is one year".into());
         }
         Ok(())
     }
@@ -114,9 +114,11 @@ impl WebAddress {
         let parts = self.parts().filter(|(_, host, _)| !host.is_empty());
         match parts.is_some() && self.0.chars().all(|c| c.is_ascii_graphic()) {
             true => Ok(()),
-            false => Err("an address begins with http:// or https:// and a host, \
-                          and holds neither white space nor letters beyond ASCII"
-                .into()),
+            false => Err(
+                "expected a URL that begins with http:// or https:// and a host, without spaces \
+                 or non-ASCII characters"
+                    .into(),
+            ),
         }
     }
 

@@ -32,7 +32,8 @@ impl Spec {
     pub fn validate(&self) -> Result<(), SpecError> {
         if self.format != SPEC_FORMAT {
             let message = format!(
-                "the specification has format {}, this version reads {SPEC_FORMAT}",
+                "the job specification has format {}, but this version of quorate reads format \
+                 {SPEC_FORMAT}",
                 self.format
             );
             return Err(spec_error(message, ""));
@@ -42,31 +43,31 @@ impl Spec {
         if targets.seeds.is_empty() && targets.hosts.is_empty() && files.iter().all(|f| f.is_none())
         {
             return Err(spec_error(
-                "no host is named",
-                "name one with --seed-host, --host, --host-file or --inventory",
+                "no host given",
+                "pass --seed-host, --host, --host-file or --inventory",
             ));
         }
         if targets.inventory_group.is_some() && targets.inventory.is_none() {
-            return Err(spec_error(
-                "--inventory-group is of no inventory",
-                "name its file with --inventory",
-            ));
+            return Err(spec_error("--inventory-group needs an inventory", "add --inventory FILE"));
         }
         for (flag, number) in
             [("-j", self.order.max_concurrency), ("--stop-after", self.order.stop_after)]
         {
             if number == Some(0) {
                 return Err(spec_error(
-                    format!("{flag} 0 starts no node"),
-                    "leave it out, or allow one node at least",
+                    format!("{flag} 0 would run on no node"),
+                    "use 1 or more, or omit the flag",
                 ));
             }
         }
         self.validate_numbers()?;
         self.notify.validate().map_err(|message| spec_error(message, ""))?;
         if let Some(path) = self.clone().paths_mut().find(|path| path.to_str().is_none()) {
-            let message = format!("{}: its name isn't UTF-8, and a job keeps it", path.display());
-            return Err(spec_error(message, "name the file by another path"));
+            let message = format!(
+                "cannot save the path {} with the job: it is not valid UTF-8",
+                path.display()
+            );
+            return Err(spec_error(message, "rename the file, or use another path to it"));
         }
         let mut given = BTreeSet::new();
         if let Some(twice) =
@@ -74,7 +75,7 @@ impl Spec {
         {
             return Err(spec_error(
                 format!("--rf: keyspace {} is given twice", twice.name),
-                "all its data centers go into one: --rf KEYSPACE:DC=N,DC=N",
+                "list all its data centers in one flag: --rf KEYSPACE:DC=N,DC=N",
             ));
         }
         if let Some(id) = &self.job {
@@ -91,21 +92,21 @@ impl Spec {
             Replication::Everywhere | Replication::Local | Replication::Meta(_) => false,
         };
         if let Some(bad) = self.guarantee.replications.iter().find(|given| !can_be_given(given)) {
-            let message = format!("--rf: {} would have no replica to guard", bad.name);
+            let message = format!("--rf: keyspace {} needs at least one replica", bad.name);
             return Err(spec_error(
                 message,
-                "KEYSPACE:DC=N,DC=N, or KEYSPACE=N for SimpleStrategy",
+                "use --rf KEYSPACE:DC=N,DC=N, or --rf KEYSPACE=N for SimpleStrategy",
             ));
         }
         let is_alone = self.words.is_empty() && self.arguments.is_empty();
         if self.local_command_line.is_some() && (self.site == ExecutionSite::Node || !is_alone) {
             return Err(spec_error(
-                "a command line in one word is for `par`, and stands alone",
+                "a command line in one string is only for `par`, and takes no other arguments",
                 "",
             ));
         }
         if self.site != ExecutionSite::Node && self.command != LOCAL_COMMAND {
-            let message = format!("`{}` is for nodes, and can't run on this machine", self.command);
+            let message = format!("`{}` runs only on nodes, not on this machine", self.command);
             return Err(spec_error(message, ""));
         }
         Ok(())
@@ -123,17 +124,20 @@ impl Spec {
             ("--nodetool-timeout", Some(self.nodetool.timeout_ms)),
         ] {
             if ms.is_some_and(|ms| ms > YEAR_MS) {
-                return Err(spec_error(format!("{flag}: a year is the most"), ""));
+                return Err(spec_error(format!("{flag}: the maximum is one year"), ""));
             }
         }
         if matches!(self.guarantee.max_out, MaxOut::Nodes(0) | MaxOut::Percent(0 | 101..)) {
-            return Err(spec_error("--max-out: one node at least, or 1 to 100%", ""));
+            return Err(spec_error("--max-out: expected at least 1 node, or 1% to 100%", ""));
         }
         if matches!(order.max_failures, FailureBudget::Percent(101..)) {
-            return Err(spec_error("--max-failures: 100% is the most", ""));
+            return Err(spec_error("--max-failures: the maximum is 100%", ""));
         }
         if !(1..=MAX_HANDSHAKES).contains(&self.login.max_handshakes) {
-            return Err(spec_error(format!("--ssh-handshakes: 1 to {MAX_HANDSHAKES}"), ""));
+            return Err(spec_error(
+                format!("--ssh-handshakes: expected 1 to {MAX_HANDSHAKES}"),
+                "",
+            ));
         }
         Ok(())
     }
@@ -148,7 +152,10 @@ pub fn check_job_id(text: &str) -> Result<(), String> {
     let begins = text.starts_with(|c: char| c.is_ascii_alphanumeric());
     match begins && text.len() <= 64 && text.chars().all(usable) {
         true => Ok(()),
-        false => Err("1 to 64 letters, digits, `-`, `_` and `.`, a letter or digit first".into()),
+        false => Err(
+            "expected 1 to 64 letters, digits, `-`, `_` or `.`, beginning with a letter or digit"
+                .into(),
+        ),
     }
 }
 
@@ -181,7 +188,7 @@ mod tests {
         for (message, text) in [
             (with(|spec| spec.format = 9), "format 9"),
             (with(|spec| spec.targets.seeds.clear()), "no host"),
-            (with(|spec| spec.targets.inventory_group = Some("db".into())), "no inventory"),
+            (with(|spec| spec.targets.inventory_group = Some("db".into())), "needs an inventory"),
             (with(|spec| spec.order.max_concurrency = Some(0)), "-j 0"),
             (with(|spec| spec.order.stop_after = Some(0)), "--stop-after 0"),
             (with(|spec| spec.order.node_done_pause_ms = u64::MAX), "--node-done-pause"),
@@ -196,13 +203,13 @@ mod tests {
                     spec.guarantee.replications =
                         vec![Keyspace { name: KeyspaceName::new("shop"), replication }];
                 }),
-                "no replica to guard",
+                "needs at least one replica",
             ),
             (
                 with(|spec| {
                     spec.site = ExecutionSite::Local { directory: "/".into(), nodetool: true }
                 }),
-                "`restart` is for nodes",
+                "`restart` runs only on nodes",
             ),
             (with(|spec| spec.job = Some("..".into())), "--enforced-job-id"),
             (with(|spec| spec.notify.commands.push(" ".into())), "--notify:"),

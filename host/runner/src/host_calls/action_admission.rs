@@ -37,10 +37,10 @@ impl AdmissionControl {
         if self.state.is_touched() {
             None
         } else if !self.settings.windows.is_open(self.access.clock.wall_now()) {
-            Some("the window has closed meanwhile")
+            Some("the window has closed")
         } else {
             let is_new = self.link.has_new_suspect() || self.link.must_ask(self.access.node);
-            is_new.then_some("a node has come under suspicion meanwhile")
+            is_new.then_some("another node is now suspected down")
         }
     }
 
@@ -77,7 +77,7 @@ impl AdmissionControl {
     pub(super) fn withhold_reason(&self, work: &ActionRequest) -> Option<&'static str> {
         let is_exempt = self.state.is_never_held(&work.kind) || self.state.is_admitted_as_down();
         let is_held = self.link.must_ask(self.access.node) && !is_exempt;
-        self.requeue_reason().or(is_held.then_some("another node has gone out meanwhile"))
+        self.requeue_reason().or(is_held.then_some("another node has become unavailable"))
     }
 
     /// Returns the age of an action's admission if the observation behind it is now too old.

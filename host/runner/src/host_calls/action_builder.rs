@@ -87,11 +87,12 @@ impl ActionBuilder {
     ) -> Option<&'static str> {
         let on_node = self.local_facts.is_none() || cluster.runs_locally();
         match &work.kind {
-            _ if work.on_lost == OnLost::Expected && self.local_facts.is_some() => {
-                Some("where actions run here, it would take down this machine and not the node")
-            }
+            _ if work.on_lost == OnLost::Expected && self.local_facts.is_some() => Some(
+                "cannot run a command that reboots: it would run on this machine, not on the \
+                     node",
+            ),
             ActionKind::Nodetool(_) if !on_node => {
-                Some("where actions run here, nodetool on the node is no action")
+                Some("cannot run nodetool on the node: this job runs its commands on this machine")
             }
             _ => None,
         }

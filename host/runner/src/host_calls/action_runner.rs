@@ -215,7 +215,7 @@ impl ActionRunner {
         // A run that has timed out starts nothing more.
         let checked_at = self.access.clock.now();
         if self.access.is_timed_out() {
-            return Ok(fail("time-over", "the node's time is over".into()));
+            return Ok(fail("time-over", "the node reached its time limit (--timeout)".into()));
         }
         let target = match self.access.relocate_target().await {
             Ok(target) => target,
@@ -267,7 +267,10 @@ impl ActionRunner {
             self.abort_for_other_copy(past.id, error).await;
         }
         if end.is_err() {
-            return Ok(TryOutcome::Unsent(past.id, "quorate was gone before it was sent".into()));
+            return Ok(TryOutcome::Unsent(
+                past.id,
+                "quorate was interrupted before it sent the command".into(),
+            ));
         }
         let reboot = wait_for_reboot(&self.access, work, &past.boot, &end, &observer).await;
         Ok(self.try_outcome(target, output, past.id, (end, reboot), observer, work))
@@ -345,8 +348,7 @@ impl ActionRunner {
             })
         };
         if work.on_lost == OnLost::Expected && boot.0.is_empty() {
-            let what =
-                "the node doesn't tell one boot from another, so that its reboot wouldn't be seen";
+            let what = "cannot detect a reboot: the node has no boot id";
             return fail("no-boot-id", what.into());
         }
         let _permit = match self.uploads.load(input.payload.as_ref(), &mut action.stdin).await {
@@ -355,14 +357,16 @@ impl ActionRunner {
         };
         // Journalling the action and reaching the node may have taken long.
         if self.access.is_timed_out() {
-            return fail("time-over", "the node's time is over".into());
+            return fail("time-over", "the node reached its time limit (--timeout)".into());
         }
         if let Some(what) = self.admission.withhold_reason(work) {
             return Ok(TryOutcome::Unsent(action.id, what.into()));
         }
         if let Some(took) = self.admission.stale_admission_ms(allowed_at) {
-            let what =
-                format!("it could be sent after {took} ms only, and what was seen is too old");
+            let what = format!(
+                "the last quorum check is too old: it took {took} ms to get ready to send the \
+                     command"
+            );
             self.state.expire_admission();
             return Ok(TryOutcome::Unsent(action.id, what));
         }
@@ -410,7 +414,8 @@ impl ActionRunner {
     /// node. Nothing more of this run may execute.
     async fn abort_for_other_copy(&self, action: ActionId, error: &TransportError) -> ! {
         let text = format!(
-            "another copy of this job got there first, and this one starts nothing there: {error}"
+            "another copy of this job has already worked on this node, so this copy runs nothing \
+             there: {error}"
         );
         let close = ActionClose::NotStarted(error.to_string());
         // If the write fails, the job ends anyway.
@@ -461,14 +466,14 @@ impl ActionRunner {
                 (ActionClose::TookNodeDown, Ok(Exit::Code(0)), completed(None))
             }
             _ if reboot == Some(RebootOutcome::NotBack) => {
-                let what = "the node went down, and wasn't back when its time was over";
+                let what = "the node went down and did not come back within the time limit";
                 (ActionClose::TookNodeDown, Err(call_error("not-back", what.into())), None)
             }
             ActionEnd::Exited(exit @ Exit::Code(0))
                 if let Some(RebootOutcome::StillUp(ms)) = reboot =>
             {
                 let what = format!(
-                    "it ended well, and the node wasn't started anew in {} s",
+                    "the command succeeded, but the node did not reboot within {} s",
                     ms.div_ceil(1000)
                 );
                 (
@@ -557,7 +562,7 @@ impl ActionRunner {
             biased;
             end = act => end,
             () = timed_out => {
-                Ok(ActionEnd::Lost("the node's time is over, and no word came of its end".into()))
+                Ok(ActionEnd::Lost("the node reached its time limit (--timeout) before it reported a result".into()))
             }
         }
     }

@@ -124,7 +124,10 @@ impl CallLog {
         now: Option<&CallRequest>,
     ) -> ! {
         let (before, now) = describe_divergence(before, now);
-        let text = format!("call {call} was `{before}` before it was cut off, and is `{now}` now");
+        let text = format!(
+            "cannot replay the plugin: call {call} was `{before}` before the interruption, and is \
+             `{now}` now"
+        );
         // If the write fails, the job ends anyway.
         let _ = self.write(vec![Record::Diverged { node: self.node, call, before, now }]).await;
         self.link.end_run(DriverMessage::AbortRun(self.node, "diverged", text)).await
@@ -139,7 +142,9 @@ pub(crate) fn log(node: Option<NodeId>, level: LogLevel, text: String) -> Record
 /// Describes two requests so that the operator can tell them apart. `now` is `None` if the run has
 /// ended.
 fn describe_divergence(before: &CallRequest, now: Option<&CallRequest>) -> (String, String) {
-    let Some(now) = now else { return (truncate_text(&before.to_string()), "its end".into()) };
+    let Some(now) = now else {
+        return (truncate_text(&before.to_string()), "end of the run".into());
+    };
     let (text, other) = (before.to_string(), now.to_string());
     let more = match (before, now) {
         // Name the differing inputs without their values, which may be secret.
@@ -151,7 +156,7 @@ fn describe_divergence(before: &CallRequest, now: Option<&CallRequest>) -> (Stri
         ]
         .iter()
         .filter(|(_, differs)| *differs)
-        .map(|(name, _)| format!(", with other {name}"))
+        .map(|(name, _)| format!(", with different {name}"))
         .collect(),
         _ => String::new(),
     };

@@ -85,8 +85,10 @@ impl ReplicaClaims {
             JobCall::Release(rest_ms) => {
                 released = self.held_claim().take();
                 let rests = released.as_mut().map(|held| held.rest_ms = Some(*rest_ms));
-                rests
-                    .map_or_else(|| Err(CallError::Invalid("the run has no claim".into())), to_json)
+                rests.map_or_else(
+                    || Err(CallError::Invalid("the plugin holds no replica lock".into())),
+                    to_json,
+                )
             }
             JobCall::Tunables => {
                 let (reply, response) = oneshot::channel();
@@ -115,7 +117,10 @@ impl ReplicaClaims {
     /// it yet.
     pub(crate) fn register_claim(&self, claim: &Claim) -> Result<BTreeSet<NodeId>, CallError> {
         let invalid = |what: &str| CallError::Invalid(what.into());
-        let readings = self.readings.clone().ok_or_else(|| invalid("the stage has no `claims`"))?;
+        let readings = self
+            .readings
+            .clone()
+            .ok_or_else(|| invalid("cannot lock replicas: the stage does not declare `claims`"))?;
         let targets = self.access.locator.targets();
         let node = |key: &String| {
             let index = targets.iter().position(|target| target.key.0 == *key);
@@ -124,16 +129,18 @@ impl ReplicaClaims {
         };
         let limit = |gate: &String| {
             let limit = gate.parse().ok().and_then(Gate::limit);
-            limit.ok_or_else(|| invalid(&format!("{gate:?} is no gate that limits a gauge")))
+            limit.ok_or_else(|| {
+                invalid(&format!("{gate:?} is not a health check with a limit on a metric"))
+            })
         };
         if claim.nodes.len() > targets.len() || claim.gates.len() > Gate::OPTIONAL.len() {
-            return Err(invalid("the claim names more nodes or gates than there are"));
+            return Err(invalid("the replica lock names more nodes or health checks than exist"));
         }
         let replicas: BTreeSet<NodeId> = claim.nodes.iter().map(node).collect::<Result<_, _>>()?;
         let limits = claim.gates.iter().map(limit).collect::<Result<_, _>>()?;
         let mut held = self.held_claim();
         if held.is_some() {
-            return Err(invalid("the run has a claim already"));
+            return Err(invalid("the plugin already holds a replica lock"));
         }
         let request = ClaimRequest {
             replicas: replicas.clone(),

@@ -37,7 +37,7 @@ impl FileReport {
             Exit::Code(0) if outcome.stdout.head.is_empty() => return Ok(None),
             Exit::Code(0) => {
                 let unparsable =
-                    || call_error("file", "the node's facts of the file can't be read".into());
+                    || call_error("file", "cannot parse the file's metadata from the node".into());
                 return Self::parse(&outcome.stdout.head).map(Some).ok_or_else(unparsable);
             }
             Exit::Code(3) => "absent",
@@ -79,7 +79,7 @@ impl FileReport {
             Err(why) => why,
         };
         let path = &self.facts.path;
-        let text = format!("the run has read {path}, and the node doesn't give its copy: {why}");
+        let text = format!("cannot fetch the node's saved copy of {path}: {why}");
         link.end_run(DriverMessage::AbortRun(access.node, "copy-gone", text)).await
     }
 

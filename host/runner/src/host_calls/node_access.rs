@@ -107,8 +107,9 @@ impl NodeAccess {
                 return tried;
             }
             if !std::mem::replace(&mut reported, true) {
-                self.outputs
-                    .report_stalled(format!("{error}; trying again, in the middle of its command"));
+                self.outputs.report_stalled(format!(
+                    "{error}; retrying (the command is in progress on this node)"
+                ));
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }

@@ -59,13 +59,13 @@ impl OutageHold {
         // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
-            let text = "held before its next action: another node is out";
+            let text = "blocked before its next step: another node is unavailable";
             self.log.message(LogLevel::Warn, text.into());
         }
         loop {
             if is_held && closed_by.is_some() && state == CassandraState::NotServing {
                 may_be_open = true;
-                self.switch_port(&["enablebinary".into()], "open the CQL port while held").await;
+                self.switch_port(&["enablebinary".into()], "open the CQL port while blocked").await;
             }
             // Rounds may fail for as long as the outage lasts, so the node is asked as well.
             let probe = async {

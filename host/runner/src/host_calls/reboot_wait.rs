@@ -119,7 +119,7 @@ async fn probe_boot_id(access: &NodeAccess, reasons: &mut BTreeMap<String, u32>)
         Err(error) => Err(error.waiting_text()),
     };
     let probed = probed.map_err(|why| {
-        let why = format!("it isn't known whether it is back: {}", why.trim_end_matches("; "));
+        let why = format!("cannot tell if the node is back: {}", why.trim_end_matches("; "));
         let times = reasons.entry(why.clone()).or_default();
         *times += 1;
         if *times == REPORT_AFTER_FAILURES {

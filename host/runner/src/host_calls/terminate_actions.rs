@@ -27,18 +27,18 @@ impl ActionTerminator {
             return Ok("");
         }
         Ok(match self.access.cluster.own_state(&target).await {
-            Ok(own) if own.serving => "; Cassandra runs there",
+            Ok(own) if own.serving => "; Cassandra is running on the node",
             Ok(_) => {
-                "; Cassandra runs there and accepts no clients: where it was drained, or is being \
-                 drained, it has to be restarted"
+                "; Cassandra is running on the node but accepts no clients: if it was drained or \
+                 is draining, restart it"
             }
             Err(error) if error.kind == ClusterErrorKind::Stopped => {
-                "; Cassandra is stopped there, and nobody starts it"
+                "; Cassandra is stopped on the node, and quorate will not start it"
             }
             Err(error) if error.kind == ClusterErrorKind::Starting => {
-                "; Cassandra is starting there"
+                "; Cassandra is starting on the node"
             }
-            Err(_) => "; whether Cassandra runs there can't be told",
+            Err(_) => "; cannot tell if Cassandra is running on the node",
         })
     }
 
@@ -51,7 +51,8 @@ impl ActionTerminator {
                 .retry_until_reached(|| self.access.transport.kill_action(target, past))
                 .await;
             ended.map_err(|error| {
-                let what = format!("it can't be made sure that {} has ended: {error}", past.id);
+                let what =
+                    format!("cannot verify that remote command {} has ended: {error}", past.id);
                 call_error("transport", what)
             })?;
         }

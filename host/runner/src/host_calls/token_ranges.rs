@@ -62,7 +62,9 @@ impl PrimaryRanges {
         let Some(replication) =
             known.map(|it| &it.replication).filter(|it| self.replica_count(it).is_some())
         else {
-            return Err(CallError::Invalid(format!("the ring places no keyspace {keyspace:?}")));
+            return Err(CallError::Invalid(format!(
+                "no token ranges are known for keyspace {keyspace:?}"
+            )));
         };
         let mut placed = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
         let placed =

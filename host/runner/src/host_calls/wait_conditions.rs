@@ -79,7 +79,8 @@ impl ConditionWaiter {
 
     async fn wait_healthy(&self, timeout_ms: Option<u64>) -> Result<WaitResult, CallError> {
         if !self.settings.observes {
-            let what = "with --impact none nodes aren't observed: there is no health to wait for";
+            let what =
+                "cannot wait for the node to be healthy: --impact none turns off status polls";
             return Err(CallError::Invalid(what.into()));
         }
         let started_at = self.access.clock.now();
@@ -112,7 +113,7 @@ impl ConditionWaiter {
         if self.access.is_local
             && matches!(condition, Condition::Reachable {} | Condition::BootChanged { .. })
         {
-            let what = "where actions run here, nothing is asked of the node's shell";
+            let what = "cannot check this on the node: this job runs its commands on this machine";
             return Err(CallError::Invalid(what.into()));
         }
         let (clock, limit_ms) = (&*self.access.clock, timeout_ms.unwrap_or(u64::MAX));
@@ -150,7 +151,7 @@ impl ConditionWaiter {
             excess.map_or(Ok(()), |excess| Err(format!("it {}", excess.text())))
         };
         match condition {
-            Condition::Healthy {} => Err("only rounds tell whether a node is healthy".into()),
+            Condition::Healthy {} => Err("only a status poll can tell if a node is healthy".into()),
             Condition::State { is } => {
                 let status = self.observed_status().await?.ok_or("it isn't in the ring")?;
                 require_equal("state", &status.to_string(), is)
@@ -174,7 +175,7 @@ impl ConditionWaiter {
                 match schema_by_node(topology, &schema).versions_per_release().into_values().max() {
                     Some(1) => Ok(()),
                     count => Err(format!(
-                        "it shows {} schema versions of one release",
+                        "it shows {} schema versions among nodes of the same Cassandra version",
                         count.unwrap_or(0)
                     )),
                 }
@@ -187,14 +188,14 @@ impl ConditionWaiter {
             Condition::Stopped {} => match cluster.own_state(&target().await?).await {
                 Err(error) if error.kind == ClusterErrorKind::Stopped => Ok(()),
                 Err(error) => Err(error_text(error)),
-                Ok(_) => Err("its Cassandra answers".into()),
+                Ok(_) => Err("Cassandra is still responding".into()),
             },
             // `poll` has checked it: waiting would not change the answer.
             Condition::ServiceControllable {} => Ok(()),
             Condition::Reachable {} => self.read_boot_id(&target().await?).await.map(drop),
             Condition::BootChanged { from } => match self.read_boot_id(&target().await?).await? {
-                None => Err("it doesn't tell one boot from another".into()),
-                Some(boot) if boot == *from => Err("it wasn't started anew".into()),
+                None => Err("it has no boot id".into()),
+                Some(boot) if boot == *from => Err("it has not rebooted".into()),
                 Some(_) => Ok(()),
             },
         }
@@ -272,7 +273,7 @@ impl ConditionWaiter {
         let status = statuses_by_node(topology, &members).remove(&node).ok_or_else(|| {
             call_error(
                 "nodetool",
-                format!("{}: its own nodetool status doesn't list it", target.host),
+                format!("{}: the node is missing from its own `nodetool status`", target.host),
             )
         })?;
         let (own, mode) = tokio::join!(cluster.own_state(target), cluster.mode(target));

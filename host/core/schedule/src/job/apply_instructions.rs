@@ -22,7 +22,7 @@ impl Job {
                     && !self.is_in_stage(node)
                     && !self.is_gone_and_out(node) =>
             {
-                return Some("it takes no part in the job's present stage".into());
+                return Some("it is not part of the job's current stage".into());
             }
             Instruction::Set(JobSetting::YesThrough(ref stage)) => {
                 return self.policy.unknown_stage_error(stage);
@@ -48,7 +48,7 @@ impl Job {
             | Instruction::Set(_) => return None,
         };
         match self.phase(node) {
-            None => Some("it is no target of this job".into()),
+            None => Some("it is not a target of this job".into()),
             // While the node's command runs, or another node has its address, only the operator
             // knows that it will not come back.
             Some(_)
@@ -76,7 +76,7 @@ impl Job {
         now: u64,
     ) -> Vec<Transition> {
         if issued.instruction == Instruction::Stop {
-            let refused = Some("the run that it was to stop is over".into());
+            let refused = Some("the run that it was meant to stop has already ended".into());
             self.record(Transition::Instructed { issued, refused }, now);
         } else {
             self.on_instruction(issued, now);

@@ -88,9 +88,9 @@ impl Job {
         let limited = self.round_durations.median_ms().is_some_and(|median| 2 * median > longest);
         self.round_durations.add(duration_ms);
         (duration_ms > longest).then(|| {
-            let hint = if limited { "; a longer --nodetool-timeout allows more" } else { "" };
+            let hint = if limited { "; raise --nodetool-timeout to allow more" } else { "" };
             format!(
-                "most nodes gave their view of it {} s after they were asked: {} s are the most that counts{hint}",
+                "status poll too slow: most nodes took {} s to answer, and the limit is {} s{hint}",
                 duration_ms.div_ceil(1000),
                 longest / 1000
             )

@@ -277,6 +277,6 @@ impl Job {
     pub(super) fn next_soak_index(&self) -> Result<usize, String> {
         let soaks = |index: &usize| self.policy.stages[*index].planned.soak_ms > 0;
         let index = (self.state.stages.len()..self.policy.stages.len()).find(soaks);
-        index.ok_or_else(|| "no stage that is still to come has a soak".into())
+        index.ok_or_else(|| "no remaining stage has a soak".into())
     }
 }

@@ -41,7 +41,7 @@ impl Job {
                 let agreed = views().all(|view| Some(&view.shape) == shape);
                 let reason = match agreed {
                     true => HoldReason::TopologyOutdated(format!(
-                        "{address} changed its place in the ring"
+                        "{address} changed its position in the ring"
                     )),
                     false => {
                         let shapes = views().map(|view| (name(view.observer), &view.shape));
@@ -51,17 +51,17 @@ impl Job {
                 (reason, agreed && !own_only)
             }
             (None, Some(version)) => (
-                HoldReason::TopologyOutdated(format!(
-                    "the schema changed, its version is {version}"
-                )),
+                HoldReason::TopologyOutdated(format!("the schema changed to version {version}")),
                 true,
             ),
             (None, None) if unsettled => (
-                HoldReason::TopologyOutdated("the schema hadn't settled when it was read".into()),
+                HoldReason::TopologyOutdated(
+                    "the nodes disagreed on the schema when it was read".into(),
+                ),
                 true,
             ),
             (None, None) if round.schema.is_none() => {
-                (HoldReason::TopologyOutdated("nobody told the schema's version".into()), false)
+                (HoldReason::TopologyOutdated("no node reported the schema version".into()), false)
             }
             (None, None) => {
                 if !self.reading_topology {
@@ -118,14 +118,14 @@ impl Job {
     fn foreign_cluster_error(&self, topology: &Topology) -> Option<String> {
         let (own, shown) = (&self.topology.cluster, &topology.cluster);
         if own != shown {
-            return Some(format!("it is of the cluster {shown}, not of {own}"));
+            return Some(format!("it belongs to cluster {shown}, not to {own}"));
         }
         let host_ids = |topology: &Topology| -> BTreeSet<HostId> {
             topology.nodes.iter().filter_map(|node| node.host_id.clone()).collect()
         };
         let own = host_ids(&self.topology);
         let strange = !own.is_empty() && own.is_disjoint(&host_ids(topology));
-        strange.then(|| "none of its nodes is one of this job's: it is another cluster's".into())
+        strange.then(|| "it belongs to another cluster: it shares no node with this job".into())
     }
 
     /// Returns a keyspace that tolerates no outage in the new topology but did in the old one, and
@@ -246,10 +246,10 @@ fn views_differ_reason(found: Vec<RingDispute>, address: Address) -> HoldReason 
     let more = found.len().saturating_sub(1) as u32;
     match found.into_iter().next() {
         Some(dispute) => HoldReason::ViewsDiffer { dispute: Box::new(dispute), more },
-        None => HoldReason::TopologyOutdated(format!("observers show {address} differently")),
+        None => HoldReason::TopologyOutdated(format!("the polled nodes disagree about {address}")),
     }
 }
 
 fn unreadable_reason(reason: &str) -> HoldReason {
-    HoldReason::TopologyOutdated(format!("it can't be read: {reason}"))
+    HoldReason::TopologyOutdated(format!("the last attempt failed: {reason}"))
 }
