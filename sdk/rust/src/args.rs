@@ -41,7 +41,7 @@ impl Args {
     /// # Errors
     /// A value of another type.
     pub fn texts(&self, name: &str) -> Result<Vec<String>, Failure> {
-        self.read_all(name, "a list of texts", |one| one.as_str().map(ToOwned::to_owned))
+        self.read_all(name, "a list of strings", |one| one.as_str().map(ToOwned::to_owned))
     }
 
     /// Whether a flag was given.
@@ -57,7 +57,7 @@ impl Args {
     /// # Errors
     /// A value of another type.
     pub fn integer(&self, name: &str) -> Result<Option<i64>, Failure> {
-        self.read(name, "a whole number", Value::as_i64)
+        self.read(name, "an integer", Value::as_i64)
     }
 
     /// Every whole number of a repeated argument; empty where none was given.
@@ -65,7 +65,7 @@ impl Args {
     /// # Errors
     /// A value of another type.
     pub fn integers(&self, name: &str) -> Result<Vec<i64>, Failure> {
-        self.read_all(name, "a list of whole numbers", Value::as_i64)
+        self.read_all(name, "a list of integers", Value::as_i64)
     }
 
     /// A duration in milliseconds.
@@ -120,14 +120,14 @@ impl Args {
             && !names.iter().any(|one| one == name)
         {
             let has = if names.is_empty() { "none".into() } else { names.join(", ") };
-            let message = format!("the manifest has no argument {name}; it has {has}");
+            let message = format!("argument {name} is not in the manifest (declared: {has})");
             return Err(Failure::usage(message));
         }
         match self.values.get(name) {
             None | Some(Value::Null) => Ok(None),
             Some(value) => match read(value) {
                 Some(value) => Ok(Some(value)),
-                None => Err(Failure::usage(format!("the argument {name} isn't {what}"))),
+                None => Err(Failure::usage(format!("argument {name} is not {what}"))),
             },
         }
     }
@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn a_value_of_another_type_names_the_argument() {
         let failure = args(json!({"d": "90s"})).duration_ms("d").unwrap_err();
-        assert_eq!(failure, Failure::usage("the argument d isn't a duration"));
+        assert_eq!(failure, Failure::usage("argument d is not a duration"));
         assert!(args(json!({"l": ["a", 1]})).texts("l").is_err());
     }
 
@@ -167,7 +167,7 @@ mod tests {
         let days = crate::argument("days", crate::ArgumentKind::Integer, "h");
         let args = args(json!({"days": 3})).declared(&[days]);
         assert_eq!(args.integer("days"), Ok(Some(3)));
-        let message = "the manifest has no argument day; it has days";
+        let message = "argument day is not in the manifest (declared: days)";
         assert_eq!(args.integer("day"), Err(Failure::usage(message)));
     }
 
@@ -178,6 +178,6 @@ mod tests {
         assert_eq!(args.durations_ms("times"), Ok(vec![0, 1500]));
         assert_eq!(args.integers("none"), Ok(vec![]));
         let failure = args.durations_ms("ints").unwrap_err();
-        assert_eq!(failure, Failure::usage("the argument ints isn't a list of durations"));
+        assert_eq!(failure, Failure::usage("argument ints is not a list of durations"));
     }
 }

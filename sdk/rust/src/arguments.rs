@@ -17,12 +17,12 @@ use std::time::Duration;
 ///     /// The service to restart.
 ///     #[argument(default = "cassandra")]
 ///     service: String,
-///     /// Skip nodes that run this release.
+///     /// Skip nodes that run this version.
 ///     unless_version: Option<String>,
-///     /// Fail where the node isn't healthy by then.
+///     /// Fail if the node is not healthy after this time.
 ///     #[argument(default = "10m")]
 ///     wait_timeout: Duration,
-///     /// Don't drain it before.
+///     /// Do not drain the node first.
 ///     #[argument(conflicts = "unless-version")]
 ///     quick: bool,
 /// }
@@ -142,7 +142,7 @@ single! {
 }
 
 fn whole<T: TryFrom<i64>>(number: i64, name: &str) -> Result<T, Failure> {
-    let wrong = |_| Failure::usage(format!("--{name} {number}: it is too small or too large"));
+    let wrong = |_| Failure::usage(format!("--{name} {number} is out of range"));
     number.try_into().map_err(wrong)
 }
 
@@ -227,6 +227,6 @@ mod tests {
         let missing = All::read(&args([("at-most", json!(2))])).unwrap_err();
         assert_eq!(missing, Failure::usage("--text is missing"));
         let wrong = All::read(&args([("text", json!("x")), ("at-most", json!(-1))])).unwrap_err();
-        assert_eq!(wrong.message, "--at-most -1: it is too small or too large");
+        assert_eq!(wrong.message, "--at-most -1 is out of range");
     }
 }

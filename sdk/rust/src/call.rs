@@ -61,7 +61,7 @@ impl Output {
     pub fn text(&self) -> Result<String, Failure> {
         if self.is_truncated() {
             let message =
-                format!("it printed {} bytes, too many to be read whole", self.total_bytes);
+                format!("output is too long to read in full ({} bytes)", self.total_bytes);
             return Err(Failure::new("truncated", message));
         }
         Ok(self.joined())
@@ -147,7 +147,7 @@ impl CallError {
 
     /// It can't be known whether it happened.
     pub fn lost(why: impl fmt::Display) -> Self {
-        Self::new("lost", format!("lost, it can't be known whether it ended: {why}"))
+        Self::new("lost", format!("result unknown: {why}"))
     }
 }
 
@@ -156,7 +156,7 @@ impl fmt::Display for CallError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)?;
         match last_line(&self.extra.stderr).or_else(|| last_line(&self.extra.stdout)) {
-            Some(line) => write!(f, "; it had printed: {line}"),
+            Some(line) => write!(f, "; last output: {line}"),
             None => Ok(()),
         }
     }
@@ -197,7 +197,7 @@ mod tests {
         output.total_bytes = 1000;
         let failure = output.text().unwrap_err();
         assert_eq!(failure.code, "truncated");
-        assert_eq!(failure.message, "it printed 1000 bytes, too many to be read whole");
+        assert_eq!(failure.message, "output is too long to read in full (1000 bytes)");
     }
 
     #[test]
@@ -231,7 +231,7 @@ mod tests {
         let mut error = CallError::timed_out(500);
         assert_eq!(error.to_string(), "timed out after 500 ms");
         error.extra.stdout = "one\ntwo\n".into();
-        assert_eq!(error.to_string(), "timed out after 500 ms; it had printed: two");
+        assert_eq!(error.to_string(), "timed out after 500 ms; last output: two");
     }
 
     #[test]
@@ -239,7 +239,7 @@ mod tests {
         let mut error = CallError::timed_out(5);
         error.extra.stdout = "half\n".into();
         let failure = Failure::from(error.clone()).because("cleanup");
-        assert_eq!(failure.message, "cleanup: timed out after 5 ms; it had printed: half");
+        assert_eq!(failure.message, "cleanup: timed out after 5 ms; last output: half");
         assert_eq!((failure.code.as_str(), failure.extra), ("timed-out", error.extra));
     }
 }

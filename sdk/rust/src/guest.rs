@@ -63,7 +63,7 @@ pub struct Real;
 pub fn describe(manifest: &impl Serialize) -> String {
     match serde_json::to_string(manifest) {
         Ok(text) => text,
-        Err(error) => panic!("the manifest can't be written as JSON: {error}"),
+        Err(error) => panic!("cannot encode the manifest as JSON: {error}"),
     }
 }
 
@@ -104,13 +104,16 @@ pub fn run<A: Arguments>(
 
 /// Reads a document of the host's.
 fn given<T: for<'a> serde::Deserialize<'a>>(what: &str, text: &str) -> Result<T, Failure> {
-    serde_json::from_str(text)
-        .map_err(|error| Failure::new("contract", format!("the host's {what}: {error}")))
+    serde_json::from_str(text).map_err(|error| {
+        Failure::new("contract", format!("cannot parse {what} from quorate: {error}"))
+    })
 }
 
 fn written(answer: impl Serialize) -> Result<String, Error> {
     let text = serde_json::to_string(&answer);
-    text.map_err(|error| Failure::new("contract", format!("its answer: {error}")).into())
+    text.map_err(|error| {
+        Failure::new("contract", format!("cannot encode the result: {error}")).into()
+    })
 }
 
 impl From<Failure> for Error {
@@ -259,7 +262,8 @@ impl Tunables for Real {
 }
 
 fn asked(wish: &impl Serialize) -> Result<String, CallError> {
-    serde_json::to_string(wish).map_err(|error| contract(format!("the request: {error}")))
+    serde_json::to_string(wish)
+        .map_err(|error| contract(format!("cannot encode the request: {error}")))
 }
 
 fn finished(result: Result<types::Finished, Error>) -> Result<Finished, CallError> {
@@ -281,7 +285,8 @@ fn read<T: for<'a> serde::Deserialize<'a>>(
     answer: Result<String, Error>,
 ) -> Result<T, CallError> {
     let text = answer.map_err(call_error)?;
-    serde_json::from_str(&text).map_err(|error| contract(format!("the host's {what}: {error}")))
+    serde_json::from_str(&text)
+        .map_err(|error| contract(format!("cannot parse {what} from quorate: {error}")))
 }
 
 fn contract(message: String) -> CallError {

@@ -79,6 +79,9 @@ pub use quorate_contract::{
 };
 pub use quorate_sdk_derive::Arguments;
 
+/// The version of this SDK. The SDKs of all languages share it.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// The condition that every gate of the node holds in one observation round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Healthy;

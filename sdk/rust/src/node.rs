@@ -129,7 +129,7 @@ impl<H: Host> Node<H> {
         let title = format!("nodetool {}", args.join(" "));
         let act = move |request: &Request| match request.stdin.is_empty() {
             true => self.host.run_nodetool(&args, request),
-            false => Err(CallError::new("invalid", "nodetool reads no standard input")),
+            false => Err(CallError::new("invalid", "nodetool does not accept standard input")),
         };
         self.call(title, Box::new(act))
     }

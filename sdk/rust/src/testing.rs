@@ -137,15 +137,15 @@ impl Scripted {
     /// With the calls that are left.
     pub fn assert_finished(&self) {
         let left: Vec<_> = self.0.borrow().script.iter().map(|(call, _)| call.clone()).collect();
-        assert!(left.is_empty(), "calls that didn't come: {left:?}");
+        assert!(left.is_empty(), "expected calls were not made: {left:?}");
     }
 
     fn next(&self, call: &str) -> Reply {
         let next = self.0.borrow_mut().script.pop_front();
         match next {
             Some((expected, reply)) if expected == call => reply,
-            Some((expected, _)) => panic!("called `{call}`, the script expects `{expected}`"),
-            None => panic!("called `{call}` after the script's end"),
+            Some((expected, _)) => panic!("expected the call `{expected}`, got `{call}`"),
+            None => panic!("expected no more calls, got `{call}`"),
         }
     }
 
@@ -153,7 +153,7 @@ impl Scripted {
         match self.next(call) {
             Reply::Finished(finished) => Ok(finished),
             Reply::Error(error) => Err(error),
-            other => panic!("`{call}` is an action and was scripted as {other:?}"),
+            other => panic!("`{call}` needs Reply::Finished, got {other:?}"),
         }
     }
 
@@ -164,7 +164,7 @@ impl Scripted {
                     .unwrap_or_else(|error| panic!("`{call}`: {error}")))
             }
             Reply::Error(error) => Err(error),
-            other => panic!("`{call}` gives a document and was scripted as {other:?}"),
+            other => panic!("`{call}` needs Reply::Json, got {other:?}"),
         }
     }
 
@@ -182,7 +182,7 @@ impl Scripted {
         match self.next(call) {
             Reply::Node(facts) => Ok(facts),
             Reply::Error(error) => Err(error),
-            other => panic!("`{call}` gives facts and was scripted as {other:?}"),
+            other => panic!("`{call}` needs Reply::Node, got {other:?}"),
         }
     }
 }
@@ -300,7 +300,7 @@ impl Files for Scripted {
         match self.next(&format!("read {path}")) {
             Reply::Content(content) => Ok(content),
             Reply::Error(error) => Err(error),
-            other => panic!("`read {path}` gives a file and was scripted as {other:?}"),
+            other => panic!("`read {path}` needs Reply::Content, got {other:?}"),
         }
     }
 

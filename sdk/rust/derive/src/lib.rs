@@ -16,7 +16,7 @@ pub fn arguments(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 fn expand(input: &DeriveInput) -> Result<TokenStream> {
     let fields = match &input.data {
         Data::Struct(data) => &data.fields,
-        _ => return Err(Error::new(input.span(), "arguments are the fields of a struct")),
+        _ => return Err(Error::new(input.span(), "Arguments can only be derived for a struct")),
     };
     let Fields::Named(fields) = fields else {
         return Err(Error::new(input.span(), "each argument needs a name: use named fields"));
@@ -44,10 +44,7 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
     let name = name.trim_start_matches("r#").replace('_', "-");
     let help = help(&field.attrs);
     if help.is_empty() {
-        return Err(Error::new(
-            field.span(),
-            "its documentation is what --help says: write a line",
-        ));
+        return Err(Error::new(field.span(), "add a doc comment: it becomes the flag's help"));
     }
     let mut changes = Vec::new();
     for attribute in field.attrs.iter().filter(|attribute| attribute.path().is_ident("argument")) {
@@ -70,7 +67,7 @@ fn argument(field: &Field) -> Result<(TokenStream, TokenStream)> {
             } else if is("program") {
                 changes.push(quote! { argument.program = true; });
             } else {
-                let known = "there are default, conflicts, file, program, trailing and tunable";
+                let known = "expected default, conflicts, file, program, trailing or tunable";
                 return Err(meta.error(known));
             }
             Ok(())
