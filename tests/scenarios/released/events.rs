@@ -96,7 +96,7 @@ fn every_documented_event_has_a_sample() {
     files.extend(of_all_releases("other-events.jsonl"));
     let events = files.iter().flat_map(|file| json_lines(&text(file)));
     let sampled: BTreeSet<_> = events.map(|it| it["event"].as_str().unwrap().to_owned()).collect();
-    let page = text(&golden("../../docs/json.md"));
+    let page = text(&golden("../../docs/reference/json.md"));
     let headings = page.lines().filter_map(|line| line.strip_prefix("### `")?.strip_suffix('`'));
     let documented: BTreeSet<_> = headings.map(str::to_owned).collect();
     assert_eq!(documented, sampled, "new events need samples in tests/golden/unreleased");

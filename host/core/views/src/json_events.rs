@@ -1,4 +1,4 @@
-//! Renders a job's events as JSON objects. `docs/json.md` describes each.
+//! Renders a job's events as JSON objects. `docs/reference/json.md` describes each.
 use crate::{
     event_lines::call_texts,
     forecast::windows_json,

@@ -1,4 +1,4 @@
-//! The events of `--output json`: one of each kind, as `docs/json.md` shows them.
+//! The events of `--output json`: one of each kind, as `docs/reference/json.md` shows them.
 
 use quorate_fixtures::ClusterFixture;
 use quorate_journal::{
@@ -286,17 +286,17 @@ fn example_span(page: &str, name: &str) -> Option<(usize, usize)> {
 
 #[test]
 fn documentation_matches_each_event() {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../docs/json.md");
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/json.md");
     let mut page = std::fs::read_to_string(&path).unwrap();
     let examples = examples();
     for (name, event) in &examples {
-        let (from, to) =
-            example_span(&page, name).unwrap_or_else(|| panic!("docs/json.md: no {name}"));
+        let (from, to) = example_span(&page, name)
+            .unwrap_or_else(|| panic!("docs/reference/json.md: no {name}"));
         let text = format!("{event}\n");
         if std::env::var_os("UPDATE_EXPECTED").is_some() {
             page.replace_range(from..to, &text);
         }
-        assert_eq!(&page[from..from + text.len()], text, "docs/json.md, {name}");
+        assert_eq!(&page[from..from + text.len()], text, "docs/reference/json.md, {name}");
     }
     if std::env::var_os("UPDATE_EXPECTED").is_some() {
         std::fs::write(&path, &page).unwrap();
