@@ -17,7 +17,7 @@ ROLE, PASSWORD = CQL_LOGIN
 # The part of the password that looks the same however it is quoted.
 CORE = PASSWORD[:10]
 
-# Those that docs/cql.md says to grant.
+# Those that docs/reference/cql.md says to grant.
 VIEWS = ("thread_pools", "settings", "gossip_info", "streaming", "pending_hints")
 
 

@@ -3,7 +3,7 @@ use quorate_engine::{Detail, EngineError, EngineErrorKind};
 use quorate_views::{ErrorView, error_json};
 use std::fmt::Write;
 
-/// Exit codes; `docs/commands.md` lists them.
+/// Exit codes; `docs/reference/exit-codes.md` lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ExitStatus {
     /// Some node failed.

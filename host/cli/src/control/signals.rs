@@ -1,4 +1,4 @@
-//! Handles the signals that request a stop, and escalates repeated ones. `docs/commands.md`
+//! Handles the signals that request a stop, and escalates repeated ones. `docs/reference/jobs.md`
 //! describes the same for operators.
 //!
 //! A signal goes to the newest listener: a running job, the countdown before one, or the demo.

@@ -126,7 +126,8 @@ fn no_shape_needs_more_waves_than_cstar() {
         let bound = quorum.bound.waves;
         let _ = writeln!(table, "| {name} | {median} | {pairs} | {budgets} | {bound} |");
     }
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../docs/waves.md");
+    let path =
+        PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/scheduling.md");
     let doc = std::fs::read_to_string(&path).unwrap();
     let (before, rest) = doc.split_once("<!-- table -->\n").unwrap();
     let (_, after) = rest.split_once("<!-- end -->").unwrap();
@@ -134,7 +135,11 @@ fn no_shape_needs_more_waves_than_cstar() {
     if std::env::var_os("UPDATE_EXPECTED").is_some() {
         std::fs::write(&path, &now).unwrap();
     }
-    assert_eq!(now, std::fs::read_to_string(&path).unwrap(), "docs/waves.md (UPDATE_EXPECTED=1)");
+    assert_eq!(
+        now,
+        std::fs::read_to_string(&path).unwrap(),
+        "docs/reference/scheduling.md (UPDATE_EXPECTED=1)"
+    );
 }
 
 #[test]
