@@ -42,6 +42,7 @@ mod par;
 mod plans;
 mod plugin_authoring;
 mod plugin_limits;
+mod plugin_sources;
 mod plugin_updates;
 mod plugins;
 mod procedure_helpers;

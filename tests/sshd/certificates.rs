@@ -93,8 +93,8 @@ async fn error_names_rejected_certificates() {
     let error = server.ssh().query(&["true"]).await.unwrap_err();
     for part in [
         "certificate \"a test\" of",
-        "nothing-there: is not there",
-        "a-host: is the certificate of a host",
+        "nothing-there: file not found",
+        "a-host: is a host certificate",
     ] {
         assert!(error.message.contains(part), "{part}: {error}");
     }
@@ -147,7 +147,7 @@ async fn trusts_host_certificate_of_known_authority() {
 async fn refuses_invalid_host_certificate() {
     for (options, problem) in [
         (&["-n", "other"][..], "is for other, not for 127.0.0.1"),
-        (&["-n", "127.0.0.1", "-V", "20200101:20200102"], "is not valid any more"),
+        (&["-n", "127.0.0.1", "-V", "20200101:20200102"], "days ago"),
     ] {
         let (server, authority) = server_with_host_certificate(options);
         fs::write(server.known_hosts(), format!("@cert-authority * {authority}\n")).unwrap();

@@ -132,7 +132,7 @@ async fn refuses_key_in_revocation_list() {
     server.configure("RevokedHostKeys ~/revoked\nStrictHostKeyChecking no\n");
     let error = server.ssh().query(&["true"]).await.unwrap_err();
     assert_eq!(error.kind, TransportErrorKind::HostKey);
-    assert!(error.message.contains("revoked by"), "{error}");
+    assert!(error.message.contains("revoked in"), "{error}");
     fs::write(&list, "").unwrap();
     assert_login_works(&server.ssh()).await;
 }

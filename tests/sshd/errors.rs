@@ -262,7 +262,7 @@ async fn a_name_without_an_address() {
     let server = TestSshd::start();
     let error = server.ssh().query_at("no-such-host.invalid", &["true"]).await.unwrap_err();
     // The resolver's own words.
-    let words = error.message.split_once("looked up: ").unwrap().1.to_owned();
+    let words = error.message.split_once("no-such-host.invalid: ").unwrap().1.to_owned();
     assert_error("name without an address", &error, &[(&words, "WORDS")]);
 }
 

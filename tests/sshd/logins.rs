@@ -140,7 +140,7 @@ async fn reports_server_requiring_second_method() {
     let error = server.ssh().query(&["true"]).await.unwrap_err();
     assert_eq!(error.kind, TransportErrorKind::Authentication);
     assert!(
-        error.message.contains("wants another method")
+        error.message.contains("requires another method")
             && error.message.contains("keyboard-interactive"),
         "{error}"
     );

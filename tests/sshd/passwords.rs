@@ -85,7 +85,7 @@ async fn changed_host_key_gets_no_password() {
         let error = client.query(&["true"]).await.unwrap_err();
         assert_eq!(error.kind, TransportErrorKind::Authentication, "{config}");
         let place = format!("{}:1 has ssh-ed25519", server.known_hosts().display());
-        for part in ["password and keyboard-interactive were left out", "CHANGED", &place] {
+        for part in ["password and keyboard-interactive were not tried", "CHANGED", &place] {
             assert!(error.message.contains(part), "{part}: {error}");
         }
         let fix = format!("ssh-keygen -R '[127.0.0.1]:{}' -f ", server.port);
@@ -117,7 +117,7 @@ async fn changed_host_key_allows_only_key_logins() {
         server.configure("StrictHostKeyChecking no\n");
         let error = server.ssh_with(with_password(PASSWORD)).query(&["true"]).await.unwrap_err();
         assert!(
-            error.message.contains("were left out, because its host key has CHANGED"),
+            error.message.contains("were not tried, because the host key has CHANGED"),
             "{error}"
         );
         assert!(!was_offered_a_password(&server), "{}", server.log());
@@ -135,8 +135,7 @@ async fn jump_host_gets_no_password() {
     let error = node.ssh_with(with_password(PASSWORD)).query_at("n1", &["true"]).await.unwrap_err();
     assert_eq!(error.kind, TransportErrorKind::Authentication);
     assert!(error.message.starts_with("jump host "), "{error}");
-    for part in
-        ["User in the ssh_config", "a jump host gets no password", "give it a key, or an agent"]
+    for part in ["User in the ssh_config", "the password only to nodes", "needs a key or an agent"]
     {
         assert!(error.hint.contains(part), "{part}: {}", error.hint);
     }
@@ -145,7 +144,7 @@ async fn jump_host_gets_no_password() {
     // A changed key is told as well.
     remember_another_key(&jump, &node);
     let error = node.ssh_with(with_password(PASSWORD)).query_at("n1", &["true"]).await.unwrap_err();
-    assert!(error.message.contains("were left out, because its host key has CHANGED"), "{error}");
+    assert!(error.message.contains("were not tried, because the host key has CHANGED"), "{error}");
     assert!(
         error.hint.contains(&format!("ssh-keygen -R '[127.0.0.1]:{}'", jump.port)),
         "{error:?}"

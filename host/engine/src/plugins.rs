@@ -207,9 +207,10 @@ impl PluginManager {
         name: &PluginName,
         kind: ComponentKind,
     ) -> Result<(), EngineError> {
-        let taken = |by: &str| Err(EngineError::usage(format!("{name} is the name of {by}")));
+        let taken =
+            |by: &str| Err(EngineError::usage(format!("the name {name} is already used by {by}")));
         if is_reserved(name, kind) {
-            return taken(&format!("a {kind} that comes with quorate"));
+            return taken(&format!("a built-in {kind}"));
         }
         if kind == ComponentKind::Command {
             let scripts = ScriptDirectories::new(&self.home, std::env::home_dir().as_deref());
@@ -218,7 +219,7 @@ impl PluginManager {
             }
         }
         match self.list()?.iter().any(|plugin| plugin.name == *name) {
-            true => taken("a plugin that is installed"),
+            true => taken("an installed plugin"),
             false => Ok(()),
         }
     }
@@ -235,7 +236,7 @@ impl PluginManager {
         alias: Option<&str>,
     ) -> Result<(PluginName, LockEntry), EngineError> {
         let version = Version::parse(manifest.version()).map_err(|error| {
-            let what = format!("its version {} can't be used: {error}", manifest.version());
+            let what = format!("invalid plugin version {}: {error}", manifest.version());
             EngineError::unreadable(what).at(&candidate.source)
         })?;
         let own_name =

@@ -19,7 +19,7 @@ const STICKY: u32 = 0o1000;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TrustError {
     /// A step cannot be inspected.
-    #[error("{} can't be looked at: {error}", step.display())]
+    #[error("cannot access {}: {error}", step.display())]
     Unreadable {
         /// The step.
         step: PathBuf,
@@ -27,7 +27,7 @@ pub(crate) enum TrustError {
         error: io::Error,
     },
     /// The links on the path form a loop.
-    #[error("its links lead in a circle")]
+    #[error("too many levels of symbolic links")]
     LinkLoop,
     /// A step belongs neither to this user nor to root.
     #[error("{} belongs to another user (uid {uid})", step.display())]
@@ -38,7 +38,7 @@ pub(crate) enum TrustError {
         uid: u32,
     },
     /// Users other than its owner may write to a step.
-    #[error("others may write to {}", step.display())]
+    #[error("{} is writable by other users", step.display())]
     Writable {
         /// The step.
         step: PathBuf,

@@ -64,7 +64,10 @@ fn invalid_script_is_reported_and_hides_no_other() {
     let results = names_or_errors(folder.path());
     assert!(results[0].starts_with("DIR/bad.sh:2: there is no key `strategi`"), "{results:?}");
     assert_eq!(results[1], "good");
-    assert!(results[2].starts_with("DIR/two words: `two words` can't be the name"), "{results:?}");
+    assert!(
+        results[2].starts_with("DIR/two words: invalid command name `two words`"),
+        "{results:?}"
+    );
 }
 
 #[test]
@@ -99,10 +102,10 @@ fn rejects_special_files_without_blocking() {
     symlink("circle", folder.path().join("circle")).unwrap();
     let results = names_or_errors(folder.path());
     let expected = [
-        "DIR/circle: its links lead in a circle",
-        "DIR/gone: DIR/nowhere can't be looked at: No such file",
-        "DIR/pipe: it is no regular file",
-        "DIR/socket: it is no regular file",
+        "DIR/circle: too many levels of symbolic links",
+        "DIR/gone: cannot access DIR/nowhere: No such file",
+        "DIR/pipe: not a regular file",
+        "DIR/socket: not a regular file",
     ];
     assert_eq!(results.len(), expected.len());
     for (results, expected) in results.iter().zip(expected) {
@@ -118,7 +121,7 @@ fn rejects_file_writable_by_others() {
         fs::set_permissions(&file, Permissions::from_mode(mode)).unwrap();
         let results = names_or_errors(folder.path());
         assert_eq!(
-            results[0].ends_with("on your nodes: chmod go-w DIR/a"),
+            results[0].ends_with("protect it with: chmod go-w DIR/a"),
             is_refused,
             "{results:?}"
         );

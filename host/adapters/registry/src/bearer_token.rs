@@ -33,7 +33,7 @@ pub(crate) fn fetch_token(
         access_token: Option<String>,
     }
 
-    let realm = http.check_url(realm, "has its tokens made at")?;
+    let realm = http.check_url(realm, "uses a token service at")?;
     let host = realm.host().unwrap_or_default().to_owned();
     let service = service.map(|service| ("service", service));
     let has_login = login.is_some();
@@ -57,24 +57,28 @@ pub(crate) fn fetch_token(
         }
     };
     let response = response.map_err(|error| {
-        http.error(&format!("{host}, which makes its tokens: {}", http.describe_error(&error)))
+        http.error(&format!(
+            "cannot reach the token service {host}: {}",
+            http.describe_error(&error)
+        ))
     })?;
     let status = response.status().as_u16();
     if status != 200 {
-        let login =
-            if has_login { "doesn't take the login that is kept here" } else { "wants a login" };
+        let login = if has_login { "rejected the stored login" } else { "requires a login" };
         return Err(match status {
-            400 | 401 | 403 => http
-                .error(&format!("{host}, which makes its tokens, {login} (status {status})"))
-                .hint(format!("check the name, or {}", log_in_hint(&http.reference.host))),
-            _ => http.error(&format!("{host}, which makes its tokens, answered with {status}")),
+            400 | 401 | 403 => {
+                http.error(&format!("the token service {host} {login} (status {status})")).hint(
+                    format!("check the repository name, or {}", log_in_hint(&http.reference.host)),
+                )
+            }
+            _ => http.error(&format!("the token service {host} returned status {status}")),
         });
     }
     let (bytes, _) = http.read_body(response, MAX_RESPONSE_BYTES)?;
     // The parse error could quote the token.
     let response = serde_json::from_slice::<TokenResponse>(&bytes).ok();
     let token = response.and_then(|response| response.token.or(response.access_token));
-    token.ok_or_else(|| http.error(&format!("{host}, which makes its tokens, gave none")))
+    token.ok_or_else(|| http.error(&format!("the token service {host} returned no token")))
 }
 
 /// Returns the code of an error response, such as `MANIFEST_UNKNOWN`. The rest of the response is

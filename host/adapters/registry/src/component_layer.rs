@@ -33,9 +33,9 @@ pub(crate) fn find_layer(
     let bytes = check_size(blobs.manifest(&entry.digest)?, entry.size, at)?;
     match manifest::parse(&bytes, at)? {
         OciManifest::Component(layer) => Ok((digest, layer)),
-        OciManifest::Index(_) => Err(RegistryError::new(format!(
-            "{at}: it is an index of indexes, and only one is read"
-        ))),
+        OciManifest::Index(_) => {
+            Err(RegistryError::new(format!("{at}: nested indexes are not supported")))
+        }
     }
 }
 
@@ -54,5 +54,7 @@ pub(crate) fn check_size(bytes: Vec<u8>, size: u64, at: &str) -> Result<Vec<u8>,
         return Ok(bytes);
     }
     let received = bytes.len();
-    Err(RegistryError::new(format!("{at}: {received} bytes came where its manifest says {size}")))
+    Err(RegistryError::new(format!(
+        "{at}: received {received} bytes, but the manifest says {size}"
+    )))
 }

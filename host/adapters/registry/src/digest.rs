@@ -51,12 +51,12 @@ impl FromStr for OciDigest {
             }
             Some((other, _)) if other != "sha256" && other.chars().all(char::is_alphanumeric) => {
                 Err(RegistryError::new(format!(
-                    "{:?} is a digest of an algorithm that isn't read here: only sha256 is",
+                    "unsupported digest algorithm in {:?}: only sha256 is supported",
                     crate::error::sanitize(text)
                 )))
             }
             _ => Err(RegistryError::new(format!(
-                "{:?} is no digest: one is sha256: and 64 digits of 0-9 and a-f",
+                "invalid digest {:?}: expected sha256: followed by 64 digits of 0-9 and a-f",
                 crate::error::sanitize(text)
             ))),
         }
@@ -114,10 +114,10 @@ mod tests {
         for (bad, why) in [
             (format!("sha512:{0}{0}", good.hex()), "only sha256"),
             (good.as_str().to_uppercase(), "only sha256"),
-            (format!("sha256:{}", good.hex().to_uppercase()), "no digest"),
-            (format!("sha256:../{}", &good.hex()[3..]), "no digest"),
-            (good.as_str()[..70].to_owned(), "no digest"),
-            (good.hex().to_owned(), "no digest"),
+            (format!("sha256:{}", good.hex().to_uppercase()), "invalid digest"),
+            (format!("sha256:../{}", &good.hex()[3..]), "invalid digest"),
+            (good.as_str()[..70].to_owned(), "invalid digest"),
+            (good.hex().to_owned(), "invalid digest"),
         ] {
             let error = bad.parse::<OciDigest>().unwrap_err();
             assert!(error.message.contains(why), "{bad}: {error}");

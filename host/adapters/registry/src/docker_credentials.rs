@@ -81,7 +81,7 @@ pub(crate) fn login(directory: &Path, host: &str) -> Result<Option<RegistryLogin
     // Serde's errors may quote the file's contents, so report only the position.
     let configuration: DockerConfig = serde_json::from_slice(&text).map_err(|error| {
         let (line, column) = (error.line(), error.column());
-        wrong(&format!("it can't be read from line {line}, column {column} on"))
+        wrong(&format!("cannot parse the file at line {line}, column {column}"))
     })?;
     let key = if host == "docker.io" { DOCKER_HUB_KEY } else { host };
     let helper = configuration.cred_helpers.get(key).unwrap_or(&configuration.creds_store);
@@ -95,14 +95,14 @@ pub(crate) fn login(directory: &Path, host: &str) -> Result<Option<RegistryLogin
     });
     stored.map_or(Ok(None), |stored| {
         stored.login().ok_or_else(|| {
-            wrong(&format!("its login for {host} can't be read")).hint(log_in_hint(host))
+            wrong(&format!("the stored login for {host} is invalid")).hint(log_in_hint(host))
         })
     })
 }
 
 /// Returns the hint for a registry that demands a login.
 pub(crate) fn log_in_hint(host: &str) -> String {
-    format!("log in with `docker login {host}` or `oras login {host}`; quorate reads their file")
+    format!("log in with `docker login {host}` or `oras login {host}`; quorate uses that login")
 }
 
 /// Returns the directory of `config.json`: `$DOCKER_CONFIG`, or `~/.docker`.
@@ -146,7 +146,7 @@ fn query_helper(
     if !helper.chars().all(is_name) {
         let name = sanitize(helper);
         return Err(RegistryError::new(format!(
-            "{}: {name:?} can't be a program's name",
+            "{}: invalid credential helper name {name:?}",
             path.display()
         )));
     }
@@ -161,8 +161,11 @@ fn run_helper(
 ) -> Result<Option<RegistryLogin>, RegistryError> {
     let failed = |why: &str| {
         // What it printed may be secret.
-        RegistryError::new(format!("{program}, which {} names, {why}", path.display()))
-            .hint(format!("`echo {key} | {program} get` shows what it says"))
+        RegistryError::new(format!(
+            "the credential helper {program} (set in {}) {why}",
+            path.display()
+        ))
+        .hint(format!("run `echo {key} | {program} get` to see its output"))
     };
     let mut child = Command::new(program)
         .arg("get")
@@ -170,7 +173,7 @@ fn run_helper(
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
-        .map_err(|error| failed(&format!("can't be started: {error}")))?;
+        .map_err(|error| failed(&format!("cannot be started: {error}")))?;
     if let Some(mut stdin) = child.stdin.take() {
         // If it does not read its input, its exit status shows the result.
         let _ = stdin.write_all(key.as_bytes());
@@ -187,7 +190,7 @@ fn run_helper(
         return if is_none { Ok(None) } else { Err(failed(&format!("failed: {status}"))) };
     }
     let response: HelperResponse =
-        serde_json::from_slice(&output).map_err(|_| failed("gave an answer that can't be read"))?;
+        serde_json::from_slice(&output).map_err(|_| failed("returned an invalid response"))?;
     Ok(match (response.username.as_str(), response.secret.as_str()) {
         // Some helpers, such as `pass` before 0.7, answer so for a host that they don't know.
         ("" | IDENTITY_TOKEN_USER, "") => None,

@@ -74,9 +74,9 @@ impl<'a> HttpClient<'a> {
     /// Parses an address that the registry named, and refuses it if it is insecure. `verb` says in
     /// errors what the registry does with it.
     pub(crate) fn check_url(&self, url: &str, verb: &str) -> Result<Uri, RegistryError> {
-        let url: Uri = url.parse().map_err(|_| {
-            self.error(&format!("the registry {verb} an address that can't be read"))
-        })?;
+        let url: Uri = url
+            .parse()
+            .map_err(|_| self.error(&format!("the registry {verb} an invalid address")))?;
         let host = url.host().unwrap_or_default();
         let is_secure = url.scheme_str() == Some("https");
         let may_be_plain = self.is_plain_http
@@ -91,7 +91,7 @@ impl<'a> HttpClient<'a> {
             return Ok(url);
         }
         let scheme = url.scheme_str().unwrap_or_default();
-        Err(self.error(&format!("the registry {verb} {scheme}://{host}, which isn't secure")))
+        Err(self.error(&format!("the registry {verb} {scheme}://{host}, which is not secure")))
     }
 
     /// Reads a response's whole body, and returns it with its digest.
@@ -103,10 +103,10 @@ impl<'a> HttpClient<'a> {
         digest::read_and_hash(response.into_body().into_reader(), max_bytes).map_err(|unread| {
             match unread {
                 ReadError::TooLong => {
-                    self.error(&format!("more than {max_bytes} bytes came, which is too much"))
+                    self.error(&format!("the response is too large: more than {max_bytes} bytes"))
                 }
                 ReadError::Io(error) => self.error(&format!(
-                    "it broke off in the middle: {}",
+                    "the download was interrupted: {}",
                     self.describe_error(&ureq::Error::from(error))
                 )),
             }
@@ -123,18 +123,18 @@ impl<'a> HttpClient<'a> {
     pub(crate) fn describe_error(&self, error: &ureq::Error) -> String {
         match error {
             ureq::Error::Timeout(ureq::Timeout::Global) => {
-                format!("it took more than {} min", MAX_RESPONSE_TIME.as_secs() / 60)
+                format!("the request took more than {} min", MAX_RESPONSE_TIME.as_secs() / 60)
             }
-            ureq::Error::Timeout(_) => "there was no answer in time".into(),
+            ureq::Error::Timeout(_) => "the request timed out".into(),
             ureq::Error::Io(error) => error.to_string(),
             ureq::Error::Rustls(error) => error.to_string(),
-            ureq::Error::HostNotFound => "its name has no address".into(),
-            ureq::Error::ConnectionFailed => "no connection".into(),
-            ureq::Error::Protocol(_) => "its answer isn't HTTP".into(),
+            ureq::Error::HostNotFound => "cannot resolve the host name".into(),
+            ureq::Error::ConnectionFailed => "cannot connect".into(),
+            ureq::Error::Protocol(_) => "the response is not valid HTTP".into(),
             ureq::Error::InvalidProxyUrl | ureq::Error::ConnectProxyFailed(_) => {
-                "the proxy that the environment names can't be used".into()
+                "cannot use the proxy that is set in HTTPS_PROXY, HTTP_PROXY or ALL_PROXY".into()
             }
-            _ => "the address, or its answer, can't be used".into(),
+            _ => "invalid address or response".into(),
         }
     }
 }

@@ -25,10 +25,10 @@ struct ComponentInterfaces<'a> {
 /// Builds the configuration as JSON.
 pub(crate) fn build_config(component: &[u8], created: &str) -> Result<Vec<u8>, RegistryError> {
     let names = read_interfaces(component)
-        .map_err(|error| RegistryError::new(format!("this is no WebAssembly component: {error}")))?
+        .map_err(|_| RegistryError::new("the file is not a valid WebAssembly component"))?
         .ok_or_else(|| {
-            RegistryError::new("this is a core module of WebAssembly, and no component")
-                .hint("`wasm-tools component new` makes a component of one")
+            RegistryError::new("the file is a WebAssembly core module, not a component")
+                .hint("convert it with `wasm-tools component new`")
         })?;
     let digest = OciDigest::from_bytes(component);
     let configuration = ImageConfig {
@@ -91,9 +91,9 @@ mod tests {
     #[test]
     fn rejects_core_modules_and_other_files() {
         for (bytes, what) in [
-            (&b"\0asm\x01\0\0\0"[..], "a core module"),
-            (b"#!/bin/sh\n", "no WebAssembly component"),
-            (b"", "no WebAssembly component"),
+            (&b"\0asm\x01\0\0\0"[..], "core module"),
+            (b"#!/bin/sh\n", "not a valid WebAssembly component"),
+            (b"", "not a valid WebAssembly component"),
         ] {
             let error = build_config(bytes, "").unwrap_err();
             assert!(error.message.contains(what), "{error}");

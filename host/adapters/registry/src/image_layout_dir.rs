@@ -99,11 +99,11 @@ impl<'a> LayoutReader<'a> {
         let reader = Self { layout, directory };
         let (bytes, _) = reader.read_file(&[], MARKER_FILE, MAX_MARKER_BYTES)?;
         let marker: LayoutMarker = serde_json::from_slice(&bytes).map_err(|error| {
-            reader.file_error(MARKER_FILE, &format!("it can't be read: {error}"))
+            reader.file_error(MARKER_FILE, &format!("invalid content: {error}"))
         })?;
         if marker.image_layout_version != "1.0.0" {
             let version = sanitize(&marker.image_layout_version);
-            let why = format!("it is of version {version:?}, and 1.0.0 is read here");
+            let why = format!("unsupported layout version {version:?}: only 1.0.0 is supported");
             return Err(reader.file_error(MARKER_FILE, &why));
         }
         Ok(reader)
@@ -122,10 +122,11 @@ impl<'a> LayoutReader<'a> {
     ) -> Result<(Vec<u8>, OciDigest), RegistryError> {
         let path = within.iter().chain([&name]).copied().collect::<Vec<_>>().join("/");
         let refused = |error: Errno| match error {
-            Errno::LOOP | Errno::NOTDIR => {
-                self.file_error(&path, "it is a link, or is behind one, and none is followed here")
-            }
-            Errno::NOENT => self.file_error(&path, "it isn't there: this copy isn't complete"),
+            Errno::LOOP | Errno::NOTDIR => self.file_error(
+                &path,
+                "the path contains a symbolic link, which is not allowed in an OCI layout",
+            ),
+            Errno::NOENT => self.file_error(&path, "file not found: the OCI layout is incomplete"),
             other => self.file_error(&path, &other.to_string()),
         };
         // `NONBLOCK`: do not wait for the writer of a pipe.
@@ -141,11 +142,11 @@ impl<'a> LayoutReader<'a> {
         let metadata =
             file.metadata().map_err(|error| self.file_error(&path, &error.to_string()))?;
         if !metadata.is_file() {
-            return Err(self.file_error(&path, "it is no regular file"));
+            return Err(self.file_error(&path, "not a regular file"));
         }
         digest::read_and_hash(file, max_bytes).map_err(|unread| match unread {
             ReadError::TooLong => {
-                self.file_error(&path, &format!("it is longer than {max_bytes} bytes"))
+                self.file_error(&path, &format!("the file is larger than {max_bytes} bytes"))
             }
             ReadError::Io(error) => self.file_error(&path, &error.to_string()),
         })
@@ -156,7 +157,7 @@ impl<'a> LayoutReader<'a> {
         let (bytes, _) = self.read_file(&[], "index.json", manifest::MAX_MANIFEST_BYTES)?;
         let at = self.layout.directory.join("index.json").display().to_string();
         let OciManifest::Index(mut entries) = manifest::parse(&bytes, &at)? else {
-            return Err(self.file_error("index.json", "it is no index"));
+            return Err(self.file_error("index.json", "not an OCI index"));
         };
         let tags: Vec<String> = entries.iter().filter_map(IndexEntry::tag).map(sanitize).collect();
         entries.retain(|entry| match &self.layout.selector {
@@ -169,8 +170,8 @@ impl<'a> LayoutReader<'a> {
         entries.retain(|entry| seen.insert(entry.descriptor.digest.clone()));
         if entries.is_empty() && self.layout.selector != ManifestSelector::Only {
             let tags = if tags.is_empty() { "none".into() } else { tags.join(", ") };
-            return Err(RegistryError::new(format!("{}: it isn't there", self.layout))
-                .hint(format!("the tags in this directory: {tags}")));
+            return Err(RegistryError::new(format!("{}: tag or digest not found", self.layout))
+                .hint(format!("use one of the tags in this directory: {tags}")));
         }
         Ok(entries)
     }
@@ -200,7 +201,9 @@ impl BlobSource for LayoutReader<'_> {
         let (bytes, found) = self.read_file(&["blobs", "sha256"], digest.hex(), max_bytes)?;
         if found != *digest {
             let path = format!("blobs/sha256/{}", digest.hex());
-            return Err(self.file_error(&path, &format!("its digest is {found}: it was changed")));
+            return Err(
+                self.file_error(&path, &format!("the file was changed: its digest is now {found}"))
+            );
         }
         Ok(bytes)
     }

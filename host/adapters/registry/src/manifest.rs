@@ -94,7 +94,7 @@ pub(crate) enum OciManifest {
 pub(crate) fn parse(bytes: &[u8], at: &str) -> Result<OciManifest, RegistryError> {
     let wrong = |why: String| RegistryError::new(format!("{at}: {why}"));
     let document: RawManifest = serde_json::from_slice(bytes)
-        .map_err(|error| wrong(format!("its manifest can't be read: {error}")))?;
+        .map_err(|error| wrong(format!("invalid manifest: {error}")))?;
     if let Some(other) = document
         .media_type
         .as_deref()
@@ -103,7 +103,7 @@ pub(crate) fn parse(bytes: &[u8], at: &str) -> Result<OciManifest, RegistryError
         return Err(not_a_component(at, "manifest", other));
     }
     if document.schema_version != Some(2) {
-        return Err(wrong("its manifest isn't of schemaVersion 2".into()));
+        return Err(wrong("unsupported manifest: schemaVersion must be 2".into()));
     }
     let is_index = document.media_type.as_deref() == Some(INDEX_MEDIA_TYPE);
     match (document.manifests, document.config, document.layers) {
@@ -114,7 +114,7 @@ pub(crate) fn parse(bytes: &[u8], at: &str) -> Result<OciManifest, RegistryError
             component_layer(&config, layers, at).map(OciManifest::Component)
         }
         // A document that is an index to one reader and a component to another is an attack.
-        _ => Err(wrong("its manifest is neither that of one thing nor an index of several".into())),
+        _ => Err(wrong("invalid manifest: neither an image manifest nor an index".into())),
     }
 }
 
@@ -131,23 +131,28 @@ fn component_layer(
     }
     let count = layers.len();
     let [layer] = <[Descriptor; 1]>::try_from(layers).map_err(|_| {
-        RegistryError::new(format!("{at}: it has {count} layers, and a component is one"))
+        RegistryError::new(format!(
+            "{at}: the image has {count} layers, but a plugin must have exactly one"
+        ))
     })?;
     if layer.size > MAX_LAYER_BYTES {
         let (size, max_mib) = (layer.size, MAX_LAYER_BYTES >> 20);
         return Err(RegistryError::new(format!(
-            "{at}: its component has {size} bytes, and the most is {max_mib} MiB"
+            "{at}: the plugin is too large ({size} bytes, limit {max_mib} MiB)"
         )));
     }
     Ok(layer)
 }
 
 fn not_a_component(at: &str, part: &str, kind: &str) -> RegistryError {
-    RegistryError::new(format!("{at} is no WebAssembly component: its {part} is of type {:?}", sanitize(kind)))
-        .hint(format!(
-            "a component has a configuration of type {CONFIG_MEDIA_TYPE} and a layer of type {LAYER_MEDIA_TYPE}: \
-             `wkg oci push` makes them"
-        ))
+    RegistryError::new(format!(
+        "{at} is not a WebAssembly component: its {part} has the type {:?}",
+        sanitize(kind)
+    ))
+    .hint(format!(
+        "publish it with `quorate plugin push` or `wkg oci push`; a plugin needs a \
+             configuration of type {CONFIG_MEDIA_TYPE} and a layer of type {LAYER_MEDIA_TYPE}"
+    ))
 }
 
 /// Selects the only component of an index. `pinned_reference` formats a digest as the operator
@@ -172,12 +177,12 @@ pub(crate) fn choose_component(
     match <[IndexEntry; 1]>::try_from(candidates) {
         Ok([one]) => Ok(one),
         Err(none) if none.is_empty() => Err(listing(
-            format!("{at} names {} manifests, and none of a WebAssembly component:", entries.len()),
+            format!("{at} lists {} manifests, but none is a WebAssembly component:", entries.len()),
             &entries,
         )),
-        Err(several) => Err(listing(format!("{at} names {} components:", several.len()), &several)
+        Err(several) => Err(listing(format!("{at} lists {} plugins:", several.len()), &several)
             .hint(format!(
-                "name one of them, such as {}",
+                "choose one by its digest, such as {}",
                 pinned_reference(&several[0].descriptor.digest)
             ))),
     }
@@ -275,13 +280,13 @@ mod tests {
             (image(CONFIG_MEDIA_TYPE, &[wasm.clone(), wasm.clone()]), "2 layers"),
             (
                 image(CONFIG_MEDIA_TYPE, &[descriptor(LAYER_MEDIA_TYPE, MAX_LAYER_BYTES + 1)]),
-                "the most is 64 MiB",
+                "limit 64 MiB",
             ),
             (docker, "docker.distribution.manifest"),
             (both, "neither"),
             (old, "schemaVersion"),
             (sha512, "only sha256"),
-            (json!([]), "can't be read"),
+            (json!([]), "invalid manifest"),
         ] {
             assert!(error(&manifest).contains(why), "{}", error(&manifest));
         }
@@ -310,9 +315,9 @@ mod tests {
         assert_eq!(chosen(&some), Ok(of_component.clone()));
         assert_eq!(chosen(&[linux.clone(), silent]), Ok(of_silent));
         let none = chosen(&[linux, module]).unwrap_err().to_string();
-        assert!(none.contains("none of a WebAssembly") && none.contains("(linux/amd64)"), "{none}");
+        assert!(none.contains("none is a WebAssembly") && none.contains("(linux/amd64)"), "{none}");
         let several = chosen(&[component.clone(), component]).unwrap_err();
-        assert!(several.message.contains("2 components"), "{several}");
+        assert!(several.message.contains("2 plugins"), "{several}");
         assert!(several.hint.ends_with(&format!("x@{of_component}")), "{several}");
     }
 }

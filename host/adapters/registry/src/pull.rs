@@ -31,7 +31,7 @@ impl<'a> RegistryReader<'a> {
             return Ok(bytes);
         }
         Err(self.0.http.error(&format!(
-            "what came isn't what was asked for: its digest is {actual} instead of {expected}"
+            "the registry sent the wrong data: its digest is {actual} instead of {expected}"
         )))
     }
 }

@@ -19,15 +19,13 @@ pub fn push(
 ) -> Result<OciDigest, RegistryError> {
     let (Some(tag), None) = (&to.tag, &to.digest) else {
         return Err(RegistryError::new(format!(
-            "{to}: what is new has no digest before it is there"
+            "cannot push to {to}: the destination must have a tag and no digest"
         ))
-        .hint(format!("name a tag, such as oci:{}/{}:1.0.0", to.host, to.repository)));
+        .hint(format!("use a tag, such as oci:{}/{}:1.0.0", to.host, to.repository)));
     };
     if component.len() as u64 > MAX_LAYER_BYTES {
         let max_mib = MAX_LAYER_BYTES >> 20;
-        return Err(RegistryError::new(format!(
-            "the component is too large: the most is {max_mib} MiB"
-        )));
+        return Err(RegistryError::new(format!("the plugin is too large (limit {max_mib} MiB)")));
     }
     let config = image_config::build_config(component, created)?;
     let mut client = RepositoryClient::new(to, access, RepositoryScope::Push)?;
@@ -75,7 +73,7 @@ fn upload(client: &mut RepositoryClient, bytes: &[u8]) -> Result<(), RegistryErr
     let separator = if upload_url.query().is_some() { '&' } else { '?' };
     let url: Uri = format!("{upload_url}{separator}digest={digest}")
         .parse()
-        .map_err(|_| client.http.error("the registry names no place for an upload"))?;
+        .map_err(|_| client.http.error("the registry returned an invalid upload address"))?;
     let media_types = "application/octet-stream";
     let response = client.send(&RegistryRequest {
         method: Method::PUT,

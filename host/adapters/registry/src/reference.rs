@@ -49,20 +49,21 @@ impl FromStr for OciReference {
 
     fn from_str(text: &str) -> Result<Self, RegistryError> {
         let wrong = |why: &str| {
-            RegistryError::new(format!("{:?}: {why}", sanitize(text)))
-                .hint("one is written oci:HOST/NAME:TAG, such as oci:ghcr.io/org/name:1.0.0")
+            RegistryError::new(format!("invalid registry reference {:?}: {why}", sanitize(text)))
+                .hint("write it as oci:HOST/NAME:TAG, such as oci:ghcr.io/org/name:1.0.0")
         };
-        let rest = text.strip_prefix(PREFIX).ok_or_else(|| wrong("it doesn't begin with oci:"))?;
+        let rest = text.strip_prefix(PREFIX).ok_or_else(|| wrong("it must begin with oci:"))?;
         if rest.starts_with("//") {
-            return Err(wrong("there are no slashes behind oci:"));
+            return Err(wrong("remove the slashes after oci:"));
         }
         let (rest, digest) = match rest.split_once('@') {
             Some((rest, digest)) => (rest, Some(digest.parse()?)),
             None => (rest, None),
         };
-        let (host, path) = rest.split_once('/').ok_or_else(|| wrong("it names no registry"))?;
+        let (host, path) =
+            rest.split_once('/').ok_or_else(|| wrong("the registry host is missing"))?;
         if !is_host(host) {
-            return Err(wrong("it doesn't begin with a registry's host, such as ghcr.io"));
+            return Err(wrong("it must begin with a registry host, such as ghcr.io"));
         }
         let (repository, tag) = match path.split_once(':') {
             Some((repository, tag)) => (repository, Some(tag)),
@@ -70,11 +71,12 @@ impl FromStr for OciReference {
         };
         if !is_repository(repository) {
             return Err(wrong(
-                "its name may have a-z, 0-9, and dots, dashes, underscores and slashes between",
+                "the name may contain only a-z and 0-9, separated by dots, dashes, underscores or \
+                 slashes",
             ));
         }
         match tag {
-            Some(tag) if !is_tag(tag) => return Err(wrong("its tag is none")),
+            Some(tag) if !is_tag(tag) => return Err(wrong("the tag is invalid")),
             None if digest.is_none() => return Err(wrong("it has neither a tag nor a digest")),
             _ => {}
         }
@@ -165,22 +167,22 @@ mod tests {
     #[test]
     fn invalid_reference_names_its_problem() {
         for (text, why) in [
-            ("ghcr.io/org/name:1", "doesn't begin with oci:"),
-            ("oci://ghcr.io/org/name:1", "no slashes"),
-            ("oci:name:1", "names no registry"),
-            ("oci:org/name:1", "registry's host"),
-            ("oci:user@ghcr.io/name:1", "no digest"),
-            ("oci:a.b:port/name:1", "registry's host"),
-            ("oci:a.b:0/name:1", "registry's host"),
-            ("oci:[x]:1/name:1", "registry's host"),
+            ("ghcr.io/org/name:1", "must begin with oci:"),
+            ("oci://ghcr.io/org/name:1", "remove the slashes"),
+            ("oci:name:1", "host is missing"),
+            ("oci:org/name:1", "a registry host"),
+            ("oci:user@ghcr.io/name:1", "invalid digest"),
+            ("oci:a.b:port/name:1", "a registry host"),
+            ("oci:a.b:0/name:1", "a registry host"),
+            ("oci:[x]:1/name:1", "a registry host"),
             ("oci:ghcr.io/org/name", "neither a tag nor a digest"),
-            ("oci:ghcr.io/org/Name:1", "its name may have"),
-            ("oci:ghcr.io/org/../name:1", "its name may have"),
-            ("oci:ghcr.io/org//name:1", "its name may have"),
-            ("oci:ghcr.io/org/name?x:1", "its name may have"),
-            ("oci:ghcr.io/org/name:1/../../x", "its tag is none"),
-            ("oci:ghcr.io/org/name:", "its tag is none"),
-            ("oci:ghcr.io/org/name@sha256:12", "no digest"),
+            ("oci:ghcr.io/org/Name:1", "the name may contain"),
+            ("oci:ghcr.io/org/../name:1", "the name may contain"),
+            ("oci:ghcr.io/org//name:1", "the name may contain"),
+            ("oci:ghcr.io/org/name?x:1", "the name may contain"),
+            ("oci:ghcr.io/org/name:1/../../x", "the tag is invalid"),
+            ("oci:ghcr.io/org/name:", "the tag is invalid"),
+            ("oci:ghcr.io/org/name@sha256:12", "invalid digest"),
         ] {
             let error = text.parse::<OciReference>().unwrap_err();
             assert!(error.message.contains(why), "{text}: {error}");

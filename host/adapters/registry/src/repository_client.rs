@@ -82,7 +82,7 @@ impl<'a> RepositoryClient<'a> {
                 _ => return Err(self.status_error(response)),
             }
         }
-        Err(self.http.error(&format!("it leads elsewhere more than {MAX_REDIRECTS} times")))
+        Err(self.http.error(&format!("the registry redirected more than {MAX_REDIRECTS} times")))
     }
 
     /// Sends a request, and authenticates if the registry demands it. Credentials go only to the
@@ -95,8 +95,9 @@ impl<'a> RepositoryClient<'a> {
         if response.status() != StatusCode::UNAUTHORIZED || !self.is_registry_origin(&request.url) {
             return Ok(response);
         }
-        let challenge = AuthChallenge::from_headers(response.headers())
-            .ok_or_else(|| self.http.error("it wants a login of a kind that isn't known here"))?;
+        let challenge = AuthChallenge::from_headers(response.headers()).ok_or_else(|| {
+            self.http.error("the registry requires an unsupported authentication method")
+        })?;
         drop(response);
         let host = &self.http.reference.host;
         let login = docker_credentials::login(&self.http.access.docker_config_dir, host)?;
@@ -107,9 +108,9 @@ impl<'a> RepositoryClient<'a> {
             // Some registries also answer 401 for a missing repository.
             StatusCode::UNAUTHORIZED => {
                 let why = if has_login {
-                    "the login that is kept here doesn't give access to it"
+                    "the stored login has no access to this repository"
                 } else {
-                    "it isn't there, or wants a login"
+                    "the repository does not exist, or requires a login"
                 };
                 Err(self.http.error(why).hint(log_in_hint(host)))
             }
@@ -129,7 +130,7 @@ impl<'a> RepositoryClient<'a> {
             (AuthChallenge::Basic, _) => {
                 return Err(self
                     .http
-                    .error("the registry wants a name and a password")
+                    .error("the registry requires a user name and a password")
                     .hint(log_in_hint(&self.http.reference.host)));
             }
             (AuthChallenge::Bearer { realm, service }, login) => {
@@ -147,8 +148,9 @@ impl<'a> RepositoryClient<'a> {
                 )
             }
         };
-        let mut value = HeaderValue::from_str(&text)
-            .map_err(|_| self.http.error("its login has characters that can't be sent"))?;
+        let mut value = HeaderValue::from_str(&text).map_err(|_| {
+            self.http.error("the login contains characters that are not valid in an HTTP header")
+        })?;
         value.set_sensitive(true);
         Ok(value)
     }
@@ -190,9 +192,10 @@ impl<'a> RepositoryClient<'a> {
         response: &Response<Body>,
     ) -> Result<Uri, RegistryError> {
         let location = response.headers().get(LOCATION).and_then(|value| value.to_str().ok());
-        let location =
-            location.ok_or_else(|| self.http.error("it leads elsewhere, and not where"))?;
-        self.http.check_url(&resolve(from, location), "leads to")
+        let location = location.ok_or_else(|| {
+            self.http.error("the registry sent a redirect without a Location header")
+        })?;
+        self.http.check_url(&resolve(from, location), "redirects to")
     }
 
     /// Refuses a response whose body is encoded, and so differs from the requested bytes.
@@ -200,7 +203,7 @@ impl<'a> RepositoryClient<'a> {
         let encoding = response.headers().get(CONTENT_ENCODING);
         match encoding.map(|value| String::from_utf8_lossy(value.as_bytes())) {
             Some(other) if other != "identity" => Err(self.http.error(&format!(
-                "the registry compresses its answer ({}), though it was asked not to",
+                "the registry sent a compressed response ({}), which is not supported",
                 crate::error::sanitize(&other)
             ))),
             _ => Ok(response),
@@ -213,12 +216,10 @@ impl<'a> RepositoryClient<'a> {
         let code = bearer_token::code(response).map(|code| format!(", {code}")).unwrap_or_default();
         let host = &self.http.reference.host;
         let (why, hint) = match status {
-            404 => {
-                ("it isn't there", "check the name and the tag; a private one may need a login: ")
-            }
+            404 => ("not found", "check the name and the tag; if the repository is private, "),
             401 | 403 => ("access is denied", ""),
-            429 => ("too much was asked", "try again later; who is logged in may ask more: "),
-            _ => ("something is wrong there", ""),
+            429 => ("too many requests", "try again later; for a higher rate limit, "),
+            _ => ("the request failed", ""),
         };
         let error = self.http.error(&format!("{host}: {why} (status {status}{code})"));
         let is_about_login = matches!(status, 401 | 403 | 404 | 429);

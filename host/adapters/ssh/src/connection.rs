@@ -165,19 +165,28 @@ impl SshConnection {
         self.tunnel(host, port, limit).await.map_err(|refused| match refused {
             TunnelError::Prohibited(why) => TransportFault::new(
                 TransportErrorKind::Configuration,
-                format!("the jump host {jump} does not forward to {host}:{port}: {why}"),
+                format!("the jump host {jump} does not allow forwarding to {host}:{port}: {why}"),
             )
-            .hint("its sshd needs AllowTcpForwarding yes, and PermitOpen must allow the node"),
+            .hint(
+                "in the jump host's sshd_config, set `AllowTcpForwarding yes` and allow the node \
+                 in PermitOpen",
+            ),
             TunnelError::Failed(why) => unreachable(format!(
                 "the jump host {jump} can't connect to {host}:{port}: {why}"
             ))
-            .hint("the name is looked up by the jump host, and its firewall counts: try ssh there"),
+            .hint(
+                "log in to the jump host and try ssh to the node from there; check DNS and the \
+                 firewall on the jump host",
+            ),
             TunnelError::Disconnected(fault) => fault,
             TunnelError::TimedOut => unreachable(format!(
                 "{TIMEOUT_PREFIX} through the jump host {jump} from {host}:{port} within {} s",
                 limit.as_secs()
             ))
-            .hint("is the host up, and does a firewall between the two let the port through?"),
+            .hint(
+                "check that the host is up, and that no firewall blocks the port between the jump \
+                 host and the host",
+            ),
         })
     }
 
@@ -242,12 +251,15 @@ fn refusal_fault(session: &SshSession, reason: &ChannelOpenFailure) -> Transport
     TransportFault::new(
         TransportErrorKind::Node,
         format!(
-            "the SSH server opens no session for {}: {}",
+            "the SSH server refused to open a session for {}: {}",
             session.user(),
             reason.description()
         ),
     )
-    .hint("sshd's MaxSessions should be 10 (its default) or more, and the account must be allowed to run commands")
+    .hint(
+        "set MaxSessions to 10 (the default) or more in sshd_config, and check that the account \
+         may run commands",
+    )
 }
 
 fn is_transient(reason: &ChannelOpenFailure) -> bool {

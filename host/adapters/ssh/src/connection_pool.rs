@@ -321,14 +321,19 @@ impl PoolInner {
         let result = detached(async move {
             let result = tokio::select! {
                 made = make => made.map(Arc::new),
-                _ = owner.changed() => Err(TransportFault::new(TransportErrorKind::Local, "nobody needs it any more")),
+                _ = owner.changed() => Err(TransportFault::new(
+                    TransportErrorKind::Local,
+                    "the connection attempt was cancelled",
+                )),
             };
             slot.attempts.fetch_add(1, Ordering::Release);
             // A caller that joined in the middle of an abandoned attempt has not had its full time,
             // so it does not share a transient fault.
             let is_transient = |fault: &&TransportFault| {
-                matches!(fault.kind, TransportErrorKind::Unreachable | TransportErrorKind::Disconnected)
-                    && waiting.strong_count() == 0
+                matches!(
+                    fault.kind,
+                    TransportErrorKind::Unreachable | TransportErrorKind::Disconnected
+                ) && waiting.strong_count() == 0
             };
             state.last_fault = result.as_ref().err().filter(|fault| !is_transient(fault)).cloned();
             state.connection = result.as_ref().ok().cloned();

@@ -164,9 +164,15 @@ impl ExecChannel {
                 ChannelMsg::Failure => {
                     return Err(TransportFault::new(
                         TransportErrorKind::Node,
-                        format!("the SSH server refuses to run commands for {}", self.session.user()),
+                        format!(
+                            "the SSH server refuses to run commands for {}",
+                            self.session.user()
+                        ),
                     )
-                    .hint("look for ForceCommand, a restricted key in authorized_keys, or a no-command account"));
+                    .hint(
+                        "check sshd_config for ForceCommand, authorized_keys for a restricted \
+                         key, and that the account may run commands",
+                    ));
                 }
                 _ => continue,
             });
@@ -242,7 +248,10 @@ fn signal_number(signal: &Sig) -> Result<i32, TransportFault> {
             _ => {
                 return Err(TransportFault::new(
                     TransportErrorKind::Node,
-                    format!("ended by a signal that is not known: {}", one_line(name)),
+                    format!(
+                        "the remote command was killed by an unknown signal: {}",
+                        one_line(name)
+                    ),
                 ));
             }
         },

@@ -3,7 +3,7 @@
 use crate::{
     config::LEGACY_ALGORITHMS,
     guarded_stream::ByteStream,
-    transport_fault::{TransportFault, descriptor_limit_fault, one_line},
+    transport_fault::{TransportFault, describe_error, descriptor_limit_fault, one_line},
 };
 use quorate_ports::TransportErrorKind;
 use russh::{AlgorithmKind, cipher, kex, mac};
@@ -108,13 +108,19 @@ pub(crate) fn handshake_fault(
             // sshd says in plain text why it drops a connection; what else answers isn't sshd.
             let suffix = match banner.is_empty() || banner.starts_with("SSH-") {
                 true => String::new(),
-                false => format!("; it said: {banner}"),
+                false => format!("; the server sent: {banner}"),
             };
             TransportFault::new(
                 TransportErrorKind::Disconnected,
-                format!("the connection to {endpoint} ended in the handshake: {}{suffix}", describe_error(error)),
+                format!(
+                    "the connection to {endpoint} ended during the SSH handshake: {}{suffix}",
+                    describe_error(error)
+                ),
             )
-            .hint("sshd's MaxStartups, PerSourcePenalties or a firewall may drop connections; lower --ssh-handshakes")
+            .hint(
+                "try a lower --ssh-handshakes; sshd's MaxStartups or PerSourcePenalties, or a \
+                 firewall, may be dropping connections",
+            )
         }
     }
 }
@@ -125,9 +131,12 @@ pub(crate) fn protocol_1_fault(endpoint: &str, banner: &str) -> Option<Transport
     Some(
         TransportFault::new(
             TransportErrorKind::Configuration,
-            format!("the SSH server at {endpoint} is too old: it speaks protocol 1.{version}, and 2.0 is needed"),
+            format!(
+                "the SSH server at {endpoint} is too old: it uses protocol 1.{version}, but 2.0 \
+                 is required"
+            ),
         )
-        .hint("OpenSSH doesn't speak it any more either: update the server"),
+        .hint("update the SSH server; OpenSSH no longer supports protocol 1 either"),
     )
 }
 
@@ -165,19 +174,20 @@ fn no_common_algorithm_fault(
         .all(|name| LEGACY_ALGORITHMS.contains(&name.as_str()));
     let update = match old {
         true => {
-            "what it offers is too old to be safe, and OpenSSH has switched it off as well: update the server"
+            "update the SSH server: its algorithms are insecure, and OpenSSH has disabled them too"
         }
-        false => "update the server, or let it offer one of these",
+        false => "update the SSH server, or enable one of quorate's algorithms on it",
     };
     let age = |name: &&String| LEGACY_ALGORITHMS.iter().position(|old| *old == name.as_str());
     let hint = match theirs.iter().filter(|name| is_supported(kind, name)).min_by_key(age) {
         Some(name) => {
             format!(
-                "{update}; until then `{keyword} +{name}` in a block of the ssh_config for this host alone lets it in"
+                "{update}; until then, add `{keyword} +{name}` to your ssh_config for this host \
+                 only"
             )
         }
         None if matches!(kind, AlgorithmKind::Key) => {
-            format!("{update}, or give it a newer key: ssh-keygen -A there")
+            format!("{update}; or run `ssh-keygen -A` on the server to create a newer host key")
         }
         None => update.to_owned(),
     };
@@ -194,25 +204,5 @@ fn is_supported(kind: &AlgorithmKind, name: &str) -> bool {
         AlgorithmKind::Mac => mac::Name::try_from(name).is_ok_and(|mac| mac != mac::NONE),
         AlgorithmKind::Key => crate::config::host_keys().iter().any(|known| known.as_str() == name),
         AlgorithmKind::Compression => false,
-    }
-}
-
-/// Describes an error. A closed peer may show up in a read or in a write, so both get the same
-/// text.
-fn describe_error(error: &russh::Error) -> String {
-    let peer_closed = match error {
-        russh::Error::Disconnect | russh::Error::HUP => true,
-        russh::Error::IO(error) => matches!(
-            error.kind(),
-            io::ErrorKind::BrokenPipe
-                | io::ErrorKind::ConnectionReset
-                | io::ErrorKind::ConnectionAborted
-                | io::ErrorKind::UnexpectedEof
-        ),
-        _ => false,
-    };
-    match peer_closed {
-        true => "the other end closed it".to_owned(),
-        false => one_line(&error.to_string()),
     }
 }

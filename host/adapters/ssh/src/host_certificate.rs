@@ -27,7 +27,7 @@ pub(crate) fn check_certificate(
     Err(TransportFault::new(
         TransportErrorKind::HostKey,
         format!(
-            "its host certificate {:?} (serial {}, signed by {signer}, the authority of {}) {problem}",
+            "the host certificate {:?} (serial {}, signed by the CA {signer} from {}) {problem}",
             certificate.key_id(),
             certificate.serial(),
             authority.location(),
@@ -44,30 +44,31 @@ fn find_problem(
 ) -> Option<(String, &'static str)> {
     let sign = "sign the host's key again: ssh-keygen -s CA -I ID -h -n NAMES -V +52w KEY.pub";
     if certificate.cert_type() != CertType::Host {
-        return Some(("is a user's, not a host's".into(), sign));
+        return Some(("is a user certificate, not a host certificate".into(), sign));
     }
     if certificate.signature().algorithm() == (Algorithm::Rsa { hash: None }) {
-        return Some(("is signed with SHA-1, which is not safe".into(), sign));
+        return Some(("is signed with SHA-1, which is not secure".into(), sign));
     }
     if certificate.verify_signature().is_err() {
         return Some((
-            "has a signature that is not its authority's".into(),
-            "somebody may be in between",
+            "has an invalid CA signature".into(),
+            "check the host's certificate before you connect again: this may be a \
+             man-in-the-middle attack",
         ));
     }
     if let Some((name, _)) = certificate.critical_options().iter().next() {
-        return Some((format!("has the critical option {name:?}, which is not known"), sign));
+        return Some((format!("has the unknown critical option {name:?}"), sign));
     }
     if now < certificate.valid_after() {
         let ahead = certificate.valid_after() - now;
         return Some((
-            format!("is not valid yet, for {}", format_duration(ahead)),
-            "compare the clocks of this machine and of the one that signed it",
+            format!("is not valid yet: it becomes valid in {}", format_duration(ahead)),
+            "check the clock of this machine and of the machine that signed the certificate",
         ));
     }
     if now >= certificate.valid_before() {
         let ago = now - certificate.valid_before();
-        return Some((format!("is not valid any more, since {} ago", format_duration(ago)), sign));
+        return Some((format!("expired {} ago", format_duration(ago)), sign));
     }
     let names = certificate.valid_principals();
     // OpenSSH accepts patterns here, and treats a certificate without names as valid for every
@@ -76,7 +77,8 @@ fn find_problem(
     if !names.is_empty() && !names.iter().any(named) {
         return Some((
             format!("is for {}, not for {principal}", names.join(", ")),
-            "reach the host by a name that the certificate is for (HostName, HostKeyAlias), or sign its key again with this one",
+            "set HostName or HostKeyAlias to a name in the certificate, or sign the host's key \
+             again with this name",
         ));
     }
     None
@@ -91,8 +93,11 @@ fn disallowed_signature(
     let name = algorithm.as_str();
     let is_allowed = allowed.is_none_or(|allowed| allowed.iter().any(|known| known == name));
     (!is_allowed).then(|| {
-        let problem = format!("is signed with {name}, which CASignatureAlgorithms does not have");
-        (problem, "sign it with an authority of another type, or add the algorithm there")
+        let problem = format!("is signed with {name}, which CASignatureAlgorithms does not allow");
+        (
+            problem,
+            "sign it with a CA key of another type, or add the algorithm to CASignatureAlgorithms",
+        )
     })
 }
 

@@ -181,9 +181,15 @@ impl HostKeyVerifier {
         }
         Err(TransportFault::new(
             TransportErrorKind::HostKey,
-            format!("its RSA key has {bits} bits, and at least {min_bits} are required (RequiredRSASize)"),
+            format!(
+                "the host's RSA key has {bits} bits, but at least {min_bits} are required \
+                 (RequiredRSASize)"
+            ),
         )
-        .hint("give the host a longer key, or one of another type: ssh-keygen -A, and a HostKey line in its sshd_config"))
+        .hint(
+            "create a longer key or another key type on the host with `ssh-keygen -A`, and add it \
+             to sshd_config as HostKey",
+        ))
     }
 
     fn refuse_revoked(
@@ -255,7 +261,8 @@ impl HostKeyVerifier {
             (None, _) => Ok(Some(KeyAcceptance::Known)),
             (Some(change), HostKeyPolicy::Off) => {
                 let message = format!(
-                    "{}; accepted because StrictHostKeyChecking is no, and no password is sent there",
+                    "{}; accepted because StrictHostKeyChecking is no, but no password is sent to \
+                     this host",
                     change.message
                 );
                 Ok(Some(KeyAcceptance::Changed { change, warning: Some(message) }))
@@ -284,9 +291,12 @@ impl HostKeyVerifier {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     return Err(TransportFault::new(
                         TransportErrorKind::Configuration,
-                        format!("the known_hosts file {} can't be read: {error}", file.display()),
+                        format!("cannot read the known_hosts file {}: {error}", file.display()),
                     )
-                    .hint("without it nobody knows which keys are the host's, or revoked: mend it, or name others with UserKnownHostsFile and GlobalKnownHostsFile"));
+                    .hint(
+                        "fix the file, or set other files with UserKnownHostsFile and \
+                         GlobalKnownHostsFile; host keys cannot be verified without it",
+                    ));
                 }
                 _ => {}
             }
@@ -298,7 +308,7 @@ impl HostKeyVerifier {
         let presented = format!("{} key {}", key.algorithm(), key.fingerprint(HashAlg::Sha256));
         let Some(file) = self.user_files.first() else {
             return Ok(KeyAcceptance::New(format!(
-                "{}: accepted {presented}; no known_hosts file remembers it",
+                "{}: accepted {presented}; not saved, because no known_hosts file is configured",
                 self.name
             )));
         };
@@ -308,10 +318,10 @@ impl HostKeyVerifier {
                 None => format!("{}: accepted {presented}", self.name),
             },
             Ok(None) => {
-                format!("{}: accepted {presented}, remembered in {}", self.name, file.display())
+                format!("{}: accepted {presented}, saved in {}", self.name, file.display())
             }
             Err(error) => format!(
-                "{}: accepted {presented}, which can't be remembered in {}: {error}",
+                "{}: accepted {presented}, but cannot save it in {}: {error}",
                 self.name,
                 file.display()
             ),
@@ -359,12 +369,15 @@ impl HostKeyVerifier {
         TransportFault::new(
             TransportErrorKind::HostKey,
             format!(
-                "its host key is not known ({} {}), and StrictHostKeyChecking is yes",
+                "the host key is not known ({} {}), and StrictHostKeyChecking is yes",
                 key.algorithm(),
                 key.fingerprint(HashAlg::Sha256)
             ),
         )
-        .hint(format!("compare the fingerprint on the host itself, then log in once by hand: ssh -o StrictHostKeyChecking=ask {host}"))
+        .hint(format!(
+            "verify the fingerprint on the host itself, then log in once to accept it: ssh -o \
+             StrictHostKeyChecking=ask {host}"
+        ))
     }
 
     fn changed_key_fault(&self, known: &[&KnownHostEntry], key: &PublicKey) -> TransportFault {
@@ -376,7 +389,8 @@ impl HostKeyVerifier {
         TransportFault::new(
             TransportErrorKind::HostKey,
             format!(
-                "its host key has CHANGED: {} has {} {}, the host shows {} {}. Somebody may be in between",
+                "the host key has CHANGED: {} has {} {}, but the host sent {} {}. This may be a \
+                 man-in-the-middle attack",
                 nearest.location(),
                 nearest.key.algorithm(),
                 nearest.key.fingerprint(HashAlg::Sha256),
@@ -385,7 +399,8 @@ impl HostKeyVerifier {
             ),
         )
         .hint(format!(
-            "if the host was reinstalled, compare the fingerprint on the host itself, then: ssh-keygen -R '{}' -f '{}'",
+            "if the host was reinstalled, verify the fingerprint on the host itself, then run: \
+             ssh-keygen -R '{}' -f '{}'",
             self.name,
             nearest.file.display()
         ))
@@ -395,21 +410,21 @@ impl HostKeyVerifier {
         TransportFault::new(
             TransportErrorKind::HostKey,
             format!(
-                "its host key {} is revoked by {}",
+                "the host key {} is revoked in {}",
                 key.fingerprint(HashAlg::Sha256),
                 known.location()
             ),
         )
-        .hint("a key is revoked when it may have been stolen: give the host a new one")
+        .hint("create a new host key on the host; a revoked key may have been stolen")
     }
 }
 
 fn unreadable_line_fault(location: &str) -> TransportFault {
     TransportFault::new(
         TransportErrorKind::HostKey,
-        format!("{location} names the host, and its key or marker can't be read"),
+        format!("{location} matches this host, but has an invalid key or marker"),
     )
-    .hint("mend the line, or take it out: until then nobody knows which key it is about")
+    .hint("fix or remove that line; until then the host key cannot be verified")
 }
 
 /// Makes `~/.ssh` as `ssh` would.

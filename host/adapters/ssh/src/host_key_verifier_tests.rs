@@ -200,7 +200,7 @@ fn unwritable_file_is_reported_but_not_fatal() {
     let (_files, mut keys) = verifier_for("", "n1", None, HostKeyPolicy::AcceptNew);
     keys.user_files = vec!["/proc/none/known_hosts".into()];
     assert!(
-        matches!(keys.verify_text(ED).unwrap(), KeyAcceptance::New(text) if text.contains("can't be remembered"))
+        matches!(keys.verify_text(ED).unwrap(), KeyAcceptance::New(text) if text.contains("cannot save it"))
     );
     keys.user_files = vec!["/dev/null".into()];
     assert!(matches!(keys.verify_text(ED).unwrap(), KeyAcceptance::New(_)));
@@ -285,9 +285,9 @@ fn invalid_certificate_is_refused_under_every_policy() {
     let directory = tempfile::tempdir().unwrap();
     for (options, problem) in [
         (&["-h", "-n", "n2"][..], "is for n2, not for n1"),
-        (&["-h", "-n", "n1", "-V", "20200101:20200102"], "is not valid any more, since"),
+        (&["-h", "-n", "n1", "-V", "20200101:20200102"], "days ago"),
         (&["-h", "-n", "n1", "-V", "+1d:+2d"], "is not valid yet"),
-        (&["-n", "n1"], "is a user's"),
+        (&["-n", "n1"], "is a user certificate"),
     ] {
         let (presented, authority) = certified(directory.path(), options);
         let line = format!("@cert-authority * {}", authority.to_openssh().unwrap());
@@ -374,13 +374,13 @@ fn unreadable_file_refuses_every_key() {
             let endless = files.user.with_file_name("endless");
             fs::File::create(&endless).unwrap().set_len(100 << 20).unwrap();
             for (path, words) in [
-                (text.as_path(), "line 1 has a NUL byte in it: is the file UTF-16?"),
+                (text.as_path(), "line 1 contains a NUL byte: the file may be UTF-16"),
                 (files.user.parent().unwrap(), "it is a directory"),
                 (fifo.as_path(), "it is a FIFO"),
                 (Path::new("/dev/zero"), "it is a device"),
-                (endless.as_path(), "line 1 is longer than any line"),
+                (endless.as_path(), "line 1 is too long"),
                 // Regular, and root can't read it either.
-                (Path::new("/proc/self/mem"), "can't be read: "),
+                (Path::new("/proc/self/mem"), "cannot read the known_hosts file"),
             ] {
                 let list = if global { &mut keys.global_files } else { &mut keys.user_files };
                 *list = vec![path.to_owned()];
@@ -408,7 +408,7 @@ fn unreadable_line_for_host_refuses_key() {
             verifier_for(&format!("{line}\n"), "n1", None, HostKeyPolicy::AcceptNew);
         let fault = keys.verify_text(ED).unwrap_err();
         assert_eq!(fault.kind, TransportErrorKind::HostKey);
-        assert!(fault.message.contains("known_hosts:1 names the host"), "{}", fault.message);
+        assert!(fault.message.contains("known_hosts:1 matches this host"), "{}", fault.message);
         // Others don't mind.
         let (_files, keys) =
             verifier_for(&format!("{line}\n"), "m2", None, HostKeyPolicy::AcceptNew);

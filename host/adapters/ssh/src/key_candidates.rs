@@ -142,7 +142,7 @@ impl KeyCandidates {
     ) {
         let mut found = Vec::new();
         for path in &config.certificates {
-            let read = certificate(path).unwrap_or_else(|| Err("is not there".into()));
+            let read = certificate(path).unwrap_or_else(|| Err("file not found".into()));
             found.push((path.display().to_string(), read));
         }
         found.extend(files.iter().filter_map(|file| {
@@ -157,7 +157,7 @@ impl KeyCandidates {
                 }
             };
             if certificate.cert_type() != CertType::User {
-                self.skipped.push(format!("{name}: is the certificate of a host, not of a user"));
+                self.skipped.push(format!("{name}: is a host certificate, not a user certificate"));
                 continue;
             }
             let key = certificate.public_key();
@@ -169,8 +169,7 @@ impl KeyCandidates {
                 agent_keys,
             );
             let Some(signer) = signer else {
-                self.skipped
-                    .push(format!("{name}: the private key that it belongs to is not there"));
+                self.skipped.push(format!("{name}: its private key was not found"));
                 continue;
             };
             let public = PublicKey::new(key.clone(), "");
@@ -196,7 +195,7 @@ impl KeyCandidates {
             match signer(Some(&file), public.key_data(), agent_keys) {
                 Some(signer) => {
                     let name = match signer {
-                        SigningSource::Agent => format!("{label} by the agent"),
+                        SigningSource::Agent => format!("{label} via the agent"),
                         _ => label,
                     };
                     let label = key_label(&name, &public);
@@ -216,13 +215,18 @@ impl KeyCandidates {
 fn rejection_reason(key: &KeyCandidate, config: &HostConfig) -> Option<String> {
     let (algorithms, algorithm) = (&config.algorithms, key.public.algorithm());
     if algorithm == Algorithm::Dsa {
-        return Some("is a DSA key, which is too old to be safe, as in OpenSSH; make another: ssh-keygen -t ed25519".into());
+        return Some(
+            "is a DSA key, which is insecure and disabled in OpenSSH too; create a new key with \
+             `ssh-keygen -t ed25519`"
+                .into(),
+        );
     }
     let is_certificate = key.certificate.is_some();
     let allowed = match key.public.key_data().rsa() {
         Some(rsa) if rsa.key_size() < algorithms.min_rsa_bits => {
             return Some(format!(
-                "has {} bits, and at least {} are required (RequiredRSASize); make another: ssh-keygen -t ed25519",
+                "has {} bits, but at least {} are required (RequiredRSASize); create a new key \
+                 with `ssh-keygen -t ed25519`",
                 rsa.key_size(),
                 algorithms.min_rsa_bits
             ));
@@ -230,7 +234,7 @@ fn rejection_reason(key: &KeyCandidate, config: &HostConfig) -> Option<String> {
         Some(_) => !algorithms.rsa_hashes(is_certificate).is_empty(),
         None => algorithms.allows(&algorithm, is_certificate),
     };
-    (!allowed).then(|| "is of a type that PubkeyAcceptedAlgorithms does not have".into())
+    (!allowed).then(|| "its key type is not allowed by PubkeyAcceptedAlgorithms".into())
 }
 
 /// Chooses the source of signatures for a key. The agent comes before a file, which may be
@@ -259,10 +263,10 @@ fn from_agent(identity: &AgentIdentity) -> KeyCandidate {
     let public = identity.public_key().into_owned();
     let comment = crate::transport_fault::one_line(identity.comment());
     let (kind, certificate, signer) = match identity {
-        AgentIdentity::PublicKey { .. } => ("agent's", None, SigningSource::Agent),
+        AgentIdentity::PublicKey { .. } => ("agent key", None, SigningSource::Agent),
         AgentIdentity::Certificate { certificate, .. } => {
             let certificate = Some(Box::new(certificate.clone()));
-            ("agent's certificate", certificate, SigningSource::AgentCertificate)
+            ("agent certificate", certificate, SigningSource::AgentCertificate)
         }
     };
     let label = key_label(&format!("{kind} {comment:?}"), &public);

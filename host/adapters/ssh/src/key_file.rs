@@ -103,7 +103,9 @@ pub(crate) fn read_key_file(identity: &IdentityFile, keyring: &Keyring) -> Optio
         }
         Err(_) if text.contains("ENCRYPTED") => PrivateKeyState::Encrypted,
         // The decoder's message could leak parts of the file.
-        Err(_) => PrivateKeyState::Unusable("is not a private key that can be used".to_owned()),
+        Err(_) => {
+            PrivateKeyState::Unusable("is not a private key in a supported format".to_owned())
+        }
     };
     Some(file)
 }
@@ -128,7 +130,7 @@ pub(crate) fn certificate(path: &Path) -> Option<Result<Certificate, String>> {
     match read_text(path) {
         Ok(text) => Some(
             Certificate::from_openssh(text.trim())
-                .map_err(|_| "is not a certificate that can be read".to_owned()),
+                .map_err(|_| "is not a valid certificate".to_owned()),
         ),
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         Err(error) => Some(Err(format!("can't be read: {error}"))),

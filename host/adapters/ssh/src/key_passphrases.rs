@@ -75,13 +75,14 @@ impl Keyring {
     }
 }
 
-const NO_PROMPT_MESSAGE: &str = "is encrypted, and nobody can be asked for its passphrase here; add it to an agent with ssh-add";
+const NO_PROMPT_MESSAGE: &str =
+    "is encrypted, and quorate cannot ask for its passphrase; add the key to an agent with ssh-add";
 
 fn prompt_and_decrypt(path: &Path, prompt: &SecretPrompt) -> Result<PrivateKey, String> {
     let text = read_private_key_text(path).map_err(|error| format!("can't be read: {error}"))?;
     for attempt in 0..MAX_PASSPHRASE_ATTEMPTS {
-        let again = if attempt == 0 { "" } else { "wrong; " };
-        let question = format!("{again}passphrase of {}: ", path.display());
+        let again = if attempt == 0 { "" } else { "wrong passphrase; enter " };
+        let question = format!("{again}passphrase for {}: ", path.display());
         let Some(passphrase) = prompt(&question) else { return Err(NO_PROMPT_MESSAGE.to_owned()) };
         let Ok(passphrase) = std::str::from_utf8(passphrase.expose()) else { continue };
         if let Ok(key) = decode_secret_key(&text, Some(passphrase)) {
@@ -89,7 +90,8 @@ fn prompt_and_decrypt(path: &Path, prompt: &SecretPrompt) -> Result<PrivateKey, 
         }
     }
     Err(format!(
-        "is encrypted, and {MAX_PASSPHRASE_ATTEMPTS} passphrases were wrong; add it to an agent with ssh-add"
+        "is encrypted, and the passphrase was wrong {MAX_PASSPHRASE_ATTEMPTS} times; add the key \
+         to an agent with ssh-add"
     ))
 }
 
@@ -98,12 +100,13 @@ pub(crate) fn read_private_key_text(path: &Path) -> io::Result<Zeroizing<String>
     let mode = fs::metadata(path)?.permissions().mode();
     if mode & 0o077 != 0 {
         return Err(io::Error::other(format!(
-            "its mode {:o} lets others read it; chmod 600",
+            "its permissions {:o} are too open; run chmod 600 on it",
             mode & 0o777
         )));
     }
     let bytes = Zeroizing::new(bounded_read::read(path, PathOrigin::Config, MAX_KEY_FILE_BYTES)?);
-    let text = std::str::from_utf8(&bytes).map_err(|_| io::Error::other("it is not text"))?;
+    let text =
+        std::str::from_utf8(&bytes).map_err(|_| io::Error::other("it is not a text file"))?;
     Ok(Zeroizing::new(text.to_owned()))
 }
 
@@ -193,6 +196,6 @@ mod tests {
         }
         assert_eq!(prompts.load(Ordering::SeqCst), 3);
         let problem = Keyring::default().unlock(&path).await.unwrap_err();
-        assert!(problem.contains("nobody can be asked"), "{problem}");
+        assert!(problem.contains("cannot ask for its passphrase"), "{problem}");
     }
 }

@@ -2,7 +2,7 @@
 use crate::{
     key_candidates::{AgentConnection, KeyCandidate, SigningSource},
     key_passphrases::Keyring,
-    transport_fault::one_line,
+    transport_fault::{describe_error, one_line},
 };
 use russh::{
     SendError,
@@ -21,8 +21,8 @@ use std::future::Future;
 pub(crate) struct SignError(pub(crate) String);
 
 impl From<SendError> for SignError {
-    fn from(error: SendError) -> Self {
-        Self(error.to_string())
+    fn from(_: SendError) -> Self {
+        Self(describe_error(&russh::Error::SendError))
     }
 }
 
@@ -65,11 +65,14 @@ impl<'a> KeySigner<'a> {
             SigningSource::AgentCertificate => identity,
         };
         let Some(agent) = &mut self.agent else {
-            return Err(SignError("the agent is gone".into()));
+            return Err(SignError("the connection to the agent was lost".into()));
         };
         let signed = agent.sign_request(identity, hash, text).await;
         signed.map_err(|error| {
-            SignError(format!("the agent did not sign: {}", one_line(&error.to_string())))
+            SignError(format!(
+                "the agent did not sign the login request: {}",
+                one_line(&error.to_string())
+            ))
         })
     }
 }
@@ -105,6 +108,8 @@ fn append_signature(
             .map_err(|error| error.to_string())?;
         blob.as_slice().encode(&mut text).map_err(|error| error.to_string())
     };
-    encode().map_err(|error: String| SignError(format!("it can't sign: {}", one_line(&error))))?;
+    encode().map_err(|error: String| {
+        SignError(format!("cannot sign the login request: {}", one_line(&error)))
+    })?;
     Ok(text)
 }

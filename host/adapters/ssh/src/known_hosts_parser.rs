@@ -83,11 +83,11 @@ impl KnownHostEntries {
             let wrong = |what: &str| Err(io::Error::other(format!("line {number} {what}")));
             match read as u64 {
                 0 => return Ok(()),
-                MAX_LINE_BYTES => return wrong("is longer than any line of known_hosts"),
+                MAX_LINE_BYTES => return wrong("is too long for a known_hosts file"),
                 _ => {}
             }
             if bytes.contains(&0) {
-                return wrong("has a NUL byte in it: is the file UTF-16?");
+                return wrong("contains a NUL byte: the file may be UTF-16");
             }
             // A mark of UTF-8, which would hide the first line.
             let line = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice()).filter(|_| number == 1);

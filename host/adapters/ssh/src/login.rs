@@ -9,7 +9,7 @@ use crate::{
     key_signer::{KeySigner, SignError},
     login_failure_report::{AuthOutcome, LoginAttempts},
     russh_handler::{ClientHandler, CloseReason, HostKeyChange},
-    transport_fault::{TransportFault, one_line},
+    transport_fault::{TransportFault, describe_error, one_line},
 };
 use quorate_ports::{Secret, TransportErrorKind};
 use russh::{
@@ -151,7 +151,8 @@ impl Login<'_> {
             let result = match timeout(limit, self.offer_key(&key)).await {
                 Ok(result) => result,
                 Err(_) => Err(format!(
-                    "no answer in {} s; does an agent wait for a confirmation or a touch?",
+                    "no answer in {} s; the agent may be waiting for you to confirm, or to touch \
+                     a security key",
                     limit.as_secs()
                 )),
             };
@@ -181,7 +182,7 @@ impl Login<'_> {
         if let (SigningSource::File(private), None) = (&key.signer, &key.certificate) {
             let key = PrivateKeyWithHashAlg::new(private.clone(), hash);
             let result = self.session.authenticate_publickey(user, key).await;
-            return result.map_err(|error| one_line(&error.to_string()));
+            return result.map_err(|error| describe_error(&error));
         }
         let mut signer = KeySigner::new(key, self.agent.as_mut(), &self.credentials.keyring);
         let result = match &key.certificate {
@@ -260,7 +261,7 @@ impl Login<'_> {
             .await;
         }
         let problem =
-            format!("keyboard-interactive: the server has more than {MAX_PROMPT_ROUNDS} questions");
+            format!("keyboard-interactive: the server sent more than {MAX_PROMPT_ROUNDS} prompts");
         self.attempts.record_result(None, Err(problem))
     }
 
@@ -274,10 +275,10 @@ impl Login<'_> {
         match left_out {
             Some(change) if fault.kind == TransportErrorKind::Authentication => TransportFault {
                 message: format!(
-                    "{}; password and keyboard-interactive were left out, because {}",
+                    "{}; password and keyboard-interactive were not tried, because {}",
                     fault.message, change.message
                 ),
-                hint: format!("{}; until then only keys lead in: {}", change.hint, fault.hint),
+                hint: format!("{}; until then only key login works: {}", change.hint, fault.hint),
                 ..fault
             },
             _ => fault,
@@ -290,7 +291,10 @@ impl Login<'_> {
             // sshd's LoginGraceTime. The key is open now, and the next try is quick.
             return TransportFault::new(
                 TransportErrorKind::Disconnected,
-                format!("the server did not wait for the passphrase: {}", close_reason.text()),
+                format!(
+                    "the server closed the connection before the passphrase was entered: {}",
+                    close_reason.text()
+                ),
             );
         }
         if self.session.is_closed() && attempts.tried_methods.contains(&"publickey") {
@@ -300,7 +304,9 @@ impl Login<'_> {
             || close_reason.text().contains(MAX_AUTH_TRIES_MESSAGE)
         {
             let hint = format!(
-                "the server lets only so many keys be tried (MaxAuthTries in its sshd_config): name the right one with --ssh-identity-file, which offers it first, or with IdentityFile and `IdentitiesOnly yes` in the ssh_config for {}",
+                "select the right key with --ssh-identity-file FILE, or with IdentityFile and \
+                 `IdentitiesOnly yes` in the ssh_config for {}; the server limits how many keys \
+                 may be tried (MaxAuthTries)",
                 config.host_name
             );
             return TransportFault::new(
@@ -319,18 +325,24 @@ impl Login<'_> {
         let port = if config.port == 22 { String::new() } else { format!(" -p {}", config.port) };
         let password = match config.is_jump {
             true => {
-                "; a jump host gets no password from quorate, because that is the nodes': give it a key, or an agent that has one"
+                "; a jump host needs a key or an agent, because quorate sends the password only \
+                 to nodes"
             }
-            false if wants_password => ", or a password (--ask-ssh-password)",
+            false if wants_password => ", or use a password (--ask-ssh-password)",
             false => "",
         };
         // The flags apply only to nodes.
         let (user, key) = match config.is_jump {
-            true => ("User in the ssh_config", "IdentityFile there"),
+            true => ("User in the ssh_config", "IdentityFile in the ssh_config"),
             false => ("--ssh-username", "--ssh-identity-file"),
         };
-        TransportFault::new(TransportErrorKind::Authentication, attempts.failure_message(config, close_reason)).hint(format!(
-            "check the user ({user}) and the key ({key}, ssh-add -l){password}; more: ssh -v{port} {}@{}",
+        TransportFault::new(
+            TransportErrorKind::Authentication,
+            attempts.failure_message(config, close_reason),
+        )
+        .hint(format!(
+            "check the user ({user}) and the key ({key}, ssh-add -l){password}; for details, run: \
+             ssh -v{port} {}@{}",
             config.user, config.host_name
         ))
     }
@@ -342,7 +354,7 @@ async fn with_timeout<T>(
     what: impl Future<Output = Result<T, russh::Error>>,
 ) -> Result<T, String> {
     match timeout(limit, what).await {
-        Ok(result) => result.map_err(|error| one_line(&error.to_string())),
+        Ok(result) => result.map_err(|error| describe_error(&error)),
         Err(_) => Err(format!("no answer in {} s", limit.as_secs())),
     }
 }
@@ -356,12 +368,16 @@ async fn rsa_hash(
     let best = match session.best_supported_rsa_hash().await {
         Ok(Some(Some(hash))) => hash,
         Ok(Some(None)) => {
-            return Err("the server takes RSA signatures with SHA-1 only, which is not safe, and OpenSSH has switched off; use a key of another type".to_owned());
+            return Err(
+                "the server accepts RSA signatures only with SHA-1, which is insecure and \
+                 disabled in OpenSSH too; use another key type"
+                    .to_owned(),
+            );
         }
         // The server does not list its algorithms (RFC 8308 is newer than RFC 8332's signatures).
         // Use the more common one.
         Ok(None) => HashAlg::Sha256,
-        Err(error) => return Err(one_line(&error.to_string())),
+        Err(error) => return Err(describe_error(&error)),
     };
     Ok(allowed.iter().find(|hash| **hash == best).or(allowed.first()).copied())
 }

@@ -109,7 +109,7 @@ impl LoginAttempts {
         let mut message = format!("login as {} failed; {tried}; {offered}", config.user);
         if !self.unoffered_keys.is_empty() {
             message.push_str(&format!(
-                "; never offered, because the server ended the login before: {}",
+                "; keys not tried, because the server ended the login first: {}",
                 self.unoffered_keys.join(", ")
             ));
         }
@@ -118,13 +118,13 @@ impl LoginAttempts {
         }
         if !self.partial_successes.is_empty() {
             message.push_str(&format!(
-                "; {} was accepted, and the server wants another method as well",
+                "; {} was accepted, but the server requires another method too",
                 self.partial_successes.join(", ")
             ));
         }
         if let Some(methods) = &self.server_methods {
             let names: Vec<String> = methods.iter().map(String::from).collect();
-            message.push_str(&format!("; the server takes: {}", names.join(", ")));
+            message.push_str(&format!("; the server accepts: {}", names.join(", ")));
         }
         let has = |name: &&&str| {
             let methods = self.server_methods.iter().flat_map(|methods| methods.iter());
@@ -132,7 +132,7 @@ impl LoginAttempts {
         };
         if let Some(name) = config.unsupported_methods.iter().find(has) {
             message.push_str(&format!(
-                "; the ssh_config has {name} as well, which quorate does not speak"
+                "; the ssh_config also enables {name}, which quorate does not support"
             ));
         }
         if !self.notes.is_empty() {

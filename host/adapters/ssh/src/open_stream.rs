@@ -79,14 +79,15 @@ async fn connect_tcp(config: &HostConfig) -> Result<(TcpStream, SocketAddr), Tra
             if let Some(fault) = descriptor_limit_fault(&error) {
                 return Err(fault);
             }
-            return Err(unreachable(format!("the name {host} can't be looked up: {error}"))
-                .hint("give the node's address, or a HostName for it in the ssh_config"));
+            return Err(unreachable(format!("cannot resolve the host name {host}: {error}"))
+                .hint("use the node's IP address, or set HostName for it in the ssh_config"));
         }
         Err(_) => {
-            return Err(unreachable(format!("{TIMEOUT_PREFIX} to the look-up of the name {host}")));
+            return Err(unreachable(format!("{TIMEOUT_PREFIX} from DNS for the host name {host}")));
         }
     };
-    let mut last = unreachable(format!("the name {host} has no address of the configured family"));
+    let mut last =
+        unreachable(format!("the host name {host} has no address of the configured AddressFamily"));
     for address in addresses {
         last = match timeout(config.connect_timeout, connect_from(config, address)).await {
             Ok(Ok(stream)) => {
@@ -99,7 +100,7 @@ async fn connect_tcp(config: &HostConfig) -> Result<(TcpStream, SocketAddr), Tra
                 "{TIMEOUT_PREFIX} from {address} within {} s",
                 config.connect_timeout.as_secs()
             ))
-            .hint("is the host up, and does a firewall let the port through?"),
+            .hint("check that the host is up, and that no firewall blocks the port"),
         };
     }
     Err(last)
@@ -116,10 +117,15 @@ fn tcp_fault(address: SocketAddr, error: &io::Error) -> TransportFault {
     if let Some(fault) = descriptor_limit_fault(error) {
         return fault;
     }
-    let fault = TransportFault::new(TransportErrorKind::Unreachable, format!("{address}: {error}"));
+    let fault = TransportFault::new(
+        TransportErrorKind::Unreachable,
+        format!("cannot connect to {address}: {error}"),
+    );
     match error.kind() {
-        io::ErrorKind::ConnectionRefused => fault
-            .hint("does sshd run there, and on this port? Port in the ssh_config names another"),
+        io::ErrorKind::ConnectionRefused => fault.hint(
+            "check that sshd is running on the host and listens on this port; set another \
+                 port with Port in the ssh_config",
+        ),
         _ => fault,
     }
 }

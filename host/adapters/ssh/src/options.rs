@@ -78,12 +78,15 @@ impl SshOptions {
         let home =
             env::home_dir().filter(|home| !home.as_os_str().is_empty()).ok_or_else(|| {
                 missing(
-                    "no home directory is known, so neither ~/.ssh nor its keys are",
-                    "set HOME",
+                    "cannot find ~/.ssh and its keys: the home directory is unknown",
+                    "set the environment variable HOME",
                 )
             })?;
         let user = local_user().ok_or_else(|| {
-            missing("neither USER, LOGNAME nor /etc/passwd names the user", "set USER")
+            missing(
+                "cannot find the local user name in USER, LOGNAME or /etc/passwd",
+                "set the environment variable USER",
+            )
         })?;
         let mut options = Self::new(home, user);
         options.system_config = Some("/etc/ssh/ssh_config".into());

@@ -162,7 +162,7 @@ impl ProxyCommandStream {
                 descriptor_limit_fault(&error).unwrap_or_else(|| {
                     TransportFault::new(
                         TransportErrorKind::Local,
-                        format!("the ProxyCommand can't be started: {error}"),
+                        format!("cannot start the ProxyCommand: {error}"),
                     )
                 })
             })?;

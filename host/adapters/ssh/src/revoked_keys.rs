@@ -25,12 +25,12 @@ pub(crate) fn refuse_revoked(file: &Path, key: &PublicKey) -> Result<(), Transpo
     let bytes = bounded_read::read(file, PathOrigin::Config, bounded_read::MAX_CONFIG_BYTES)
         .map_err(|error| wrong(error.to_string()))?;
     if bytes.starts_with(KRL) {
-        return Err(wrong("is a binary list (KRL), which is not supported".into()).hint(
-            "list the keys as text, one public key a line, or as @revoked lines in known_hosts",
+        return Err(wrong("binary key revocation lists (KRL) are not supported".into()).hint(
+            "list the keys as text, one public key per line, or as @revoked lines in known_hosts",
         ));
     }
     if bytes.contains(&0) {
-        return Err(wrong("has NUL bytes in it: is it UTF-16?".into()));
+        return Err(wrong("the file contains NUL bytes: it may be UTF-16".into()));
     }
     // Comments may be in any encoding; keys are ASCII.
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf".as_slice()).unwrap_or(&bytes);
@@ -46,13 +46,13 @@ pub(crate) fn refuse_revoked(file: &Path, key: &PublicKey) -> Result<(), Transpo
             return Err(TransportFault::new(
                 TransportErrorKind::HostKey,
                 format!(
-                    "its host key {} is revoked by {}:{}",
+                    "the host key {} is revoked in {}:{}",
                     key.fingerprint(HashAlg::Sha256),
                     file.display(),
                     at + 1
                 ),
             )
-            .hint("a key is revoked when it may have been stolen: give the host a new one"));
+            .hint("create a new host key on the host; a revoked key may have been stolen"));
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 use crate::{
     host_key_verifier::{HostKeyVerifier, KeyAcceptance},
     options::MessageSink,
-    transport_fault::TransportFault,
+    transport_fault::{TransportFault, describe_error},
 };
 use russh::{
     client::{DisconnectReason, Handler},
@@ -111,7 +111,7 @@ impl Handler for ClientHandler {
             DisconnectReason::ReceivedDisconnect(info) => {
                 format!("the server said: {}", crate::transport_fault::one_line(&info.message))
             }
-            DisconnectReason::Error(HandshakeError::Ssh(error)) => error.to_string(),
+            DisconnectReason::Error(HandshakeError::Ssh(error)) => describe_error(&error),
             DisconnectReason::Error(HandshakeError::HostKey(fault)) => fault.message,
         });
         Ok(())

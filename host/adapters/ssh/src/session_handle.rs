@@ -62,7 +62,7 @@ impl SshSession {
                 Err(TransportFault::new(
                     TransportErrorKind::Disconnected,
                     format!(
-                        "the SSH server opened no session in {} s",
+                        "the SSH server did not open a session within {} s",
                         CHANNEL_OPEN_TIMEOUT.as_secs()
                     ),
                 ))
@@ -76,7 +76,7 @@ impl SshSession {
         let why = if reason.is_empty() { String::new() } else { format!(": {reason}") };
         TransportFault::new(
             TransportErrorKind::Disconnected,
-            format!("the connection as {} ended{why}", self.user()),
+            format!("the SSH connection (user {}) ended{why}", self.user()),
         )
     }
 }

@@ -69,15 +69,29 @@ pub(crate) async fn connect(
         Ok(Ok(mut handle)) => {
             login(&mut handle, config, credentials, &key_change, &close_reason).await?;
             let (config, unresponsive) = (config.clone(), AtomicBool::new(false));
-            return Ok(SshSession { handle, config, close_reason, unresponsive, _stream_guard: tether });
+            return Ok(SshSession {
+                handle,
+                config,
+                close_reason,
+                unresponsive,
+                _stream_guard: tether,
+            });
         }
         Ok(Err(HandshakeError::HostKey(fault))) => return Err(fault),
         Ok(Err(HandshakeError::Ssh(error))) => handshake_fault(&endpoint, &banner.text(), &error),
-        Err(_) => protocol_1_fault(&endpoint, &banner.text()).unwrap_or_else(|| TransportFault::new(
-            TransportErrorKind::Unreachable,
-            format!("{TIMEOUT_PREFIX} from the SSH server at {endpoint} within {} s", config.connect_timeout.as_secs()),
-        )
-        .hint("is that port sshd's? Is the host overloaded? ConnectTimeout in the ssh_config gives it longer")),
+        Err(_) => protocol_1_fault(&endpoint, &banner.text()).unwrap_or_else(|| {
+            TransportFault::new(
+                TransportErrorKind::Unreachable,
+                format!(
+                    "{TIMEOUT_PREFIX} from the SSH server at {endpoint} within {} s",
+                    config.connect_timeout.as_secs()
+                ),
+            )
+            .hint(
+                "check that sshd listens on this port and that the host is not overloaded; to wait \
+             longer, raise ConnectTimeout in the ssh_config",
+            )
+        }),
     };
     // A proxy command prints its last errors when it ends.
     drop(tether);
@@ -93,10 +107,12 @@ fn proxy_command_fault(fault: TransportFault, proxy_stderr: &str) -> TransportFa
         return fault;
     }
     let proxy_stderr = if proxy_stderr.is_empty() {
-        "it said nothing".to_owned()
+        "the ProxyCommand printed no error".to_owned()
     } else {
-        format!("it said: {proxy_stderr}")
+        format!("the ProxyCommand printed: {proxy_stderr}")
     };
-    TransportFault { message: format!("{}; {proxy_stderr}", fault.message), ..fault }
-        .hint("run the command of ProxyCommand by hand: it must connect its standard input and output to the node's sshd")
+    TransportFault { message: format!("{}; {proxy_stderr}", fault.message), ..fault }.hint(
+        "run the ProxyCommand yourself to test it: it must connect its standard input and \
+             output to the node's sshd",
+    )
 }

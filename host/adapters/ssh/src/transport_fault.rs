@@ -56,23 +56,52 @@ pub fn one_line(text: &str) -> String {
     line
 }
 
+/// Describes an error of russh for the operator. A closed peer may show up in a read, in a write,
+/// or as a failure of russh's internal queues, so all of these get the same text.
+pub(crate) fn describe_error(error: &russh::Error) -> String {
+    use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+    use russh::Error;
+    const CLOSED: &str = "the connection was closed";
+    match error {
+        Error::Disconnect | Error::HUP | Error::SendError | Error::RecvError => CLOSED.into(),
+        Error::IO(error)
+            if matches!(
+                error.kind(),
+                BrokenPipe | ConnectionReset | ConnectionAborted | UnexpectedEof
+            ) =>
+        {
+            CLOSED.into()
+        }
+        Error::KeepaliveTimeout => "the server stopped responding".into(),
+        other => one_line(&other.to_string()),
+    }
+}
+
 /// Returns a local fault if `error` means that no file descriptor is left.
 pub(crate) fn descriptor_limit_fault(error: &io::Error) -> Option<TransportFault> {
     // EMFILE and ENFILE of Linux.
     let limit = match error.raw_os_error()? {
-        24 => "this process may open no more files",
-        23 => "this machine may open no more files",
+        24 => "this process has reached its limit of open files",
+        23 => "this machine has reached its limit of open files",
         _ => return None,
     };
-    Some(
-        TransportFault::new(TransportErrorKind::Local, format!("{limit}: {error}"))
-            .hint("every connection needs a descriptor: `ulimit -n 65536` in the shell, or nofile in /etc/security/limits.conf"),
-    )
+    Some(TransportFault::new(TransportErrorKind::Local, format!("{limit}: {error}")).hint(
+        "run `ulimit -n 65536`, or raise nofile in /etc/security/limits.conf; each \
+                 connection needs one file descriptor",
+    ))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn closed_connection_is_described_without_russh_internals() {
+        let reset = russh::Error::IO(io::ErrorKind::ConnectionReset.into());
+        for error in [russh::Error::SendError, russh::Error::RecvError, reset] {
+            assert_eq!(describe_error(&error), "the connection was closed");
+        }
+    }
 
     #[test]
     fn descriptor_exhaustion_is_local_fault_with_hint() {

@@ -77,11 +77,15 @@ impl ActionRules {
         let Some(programs) = &self.programs else { return Ok(()) };
         if let Some(program) = argv.first().filter(|program| !programs.contains(*program)) {
             let known = Vec::from_iter(programs.iter().map(String::as_str)).join(", ");
-            let line = if program.contains(' ') { "; each word is given by itself" } else { "" };
+            let line = if program.contains(' ') {
+                "; pass the program and each argument as separate items"
+            } else {
+                ""
+            };
             return Err(format!(
-                "{program} isn't among the programs that it may run, which are {known}: it needs \
-                 the grant `shell` for {program}, in `programs` of its manifest or of its entry \
-                 in plugins.lock{line}"
+                "the plugin may not run {program} (allowed programs: {known}): it needs the grant \
+                 `shell` for {program}, so add it to `programs` in its manifest or in \
+                 plugins.lock{line}"
             ));
         }
         let is_denied = |(name, value): &&(String, String)| {
@@ -90,9 +94,9 @@ impl ActionRules {
         match env.iter().find(is_denied) {
             None => Ok(()),
             Some((name, _)) => Err(format!(
-                "it may not set the variable {name}, since a variable can make a program run \
-                 another: it needs the grant `shell` for {name}, in `variables` of its manifest \
-                 or of its entry in plugins.lock"
+                "the plugin may not set the variable {name}, because a variable can make a \
+                 program run another program: it needs the grant `shell` for {name}, so add it to \
+                 `variables` in its manifest or in plugins.lock"
             )),
         }
     }
@@ -177,7 +181,8 @@ mod tests {
         for other in ["rm", "/bin/sync", "syncs"] {
             let error = rules.check_shell(&[other.into()], &[]).unwrap_err();
             assert!(
-                error.contains(&format!("`shell` for {other},")) && error.contains("are sync:")
+                error.contains(&format!("`shell` for {other},"))
+                    && error.contains("allowed programs: sync)")
             );
         }
     }

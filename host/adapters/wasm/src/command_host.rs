@@ -76,7 +76,7 @@ impl WasmCommand {
         let answer = answer.await.map_err(|error| store.data().describe_failure(&error))?;
         let text = answer.map_err(|refused| printable(&refused.message, MAX_MESSAGE_CHARS))?;
         wishes::read(&text).map_err(|error| {
-            printable(&format!("its plan can't be read: {error}"), MAX_MESSAGE_CHARS)
+            printable(&format!("it returned an invalid plan: {error}"), MAX_MESSAGE_CHARS)
         })
     }
 
@@ -88,7 +88,7 @@ impl WasmCommand {
         let (node, context) = match documents {
             Ok(documents) => documents,
             Err(error) => {
-                let message = format!("the node's facts can't be written as JSON: {error}");
+                let message = format!("cannot encode the node's data as JSON: {error}");
                 return Outcome::Failed { code: "plugin".into(), message };
             }
         };
@@ -152,7 +152,7 @@ fn parse_outcome(text: &str) -> Outcome {
             Outcome::Skipped(printable(&reason, MAX_MESSAGE_CHARS))
         }
         Err(error) => {
-            let message = format!("its run ended with what is no outcome: {error}");
+            let message = format!("the plugin returned an invalid result: {error}");
             Outcome::Failed {
                 code: "plugin".into(),
                 message: printable(&message, MAX_MESSAGE_CHARS),

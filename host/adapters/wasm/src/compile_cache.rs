@@ -134,16 +134,16 @@ impl ComponentCache {
         let metadata = dir.dir_metadata().map_err(describe)?;
         if metadata.uid() != uid {
             return Err(format!(
-                "{}: belongs to another user (uid {}); compiled components are run from there, so it \
-                 has to be yours: remove it, or set QUORATE_HOME to a directory of your own",
+                "{} belongs to another user (uid {}), but quorate runs compiled plugins from it: \
+                 remove it, or set QUORATE_HOME to a directory that you own",
                 path.display(),
                 metadata.uid()
             ));
         }
         if metadata.mode() & 0o077 != 0 {
             return Err(format!(
-                "{0}: others have access (mode {1:03o}); compiled components are run from there: \
-                 chmod 700 {0}",
+                "other users can access {0} (mode {1:03o}), but quorate runs compiled plugins \
+                 from it: run `chmod 700 {0}`",
                 path.display(),
                 metadata.mode() & 0o777
             ));
@@ -260,7 +260,11 @@ impl ComponentCache {
             && entry_metadata.kind == M::KIND.to_string()
             && entry_metadata.component == component;
         if !is_expected || entry_metadata.check != entry_metadata.digest() {
-            return Err(self.file_error(key, "json", "it isn't what was written"));
+            return Err(self.file_error(
+                key,
+                "json",
+                "the cache entry was modified or is outdated",
+            ));
         }
         let manifest = manifest_parser::parse(&entry_metadata.manifest)
             .map_err(|error| self.file_error(key, "json", error))?;
@@ -268,7 +272,7 @@ impl ComponentCache {
             .read(&format!("{key}.cwasm"))
             .map_err(|error| self.file_error(key, "cwasm", error))?;
         if sha256(&compiled) != entry_metadata.compiled {
-            return Err(self.file_error(key, "cwasm", "its digest isn't the one that was noted"));
+            return Err(self.file_error(key, "cwasm", "its checksum does not match"));
         }
         Ok((compiled, manifest))
     }
@@ -287,12 +291,12 @@ impl ComponentCache {
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         // Links aren't followed: what is checked is what is read.
         if !self.dir.symlink_metadata(name)?.is_file() {
-            return Err(io::Error::other("it isn't a regular file"));
+            return Err(io::Error::other("not a regular file"));
         }
         let mut file = self.dir.open(name)?;
         let metadata = file.metadata()?;
         if metadata.uid() != self.uid || metadata.mode() & 0o077 != 0 {
-            return Err(io::Error::other("it isn't this user's alone"));
+            return Err(io::Error::other("other users own it or can access it"));
         }
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
@@ -333,7 +337,7 @@ pub(crate) fn deserialize_component(engine: &Engine, compiled: &[u8]) -> Result<
     // Whoever could change both could change this program as well. wasmtime itself checks version,
     // settings and processor.
     unsafe { Component::deserialize(engine, compiled) }
-        .map_err(|error| format!("the compiled component can't be loaded: {error}"))
+        .map_err(|error| format!("cannot load the compiled plugin: {error}"))
 }
 
 #[cfg(test)]
@@ -404,6 +408,6 @@ mod tests {
         let CacheLookup::Untrusted(reason) = cache.find::<Manifest>(&engine, "digest") else {
             panic!("it is taken for a command");
         };
-        assert!(reason.contains("it isn't what was written"), "{reason}");
+        assert!(reason.contains("was modified or is outdated"), "{reason}");
     }
 }

@@ -1,6 +1,7 @@
 //! Compiles an untrusted component in a separate process, which is ended if it uses too much time
 //! or memory. The limits on guests do not apply to the compiler.
 use crate::{
+    component_info::check_is_webassembly,
     guest_error::{first_line, printable},
     guest_limits::{ExceededLimit, GuestLimits},
     wasmtime_config::config,
@@ -81,14 +82,14 @@ impl CompilerProcess {
             Some(SIGXCPU) => Err(limit_error(ExceededLimit::CompileTime)),
             Some(SIGABRT) => Err(limit_error(ExceededLimit::CompileMemory)),
             Some(SIGKILL) => {
-                Err("it was killed while it was compiled: this machine has too little \
-                                 memory left for that, or somebody ended it"
+                Err("the compiler was killed: this machine may have too little memory left, or \
+                     the process was stopped from outside"
                     .into())
             }
             None if OUT_OF_MEMORY_MESSAGES.iter().any(|what| text.contains(what)) => {
                 Err(ExceededLimit::CompileMemory.message("it", limits))
             }
-            _ if text.is_empty() => Err(format!("compiling it ended with {status}")),
+            _ if text.is_empty() => Err(format!("compiling it failed with {status}")),
             _ => Err(text),
         }
     }
@@ -118,9 +119,10 @@ pub(crate) fn compile_in_process(
     engine: &wasmtime::Engine,
     bytes: &[u8],
 ) -> Result<Component, String> {
+    check_is_webassembly(bytes)?;
     // Not `Component::new`, which would take a file name's worth of text for WebAssembly's text.
     Component::from_binary(engine, bytes)
-        .map_err(|error| format!("it is no WebAssembly component: {}", first_line(&error)))
+        .map_err(|error| format!("it is not a valid WebAssembly component: {}", first_line(&error)))
 }
 
 #[cfg(test)]
@@ -132,7 +134,7 @@ mod tests {
         for (script, expected) in [
             ("kill -9 $$", "too little memory left"),
             ("kill -XCPU $$", "takes too long to compile"),
-            ("echo lower here >&2; kill -XCPU $$", "raises it); lower here"),
+            ("echo lower here >&2; kill -XCPU $$", "compile-ms=VALUE); lower here"),
             ("kill -ABRT $$", "too much memory to compile"),
             (
                 "echo 'Cannot allocate memory (os error 12)' >&2; exit 1",

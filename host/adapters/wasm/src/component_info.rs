@@ -30,7 +30,8 @@ pub fn inspect(bytes: &[u8]) -> Result<ComponentInfo, String> {
     let kind = match (is("/command-plugin@"), is("/strategy-plugin@")) {
         (true, true) => {
             return Err(
-                "it is a command and a strategy at once: build one component of each".into()
+                "the plugin is both a command and a strategy: build them as two separate plugins"
+                    .into(),
             );
         }
         (false, true) => ComponentKind::Strategy,
@@ -40,11 +41,23 @@ pub fn inspect(bytes: &[u8]) -> Result<ComponentInfo, String> {
     Ok(ComponentInfo { kind, capabilities: imports.capabilities() })
 }
 
+/// Checks that the bytes begin as every WebAssembly file does.
+///
+/// # Errors
+/// A message for the operator, if they are another kind of file, such as a script.
+pub fn check_is_webassembly(bytes: &[u8]) -> Result<(), String> {
+    match bytes.starts_with(b"\0asm") {
+        true => Ok(()),
+        false => Err("it is not a WebAssembly component (a plugin's .wasm file)".into()),
+    }
+}
+
 impl<'a> ExternalNames<'a> {
     fn read(bytes: &'a [u8]) -> Result<Self, String> {
+        check_is_webassembly(bytes)?;
+        // The parser's messages are about the binary format, and help no operator.
         let fault = |error: BinaryReaderError| {
-            let what = error.message().lines().next().unwrap_or_default();
-            format!("it is no WebAssembly component: {}", what.trim_end_matches(['[', '=', ' ']))
+            format!("the WebAssembly file is damaged or incomplete (at byte {})", error.offset())
         };
         let mut names = Self::default();
         // Components lie within components; the outermost is the first that begins.
@@ -52,7 +65,11 @@ impl<'a> ExternalNames<'a> {
         for payload in Parser::new(0).parse_all(bytes) {
             match payload.map_err(fault)? {
                 Payload::Version { encoding: Encoding::Module, .. } if depth == 0 => {
-                    return Err("it is a core module of WebAssembly and no component: build it for wasm32-wasip2".into());
+                    return Err(
+                        "it is a core module, not a WebAssembly component: build it for the \
+                         target wasm32-wasip2"
+                            .into(),
+                    );
                 }
                 Payload::Version { .. } => depth += 1,
                 Payload::End(_) => depth -= 1,

@@ -33,10 +33,10 @@ pub struct WasmEngineOptions {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WasmEngineError {
     /// The directory of compiled components can't be used.
-    #[error("compiled components can't be kept: {0}")]
+    #[error("cannot use the cache of compiled plugins: {0}")]
     Cache(String),
     /// The machine lacks what WebAssembly needs.
-    #[error("WebAssembly can't be run on this machine: {0}")]
+    #[error("cannot run WebAssembly on this machine: {0}")]
     Machine(String),
 }
 
@@ -140,7 +140,7 @@ impl WasmEngine {
         let inner = Arc::clone(&self.inner);
         tokio::task::spawn_blocking(move || inner.compile(&bytes))
             .await
-            .map_err(|error| command_error(format!("compiling it ended early: {error}")))?
+            .map_err(|error| command_error(format!("compiling it was interrupted: {error}")))?
             .map_err(command_error)
     }
 

@@ -6,11 +6,14 @@ use wasmtime_wasi::I32Exit;
 /// The reason why the host ended a guest. It travels through wasmtime as the error of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum GuestAbort {
-    #[error("it passed a limit")]
+    #[error("it exceeded a limit")]
     Limit(ExceededLimit),
-    #[error("it called {call} in its {export}, where nothing may be asked for")]
+    #[error("it called {call} in `{export}`, but only `run` may make this call")]
     Forbidden { call: &'static str, export: &'static str },
-    #[error("it sleeps by a clock that stands still here: the `sleep` of quorate's library waits")]
+    #[error(
+        "it called its language's own sleep, which does not work in a plugin; use `sleep` from \
+         the quorate SDK"
+    )]
     WasiSleep,
 }
 
@@ -31,7 +34,7 @@ pub(crate) fn describe_failure(
     if let Some(abort) = error.downcast_ref::<GuestAbort>() {
         return match abort {
             GuestAbort::Limit(breach) => (breach.code(), breach.message(component, limits)),
-            other => ("plugin", format!("{component} was ended: {other}")),
+            other => ("plugin", format!("{component} was stopped: {other}")),
         };
     }
     let cause = error.root_cause().to_string();
@@ -46,7 +49,7 @@ pub(crate) fn describe_failure(
     if let Some(I32Exit(status)) = error.downcast_ref::<I32Exit>() {
         return (
             "plugin",
-            format!("{component} called exit({status}) where it should have returned"),
+            format!("{component} called exit({status}) instead of returning a result"),
         );
     }
     let location = error
@@ -55,11 +58,13 @@ pub(crate) fn describe_failure(
         .map(|name| format!(" in {name}"))
         .unwrap_or_default();
     let reason = match error.downcast_ref::<Trap>() {
+        // Rust, Go and C compile a panic or an abort to this instruction.
+        Some(Trap::UnreachableCodeReached) => "panic or abort".to_owned(),
         Some(trap) => trap.to_string(),
         None => cause,
     };
     let reason = reason.lines().next().unwrap_or_default().trim_start_matches("wasm trap: ");
-    ("trap", printable(&format!("{component} trapped{location}: {reason}"), 400))
+    ("trap", printable(&format!("{component} crashed{location}: {reason}"), 400))
 }
 
 /// Returns the first line of an error's root cause.
@@ -72,7 +77,7 @@ pub(crate) fn first_line(error: &wasmtime::Error) -> String {
 pub(crate) fn describe_link_error(error: &wasmtime::Error) -> String {
     // The outer text names the import or export, the inner one what is wrong with it.
     let inner = error.root_cause().to_string();
-    printable(&format!("it doesn't fit the contract: {error}: {inner}"), 400)
+    printable(&format!("it does not match quorate's plugin interface: {error}: {inner}"), 400)
 }
 
 /// The innermost function that isn't a part of its language's runtime.

@@ -64,8 +64,9 @@ impl GuestLimits {
     /// # Errors
     /// A message for the operator, if the assignment is invalid.
     pub fn set(&mut self, assignment: &str) -> Result<(), String> {
-        let (name, value) =
-            assignment.split_once('=').ok_or_else(|| format!("'{assignment}' isn't NAME=VALUE"))?;
+        let (name, value) = assignment
+            .split_once('=')
+            .ok_or_else(|| format!("invalid plugin limit '{assignment}': expected NAME=VALUE"))?;
         let limit = match name {
             "cpu-ms" => &mut self.cpu_ms,
             "memory-bytes" => &mut self.memory_bytes,
@@ -78,10 +79,12 @@ impl GuestLimits {
             "journal-bytes" => &mut self.journal_bytes,
             _ => {
                 let names = Self::NAMES.join(", ");
-                return Err(format!("there is no limit '{name}'; there are {names}"));
+                return Err(format!("unknown plugin limit '{name}'; use one of: {names}"));
             }
         };
-        *limit = value.parse().map_err(|_| format!("'{value}' is no whole number"))?;
+        *limit = value.parse().map_err(|_| {
+            format!("invalid value '{value}' for a plugin limit: expected a whole number")
+        })?;
         Ok(())
     }
 
@@ -125,22 +128,28 @@ impl ExceededLimit {
     /// names it, such as `command restart`.
     pub(crate) fn message(self, component: &str, limits: &GuestLimits) -> String {
         let (what, unit, name, value) = match self {
-            Self::Cpu => ("computed too long without asking for anything", " ms", 0, limits.cpu_ms),
-            Self::Memory => ("wanted too much memory", " bytes", 1, limits.memory_bytes),
-            Self::Actions => ("asked for too much in one run", " actions", 2, limits.actions),
-            Self::Request => ("made too large a request", " bytes", 3, limits.request_bytes),
+            Self::Cpu => {
+                ("used too much CPU time between two calls to quorate", " ms", 0, limits.cpu_ms)
+            }
+            Self::Memory => ("used too much memory", " bytes", 1, limits.memory_bytes),
+            Self::Actions => ("made too many calls in one run", " calls", 2, limits.actions),
+            Self::Request => {
+                ("sent a request that is too large", " bytes", 3, limits.request_bytes)
+            }
             Self::LogLines => ("logged too much in one run", " lines", 4, limits.log_lines),
             Self::LogBytes => ("logged too much in one run", " bytes", 5, limits.log_bytes),
             Self::CompileTime => ("takes too long to compile", " ms", 6, limits.compile_ms),
             Self::CompileMemory => {
-                ("takes too much memory to compile", " bytes", 7, limits.compile_bytes)
+                ("needs too much memory to compile", " bytes", 7, limits.compile_bytes)
             }
-            Self::Journal => ("asked for too much in one run", " bytes", 8, limits.journal_bytes),
+            Self::Journal => {
+                ("sent too much request data in one run", " bytes", 8, limits.journal_bytes)
+            }
         };
         let name = GuestLimits::NAMES[name];
         format!(
-            "{component} {what}: its limit {name} is {value}{unit} \
-             (--plugin-limit {name}=VALUE raises it)"
+            "{component} {what}: the limit {name} is {value}{unit} (raise it with --plugin-limit \
+             {name}=VALUE)"
         )
     }
 }

@@ -141,7 +141,7 @@ impl GuestLog {
     pub(crate) fn with_last_warning(&self, message: String) -> String {
         self.finish();
         match &self.state().last_warning {
-            Some(warning) => format!("{message}; it said last: {warning}"),
+            Some(warning) => format!("{message}; its last warning was: {warning}"),
             None => message,
         }
     }

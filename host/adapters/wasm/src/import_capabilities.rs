@@ -135,7 +135,7 @@ fn check_exports(kind: ComponentKind, exports: &[&str]) -> Result<(), String> {
     match exported(kind) {
         Some((_, version)) if version.starts_with(SUPPORTED_VERSION_PREFIX) => return Ok(()),
         Some((other, _)) => {
-            return Err(format!("it exports {other}, and {}", supported_version_hint()));
+            return Err(format!("it exports {other}, but {}", supported_version_hint()));
         }
         None => {}
     }
@@ -144,15 +144,17 @@ fn check_exports(kind: ComponentKind, exports: &[&str]) -> Result<(), String> {
         ComponentKind::Strategy => ComponentKind::Command,
     };
     Err(match exported(another) {
-        Some((other, _)) => format!("it is a {another} and no {kind}: it exports {other}"),
-        None => format!("it is no {kind}: it doesn't export {PACKAGE}/{}", interface(kind)),
+        Some((other, _)) => format!("it is a {another}, not a {kind}: it exports {other}"),
+        None => {
+            format!("it is not a quorate {kind}: it does not export {PACKAGE}/{}", interface(kind))
+        }
     })
 }
 
 fn supported_version_hint() -> String {
     format!(
-        "this quorate runs version {SUPPORTED_VERSION_PREFIX}x of {PACKAGE}: build it against that version, or use a \
-         quorate of its version"
+        "this quorate supports only version {SUPPORTED_VERSION_PREFIX}x of {PACKAGE}: rebuild the \
+         plugin for that version, or use a quorate that supports the plugin's version"
     )
 }
 
@@ -165,10 +167,10 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             continue;
         }
         if package != PACKAGE {
-            return Err(format!("it imports {import}, which this quorate doesn't offer"));
+            return Err(format!("it imports {import}, which quorate does not provide"));
         }
         if !version.starts_with(SUPPORTED_VERSION_PREFIX) {
-            return Err(format!("it imports {import}, and {}", supported_version_hint()));
+            return Err(format!("it imports {import}, but {}", supported_version_hint()));
         }
         interfaces.push(match interface {
             "types" => ContractInterface::Types,
@@ -183,7 +185,8 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "files" => ContractInterface::Granted(Capability::Files),
             _ => {
                 return Err(format!(
-                    "it imports {import}, which this quorate doesn't offer; a newer one may"
+                    "it imports {import}, which this version of quorate does not provide; try a \
+                     newer quorate"
                 ));
             }
         });
@@ -205,8 +208,8 @@ fn check_strategy_imports(interfaces: &[ContractInterface]) -> Result<(), String
     match refused {
         None => Ok(()),
         Some(name) => Err(format!(
-            "it imports {PACKAGE}/{name}, and a strategy may import {PACKAGE}/log alone: it only \
-             proposes an order"
+            "it imports {PACKAGE}/{name}, but a strategy may import only {PACKAGE}/log, because \
+             it only proposes the order of nodes"
         )),
     }
 }
@@ -258,7 +261,7 @@ mod tests {
         for served in ["flow", "cluster", "nodetool", "shell", "script", "files"] {
             let import = format!("quorate:plugin/{served}@0.1.0");
             let error = check(&[harmless[2], harmless[3], &import]).unwrap_err();
-            let name = format!("quorate:plugin/{served}, and a strategy may import");
+            let name = format!("quorate:plugin/{served}, but a strategy may import");
             assert!(error.contains(&name), "{error}");
         }
     }
@@ -268,7 +271,7 @@ mod tests {
         assert_eq!(parse_imports(&["quorate:plugin/log@0.1.7"]), Ok(vec![ContractInterface::Log]));
         let error = parse_imports(&["quorate:plugin/tuning@0.1.7"]).unwrap_err();
         assert!(
-            error.contains("quorate:plugin/tuning@0.1.7") && error.contains("a newer one"),
+            error.contains("quorate:plugin/tuning@0.1.7") && error.contains("a newer quorate"),
             "{error}"
         );
         let later = ["quorate:plugin/command-plugin@0.1.7"];
@@ -284,20 +287,23 @@ mod tests {
         assert_eq!(check(ComponentKind::Command, &[strategy, command]), Ok(()));
         let error = check(ComponentKind::Strategy, &[command]).unwrap_err();
         assert!(
-            error.contains("it is a command and no strategy") && error.contains(command),
+            error.contains("it is a command, not a strategy") && error.contains(command),
             "{error}"
         );
         let error = check(ComponentKind::Command, &[strategy]).unwrap_err();
         assert!(
-            error.contains("it is a strategy and no command") && error.contains(strategy),
+            error.contains("it is a strategy, not a command") && error.contains(strategy),
             "{error}"
         );
         let newer = "quorate:plugin/strategy-plugin@0.2.0";
         let error = check(ComponentKind::Strategy, &[newer]).unwrap_err();
-        assert!(error.contains(newer) && error.contains("a quorate of its version"), "{error}");
+        assert!(
+            error.contains(newer) && error.contains("supports the plugin's version"),
+            "{error}"
+        );
         let error = check(ComponentKind::Strategy, &["oracle"]).unwrap_err();
         assert!(
-            error.contains("it is no strategy") && error.contains("strategy-plugin"),
+            error.contains("it is not a quorate strategy") && error.contains("strategy-plugin"),
             "{error}"
         );
     }

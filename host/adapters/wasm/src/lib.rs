@@ -42,7 +42,7 @@ pub use action_permissions::{Permissions, program_of};
 pub use command_host::WasmCommand;
 pub use compile_cache::CacheUse;
 pub use compiler_process::{CompilerProcess, compile_stdin};
-pub use component_info::{ComponentInfo, inspect};
+pub use component_info::{ComponentInfo, check_is_webassembly, inspect};
 pub use engine::{WasmEngine, WasmEngineError, WasmEngineOptions};
 pub use guest_limits::GuestLimits;
 pub use import_capabilities::Capability;

@@ -61,18 +61,21 @@ pub(crate) fn parse<M: ComponentManifest>(text: &str) -> Result<M, String> {
     if text.len() > MAX_MANIFEST_BYTES {
         let size = text.len();
         return Err(format!(
-            "its manifest has {size} bytes, and {MAX_MANIFEST_BYTES} are the most"
+            "its manifest is too large ({size} bytes, limit {MAX_MANIFEST_BYTES})"
         ));
     }
     // Check the host version first: fields for a newer host make the rest unreadable.
     if let Ok(HostRequirement { minimum_host }) = serde_json::from_str(text) {
         check_minimum_host(Some(&minimum_host))
-            .map_err(|problem| format!("its manifest is wrong: {problem}"))?;
+            .map_err(|problem| format!("invalid manifest: {problem}"))?;
     }
     let manifest: M = wishes::read(text).map_err(|error| {
-        crate::guest_error::printable(&format!("its describe answers no manifest: {error}"), 400)
+        crate::guest_error::printable(
+            &format!("`describe` did not return a valid manifest: {error}"),
+            400,
+        )
     })?;
-    manifest.validate().map_err(|problem| format!("its manifest is wrong: {problem}"))?;
+    manifest.validate().map_err(|problem| format!("invalid manifest: {problem}"))?;
     Ok(manifest)
 }
 
@@ -83,7 +86,8 @@ impl ComponentManifest for Manifest {
         check_identity(Self::KIND, &self.name, &self.version, &self.summary)?;
         if self.programs.len() > MAX_PROGRAMS {
             return Err(format!(
-                "it names {} programs, more than anybody reads: leave them out, which means any",
+                "`programs` has too many entries ({}, limit {MAX_PROGRAMS}): shorten the list, or \
+                 omit it to ask for any program",
                 self.programs.len()
             ));
         }
@@ -91,7 +95,7 @@ impl ComponentManifest for Manifest {
             check_printable(text)?;
         }
         if let Some(name) = self.variables.iter().find(|name| !is_variable_name(name)) {
-            return Err(format!("'{}' can't be the name of a variable", excerpt(name)));
+            return Err(format!("'{}' is not a valid variable name", excerpt(name)));
         }
         check_minimum_host(self.minimum_host.as_deref())?;
         check_arguments(&self.arguments)?;
@@ -110,7 +114,7 @@ fn check_default(argument: &Argument, programs: &[String]) -> Result<(), String>
         return Ok(());
     }
     Err(format!(
-        "the default of the argument '{}' runs '{}', which `programs` has to name",
+        "the default of the argument '{}' runs '{}', which must be listed in `programs`",
         argument.name,
         excerpt(program)
     ))
@@ -125,7 +129,8 @@ impl ComponentManifest for StrategyManifest {
         check_arguments(&self.arguments)?;
         match self.arguments.iter().find(|argument| argument.trailing) {
             Some(argument) => Err(format!(
-                "the argument '{}' takes what follows --, which belongs to the command",
+                "the argument '{}' cannot be `trailing`: everything after -- belongs to the \
+                 command",
                 argument.name
             )),
             None => Ok(()),
@@ -141,32 +146,30 @@ fn check_identity(
 ) -> Result<(), String> {
     if !is_name(name) {
         return Err(format!(
-            "'{}' can't be the name of a {kind}: letters, digits, - and _ can, a letter first",
+            "'{}' is not a valid {kind} name: use letters, digits, - and _, and begin with a \
+             letter or digit",
             excerpt(name)
         ));
     }
     parse_version(version)
-        .ok_or_else(|| format!("its version '{}' isn't like 1.2.3", excerpt(version)))?;
+        .ok_or_else(|| format!("the version '{}' must have the form 1.2.3", excerpt(version)))?;
     check_printable(version)?;
     check_printable(summary)
 }
 
 fn check_arguments(arguments: &[Argument]) -> Result<(), String> {
     if arguments.len() > MAX_ARGUMENTS {
-        return Err(format!(
-            "it has {} arguments, and {MAX_ARGUMENTS} are the most",
-            arguments.len()
-        ));
+        return Err(format!("too many arguments ({}, limit {MAX_ARGUMENTS})", arguments.len()));
     }
     for (index, argument) in arguments.iter().enumerate() {
         check_argument(argument, arguments)
             .map_err(|problem| format!("the argument '{}' {problem}", excerpt(&argument.name)))?;
         if arguments[..index].iter().any(|other| other.name == argument.name) {
-            return Err(format!("there are two arguments '{}'", argument.name));
+            return Err(format!("two arguments have the name '{}'", argument.name));
         }
     }
     if arguments.iter().filter(|argument| argument.trailing).count() > 1 {
-        return Err("two arguments take what follows --".into());
+        return Err("only one argument may be `trailing` (take everything after --)".into());
     }
     Ok(())
 }
@@ -175,9 +178,9 @@ fn check_minimum_host(minimum: Option<&str>) -> Result<(), String> {
     let Some(minimum) = minimum else { return Ok(()) };
     let host = env!("CARGO_PKG_VERSION");
     match (parse_version(minimum), parse_version(host)) {
-        (None, _) => Err(format!("minimum-host '{}' isn't like 1.2.3", excerpt(minimum))),
+        (None, _) => Err(format!("minimum-host '{}' must have the form 1.2.3", excerpt(minimum))),
         (Some(needed), Some(own)) if needed > own => {
-            Err(format!("it needs quorate {minimum}, and this is {host}"))
+            Err(format!("the plugin needs quorate {minimum} or newer, but this is {host}"))
         }
         _ => Ok(()),
     }
@@ -185,48 +188,53 @@ fn check_minimum_host(minimum: Option<&str>) -> Result<(), String> {
 
 fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     if !is_name(&argument.name) {
-        return Err("has a name that can't be typed as an option".into());
+        return Err("has a name that is not a valid option name".into());
     }
     check_printable(&argument.help)?;
     let default = argument.default.as_deref().unwrap_or_default();
     if default.split('\n').any(|line| crate::guest_error::printable(line, usize::MAX) != line) {
-        return Err("has a default that can't be printed".into());
+        return Err("has a default with unprintable characters".into());
     }
     let given_without_name = argument.trailing && !argument.repeated;
     let flag = argument.kind == ArgumentKind::Flag;
     if given_without_name {
-        return Err("is trailing, and with that has to be repeated".into());
+        return Err("is `trailing`, so it must also be `repeated`".into());
     }
     if flag && (argument.required || argument.default.is_some() || argument.repeated) {
-        return Err("is a flag, which is given or not and nothing else".into());
+        return Err("is a flag, so it cannot be required, be repeated or have a default".into());
     }
     if argument.required && argument.default.is_some() {
-        return Err("is required and has a default".into());
+        return Err("cannot both be required and have a default".into());
     }
     let is_plain = matches!(
         argument.kind,
         ArgumentKind::Text | ArgumentKind::Integer | ArgumentKind::Duration
     );
     if argument.tunable && (!is_plain || argument.repeated || argument.trailing) {
-        return Err("is tunable, which only a single text, number or duration can be".into());
+        return Err("cannot be `tunable`: only a single text, integer or duration can".into());
     }
     // Policies see a job's programs before it runs, and `quorate set` would change them later.
     if argument.program && (argument.kind != ArgumentKind::Text || argument.tunable) {
-        return Err("is a program, which only a text that isn't tunable can be".into());
+        return Err("cannot be a `program`: only a text that is not tunable can".into());
     }
     if argument.secret {
         // A job's journal holds what it was given.
-        return Err("is secret, and this version can't keep a secret".into());
+        return Err("is `secret`, which this version of quorate does not support".into());
     }
     if matches!(argument.kind, ArgumentKind::File | ArgumentKind::Upload)
         && argument.default.is_some()
     {
-        return Err("is a file and has a default; only the operator names files".into());
+        return Err(
+            "is a file, so it cannot have a default: only the user may choose a file".into()
+        );
     }
     for other in &argument.conflicts {
         let known = all.iter().any(|argument| argument.name == *other);
         if !known || *other == argument.name {
-            return Err(format!("conflicts with '{}', which is no other argument", excerpt(other)));
+            return Err(format!(
+                "lists '{}' in `conflicts`, but no other argument has that name",
+                excerpt(other)
+            ));
         }
     }
     Ok(())
@@ -254,7 +262,7 @@ fn check_printable(text: &str) -> Result<(), String> {
     // Also reject marks that reverse the text's direction: the operator reads this before granting
     // anything.
     if text.contains('\t') || crate::guest_error::printable(text, 1_000) != text {
-        return Err(format!("a text isn't one printable line: '{}'", excerpt(text)));
+        return Err(format!("the text '{}' must be one printable line", excerpt(text)));
     }
     Ok(())
 }
@@ -302,31 +310,31 @@ mod tests {
     #[test]
     fn invalid_manifest_is_rejected_with_reason() {
         for (changes, problem) in [
-            (json!({"name": "Re start"}), "name of a command"),
-            (json!({"name": "-x"}), "name of a command"),
-            (json!({"version": "1"}), "isn't like 1.2.3"),
+            (json!({"name": "Re start"}), "not a valid command name"),
+            (json!({"name": "-x"}), "not a valid command name"),
+            (json!({"version": "1"}), "must have the form 1.2.3"),
             (json!({"summary": "a\u{1b}[2J"}), "printable line"),
             (json!({"summary": "a\u{202e}b"}), "printable line"),
-            (json!({"programs": vec!["x"; 51]}), "more than anybody reads"),
+            (json!({"programs": vec!["x"; 51]}), "too many entries (51, limit 50)"),
             (
                 json!({"arguments": vec![json!({"name": "a", "kind": "text", "help": "h"}); 201]}),
-                "201 arguments, and 200",
+                "too many arguments (201, limit 200)",
             ),
             (json!({"\u{1b}[2J": 1}), "unknown field `\u{fffd}[2J`"),
             (json!({"minimum-host": "999.0.0", "new-key": 1}), "needs quorate 999.0.0"),
             (json!({"minimum-host": "999.0.0"}), "needs quorate 999.0.0"),
             (json!({"new-key": 1}), "new-key"),
             (json!({"impact": "huge"}), "huge"),
-            (json!({"a.name": "b"}), "two arguments 'b'"),
-            (json!({"a.name": "--b"}), "typed as an option"),
-            (json!({"a.trailing": true}), "has to be repeated"),
+            (json!({"a.name": "b"}), "two arguments have the name 'b'"),
+            (json!({"a.name": "--b"}), "not a valid option name"),
+            (json!({"a.trailing": true}), "must also be `repeated`"),
             (json!({"a.kind": "flag", "a.required": true}), "is a flag"),
-            (json!({"a.required": true, "a.default": "x"}), "required and has a default"),
-            (json!({"a.default": "\u{1b}[2J"}), "can't be printed"),
-            (json!({"a.secret": true}), "is secret"),
-            (json!({"variables": ["A, B"]}), "name of a variable"),
-            (json!({"a.program": true, "a.tunable": true}), "is a program"),
-            (json!({"a.program": true, "a.kind": "file"}), "is a program"),
+            (json!({"a.required": true, "a.default": "x"}), "be required and have a default"),
+            (json!({"a.default": "\u{1b}[2J"}), "unprintable characters"),
+            (json!({"a.secret": true}), "is `secret`"),
+            (json!({"variables": ["A, B"]}), "not a valid variable name"),
+            (json!({"a.program": true, "a.tunable": true}), "cannot be a `program`"),
+            (json!({"a.program": true, "a.kind": "file"}), "cannot be a `program`"),
             (json!({"programs": ["ls"], "a.program": true, "a.default": "sh -c"}), "runs 'sh'"),
             (
                 json!({"programs": ["ls"], "a.program": true, "a.default": "ls x/sh",
@@ -339,7 +347,7 @@ mod tests {
             let error = manifest_with(changes.clone()).unwrap_err();
             assert!(error.contains(problem), "{changes}: {error}");
         }
-        assert!(parse::<Manifest>("hello").unwrap_err().contains("no manifest"));
+        assert!(parse::<Manifest>("hello").unwrap_err().contains("not return a valid manifest"));
     }
 
     #[test]
@@ -359,8 +367,8 @@ mod tests {
             json!([argument])
         };
         for (key, value, problem) in [
-            ("name", json!("rack 1"), "name of a strategy"),
-            ("version", json!("1"), "isn't like 1.2.3"),
+            ("name", json!("rack 1"), "not a valid strategy name"),
+            ("version", json!("1"), "must have the form 1.2.3"),
             ("summary", json!("a\nb"), "printable line"),
             ("minimum-host", json!("999.0.0"), "needs quorate 999.0.0"),
             ("impact", json!("down"), "impact"),

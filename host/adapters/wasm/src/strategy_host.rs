@@ -74,7 +74,7 @@ impl WasmStrategy {
         let answer = answer.await.map_err(|error| store.data().describe_failure(&error))?;
         let text = answer.map_err(|refused| refusal_text(&refused.message))?;
         let proposal: Proposal = wishes::read(&text).map_err(|error| {
-            printable(&format!("its proposal can't be read: {error}"), MAX_MESSAGE_CHARS)
+            printable(&format!("it returned an invalid proposal: {error}"), MAX_MESSAGE_CHARS)
         })?;
         check_proposal(&proposal, targets)?;
         Ok(proposal)
@@ -106,7 +106,7 @@ impl StrategyHost for WasmStrategy {
 /// Why a component proposed nothing.
 fn refusal_text(reason: &str) -> String {
     match reason.trim() {
-        "" => "it proposes nothing and doesn't say why".into(),
+        "" => "it proposed no order and gave no reason".into(),
         reason => printable(reason, MAX_MESSAGE_CHARS),
     }
 }
@@ -116,11 +116,12 @@ fn refusal_text(reason: &str) -> String {
 fn check_proposal(proposal: &Proposal, targets: usize) -> Result<(), String> {
     let named: usize = proposal.groups.iter().map(|group| group.nodes.len()).sum();
     if named > targets + MAX_EXTRA_NODES {
-        return Err(format!("its proposal names {named} nodes, and the job has {targets}"));
+        return Err(format!("its proposal lists {named} nodes, but the job has only {targets}"));
     }
     match proposal.groups.iter().position(|group| group.max_out == Some(0)) {
         Some(index) => Err(format!(
-            "its proposal is wrong: max-out of group {} is 0, so none of its nodes could start",
+            "it returned an invalid proposal: max-out of group {} is 0, so none of its nodes \
+             could be processed",
             index + 1
         )),
         None => Ok(()),
@@ -134,6 +135,6 @@ mod tests {
     #[test]
     fn refusal_is_one_printable_text() {
         assert_eq!(refusal_text(" no node \u{1b}[2J"), "no node \u{fffd}[2J");
-        assert_eq!(refusal_text(" "), "it proposes nothing and doesn't say why");
+        assert_eq!(refusal_text(" "), "it proposed no order and gave no reason");
     }
 }

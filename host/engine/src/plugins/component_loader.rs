@@ -104,8 +104,8 @@ impl ComponentLoader {
             (None, None) => {
                 let bytes =
                     bundled_lookup::component(name, ComponentKind::Command)?.ok_or_else(|| {
-                        EngineError::not_started(format!("there is no command {name}"))
-                            .hint("`quorate --help` lists the commands")
+                        EngineError::not_started(format!("unknown command {name}"))
+                            .hint("run `quorate --help` to list the commands")
                     })?;
                 Ok(logged_load::command(&engine, name, bytes, Permissions::Bundled).await?)
             }
@@ -176,8 +176,8 @@ impl ComponentLoader {
         let installed = PluginStore::new(&self.home).entries()?.into_iter();
         let strategies = installed.filter(|(_, entry)| entry.kind == ComponentKind::Strategy);
         names.extend(strategies.map(|(name, _)| name.to_string()));
-        Err(EngineError::usage(format!("there is no strategy {name}"))
-            .hint(format!("there are: {}", names.join(", "))))
+        Err(EngineError::usage(format!("unknown strategy {name}"))
+            .hint(format!("use one of: {}", names.join(", "))))
     }
 
     /// Stores the components of a job that is about to start. Returns the grants of those that are
@@ -219,9 +219,9 @@ impl ComponentLoader {
                 Ok(Some(plugin.grant_record()))
             }
             _ => Err(EngineError::not_started(format!(
-                "the plugin {name} was changed or removed meanwhile"
+                "the plugin {name} was changed or removed while the job was being prepared"
             ))
-            .hint("start the job again")),
+            .hint("run the command again")),
         }
     }
 
@@ -269,7 +269,8 @@ impl ComponentLoader {
                     .await;
             // A component from before the contract was frozen no longer loads.
             return loaded.map(|command| command as Arc<dyn CommandHost>).map_err(|error| {
-                EngineError::from(error).hint("continue the job with the quorate that began it")
+                EngineError::from(error)
+                    .hint("run `quorate continue` with the version of quorate that created the job")
             });
         }
         // This release may bundle the same component, whatever the name means now.
@@ -322,7 +323,7 @@ impl ComponentLoader {
 
 /// Builds the error for a script that has the name of another command.
 pub fn script_name_conflict(script: &Script) -> EngineError {
-    let what = format!("{} is the name of a script and of another command", script.name);
+    let what = format!("the script {} has the same name as another command", script.name);
     EngineError::not_started(what).at(script.path.display()).hint("rename the script")
 }
 
@@ -332,7 +333,11 @@ fn missing_component_error(
     what: &str,
     why: Option<StoreError>,
 ) -> EngineError {
-    let gone = why.map_or("which isn't here any more".to_owned(), |why| format!("and {why}"));
-    EngineError::not_started(format!("job {} began with {what}, {gone}", created.job))
-        .hint("continue it with the quorate that began it, or start a new job for what is left")
+    let gone = why.map_or("which is no longer on this machine".to_owned(), |why| {
+        format!("and its stored copy cannot be used: {why}")
+    });
+    EngineError::not_started(format!("job {} was created with {what}, {gone}", created.job)).hint(
+        "run `quorate continue` with the version of quorate that created the job, or create a \
+             new job for the remaining nodes",
+    )
 }

@@ -325,7 +325,7 @@ impl HostCalls for DryRunCalls {
         let answer = if outcome.exit == Exit::Code(0) {
             self.disk.lock().unwrap_or_else(PoisonError::into_inner).answer(&call)
         } else {
-            let message = format!("{}: --failing names this call", call.path);
+            let message = format!("{}: simulated failure (--failing)", call.path);
             Err(CallError::Other { code: "file".into(), message })
         };
         let response = CallAnswer::Act(answer.clone().map(|_| outcome));

@@ -2,6 +2,8 @@
 //! registry.
 use crate::EngineError;
 use quorate_ring::parse::is_unprintable;
+use quorate_spec::shell_quote;
+use quorate_wasm::check_is_webassembly;
 use std::{
     fs::{self, File},
     io::{self, Read},
@@ -45,13 +47,14 @@ pub(super) fn fetch_component(
         let is_missing = error.kind() == io::ErrorKind::NotFound;
         let error = fault(error);
         match is_missing && source.ends_with(".wasm") {
-            true => error.hint("`quorate plugin build` makes the component of a project"),
+            true => error.hint("to build a plugin project, run `quorate plugin build`"),
             false => error,
         }
     })?;
     let path = if path.is_dir() { only_component(&path)? } else { path };
     check_name(&path.display().to_string())?;
     let bytes = read_bounded(&path, MAX_COMPONENT_BYTES)?;
+    check_is_webassembly(&bytes).map_err(|what| not_webassembly_error(&what, &path))?;
     let default_signature = PathBuf::from(format!("{}.sig", path.display()));
     let signature = match signature {
         Some(named) => Some(named.to_owned()),
@@ -61,19 +64,29 @@ pub(super) fn fetch_component(
     Ok(FetchedComponent { source: path.display().to_string(), bytes, signature })
 }
 
+/// Builds the error for a file of another kind, which is usually a script or a project's source.
+fn not_webassembly_error(what: &str, path: &Path) -> EngineError {
+    let file = path.display().to_string();
+    let wrap = format!("quorate plugin wrap {}", shell_quote(&file));
+    EngineError::unreadable(what)
+        .at(file)
+        .hint(format!("if it is a script, turn it into a plugin first: {wrap}"))
+        .hint("if it is the source code of a plugin project, run `quorate plugin build`")
+}
+
 /// Refuses a name with unprintable characters, which could forge text above a confirmation prompt.
 fn check_name(source: &str) -> Result<(), EngineError> {
     match source.contains(is_unprintable) {
-        true => {
-            Err(EngineError::unreadable("its name has characters that can't be printed: rename it")
-                .at(source.escape_debug()))
-        }
+        true => Err(EngineError::unreadable(
+            "the file name contains unprintable characters: rename the file",
+        )
+        .at(source.escape_debug())),
         false => Ok(()),
     }
 }
 
 fn read_signature(path: &Path) -> Result<String, EngineError> {
-    let none = |_| EngineError::unreadable("it is no signature").at(path.display());
+    let none = |_| EngineError::unreadable("not a signature file").at(path.display());
     String::from_utf8(read_bounded(path, 64 << 10)?).map_err(none)
 }
 
@@ -97,15 +110,13 @@ fn only_component(directory: &Path) -> Result<PathBuf, EngineError> {
     found.sort();
     match found.as_slice() {
         [only] => Ok(only.clone()),
-        [] => Err(EngineError::unreadable(
-            "no component is in this directory: no file there ends with .wasm",
-        )
-        .at(directory.display())),
+        [] => Err(EngineError::unreadable("this directory contains no plugin (no .wasm file)")
+            .at(directory.display())),
         several => {
             let names: Vec<_> = several.iter().map(|path| path.display().to_string()).collect();
-            Err(EngineError::unreadable("several components are in this directory")
+            Err(EngineError::unreadable("this directory contains more than one .wasm file")
                 .at(directory.display())
-                .hint(format!("name one: {}", names.join(", "))))
+                .hint(format!("choose one: {}", names.join(", "))))
         }
     }
 }
@@ -115,15 +126,17 @@ fn read_bounded(path: &Path, max_bytes: u64) -> Result<Vec<u8>, EngineError> {
     let fault = |error| EngineError::unreadable(error).at(path.display());
     let metadata = fs::metadata(path).map_err(fault)?;
     if !metadata.is_file() {
-        return Err(EngineError::unreadable("it isn't a regular file").at(path.display()));
+        return Err(EngineError::unreadable("not a regular file").at(path.display()));
     }
     let mut bytes = Vec::new();
     File::open(path)
         .and_then(|file| file.take(max_bytes + 1).read_to_end(&mut bytes))
         .map_err(fault)?;
     match bytes.len() as u64 > max_bytes {
-        true => Err(EngineError::unreadable(format!("it is larger than {} MiB", max_bytes >> 20))
-            .at(path.display())),
+        true => {
+            Err(EngineError::unreadable(format!("the file is larger than {} MiB", max_bytes >> 20))
+                .at(path.display()))
+        }
         false => Ok(bytes),
     }
 }

@@ -51,13 +51,13 @@ impl PluginCandidate {
         // A signature that does not match is an error, not ignored: it was meant to match.
         let signature = signature
             .transpose()
-            .map_err(|why| fault(format!("its signature can't be used: {why}")))?;
+            .map_err(|why| fault(format!("invalid plugin signature: {why}")))?;
         let sha256 = ComponentDigest::from_bytes(&bytes);
         let installed_at =
             installed.filter(|entry| entry.sha256 == sha256).map_or(now, |entry| entry.at);
         let signer = match &signature {
             Some(signature) => policies.find_signer(signature, installed_at).map(str::to_owned),
-            None => Err("it isn't signed".into()),
+            None => Err("it is not signed".into()),
         };
         Ok(Self {
             sha256,

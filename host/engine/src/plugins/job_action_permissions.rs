@@ -27,7 +27,9 @@ pub(crate) fn check_job_plugins(
         Err(error) if !recovery.interrupted.is_empty() => {
             recovery.finish_interrupted_only();
             let why = error.to_string().replace('\n', "; ");
-            session.caller.report(&format!("no other node is started: {why}"));
+            session.caller.report(&format!(
+                "only the interrupted nodes continue, and no other node will be processed: {why}"
+            ));
             Ok(())
         }
         result => result,
@@ -133,7 +135,7 @@ impl ComponentLoader {
         };
         let signature = granted.signature.as_ref().map(|text| Signature::verify(text, &bytes));
         let signature = signature.transpose().map_err(|why| {
-            EngineError::not_started(format!("the signature of {name} can't be used: {why}"))
+            EngineError::not_started(format!("invalid signature of the plugin {name}: {why}"))
         })?;
         let request = PermissionRequest {
             name,

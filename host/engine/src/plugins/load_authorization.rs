@@ -141,8 +141,11 @@ pub(super) fn check_grant_and_policies(
     if let Some(LockEntry { capabilities, programs, variables, program_arguments, .. }) = entry {
         let grant = GrantedPermissions { capabilities, programs, variables, program_arguments };
         grant.check_covers(request).map_err(|denied| {
-            denied_error(&denied)
-                .hint(format!("quorate plugin remove {0}; quorate plugin add", request.name))
+            denied_error(&denied).hint(format!(
+                "to grant it, run `quorate plugin remove {0}`, then `quorate plugin add \
+                     SOURCE`",
+                request.name
+            ))
         })?;
     }
     let (mut programs, variables) = with_additions(request.programs, request.variables, entry);
@@ -172,7 +175,7 @@ fn check_service(
     if !capabilities.contains("shell") || programs.is_empty() || programs.contains(program) {
         return Ok(());
     }
-    let what = format!("{name} needs the grant `shell` for {program}, which --service names");
+    let what = format!("{name} needs the grant `shell` for {program}, the program in --service");
     Err(EngineError::not_started(what)
         .hint(format!("add \"{program}\" to `programs` under [plugin.{name}] in plugins.lock"))
         .hint("or install a version whose manifest marks the argument as a `program`"))
@@ -206,7 +209,8 @@ pub(crate) fn check_script_allowed(
         let mut error = denied_error(&denied);
         if denied.key.ends_with(REQUIRE_SIGNATURE) {
             let first =
-                "make a plugin of the script, which can be signed: quorate plugin wrap FILE";
+                "a script cannot be signed: run `quorate plugin wrap FILE` to turn it into a \
+                 plugin";
             error.hints.insert(0, first.into());
         }
         error
@@ -220,9 +224,12 @@ pub(super) fn denied_error(denied: &PermissionDenial) -> EngineError {
     match denied.key.ends_with(REQUIRE_SIGNATURE) {
         true => error
             .hint(format!(
-                "sign the component: ssh-keygen -Y sign -n {SIGNATURE_NAMESPACE} -f KEY FILE"
+                "sign the plugin: ssh-keygen -Y sign -n {SIGNATURE_NAMESPACE} -f KEY FILE"
             ))
-            .hint("then `quorate plugin add` or `update` takes FILE.sig with it"),
+            .hint(
+                "then run `quorate plugin add FILE` or `quorate plugin update NAME`, which also \
+                 read FILE.sig",
+            ),
         false => error,
     }
 }

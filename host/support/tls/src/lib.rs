@@ -27,7 +27,9 @@ pub fn system_tls_config() -> Result<TlsConfig, String> {
 pub fn system_authorities() -> Result<Vec<CertificateDer<'static>>, String> {
     let trusted = rustls_native_certs::load_native_certs().certs;
     if trusted.is_empty() {
-        return Err("this machine trusts no certificate authority (/etc/ssl/certs)".into());
+        return Err("no CA certificates found on this machine (/etc/ssl/certs): install the \
+             ca-certificates package"
+            .into());
     }
     Ok(trusted)
 }

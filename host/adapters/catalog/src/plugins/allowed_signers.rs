@@ -37,7 +37,7 @@ impl AllowedSigners {
     /// The file is missing or writable by others, or a line cannot be parsed.
     pub(crate) fn read(path: &Path) -> Result<Self, PluginError> {
         let text = read_trusted(path)?
-            .ok_or_else(|| PluginError::in_file(path, "the file of allowed signers isn't there"))?;
+            .ok_or_else(|| PluginError::in_file(path, "the allowed-signers file does not exist"))?;
         let mut signers = Vec::new();
         for (index, line) in text.lines().enumerate() {
             let line = line.trim();
@@ -65,7 +65,9 @@ impl AllowedSigners {
                 }
             }
         }
-        Err(why.unwrap_or_else(|| format!("{} has no key {signature}", self.path.display())))
+        Err(why.unwrap_or_else(|| {
+            format!("the key {signature} is not listed in {}", self.path.display())
+        }))
     }
 }
 
@@ -73,14 +75,16 @@ impl Signer {
     fn parse(line: usize, text: &str) -> Result<Self, String> {
         let words = split_unquoted(text, char::is_whitespace)?;
         let words: Vec<&str> = words.into_iter().filter(|word| !word.is_empty()).collect();
-        let [principals, rest @ ..] = words.as_slice() else { return Err("it is empty".into()) };
+        let [principals, rest @ ..] = words.as_slice() else {
+            return Err("the line is empty".into());
+        };
         let key = |words: &[&str]| PublicKey::from_openssh(&words[..words.len().min(2)].join(" "));
         let (options, key) = match (key(rest), rest) {
             (Ok(key), _) => ("", key),
             (Err(_), [options, rest @ ..]) => {
-                (*options, key(rest).map_err(|error| format!("its key can't be read: {error}"))?)
+                (*options, key(rest).map_err(|error| format!("invalid public key: {error}"))?)
             }
-            (Err(_), []) => return Err("it has no key".into()),
+            (Err(_), []) => return Err("the line has no public key".into()),
         };
         let mut signer = Self {
             line,
@@ -102,7 +106,7 @@ impl Signer {
     fn set_option(&mut self, option: &str) -> Result<(), String> {
         let (name, value) = option.split_once('=').unwrap_or((option, ""));
         let value = unquoted(value);
-        let unknown = || format!("'{}' can't be understood", option.escape_debug());
+        let unknown = || format!("invalid option '{}'", option.escape_debug());
         match name.to_ascii_lowercase().as_str() {
             "cert-authority" => self.is_authority = true,
             "namespaces" if !value.is_empty() => self.namespaces = Some(value),
@@ -125,19 +129,23 @@ impl Signer {
     fn rejection_reason(&self, at: UnixMs) -> Option<String> {
         let namespace = signature::SIGNATURE_NAMESPACE;
         if self.is_authority {
-            return Some("is a cert-authority there, and certificates aren't supported: name the key that signs".into());
+            return Some(
+                "is listed as a cert-authority, but certificates are not supported: list the \
+                 signing key itself"
+                    .into(),
+            );
         }
         if self.namespaces.as_ref().is_some_and(|namespaces| {
             !list_matches_with_case(namespaces.split(',').map(str::trim), namespace)
         }) {
-            return Some(format!("may not sign for {namespace}, by `namespaces`"));
+            return Some(format!("may not sign for {namespace}: see `namespaces`"));
         }
         if self.valid_after.is_some_and(|after| at < after) {
-            return Some("could not sign yet, by `valid-after`".into());
+            return Some("has a key that was not valid yet: see `valid-after`".into());
         }
         self.valid_before
             .is_some_and(|before| at > before)
-            .then(|| "could not sign any more, by `valid-before`".into())
+            .then(|| "has a key that had expired: see `valid-before`".into())
     }
 }
 
@@ -179,7 +187,7 @@ fn split_unquoted(text: &str, is_separator: impl Fn(char) -> bool) -> Result<Vec
         }
     }
     if is_quoted {
-        return Err("a quote isn't closed".into());
+        return Err("missing closing quote".into());
     }
     parts.push(&text[begin..]);
     Ok(parts)

@@ -44,7 +44,9 @@ pub(crate) mod in_toml {
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<UnixMs, D::Error> {
         let at = Datetime::deserialize(from)?;
         to_unix_ms(&at).ok_or_else(|| {
-            D::Error::custom("a date and time with its zone is wanted, as 2001-02-03T04:05:06Z")
+            D::Error::custom(
+                "expected a date and time with a time zone, such as 2001-02-03T04:05:06Z",
+            )
         })
     }
 

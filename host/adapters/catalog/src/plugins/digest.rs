@@ -22,7 +22,7 @@ impl TryFrom<String> for ComponentDigest {
         let digit = |c: char| c.is_ascii_digit() || ('a'..='f').contains(&c);
         match text.len() == 64 && text.chars().all(digit) {
             true => Ok(Self(text)),
-            false => Err("a SHA-256 digest has 64 digits of 0-9 and a-f".into()),
+            false => Err("expected a SHA-256 digest: 64 digits of 0-9 and a-f".into()),
         }
     }
 }

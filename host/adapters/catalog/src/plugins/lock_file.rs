@@ -11,8 +11,8 @@ use std::{
 
 /// The comment at the start of the file.
 const HEADER: &str = "\
-# What is installed for quorate on this machine, and what it may do.
-# `quorate plugin` writes this file anew, without other comments. Edits by hand count.
+# The quorate plugins on this machine, and their permissions.
+# You may edit this file. `quorate plugin` keeps your edits, but removes your comments.
 ";
 
 /// An installed command or strategy.
@@ -70,8 +70,10 @@ pub(crate) fn read(
     text: &str,
 ) -> Result<BTreeMap<PluginName, LockEntry>, PluginError> {
     let file: LockFile = toml::from_str(text).map_err(|error| {
-        PluginError::from_toml(path, text, &error)
-            .hint("mend that line, or remove the whole entry and install the plugin again")
+        PluginError::from_toml(path, text, &error).hint(
+            "fix that line, or remove the whole entry and run `quorate plugin add SOURCE` \
+                 again",
+        )
     })?;
     Ok(file.plugin)
 }
@@ -95,7 +97,7 @@ mod kind {
         let text = String::deserialize(from)?;
         let kinds = [ComponentKind::Command, ComponentKind::Strategy];
         let kind = kinds.into_iter().find(|kind| kind.to_string() == text);
-        kind.ok_or_else(|| D::Error::custom("the kind is either \"command\" or \"strategy\""))
+        kind.ok_or_else(|| D::Error::custom("`kind` must be \"command\" or \"strategy\""))
     }
 }
 
@@ -103,8 +105,8 @@ mod kind {
 mod tests {
     use super::*;
 
-    const TEXT: &str = r#"# What is installed for quorate on this machine, and what it may do.
-# `quorate plugin` writes this file anew, without other comments. Edits by hand count.
+    const TEXT: &str = r#"# The quorate plugins on this machine, and their permissions.
+# You may edit this file. `quorate plugin` keeps your edits, but removes your comments.
 
 [plugin.clear]
 kind = "command"
@@ -155,15 +157,15 @@ at = 2026-12-20T20:15:00Z
     #[test]
     fn invalid_edit_is_reported_with_line() {
         for (from, to, line, what) in [
-            ("kind = \"command\"", "kind = \"comand\"", 5, "either \"command\" or"),
+            ("kind = \"command\"", "kind = \"comand\"", 5, "must be \"command\" or"),
             ("version = \"1.2.0\"", "version = \"1.2\"", 6, "version"),
             ("source = \"/srv/clear.wasm\"", "from = \"x\"", 8, "from"),
             ("source = \"/srv/clear.wasm\"\n", "", 4, "source"),
             ("sha256 = \"ba", "sha256 = \"../", 9, "64 digits"),
             ("[plugin.halves]", "[plugin.clear]", 16, "duplicate"),
-            ("[plugin.halves]", "[plugin.\"../halves\"]", 16, "can't be a name"),
+            ("[plugin.halves]", "[plugin.\"../halves\"]", 16, "invalid plugin name"),
             ("[plugin.halves]", "[plugins.halves]", 16, "plugins"),
-            ("at = 2026-12-20T20:15:00Z", "at = 2026-12-20", 24, "with its zone"),
+            ("at = 2026-12-20T20:15:00Z", "at = 2026-12-20", 24, "with a time zone"),
             ("capabilities = []", "capabilities = [", 22, ""),
         ] {
             let edited = TEXT.replace(from, to);

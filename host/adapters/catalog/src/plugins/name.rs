@@ -20,7 +20,8 @@ impl TryFrom<String> for PluginName {
         match fits {
             true => Ok(Self(name)),
             false => Err(format!(
-                "'{}' can't be a name: letters, digits, dashes and underscores make one",
+                "invalid plugin name '{}': use up to 64 letters, digits, dashes and underscores; \
+                 begin with a letter or digit, and do not end with a dash",
                 name.escape_debug()
             )),
         }

@@ -84,7 +84,7 @@ impl GrantedPermissions<'_> {
         if let Some(missing) = request.capabilities.difference(self.capabilities).next() {
             return location.deny(
                 "capabilities",
-                format!("{} wants {missing}, which it wasn't granted", request.name),
+                format!("{} needs the capability {missing}, which is not granted", request.name),
             );
         }
         if self.programs.is_empty() || !request.capabilities.contains("shell") {
@@ -97,7 +97,7 @@ impl GrantedPermissions<'_> {
             Some(missing) => location.deny(
                 "program-arguments",
                 format!(
-                    "{} runs the program in its argument {missing}, which it wasn't granted",
+                    "{} runs the program named in its argument {missing}, which is not granted",
                     request.name
                 ),
             ),
@@ -184,9 +184,9 @@ impl PolicyRule {
         // Anybody can choose the local name, so only the manifest's name can allow a plugin.
         if self.plugins.as_ref().is_some_and(|plugins| !plugins.contains(request.own_name)) {
             let what = match name == request.own_name {
-                true => format!("{name} isn't among the plugins that may be used"),
+                true => format!("{name} is not in the list of allowed plugins"),
                 false => format!(
-                    "{name} calls itself {}, which isn't among the plugins that may be used",
+                    "{name} (original name: {}) is not in the list of allowed plugins",
                     request.own_name
                 ),
             };
@@ -200,7 +200,10 @@ impl PolicyRule {
         match (&self.variables, &self.programs) {
             (None, None) => Ok(()),
             (Some(_), None) if request.programs.is_empty() => {
-                let what = format!("{name} may set any variable, since it declares no programs");
+                let what = format!(
+                    "{name} could set any variable because it declares no programs, but the \
+                     policy allows only listed variables"
+                );
                 location.deny("variables", what)
             }
             (Some(allowed), _) => variables(request, allowed, location),
@@ -219,22 +222,26 @@ impl PolicyRule {
         if let Some(allowed) = &self.capabilities
             && let Some(forbidden) = request.capabilities.difference(allowed).next()
         {
-            location
-                .deny("capabilities", format!("{name} wants {forbidden}, which isn't allowed"))?;
+            location.deny(
+                "capabilities",
+                format!("{name} needs the capability {forbidden}, which is not allowed"),
+            )?;
         }
         let runs_scripts = request.capabilities.contains("script");
         if runs_scripts && self.programs.is_some() && self.capabilities.is_none() {
             let what = format!(
-                "{name} wants script, which runs any program, and only some are allowed; \
-                 where scripts may run all the same, `capabilities` has to name script"
+                "{name} needs the capability script, which can run any program, but the policy \
+                 allows only listed programs; to allow scripts anyway, add \"script\" to \
+                 `capabilities`"
             );
             location.deny("programs", what)?;
         }
         let writes_files = request.capabilities.contains("files");
         if writes_files && self.programs.is_some() && self.capabilities.is_none() {
             let what = format!(
-                "{name} wants files, which can replace any program, and only some are allowed; \
-                 where files may be written all the same, `capabilities` has to name files"
+                "{name} needs the capability files, which can replace any program, but the policy \
+                 allows only listed programs; to allow writing files anyway, add \"files\" to \
+                 `capabilities`"
             );
             location.deny("programs", what)?;
         }
@@ -242,8 +249,8 @@ impl PolicyRule {
             return Ok(());
         }
         let signer = match (request.signature, &self.signers) {
-            (None, _) => Err("it isn't signed".to_owned()),
-            (Some(_), None) => Err("no signers are named".to_owned()),
+            (None, _) => Err("it is not signed".to_owned()),
+            (Some(_), None) => Err("the policy sets no allowed-signers".to_owned()),
             (Some(signature), Some(signers)) => {
                 signers.find_signer(signature, request.installed_at)
             }
@@ -251,7 +258,7 @@ impl PolicyRule {
         match signer {
             Ok(_) => Ok(()),
             Err(why) => {
-                let what = format!("{name} has to be signed by somebody who is allowed to: {why}");
+                let what = format!("{name} must be signed by an allowed signer: {why}");
                 location.deny("require-signature", what)
             }
         }
@@ -268,7 +275,8 @@ fn programs(
     let name = request.name;
     if request.programs.is_empty() {
         let what = format!(
-            "{name} may run any program, since it declares none, and only some are allowed"
+            "{name} could run any program because it declares none, but only listed programs are \
+             allowed"
         );
         return location.deny("programs", what);
     }

@@ -129,7 +129,7 @@ fn grant_must_cover_whole_request() {
         ("", "", "", "", ""),
         ("nodetool shell", "rm", "nodetool shell", "rm", ""),
         ("nodetool", "", "nodetool shell", "rm", ""),
-        ("nodetool shell", "rm", "nodetool", "rm", "wants shell"),
+        ("nodetool shell", "rm", "nodetool", "rm", "needs the capability shell"),
         ("shell", "rm dd", "shell", "rm", "runs dd"),
         ("shell", "", "shell", "rm", "any program"),
         ("shell", "rm", "shell", "", ""),
@@ -170,13 +170,13 @@ fn invalid_policy_allows_nothing() {
         ("[plugin.clear]\nallowed = true", ":2", "allowed"),
         ("capabilities = [", ":1", ""),
         ("require-signature = true", "", "allowed-signers"),
-        ("allowed-signers = \"missing\"", "", "isn't there"),
+        ("allowed-signers = \"missing\"", "", "does not exist"),
     ] {
         let error = policies(&["", text]).unwrap_err();
         assert!(error.message.contains(what), "{text}: {error}");
-        let file = if what == "isn't there" { "missing" } else { "1.toml" };
+        let file = if what == "does not exist" { "missing" } else { "1.toml" };
         assert!(error.at.ends_with(&format!("{file}{line}")), "{text}: {}", error.at);
-        assert!(error.hints.last().unwrap().contains("is used until this is mended"), "{error:?}");
+        assert!(error.hints.last().unwrap().contains("until you fix this"), "{error:?}");
     }
 }
 
@@ -201,7 +201,7 @@ fn require_signature_rejects_unsigned_plugin() {
         PluginPolicies::from_paths(&[&path]).unwrap().authorize(&request, cluster)
     };
     let why = decide("require-signature = true\nallowed-signers = \"signers\"", None).unwrap_err();
-    assert!(why.key == "require-signature" && why.message.contains("isn't signed"), "{why}");
+    assert!(why.key == "require-signature" && why.message.contains("is not signed"), "{why}");
     // A cluster's section takes the signers of the whole file.
     let text = "allowed-signers = \"signers\"\n[cluster.prod]\nrequire-signature = true";
     assert_eq!(decide(text, None), Ok(()));

@@ -37,26 +37,27 @@ pub fn diff_permissions(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Per
     let mut capabilities: BTreeSet<String> = missing.collect();
     let mut reasons: Vec<String> = capabilities
         .iter()
-        .map(|capability| format!("it wants {capability}, which it wasn't granted"))
+        .map(|capability| format!("it needs the capability {capability}, which is not granted yet"))
         .collect();
     if new_entry.capabilities.contains(SHELL) && !old_entry.programs.is_empty() {
         let before = reasons.len();
         match new_entry.programs.is_empty() {
-            true => reasons.push("it may run any program now, for it declares none".into()),
+            true => reasons.push("it can now run any program, because it declares none".into()),
             false => reasons.extend(
                 new_entry
                     .programs
                     .difference(&old_entry.programs)
-                    .map(|program| format!("it runs {program}, which it didn't")),
+                    .map(|program| format!("it now runs {program}")),
             ),
         }
         let variables = new_entry.variables.difference(&old_entry.variables);
-        reasons
-            .extend(variables.map(|name| format!("it sets the variable {name}, which it didn't")));
+        reasons.extend(variables.map(|name| format!("it now sets the variable {name}")));
         let arguments = new_entry.program_arguments.difference(&old_entry.program_arguments);
-        reasons.extend(arguments.map(|name| {
-            format!("it runs the program that you name in its argument {name}, which it didn't")
-        }));
+        reasons.extend(
+            arguments.map(|name| {
+                format!("it now runs the program that you name in its argument {name}")
+            }),
+        );
         if reasons.len() > before {
             capabilities.insert(SHELL.to_owned());
         }
@@ -75,22 +76,25 @@ fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
         && is < was
     {
         changes.push(
-            "it says that it does less to its node than before, so that it is guarded less".into(),
+            "it declares a lower impact on the node than before, so it gets fewer safety checks"
+                .into(),
         );
     }
     if let (Some(PluginManifest::Command(old)), Some(PluginManifest::Command(new))) =
         (old.manifest, new.manifest)
     {
         let more = new.lighter_stages.iter().filter(|name| !old.lighter_stages.contains(name));
-        changes.extend(more.map(|name| format!("its stage {name} may run without the guard now")));
+        changes.extend(
+            more.map(|name| format!("its stage {name} can now run without the quorum check")),
+        );
     }
     match (old.manifest, new.manifest) {
         (Some(old), Some(new)) if old.name() != new.name() => {
-            changes.push(format!("it calls itself {}, and was {}", new.name(), old.name()));
+            changes.push(format!("its name changed to {} (was {})", new.name(), old.name()));
         }
         (None, _) => changes.push(
-            "what the old one said of itself isn't known any more: nobody can tell whether this \
-             one is guarded less"
+            "the manifest of the installed version is missing, so this version may get fewer \
+             safety checks"
                 .into(),
         ),
         _ => {}
@@ -105,15 +109,19 @@ fn signer_changed(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Option<St
     if let Some(signer) = &old.entry.signer {
         return match &new.entry.signer {
             Some(same) if same == signer => None,
-            Some(other) => Some(format!("{other} signed it, and {signer} did before")),
-            None => Some(format!("{signer} signed the old one, and nobody who is known this one")),
+            Some(other) => Some(format!("the signer changed from {signer} to {other}")),
+            None => Some(format!(
+                "the installed version is signed by {signer}, but this one has no known signer"
+            )),
         };
     }
     let before = old.signature?.to_string();
     match new.signature.map(Signature::to_string) {
         Some(same) if same == before => None,
-        Some(other) => Some(format!("the key {other} signed it, and {before} did before")),
-        None => Some(format!("the key {before} signed the old one, and nobody this one")),
+        Some(other) => Some(format!("the signing key changed from {before} to {other}")),
+        None => Some(format!(
+            "the installed version is signed with the key {before}, but this one is not signed"
+        )),
     }
 }
 
@@ -159,15 +167,20 @@ mod tests {
             (usual, usual, "", ""),
             (usual, ["", "", "load", "anna", "clear"], "", ""),
             (usual, ["shell", "rm", "down", "anna", "clear"], "", ""),
-            (usual, ["shell script", "rm ls", "load", "anna", "clear"], "script", "wants script"),
+            (
+                usual,
+                ["shell script", "rm ls", "load", "anna", "clear"],
+                "script",
+                "needs the capability script",
+            ),
             (usual, ["shell", "rm dd", "load", "anna", "clear"], "shell", "runs dd"),
             (usual, ["shell", "", "load", "anna", "clear"], "shell", "any program"),
             (["shell", "", "load", "anna", "clear"], usual, "", ""),
-            (usual, ["shell", "rm ls", "none", "anna", "clear"], "", "guarded less"),
-            (usual, ["shell", "rm ls", "load", "bob", "clear"], "", "bob signed it"),
-            (usual, ["shell", "rm ls", "load", "", "clear"], "", "nobody who is known"),
+            (usual, ["shell", "rm ls", "none", "anna", "clear"], "", "fewer safety checks"),
+            (usual, ["shell", "rm ls", "load", "bob", "clear"], "", "from anna to bob"),
+            (usual, ["shell", "rm ls", "load", "", "clear"], "", "no known signer"),
             (["shell", "rm ls", "load", "", "clear"], usual, "", ""),
-            (usual, ["shell", "rm ls", "load", "anna", "other"], "", "calls itself other"),
+            (usual, ["shell", "rm ls", "load", "anna", "other"], "", "name changed to other"),
         ] {
             let (old, new) = (plugin(old), plugin(new));
             let PermissionDiff { capabilities, reasons, changes } =
@@ -205,8 +218,8 @@ mod tests {
             (None, None, ""),
             (None, one, ""),
             (one, one, ""),
-            (one, other, "did before"),
-            (one, None, "nobody this one"),
+            (one, other, "signing key changed"),
+            (one, None, "this one is not signed"),
         ] {
             let old = PluginRevision { signature: before, ..revision(&both) };
             let text = diff_permissions(old, PluginRevision { signature: now, ..revision(&both) })
@@ -216,7 +229,8 @@ mod tests {
         }
         let unknown = PluginRevision { manifest: None, ..revision(&both) };
         assert!(
-            diff_permissions(unknown, revision(&both)).changes[0].contains("isn't known any more")
+            diff_permissions(unknown, revision(&both)).changes[0]
+                .contains("installed version is missing")
         );
     }
 }

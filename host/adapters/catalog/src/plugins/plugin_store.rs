@@ -114,19 +114,20 @@ impl PluginStore {
         manifests: &Manifests,
     ) -> Result<PluginManifest, PluginError> {
         let described = match manifests.get(&entry.sha256) {
-            Some(manifest) => PluginManifest::from_json(entry.kind, manifest)
-                .map_err(|error| format!("this quorate can't read its manifest: {error}")),
+            Some(manifest) => PluginManifest::from_json(entry.kind, manifest).map_err(|error| {
+                format!("this version of quorate cannot read its manifest: {error}")
+            }),
             None if self.has_component(&entry.sha256) => {
-                Err("its manifest isn't kept any more".to_owned())
+                Err("its stored manifest is missing".to_owned())
             }
-            None => Err("its component isn't on this machine".to_owned()),
+            None => Err("its .wasm file is not on this machine".to_owned()),
         };
         described.map_err(|what| self.unusable_error(name, what))
     }
 
     fn unusable_error(&self, name: &str, what: impl std::fmt::Display) -> PluginError {
-        PluginError::in_file(&self.lock_file, format!("the plugin {name} can't be used: {what}"))
-            .hint(format!("`quorate plugin update {name}` takes it from its source again"))
+        PluginError::in_file(&self.lock_file, format!("cannot use the plugin {name}: {what}"))
+            .hint(format!("run `quorate plugin update {name}` to fetch it again"))
     }
 
     /// Reads the plugin of this name and kind, and verifies that its bytes are those that were
@@ -146,15 +147,16 @@ impl PluginStore {
                 return match self.entry(name, kind)? {
                     // It was replaced or removed in between.
                     now if now.as_ref() != Some(&entry) => self.find(name, kind),
-                    _ => Err(self.unusable_error(name, "its component isn't on this machine")),
+                    _ => Err(self.unusable_error(name, "its .wasm file is not on this machine")),
                 };
             }
             Some(bytes) => bytes,
         };
         let actual = ComponentDigest::from_bytes(&bytes);
         if actual != entry.sha256 {
-            let what =
-                format!("its component was changed after it was installed (SHA-256 is {actual})");
+            let what = format!(
+                "its .wasm file was changed after it was installed (SHA-256 is now {actual})"
+            );
             return Err(PluginError {
                 at: path.display().to_string(),
                 ..self.unusable_error(name, what)
@@ -194,8 +196,13 @@ impl PluginStore {
     /// The name is taken, or a file cannot be written.
     pub fn add(&self, new: NewPlugin<'_>) -> Result<(), PluginError> {
         self.modify_locked(|installed| match installed.contains_key(new.name) {
-            true => Err(PluginError::new(format!("{} is installed already", new.name))
-                .hint(format!("quorate plugin update {0}; quorate plugin remove {0}", new.name))),
+            true => {
+                Err(PluginError::new(format!("{} is already installed", new.name)).hint(format!(
+                    "run `quorate plugin update {0}` to update it, or `quorate plugin remove {0}` \
+                     to remove it",
+                    new.name
+                )))
+            }
             false => self.put(installed, new),
         })
     }
@@ -208,8 +215,11 @@ impl PluginStore {
     pub fn replace(&self, old: &LockEntry, new: NewPlugin<'_>) -> Result<(), PluginError> {
         self.modify_locked(|installed| match installed.get(new.name) {
             Some(entry) if entry == old => self.put(installed, new),
-            _ => Err(PluginError::new(format!("{} was changed or removed meanwhile", new.name))
-                .hint("`quorate plugin list` shows what there is")),
+            _ => Err(PluginError::new(format!(
+                "the plugin {} was changed or removed while this command was running",
+                new.name
+            ))
+            .hint("run `quorate plugin list` to see the installed plugins")),
         })
     }
 
@@ -228,8 +238,8 @@ impl PluginStore {
 
     /// Builds the error for a name that is not installed.
     pub fn not_installed_error(name: &str) -> PluginError {
-        PluginError::new(format!("no plugin {name} is installed"))
-            .hint("`quorate plugin list` shows what there is")
+        PluginError::new(format!("the plugin {name} is not installed"))
+            .hint("run `quorate plugin list` to see the installed plugins")
     }
 
     /// Changes the entries while it holds the store's lock, and writes `plugins.lock`.
@@ -268,8 +278,9 @@ impl PluginStore {
         }
         let mut manifests = self.read_manifests()?;
         let manifest = new.manifest.to_json();
-        let manifest =
-            manifest.map_err(|error| PluginError::new(format!("its manifest: {error}")))?;
+        let manifest = manifest.map_err(|error| {
+            PluginError::new(format!("cannot store the plugin's manifest: {error}"))
+        })?;
         manifests.insert(digest.clone(), manifest);
         self.write_manifests(&manifests)?;
         installed.insert(new.name.clone(), new.entry.clone());
@@ -310,7 +321,7 @@ impl PluginStore {
         let Some(text) = read_trusted(&path)? else { return Ok(Manifests::new()) };
         serde_json::from_str(&text).map_err(|error| {
             PluginError::in_file(&path, error)
-                .hint("remove it, and `quorate plugin update` makes it anew")
+                .hint("remove this file, then run `quorate plugin update` to create it again")
         })
     }
 

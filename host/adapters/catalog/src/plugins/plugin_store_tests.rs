@@ -52,7 +52,7 @@ fn adds_replaces_and_removes_plugin() {
     let store = PluginStore::new(home.path());
     assert!(store.list().unwrap().is_empty());
     assert!(store.find("clear", COMMAND).unwrap().is_none());
-    assert!(store.remove("clear").unwrap_err().message.contains("no plugin clear"));
+    assert!(store.remove("clear").unwrap_err().message.contains("clear is not installed"));
 
     add(&store, "clear", b"abc").unwrap();
     let found = store.find("clear", COMMAND).unwrap().unwrap();
@@ -60,7 +60,7 @@ fn adds_replaces_and_removes_plugin() {
     assert!(store.find("clear", ComponentKind::Strategy).unwrap().is_none());
     let [listed] = &store.list().unwrap()[..] else { panic!("there is one") };
     assert_eq!((&*listed.name, &listed.manifest), ("clear", &Ok(test_manifest("clear"))));
-    assert!(add(&store, "clear", b"abd").unwrap_err().message.contains("installed already"));
+    assert!(add(&store, "clear", b"abd").unwrap_err().message.contains("already installed"));
 
     let new = entry(b"abd");
     let (local_name, manifest) = (name("clear"), test_manifest("clear"));
@@ -103,7 +103,7 @@ fn modified_or_missing_component_affects_only_its_plugin() {
     assert_eq!(error.at, path.display().to_string());
     fs::remove_file(&path).unwrap();
     let error = store.find("clear", COMMAND).unwrap_err();
-    assert!(error.message.contains("isn't on this machine"), "{error}");
+    assert!(error.message.contains("not on this machine"), "{error}");
     assert!(error.hints[0].contains("quorate plugin update clear"), "{error:?}");
     assert!(store.find("other", COMMAND).unwrap().is_some());
 
@@ -179,10 +179,10 @@ fn rejects_substituted_component() {
         assert!(error.message.contains(what), "{error}");
     };
     mode(&clear, 0o666);
-    refused("clear", "others may write to");
+    refused("clear", "writable by other users");
     mode(&clear, 0o600);
     mode(&home.path().join("plugins"), 0o777);
-    refused("clear", "others may write to");
+    refused("clear", "writable by other users");
     mode(&home.path().join("plugins"), 0o700);
     assert!(store.find("clear", COMMAND).unwrap().is_some());
 

@@ -93,7 +93,8 @@ impl PluginPolicies {
     pub(crate) fn from_paths(paths: &[&Path]) -> Result<Self, PluginError> {
         let read = |path: &&Path| PolicyFile::read(path).transpose();
         let files: Result<_, _> = paths.iter().filter_map(read).collect();
-        let hint = "no plugin and no script is used until this is mended; the rest goes on working";
+        let hint =
+            "all plugins and scripts are disabled until you fix this; built-in commands still work";
         Ok(Self { files: files.map_err(|error: PluginError| error.hint(hint))? })
     }
 
@@ -113,7 +114,7 @@ impl PluginPolicies {
                 Err(refusal) => why = why.or(Some(refusal)),
             }
         }
-        Err(why.unwrap_or_else(|| "no policy names allowed-signers".into()))
+        Err(why.unwrap_or_else(|| "no policy sets allowed-signers".into()))
     }
 }
 
@@ -152,7 +153,8 @@ impl RuleToml {
     fn into_rule(self, path: &Path, signers: Option<&Path>) -> Result<PolicyRule, PluginError> {
         let signers = self.allowed_signers.as_deref().or(signers);
         if self.require_signature && signers.is_none() {
-            let what = "require-signature needs allowed-signers, a file: whose signatures count";
+            let what = "require-signature needs allowed-signers: set it to a file that lists \
+                        the trusted keys";
             return Err(PluginError::in_file(path, what));
         }
         // A relative path starts in the policy file's directory.

@@ -20,24 +20,27 @@ impl Signature {
     /// The text is no supported signature, or does not match.
     pub fn verify(text: &str, bytes: &[u8]) -> Result<Self, String> {
         let signature = SshSig::from_pem(text.trim_start())
-            .map_err(|error| format!("it is no signature of ssh-keygen -Y sign: {error}"))?;
+            .map_err(|error| format!("it is not a signature from `ssh-keygen -Y sign`: {error}"))?;
         if matches!(signature.public_key(), KeyData::Certificate(_)) {
-            return Err("it was made with a certificate: sign with the key itself".into());
+            return Err(
+                "it was made with a certificate, which is not supported: sign with the key itself"
+                    .into(),
+            );
         }
         if signature.algorithm() == (Algorithm::Rsa { hash: None }) {
-            return Err("it was made with SHA-1, which anybody can forge: sign again".into());
+            return Err("it uses SHA-1, which is not secure: sign again".into());
         }
         let key = PublicKey::from(signature.public_key().clone());
         match key.verify(SIGNATURE_NAMESPACE, bytes, &signature) {
             Ok(()) => Ok(Self { key, text: text.to_owned() }),
             Err(Error::Namespace) => Err(format!(
-                "it was made for '{}': sign with -n {SIGNATURE_NAMESPACE}",
+                "it was made for the namespace '{}': sign with -n {SIGNATURE_NAMESPACE}",
                 signature.namespace().escape_debug()
             )),
             Err(Error::AlgorithmUnsupported { .. }) => {
-                Err(format!("keys of the kind {} aren't supported", key.algorithm()))
+                Err(format!("the key type {} is not supported", key.algorithm()))
             }
-            Err(_) => Err("it doesn't fit: the component isn't the file that was signed".into()),
+            Err(_) => Err("it does not match: the plugin is not the file that was signed".into()),
         }
     }
 

@@ -84,7 +84,7 @@ fn verifies_every_key_type() {
         );
         let text = fs::read_to_string(signing.path("a.wasm.sig")).unwrap();
         let why = Signature::verify(&text, b"Component").unwrap_err();
-        assert!(why.contains("isn't the file that was signed"), "{kind:?}: {why}");
+        assert!(why.contains("is not the file that was signed"), "{kind:?}: {why}");
     }
 }
 
@@ -92,7 +92,7 @@ fn verifies_every_key_type() {
 fn rejects_other_namespace_and_malformed_signature() {
     let signing = SigningDir::new(&["-t", "ed25519"]);
     let why = signing.sign("key", "git").unwrap_err();
-    assert!(why.contains("made for 'git'") && why.contains("-n quorate-plugin"), "{why}");
+    assert!(why.contains("namespace 'git'") && why.contains("-n quorate-plugin"), "{why}");
     let why = Signature::verify("hello", b"").unwrap_err();
     assert!(why.contains("ssh-keygen -Y sign"), "{why}");
     let text = fs::read_to_string(signing.path("a.wasm.sig")).unwrap();
@@ -131,12 +131,12 @@ fn signer_options_limit_namespace_and_validity() {
     for (options, what) in [
         (r#"namespaces="git""#, "may not sign for quorate-plugin"),
         (r#"namespaces="*,!quorate-plugin""#, "may not sign for quorate-plugin"),
-        (r#"valid-after="20260616Z""#, "could not sign yet"),
-        (r#"valid-before="20260614Z""#, "could not sign any more"),
+        (r#"valid-after="20260616Z""#, "not valid yet"),
+        (r#"valid-before="20260614Z""#, "had expired"),
         // In some time zone this has passed.
-        (r#"valid-before="202606150900""#, "could not sign any more"),
-        (r#"valid-after="20260614200000""#, "could not sign yet"),
-        ("cert-authority", "certificates aren't supported"),
+        (r#"valid-before="202606150900""#, "had expired"),
+        (r#"valid-after="20260614200000""#, "not valid yet"),
+        ("cert-authority", "certificates are not supported"),
     ] {
         let why = signer_with(options).unwrap_err();
         assert!(why.contains(what) && why.contains("allowed_signers:3"), "{options}: {why}");
@@ -160,12 +160,15 @@ fn unknown_signer_is_named_by_fingerprint() {
         (SigningDir::new(&["-t", "ed25519"]), SigningDir::new(&["-t", "ed25519"]));
     let signature = signing.sign("key", SIGNATURE_NAMESPACE).unwrap();
     let why = signing.find_signer(&format!("bob {}", other.public_key()), &signature).unwrap_err();
-    assert!(why.contains(&format!("has no key {signature}")) && why.contains("SHA256:"), "{why}");
+    assert!(
+        why.contains(&format!("{signature} is not listed")) && why.contains("SHA256:"),
+        "{why}"
+    );
     // A second line of the same key may allow what the first one doesn't.
     let key = signing.public_key();
     let text = format!("anna valid-before=\"20200101Z\" {key}\nanna {key}\n");
     assert_eq!(signing.find_signer(&text, &signature).as_deref(), Ok("anna"));
     assert!(AllowedSigners::read(Path::new("/nowhere/allowed_signers")).is_err());
     let nobody = PluginPolicies::default();
-    assert!(nobody.find_signer(&signature, NOW).unwrap_err().contains("no policy names"));
+    assert!(nobody.find_signer(&signature, NOW).unwrap_err().contains("no policy sets"));
 }

@@ -37,8 +37,11 @@ pub(crate) fn read_stored(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
         metadata => metadata.map_err(fault)?,
     };
     if !metadata.is_file() {
-        return Err(PluginError::in_file(path, "it isn't the regular file that was written there")
-            .hint("remove it, and `quorate plugin update` takes it from its source again"));
+        return Err(PluginError::in_file(
+            path,
+            "an installed plugin file was replaced by something that is not a regular file",
+        )
+        .hint("remove it, then run `quorate plugin update` to fetch it again"));
     }
     let mut bytes = Vec::new();
     open_regular(path)?.read_to_end(&mut bytes).map_err(fault)?;
@@ -50,14 +53,15 @@ fn open_regular(path: &Path) -> Result<File, PluginError> {
         crate::file_trust::open_trusted(path).map_err(|fault| untrusted_error(path, &fault))?;
     match file.metadata().map_err(|error| PluginError::in_file(path, error))?.is_file() {
         true => Ok(file),
-        false => Err(PluginError::in_file(path, "it isn't a regular file")),
+        false => Err(PluginError::in_file(path, "not a regular file")),
     }
 }
 
 fn untrusted_error(path: &Path, fault: &TrustError) -> PluginError {
     let error = PluginError::in_file(path, fault);
     match fault.fix_command() {
-        Some(fix) => error.hint(format!("it decides what may run on your nodes: {fix}")),
+        Some(fix) => error
+            .hint(format!("this file controls what runs on your nodes; protect it with: {fix}")),
         None => error,
     }
 }
@@ -105,7 +109,7 @@ mod tests {
         for (what, usual) in [(path.as_path(), 0o644), (dir.path(), 0o700)] {
             fs::set_permissions(what, Permissions::from_mode(0o775)).unwrap();
             let error = read_trusted(&path).unwrap_err();
-            assert!(error.message.contains("others may write"), "{error}");
+            assert!(error.message.contains("writable by other users"), "{error}");
             assert!(
                 error.hints[0].ends_with(&format!("chmod go-w {}", what.display())),
                 "{error:?}"

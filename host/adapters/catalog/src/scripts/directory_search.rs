@@ -89,7 +89,8 @@ fn read_if_trusted(path: &Path) -> Script {
 }
 
 fn duplicate_name_error(one: &Path, other: &Path) -> ScriptError {
-    let what = format!("{} has the same name: rename one of them, or remove it", other.display());
+    let what =
+        format!("the script {} has the same name: rename or remove one of them", other.display());
     ScriptError::new(one, what)
 }
 

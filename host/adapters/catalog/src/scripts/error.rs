@@ -31,14 +31,14 @@ impl ScriptError {
     }
 
     pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Self {
-        Self::new(path, format!("it can't be read: {error}"))
+        Self::new(path, format!("cannot be read: {error}"))
     }
 
     pub(crate) fn untrusted(path: &Path, fault: &TrustError) -> Self {
         match fault.fix_command() {
             Some(fix) => Self::new(
                 path,
-                format!("{fault}, and it decides what may run on your nodes: {fix}"),
+                format!("{fault}; scripts run on your nodes, so protect it with: {fix}"),
             ),
             None => Self::new(path, fault.to_string()),
         }

@@ -20,11 +20,12 @@ pub(crate) fn near_misses(script: &[u8]) -> Vec<Problem> {
                 format!("write it as `# C* {key}: VALUE`, with plain spaces and no indentation")
             }
             false => format!(
-                "the header ends at line {}, which does not start with #; move it above that line",
+                "the header ends at line {}, which does not start with #; move the directive \
+                 above that line",
                 header_lines + 1
             ),
         };
-        let what = format!("this line looks like the directive `{key}` and is ignored: {fix}");
+        let what = format!("this line looks like the directive `{key}`, but is ignored: {fix}");
         Some(Problem { line: Some(number), what })
     };
     (1..).zip(text.split('\n')).filter_map(problem).take(MAX_REPORTED).collect()

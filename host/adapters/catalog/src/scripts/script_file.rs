@@ -95,11 +95,12 @@ fn text(path: &Path, file: &Path) -> Result<Vec<u8>, ScriptError> {
     let unreadable = |error| ScriptError::unreadable(path, &error);
     let metadata = fs::metadata(file).map_err(unreadable)?;
     if !metadata.is_file() {
-        return Err(ScriptError::new(path, "it is no regular file"));
+        return Err(ScriptError::new(path, "not a regular file"));
     }
     if metadata.len() > TEXT_BYTES as u64 {
         let what = format!(
-            "it has {} bytes, and a script may have {TEXT_BYTES}: have it fetch what it needs",
+            "the script is too large ({} bytes, limit {TEXT_BYTES}): let the script download \
+             large data instead of embedding it",
             metadata.len()
         );
         return Err(ScriptError::new(path, what));
@@ -115,7 +116,7 @@ fn manifest(name: &str, path: &Path, text: &[u8]) -> Result<Manifest, ScriptErro
         && name.len() <= 64;
     if !is_name {
         let what = format!(
-            "`{name}` can't be the name of a command: rename the file, with letters, digits, - and _"
+            "invalid command name `{name}`: rename the file, using only letters, digits, - and _"
         );
         return Err(ScriptError::new(path, what));
     }

@@ -103,8 +103,8 @@ fn rejects_blob_that_differs_from_manifest() {
         (MockResponse::new(200, longer), "more than 19 bytes"),
         (MockResponse::new(200, vec![0; 4096]).endless(), "more than 19 bytes"),
         (MockResponse::new(200, &COMPONENT[..5]), "its digest is sha256:"),
-        (broken, "broke off"),
-        (gzip, "compresses its answer (gzip)"),
+        (broken, "was interrupted"),
+        (gzip, "compressed response (gzip)"),
         (
             MockResponse::new(404, r#"{"errors":[{"code":"BLOB_UNKNOWN"}]}"#),
             "status 404, BLOB_UNKNOWN",
@@ -125,11 +125,11 @@ fn rejects_invalid_manifest() {
     let somewhere = MockResponse::new(200, manifest()).header("Content-Encoding", "br");
     for (answer, why) in [
         (MockResponse::new(200, vec![b' '; 4096]).endless(), "more than 1048576 bytes"),
-        (MockResponse::new(200, too_long), "19 bytes came where its manifest says 20"),
+        (MockResponse::new(200, too_long), "received 19 bytes, but the manifest says 20"),
         (said, "its digest is sha256:"),
-        (somewhere, "compresses its answer (br)"),
-        (MockResponse::new(200, "<html>sign in</html>"), "its manifest can't be read"),
-        (MockResponse::new(429, ""), "too much was asked"),
+        (somewhere, "compressed response (br)"),
+        (MockResponse::new(200, "<html>sign in</html>"), "invalid manifest"),
+        (MockResponse::new(429, ""), "too many requests"),
     ] {
         let answers = answer.clone();
         let server = MockServer::new(move |request| {
@@ -194,7 +194,7 @@ fn basic_auth_uses_login_or_hints_at_it() {
         MockServer::new(|request| Some(require_authorization(request, "Basic other", "Basic")));
     let (_directory, access) = logged_in(&[&server.host]);
     let error = fetch(&source(&server), &access).unwrap_err().to_string();
-    assert!(error.contains("doesn't give access"), "{error}");
+    assert!(error.contains("has no access"), "{error}");
     assert!(!error.contains("secret") && !error.contains(ANN), "{error}");
 }
 
@@ -280,10 +280,10 @@ fn rejects_insecure_redirects_and_token_services() {
         MockServer::new(move |_| Some(MockResponse::new(302, "").header("Location", &location)))
     };
     for (url, why) in [
-        ("http://registry.example/x", "http://registry.example, which isn't secure"),
-        ("http://ann:secret@127.0.0.1:1/x", "isn't secure"),
-        ("file:///etc/passwd", "can't be read"),
-        ("x y", "can't be read"),
+        ("http://registry.example/x", "http://registry.example, which is not secure"),
+        ("http://ann:secret@127.0.0.1:1/x", "is not secure"),
+        ("file:///etc/passwd", "invalid address"),
+        ("x y", "invalid address"),
         ("/again", "more than 5 times"),
     ] {
         let error = fetch_anonymously(&to(url)).unwrap_err().to_string();
@@ -301,7 +301,7 @@ fn rejects_insecure_redirects_and_token_services() {
         MockServer::new(move |request| Some(require_authorization(request, "", challenge)));
     let (_directory, access) = logged_in(&[&server.host]);
     let error = fetch(&source(&server), &access).unwrap_err();
-    assert!(error.message.contains("http://tokens.example, which isn't secure"), "{error}");
+    assert!(error.message.contains("http://tokens.example, which is not secure"), "{error}");
 }
 
 #[test]
@@ -310,5 +310,5 @@ fn silent_registry_times_out() {
     let (_directory, access) = logged_in(&[]);
     let access = RegistryAccess { timeout: Duration::from_millis(200), ..access };
     let error = fetch(&source(&server), &access).unwrap_err();
-    assert!(error.message.contains("no answer in time"), "{error}");
+    assert!(error.message.contains("timed out"), "{error}");
 }

@@ -82,8 +82,8 @@ fn finds_component_by_tag_digest_or_default() {
         );
     }
     let error = layout.fetch(":2.0").unwrap_err();
-    assert_eq!(error.hint, "the tags in this directory: 1.0, latest");
-    assert!(layout.fetch("@sha256:12").unwrap_err().message.contains("no digest"));
+    assert_eq!(error.hint, "use one of the tags in this directory: 1.0, latest");
+    assert!(layout.fetch("@sha256:12").unwrap_err().message.contains("invalid digest"));
     for other in [layout.path("blobs"), layout.path("index.json"), layout.path("none")] {
         assert_eq!(ComponentSource::parse(other.to_str().unwrap()), Ok(None));
     }
@@ -108,21 +108,24 @@ fn rejects_modified_files() {
         assert!(error.contains(why), "{error}");
     };
     let changed = [COMPONENT[..COMPONENT.len() - 1].to_vec(), vec![b'!']].concat();
-    assert_rejected(&|layout| fs::write(layout.layer(), &changed).unwrap(), "it was changed");
+    assert_rejected(&|layout| fs::write(layout.layer(), &changed).unwrap(), "the file was changed");
     assert_rejected(
         &|layout| fs::write(layout.layer(), [COMPONENT, b"!"].concat()).unwrap(),
-        "longer than 19",
+        "larger than 19",
     );
-    assert_rejected(&|layout| fs::remove_file(layout.layer()).unwrap(), "this copy isn't complete");
+    assert_rejected(&|layout| fs::remove_file(layout.layer()).unwrap(), "layout is incomplete");
     let version = r#"{"imageLayoutVersion":"2.0.0"}"#;
     assert_rejected(&|layout| fs::write(layout.path("oci-layout"), version).unwrap(), "\"2.0.0\"");
     assert_rejected(
         &|layout| fs::write(layout.path("index.json"), vec![b' '; 1 << 21]).unwrap(),
-        "longer than",
+        "larger than",
     );
     let outside = r#"{"schemaVersion":2,"manifests":[{"mediaType":"x","digest":"sha256:../../x",
         "size":1}]}"#;
-    assert_rejected(&|layout| fs::write(layout.path("index.json"), outside).unwrap(), "no digest");
+    assert_rejected(
+        &|layout| fs::write(layout.path("index.json"), outside).unwrap(),
+        "invalid digest",
+    );
 }
 
 #[test]
@@ -140,9 +143,9 @@ fn rejects_links_and_pipes() {
         assert!(Command::new("mkfifo").arg(at).status().unwrap().success());
     };
     for file in ["", "blobs", "blobs/sha256", "index.json", "oci-layout"] {
-        replaced(file, "it is a link", &|moved, at| symlink(moved, at).unwrap());
+        replaced(file, "symbolic link", &|moved, at| symlink(moved, at).unwrap());
     }
     for file in ["", "index.json", "oci-layout"] {
-        replaced(file, "it is no regular file", &pipe);
+        replaced(file, "not a regular file", &pipe);
     }
 }

@@ -135,7 +135,7 @@ fn protected_registry_needs_valid_login() {
     // ann:wrong
     log_in("YW5uOndyb25n");
     let error = push(&component(9), &to, CREATED, &access).unwrap_err();
-    assert!(error.message.contains("doesn't give access"), "{error}");
+    assert!(error.message.contains("has no access"), "{error}");
     log_in("YW5uOnNlY3JldC1wYXNzd29yZA==");
     push(&component(9), &to, CREATED, &access).unwrap();
     assert!(fetch(&ComponentSource::Registry(to), &access).unwrap().bytes == component(9));

@@ -231,8 +231,8 @@ fn apply_list<T: AsRef<str> + Clone + PartialEq>(
     let unknown: Vec<String> = words.map(|word| format!("{word:?}")).collect();
     let unknown = match unknown.as_slice() {
         [] => String::new(),
-        [one] => format!("{one} is no algorithm that OpenSSH or quorate has"),
-        more => format!("{} are no algorithms that OpenSSH or quorate has", more.join(", ")),
+        [one] => format!("unknown algorithm {one}"),
+        more => format!("unknown algorithms {}", more.join(", ")),
     };
     let named: Vec<T> = (patterns.split(','))
         .flat_map(|pattern| all.iter().filter(move |name| glob(pattern, name.as_ref())))
@@ -253,14 +253,16 @@ fn apply_list<T: AsRef<str> + Clone + PartialEq>(
     }
     if selected.is_empty() {
         let because = if unknown.is_empty() { String::new() } else { format!(": {unknown}") };
-        let message =
-            format!("{} {value:?} leaves no algorithm that quorate has{because}", line.keyword);
+        let message = format!(
+            "{} {value:?} allows no algorithm that quorate supports{because}",
+            line.keyword
+        );
         let names: Vec<&str> = all.iter().map(AsRef::as_ref).collect();
-        return Err(line.fault(message).hint(format!("it has: {}", names.join(", "))));
+        return Err(line.fault(message).hint(format!("use one of these: {}", names.join(", "))));
     }
     if !unknown.is_empty() && !line.in_system_file {
         let location = format!("{}:{}", line.file.display(), line.number);
-        ignored.push(format!("{location}: {}: {unknown}, and passed over", line.keyword));
+        ignored.push(format!("{location}: {}: ignoring {unknown}", line.keyword));
     }
     Ok(selected)
 }
@@ -332,15 +334,18 @@ mod tests {
     #[test]
     fn unknown_algorithm_is_ignored_and_reported() {
         for (text, names) in [
-            ("Ciphers +aes128-crt", r#""aes128-crt" is no algorithm"#),
-            ("Ciphers ^aes256-ctr,aes128-crt", r#""aes128-crt" is no algorithm"#),
-            ("Ciphers aes256-ctr,AES128-ctr", r#""AES128-ctr" is no algorithm"#),
-            ("KexAlgorithms -diffie-helman-group14-sha1", r#""diffie-helman-group14-sha1" is"#),
-            ("MACs -hmac-sha,*-md6*", r#""hmac-sha", "*-md6*" are no algorithms"#),
-            ("MACs +none", r#""none" is no algorithm"#),
-            ("HostKeyAlgorithms ssh-mldsa-65,ssh-ed25519", r#""ssh-mldsa-65" is no algorithm"#),
-            ("PubkeyAcceptedAlgorithms +rsa-sha2-265", r#""rsa-sha2-265" is no algorithm"#),
-            ("CASignatureAlgorithms -ssh-rsaa", r#""ssh-rsaa" is no algorithm"#),
+            ("Ciphers +aes128-crt", r#"unknown algorithm "aes128-crt""#),
+            ("Ciphers ^aes256-ctr,aes128-crt", r#"unknown algorithm "aes128-crt""#),
+            ("Ciphers aes256-ctr,AES128-ctr", r#"unknown algorithm "AES128-ctr""#),
+            (
+                "KexAlgorithms -diffie-helman-group14-sha1",
+                r#"unknown algorithm "diffie-helman-group14-sha1""#,
+            ),
+            ("MACs -hmac-sha,*-md6*", r#"unknown algorithms "hmac-sha", "*-md6*""#),
+            ("MACs +none", r#"unknown algorithm "none""#),
+            ("HostKeyAlgorithms ssh-mldsa-65,ssh-ed25519", r#"unknown algorithm "ssh-mldsa-65""#),
+            ("PubkeyAcceptedAlgorithms +rsa-sha2-265", r#"unknown algorithm "rsa-sha2-265""#),
+            ("CASignatureAlgorithms -ssh-rsaa", r#"unknown algorithm "ssh-rsaa""#),
         ] {
             let config = config(&format!("Port 7\n{text}\n")).unwrap();
             let [notice] = config.ignored.as_slice() else {
@@ -348,7 +353,7 @@ mod tests {
             };
             assert!(notice.starts_with("text:2: "), "{notice}");
             assert!(notice.contains(names), "{text}: {notice}");
-            assert!(notice.ends_with(" that OpenSSH or quorate has, and passed over"), "{notice}");
+            assert!(notice.contains(": ignoring unknown"), "{notice}");
         }
         let ciphers = algorithms_for("Ciphers aes128-crt,aes256-ctr").unwrap().ciphers;
         assert_eq!(ciphers, [cipher::AES_256_CTR]);
@@ -393,7 +398,7 @@ mod tests {
         assert!(config.ignored.is_empty(), "{:?}", config.ignored);
         // Nothing would protect the connection as the file wants it.
         let fault = resolved(read("KexAlgorithms mlkem1536-sha512\n")).unwrap_err();
-        assert!(fault.message.contains("leaves no algorithm that quorate has"), "{fault:?}");
+        assert!(fault.message.contains("allows no algorithm that quorate supports"), "{fault:?}");
     }
 
     /// Whichever release is installed.
@@ -429,8 +434,8 @@ mod tests {
         ] {
             let fault = algorithms_for(text).unwrap_err();
             assert!(fault.message.contains(&format!("{keyword} ")), "{}", fault.message);
-            assert!(fault.message.contains(" leaves no algorithm"), "{}", fault.message);
-            assert!(fault.hint.starts_with("it has: "), "{}", fault.hint);
+            assert!(fault.message.contains(" allows no algorithm"), "{}", fault.message);
+            assert!(fault.hint.starts_with("use one of these: "), "{}", fault.hint);
         }
     }
 }

@@ -37,7 +37,7 @@ impl<'a> Destination<'a> {
         let port = match port.map(str::parse) {
             None => None,
             Some(Ok(port @ 1..)) => Some(port),
-            Some(_) => return Err(format!("{given} has no usable port")),
+            Some(_) => return Err(format!("invalid port in {given}")),
         };
         Ok(Self { user, host, port })
     }

@@ -155,9 +155,9 @@ impl ConfigFile {
             }
             Err(error) => Err(TransportFault::new(
                 TransportErrorKind::Configuration,
-                format!("the SSH configuration {} can't be read: {error}", path.display()),
+                format!("cannot read the SSH configuration {}: {error}", path.display()),
             )
-            .hint("name a file that is there with -F, or `-F none` for no file at all")),
+            .hint("give an existing file with -F FILE, or use `-F none` to read no file")),
         }
     }
 
@@ -168,8 +168,12 @@ impl ConfigFile {
         context: IncludeContext<'_>,
     ) -> Result<Self, TransportFault> {
         if let Some(mark) = byte_order_mark(bytes) {
-            return Err(fault(path, 1, &format!("the file begins with the mark of {mark}"))
-                .hint("ssh doesn't read such a file either: write it as UTF-8 without a mark"));
+            return Err(fault(
+                path,
+                1,
+                &format!("the file begins with a {mark} byte order mark (BOM)"),
+            )
+            .hint("save the file as UTF-8 without a BOM; ssh cannot read it either"));
         }
         let file: Arc<Path> = Arc::from(path);
         let mut lines = Vec::new();
@@ -183,10 +187,8 @@ impl ConfigFile {
                 continue;
             }
             if text.contains('\0') {
-                return Err(wrong(
-                    "there is a NUL byte in this line, behind which ssh reads nothing",
-                )
-                .hint("write the file as UTF-8: is it UTF-16?"));
+                return Err(wrong("this line contains a NUL byte")
+                    .hint("save the file as UTF-8; it may be UTF-16 now"));
             }
             let keyword = words.remove(0).to_lowercase();
             if words.is_empty() {
@@ -226,8 +228,11 @@ impl ConfigLine {
             .is_some_and(|known| matches!(known.handling, KeywordHandling::SingleValue));
         match self.arguments.get(1) {
             Some(second) if one => Err(self
-                .fault(format!("{} takes one value, and {second:?} is a second", self.keyword))
-                .hint("quote a value that has spaces in it; a remark begins with #")),
+                .fault(format!(
+                    "{} takes one value, but there is a second: {second:?}",
+                    self.keyword
+                ))
+                .hint("put quotes around a value that contains spaces; begin a comment with #")),
             _ => Ok(()),
         }
     }
@@ -236,7 +241,7 @@ impl ConfigLine {
 /// Returns the encoding that a leading byte order mark indicates. Such files are not read.
 fn byte_order_mark(bytes: &[u8]) -> Option<&'static str> {
     match bytes {
-        [0xef, 0xbb, 0xbf, ..] => Some("UTF-8 (a byte order mark)"),
+        [0xef, 0xbb, 0xbf, ..] => Some("UTF-8"),
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Some("UTF-16"),
         _ => None,
     }
@@ -293,7 +298,7 @@ fn split_words(line: &str) -> Result<Vec<String>, &'static str> {
         }
     }
     if quote.is_some() {
-        return Err("a quote is not closed");
+        return Err("missing closing quote");
     }
     words.extend(word);
     Ok(words)
@@ -346,7 +351,7 @@ mod tests {
 
         fs::write(&main, "Include config\n").unwrap();
         let fault = ConfigFile::read(&main, home.path(), true).unwrap_err();
-        assert!(fault.message.contains("include each other"), "{}", fault.message);
+        assert!(fault.message.contains("Include loop"), "{}", fault.message);
 
         let absent = home.path().join("absent");
         assert!(ConfigFile::read(&absent, home.path(), false).unwrap().lines.is_empty());

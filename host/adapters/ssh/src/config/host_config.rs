@@ -348,9 +348,10 @@ fn proxy(
         Some(line) if !line.raw_arguments.eq_ignore_ascii_case("none") => {
             if values.flag("proxyusefdpass")? == Some(true) {
                 let line = values.first["proxyusefdpass"];
-                return Err(line
-                    .fault("proxyusefdpass: a ProxyCommand that hands a connection over is not supported")
-                    .hint("use a command that connects its own standard input and output, such as nc %h %p"));
+                return Err(line.fault("ProxyUseFdpass is not supported").hint(
+                    "remove ProxyUseFdpass, and use a ProxyCommand that talks over its \
+                         standard input and output, such as `nc %h %p`",
+                ));
             }
             check_shell_safe(tokens).map_err(|message| line.fault(message))?;
             tokens

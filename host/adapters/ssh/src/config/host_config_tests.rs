@@ -111,7 +111,7 @@ fn unsupported_directive_fails_only_matching_hosts() {
     let fault = resolve(text, "far").unwrap_err();
     assert_eq!(fault.kind, TransportErrorKind::Configuration);
     assert!(
-        fault.message.ends_with("config:2: knownhostscommand applies to far and is not supported"),
+        fault.message.ends_with("config:2: knownhostscommand is not supported, but applies to far"),
         "{}",
         fault.message
     );
@@ -191,11 +191,11 @@ fn rejects_too_many_jump_hosts() {
     let hosts: Vec<_> = (1..=16).map(|n| format!("j{n}")).collect();
     let fault = route_to("", Some(&hosts.join(",")), "n1").unwrap_err();
     assert!(
-        fault.message.starts_with("the way has more than 15 jump hosts: ann@n1:22 via ann@j1:22"),
+        fault.message.starts_with("the route has more than 15 jump hosts: ann@n1:22 via ann@j1:22"),
         "{}",
         fault.message
     );
-    assert!(!fault.message.contains("circle"), "{}", fault.message);
+    assert!(!fault.message.contains("loop"), "{}", fault.message);
     assert_eq!(route_to("", Some(&hosts[..15].join(",")), "n1").unwrap().len(), 16);
 }
 
@@ -206,9 +206,7 @@ fn overlong_jump_host_error_names_its_source() {
     let begin = "x".repeat(40);
     assert_eq!(
         fault.message,
-        format!(
-            "text:2: {begin:?}… has 300 bytes: the name of a jump host, or of its user, has at most 255"
-        )
+        format!("text:2: the jump host or user name {begin:?}… is too long (300 bytes, limit 255)")
     );
     let fault = route_to("", Some(&format!("{long}@b")), "n1").unwrap_err();
     assert!(fault.message.starts_with("--ssh-jump: \"xxx"), "{}", fault.message);
@@ -346,7 +344,7 @@ fn system_file_is_read_second_and_silently() {
         .unwrap();
     assert_eq!((config.user.as_str(), config.port), ("mine", 7));
     assert_eq!(config.ignored.len(), 1, "{:?}", config.ignored);
-    assert!(config.ignored[0].ends_with("config:2: cipher is ignored, as ssh ignores it"));
+    assert!(config.ignored[0].ends_with("config:2: ignoring the obsolete option cipher"));
 }
 
 #[test]
@@ -369,14 +367,18 @@ fn include_applies_only_within_its_block() {
 fn reports_obsolete_but_not_irrelevant_directives() {
     let config = resolve("Cipher 3des\nSendEnv LANG\nControlMaster auto", "n1").unwrap();
     assert_eq!(config.ignored.len(), 1, "{:?}", config.ignored);
-    assert!(config.ignored[0].ends_with(":1: cipher is ignored, as ssh ignores it"));
+    assert!(config.ignored[0].ends_with(":1: ignoring the obsolete option cipher"));
 }
 
 #[test]
 fn unknown_directive_fails_without_ignore_unknown() {
     for text in ["NoSuchThing 1", "Host other\n NoSuchThing 1", "NoSuchThing 1\nIgnoreUnknown N*"] {
         let fault = resolve(text, "n1").unwrap_err();
-        assert!(fault.message.contains("nosuchthing is no directive"), "{}", fault.message);
+        assert!(
+            fault.message.contains("unknown ssh_config option nosuchthing"),
+            "{}",
+            fault.message
+        );
         assert!(fault.hint.contains("IgnoreUnknown nosuchthing"), "{}", fault.hint);
     }
     for text in ["IgnoreUnknown NoSuch*,x\nNoSuchThing 1", "IgnoreUnknown *\nHost x\nNoSuchThing 1"]
@@ -486,7 +488,7 @@ fn non_utf8_value_fails_only_if_used() {
     ] {
         let fault = resolve_bytes(text, "n1").unwrap_err();
         assert!(
-            fault.message.contains("config:1: ") && fault.message.contains("isn't UTF-8"),
+            fault.message.contains("config:1: ") && fault.message.contains("not valid UTF-8"),
             "{}",
             fault.message
         );

@@ -77,10 +77,10 @@ impl<'a> EffectiveDirectives<'a> {
         if matters && !line.is_utf8 {
             return Err(line
                 .fault(format!(
-                    "the value of {} isn't UTF-8, and it applies to {}",
+                    "the value of {} is not valid UTF-8, and it applies to {}",
                     line.keyword, context.original
                 ))
-                .hint("write the file as UTF-8"));
+                .hint("save the file as UTF-8"));
         }
         match known.name {
             "identityfile" => self.identity_files.push(line),
@@ -100,8 +100,14 @@ impl<'a> EffectiveDirectives<'a> {
                         if !allowed.contains(&line.arguments[0].to_lowercase().as_str()) =>
                     {
                         return Err(line
-                            .fault(format!("{} applies to {} and is not supported", line.keyword, context.original))
-                            .hint("give the host a block of its own without it, or name another file with -F"));
+                            .fault(format!(
+                                "{} is not supported, but applies to {}",
+                                line.keyword, context.original
+                            ))
+                            .hint(
+                                "do not set this option for this host, or use another ssh_config \
+                                 with -F FILE",
+                            ));
                     }
                     KeywordHandling::Obsolete => self.obsolete.push(line),
                     _ => {}
@@ -117,8 +123,8 @@ impl<'a> EffectiveDirectives<'a> {
         if list_matches(ignored.split(','), &line.keyword) {
             return Ok(());
         }
-        Err(line.fault(format!("{} is no directive of ssh_config", line.keyword)).hint(format!(
-            "ssh refuses it as well, unless `IgnoreUnknown {}` stands in front of it",
+        Err(line.fault(format!("unknown ssh_config option {}", line.keyword)).hint(format!(
+            "fix the spelling, or add `IgnoreUnknown {}` above this line; ssh rejects it too",
             line.keyword
         )))
     }
@@ -137,7 +143,7 @@ impl EffectiveDirectives<'_> {
         reported
             .map(|line| {
                 let location = format!("{}:{}", line.file.display(), line.number);
-                format!("{location}: {} is ignored, as ssh ignores it", line.keyword)
+                format!("{location}: ignoring the obsolete option {}", line.keyword)
             })
             .collect()
     }

@@ -60,14 +60,18 @@ impl ConfigResolver<'_> {
             let too_long = trail.len() - 1 > MAX_JUMP_HOSTS;
             if seen || too_long {
                 let what = match seen {
-                    true => "ProxyJump goes round in a circle".to_owned(),
-                    false => format!("the way has more than {MAX_JUMP_HOSTS} jump hosts"),
+                    true => "ProxyJump forms a loop".to_owned(),
+                    false => format!("the route has more than {MAX_JUMP_HOSTS} jump hosts"),
                 };
                 return Err(TransportFault::new(
                     TransportErrorKind::Configuration,
                     format!("{what}: {}", trail.join(" via ")),
                 )
-                .hint(format!("give {} a Host block of its own with `ProxyJump none`, in front of the one that sends it through a jump host", hop.host_name)));
+                .hint(format!(
+                    "add a `Host {}` block with `ProxyJump none`, above the block that sets its \
+                     ProxyJump",
+                    hop.host_name
+                )));
             }
             if let Proxy::JumpHost(further) = &hop.proxy {
                 hops.extend(self.hops(further, trail)?);

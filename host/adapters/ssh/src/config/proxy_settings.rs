@@ -54,7 +54,7 @@ pub(crate) fn parse_jump_hosts(text: &str) -> Result<Vec<JumpHost>, String> {
 }
 
 fn parse_jump_host(given: &str) -> Result<JumpHost, String> {
-    let wrong = || format!("{given:?} is no jump host: [user@]host[:port] is wanted");
+    let wrong = || format!("invalid jump host {given:?}: expected [user@]host[:port]");
     let bare = given.strip_prefix("ssh://").map_or(given, |uri| uri.trim_end_matches('/'));
     let (user, address) = match bare.rsplit_once('@') {
         Some((user, address)) => (Some(user.to_owned()), address),
@@ -89,7 +89,7 @@ fn parse_jump_host(given: &str) -> Result<JumpHost, String> {
     {
         let begin: String = name.chars().take(40).collect();
         return Err(format!(
-            "{begin:?}… has {} bytes: the name of a jump host, or of its user, has at most {MAX_NAME_BYTES}",
+            "the jump host or user name {begin:?}… is too long ({} bytes, limit {MAX_NAME_BYTES})",
             name.len()
         ));
     }

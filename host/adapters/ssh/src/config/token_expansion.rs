@@ -35,7 +35,7 @@ impl ConfigTokens<'_> {
             Some("") => self.home.to_owned(),
             Some(rest) if rest.starts_with('/') => self.home.join(&rest[1..]),
             Some(_) => {
-                return Err(format!("{value}: another user's home directory can't be looked up"));
+                return Err(format!("{value}: ~USER is not supported; write the full path"));
             }
             None => PathBuf::from(value),
         })
@@ -67,7 +67,11 @@ impl ConfigTokens<'_> {
                 Some('d') => expanded.push_str(&self.home.to_string_lossy()),
                 Some('k') => expanded.push_str(self.key_alias),
                 Some(other) => return Err(format!("{value}: the token %{other} is not supported")),
-                None => return Err(format!("{value}: ends in a single %")),
+                None => {
+                    return Err(format!(
+                        "{value}: a single % at the end is not valid; write %% for a percent sign"
+                    ));
+                }
             }
         }
         Ok(expanded)
@@ -85,7 +89,7 @@ pub(crate) fn check_shell_safe(tokens: &ConfigTokens<'_>) -> Result<(), String> 
             |c: char| !c.is_control() && !c.is_whitespace() && !"'`\"$\\;&<>|(){}*?!#~".contains(c);
         if text.starts_with('-') || !text.chars().all(plain) {
             return Err(format!(
-                "{text:?} is not put into a command: a shell would read more than a name in it"
+                "cannot use the name {text:?} in a shell command: it contains unsafe characters"
             ));
         }
     }
@@ -101,7 +105,7 @@ pub(crate) fn expand_host_name(value: &str, original: &str) -> Result<String, St
             '%' => match chars.next() {
                 Some('h') => expanded.push_str(original),
                 Some('%') => expanded.push('%'),
-                _ => return Err(format!("{value}: only %h and %% have a meaning in HostName")),
+                _ => return Err(format!("{value}: HostName supports only the tokens %h and %%")),
             },
             c => expanded.push(c),
         }

@@ -12,7 +12,10 @@ impl ConfigLine {
     /// The first argument as a number.
     pub(super) fn number<T: std::str::FromStr>(&self) -> Result<T, TransportFault> {
         self.arguments[0].parse().map_err(|_| {
-            self.fault(format!("{} {:?} is not a number in range", self.keyword, self.arguments[0]))
+            self.fault(format!(
+                "invalid {} {:?}: not a number, or out of range",
+                self.keyword, self.arguments[0]
+            ))
         })
     }
 }
@@ -23,7 +26,7 @@ impl EffectiveDirectives<'_> {
         match line.arguments[0].to_lowercase().as_str() {
             "yes" | "true" => Ok(Some(true)),
             "no" | "false" => Ok(Some(false)),
-            other => Err(line.fault(format!("{keyword} {other:?} is neither yes nor no"))),
+            other => Err(line.fault(format!("invalid {keyword} {other:?}: expected yes or no"))),
         }
     }
 
@@ -36,7 +39,9 @@ impl EffectiveDirectives<'_> {
             // There is nobody to ask in the middle of a job.
             "accept-new" | "ask" => Ok(HostKeyPolicy::AcceptNew),
             "no" | "off" | "false" => Ok(HostKeyPolicy::Off),
-            other => Err(line.fault(format!("StrictHostKeyChecking {other:?} is not known"))),
+            other => Err(line.fault(format!(
+                "invalid StrictHostKeyChecking {other:?}: expected yes, accept-new, ask or no"
+            ))),
         }
     }
 
@@ -57,8 +62,8 @@ impl EffectiveDirectives<'_> {
         match self.first.get("connecttimeout") {
             Some(line) if !matches!(line.arguments[0].as_str(), "none" | "0") => {
                 parse_seconds(&line.arguments[0]).map(Duration::from_secs).ok_or_else(|| {
-                    line.fault(format!("ConnectTimeout {:?} is no time", line.arguments[0]))
-                        .hint("seconds, or a sum such as 1m30s")
+                    line.fault(format!("invalid ConnectTimeout {:?}", line.arguments[0]))
+                        .hint("give a number of seconds, or a duration such as 1m30s")
                 })
             }
             _ => Ok(Duration::from_secs(10)),
@@ -71,10 +76,10 @@ impl EffectiveDirectives<'_> {
             // Newer releases of OpenSSH expand these.
             Some(line) if line.arguments[0].contains(['%', '$']) => Err(line
                 .fault(format!(
-                    "User {:?}: tokens and variables are not supported there",
+                    "User {:?}: tokens and variables are not supported in this option",
                     line.arguments[0]
                 ))
-                .hint("write the user's name out, or give --ssh-username")),
+                .hint("write the user name itself, or use --ssh-username USER")),
             line => Ok(line.map(|line| line.arguments[0].as_str())),
         }
     }
@@ -101,7 +106,10 @@ impl EffectiveDirectives<'_> {
             "any" => Ok(None),
             "inet" => Ok(Some(AddressFamily::V4)),
             "inet6" => Ok(Some(AddressFamily::V6)),
-            other => Err(line.fault(format!("AddressFamily {other:?} is not known"))),
+            other => {
+                Err(line
+                    .fault(format!("invalid AddressFamily {other:?}: expected any, inet or inet6")))
+            }
         }
     }
 
@@ -110,8 +118,8 @@ impl EffectiveDirectives<'_> {
         match line.arguments[0].as_str() {
             "*" => Ok(None),
             text => text.parse().map(Some).map_err(|_| {
-                line.fault(format!("BindAddress {text:?} is not an address"))
-                    .hint("give an address of this machine, not a name")
+                line.fault(format!("BindAddress {text:?} is not an IP address"))
+                    .hint("give an IP address of this machine, not a host name")
             }),
         }
     }
@@ -146,7 +154,7 @@ impl EffectiveDirectives<'_> {
         match self.first.get("preferredauthentications") {
             Some(line) if methods.is_empty() && !unknown.is_empty() => Err(line
                 .fault(format!("preferredauthentications: {} is not supported", unknown.join(", ")))
-                .hint("publickey, keyboard-interactive and password are")),
+                .hint("use publickey, keyboard-interactive or password")),
             _ => Ok(methods),
         }
     }

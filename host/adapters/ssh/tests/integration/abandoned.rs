@@ -196,7 +196,7 @@ async fn session_count_gives_up_on_stalled_server() {
     wait_for_count(&slow.channel_requests, 4).await;
     tokio::time::pause();
     let fault = counted.await.unwrap().unwrap_err();
-    assert_eq!(fault.message, "the SSH server opened no session in 30 s");
+    assert_eq!(fault.message, "the SSH server did not open a session within 30 s");
     tokio::time::resume();
     wait_for_count(&slow.closed, 3).await;
     assert!(!Arc::ptr_eq(&connection, &connections.get("127.0.0.1").await.unwrap()));

@@ -31,8 +31,8 @@ pub(super) fn check(args: &[String]) -> Result<(), String> {
     match args.iter().find_map(|word| Some((word, danger(command, word)?))) {
         None => Ok(()),
         Some((word, reason)) => Err(format!(
-            "the grant `nodetool` doesn't cover the word {word:?}, which {reason}: it needs the grant \
-             `script`, and a script that calls nodetool"
+            "the grant `nodetool` does not allow the argument {word:?}, which {reason}: the \
+             plugin needs the grant `script`, and must call nodetool from a script"
         )),
     }
 }
@@ -48,16 +48,16 @@ fn danger(command: &str, word: &str) -> Option<&'static str> {
     {
         Some("nodetool's start script would split or expand")
     } else if word.starts_with('@') {
-        Some("names a file of further options")
+        Some("reads more options from a file")
     } else if CONNECTION_OPTIONS.contains(&option) || is_short && !COMMAND_OPTIONS.contains(&option)
     {
-        Some("changes where nodetool connects, or as whom")
+        Some("changes the host, port or login that nodetool uses")
     } else if option == "--archive-command" {
         Some("makes Cassandra run a program")
     } else if command == "sjk" {
         Some("can call anything in Cassandra's JVM")
     } else if FILE_COMMANDS.iter().any(uses_files) {
-        Some("reads or writes any file")
+        Some("can read or write any file")
     } else {
         None
     }
@@ -115,12 +115,12 @@ mod tests {
                 "split or expand",
                 &["x|--[a]rchive-command", "x|--us[::e]rname", "profile|[::f]etch"],
             ),
-            ("further options", &["status|@/tmp/options"]),
+            ("more options", &["status|@/tmp/options"]),
             (
                 "connects",
                 &["x|-p|1", "x|-p1", "x|--port|1", "x|--port=1", "x|--|-p", "x|-hB", "x|--host=B"],
             ),
-            ("as whom", &["x|-uann", "x|-pw", "x|-pwf=/a", "x|--password-file|/a", "x|--ssl"]),
+            ("or login", &["x|-uann", "x|-pw", "x|-pwf=/a", "x|--password-file|/a", "x|--ssl"]),
             ("a program", &["enableauditlog|--archive-command|/a", "x|--archive-command=/a"]),
             ("JVM", &["sjk", "sjk|mx"]),
             ("any file", &["profile|fetch|a|/b", "compressiondictionary|-pp|export|k|t|/b"]),

@@ -34,7 +34,7 @@ pub(super) fn shell_work(
     check_no_nul("argv", &argv)?;
     match argv.first() {
         None => return Err(invalid("argv is empty")),
-        Some(program) if program.is_empty() => return Err(invalid("the program's name is empty")),
+        Some(program) if program.is_empty() => return Err(invalid("the program name is empty")),
         Some(_) => {}
     }
     let (options, _) = read_options(options, false)?;
@@ -61,7 +61,10 @@ pub(super) fn nodetool_work(args: Vec<String>, options: &str) -> Result<ActionRe
     check_nodetool(&args)?;
     let (options, _) = read_options(options, false)?;
     if !options.env.is_empty() {
-        return Err(invalid("nodetool takes no variables: they could have it run anything"));
+        return Err(invalid(
+            "nodetool calls may not set environment variables, because these could make it run \
+             any program",
+        ));
     }
     Ok(build_work(ActionKind::Nodetool(args), Vec::new(), options))
 }
@@ -75,7 +78,7 @@ fn check_nodetool(args: &[String]) -> Result<(), CallError> {
     match args.first() {
         None => return Err(invalid("nodetool needs a command")),
         Some(command) if !command.starts_with(|c: char| c.is_ascii_alphabetic()) => {
-            return Err(invalid(format!("'{command}' is no command of nodetool")));
+            return Err(invalid(format!("'{command}' is not a nodetool command")));
         }
         Some(_) => {}
     }
@@ -84,7 +87,7 @@ fn check_nodetool(args: &[String]) -> Result<(), CallError> {
         word.starts_with("-D") || word.starts_with("-J") || ["-h", "--host"].contains(word)
     };
     match words.find(leads) {
-        Some(word) => Err(invalid(format!("nodetool takes no {word} from a component"))),
+        Some(word) => Err(invalid(format!("a plugin may not pass {word} to nodetool"))),
         None => Ok(()),
     }
 }
@@ -102,17 +105,17 @@ fn read_options(text: &str, is_script: bool) -> Result<(ActionOptions, String), 
     };
     for (name, value) in &options.env {
         if !is_variable_name(name) {
-            return Err(invalid(format!("env: '{name}' can't be the name of a variable")));
+            return Err(invalid(format!("env: '{name}' is not a valid variable name")));
         }
         check_no_nul("env", std::slice::from_ref(value))?;
     }
     let interpreter = options.interpreter.clone().unwrap_or_default();
     check_no_nul("interpreter", std::slice::from_ref(&interpreter))?;
     if options.timeout_ms == Some(0) {
-        return Err(invalid("with a timeout-ms of 0 the action would be over before it begins"));
+        return Err(invalid("timeout-ms must be greater than 0"));
     }
     if !is_script && options.interpreter.is_some() {
-        return Err(invalid("only a script has an interpreter"));
+        return Err(invalid("only a script can have an interpreter"));
     }
     Ok((options, interpreter))
 }
@@ -261,17 +264,23 @@ mod tests {
             (of_shell(&["a"], r#"{"env": {"A=B": "c"}}"#), "'A=B'"),
             (of_shell(&["a"], r#"{"env": {"A": "\u0000"}}"#), "NUL"),
             (of_shell(&["a"], r#"{"interpreter": "sh"}"#), "only a script"),
-            (of_shell(&["a"], r#"{"timeout-ms": 0}"#), "over before it begins"),
+            (of_shell(&["a"], r#"{"timeout-ms": 0}"#), "must be greater than 0"),
             (of_shell(&[], ""), "argv is empty"),
             (of_shell(&[""], ""), "name is empty"),
             (of_shell(&["a", "b\0"], ""), "NUL"),
             (script_work(b" \n".to_vec(), Vec::new(), Vec::new(), ""), "script is empty"),
             (nodetool_work(Vec::new(), ""), "needs a command"),
-            (nodetool_work(words(&["-h", "elsewhere", "drain"]), ""), "'-h' is no command"),
-            (nodetool_work(words(&["drain", "-h", "elsewhere"]), ""), "no -h"),
+            (
+                nodetool_work(words(&["-h", "elsewhere", "drain"]), ""),
+                "'-h' is not a nodetool command",
+            ),
+            (nodetool_work(words(&["drain", "-h", "elsewhere"]), ""), "may not pass -h"),
             (nodetool_work(words(&["status", "-Dx=y"]), ""), "-Dx=y"),
             (nodetool_work(words(&["status", "a -Dx=y"]), ""), "-Dx=y"),
-            (nodetool_work(words(&["status"]), r#"{"env": {"A": "b"}}"#), "no variables"),
+            (
+                nodetool_work(words(&["status"]), r#"{"env": {"A": "b"}}"#),
+                "may not set environment variables",
+            ),
         ] {
             let CallError::Invalid(why) = request.unwrap_err() else { panic!("{what}") };
             assert!(why.contains(what), "{why}");

@@ -56,12 +56,12 @@ async fn stored_manifests_and_inspect_match_compiled_components() {
         assert_eq!((inspected.kind, inspected.capabilities), (ComponentKind::Strategy, vec![]));
     }
     let why = inspect(b"\0asm\x01\0\0\0").unwrap_err();
-    assert!(why.contains("a core module"), "{why}");
+    assert!(why.contains("core module"), "{why}");
     let why = inspect(b"hello, I am text").unwrap_err();
-    assert!(why.contains("no WebAssembly component"), "{why}");
+    assert!(why.contains("not a WebAssembly component"), "{why}");
     assert!(inspect(b"").is_err());
     let why = inspect(&support::hostile("unknown_import")).unwrap_err();
-    assert!(why.contains("doesn't offer"), "{why}");
+    assert!(why.contains("does not provide"), "{why}");
 }
 
 #[tokio::test]

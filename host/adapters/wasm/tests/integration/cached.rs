@@ -76,19 +76,20 @@ async fn modified_entry_is_recompiled() {
             *bytes = text.replace(from, to).into_bytes();
         });
     };
-    replaced("its digest isn't", &|| {
+    replaced("checksum does not match", &|| {
         change("cwasm", &|bytes| {
             let middle = bytes.len() / 2;
             bytes[middle] ^= 1;
         });
     })
     .await;
-    replaced("its digest isn't", &|| change("cwasm", &|bytes| bytes.truncate(100))).await;
-    replaced("it isn't what was written", &|| edit_note("Restart Cassandra", "Rm Cassandra")).await;
-    replaced("it isn't what was written", &|| edit_note("\"format\":2", "\"format\":1")).await;
+    replaced("checksum does not match", &|| change("cwasm", &|bytes| bytes.truncate(100))).await;
+    replaced("was modified or is outdated", &|| edit_note("Restart Cassandra", "Rm Cassandra"))
+        .await;
+    replaced("was modified or is outdated", &|| edit_note("\"format\":2", "\"format\":1")).await;
     replaced(".json", &|| change("json", &|bytes| bytes.truncate(20))).await;
     replaced("No such file", &|| fs::remove_file(&files(&path, "cwasm")[0]).unwrap()).await;
-    replaced("this user's alone", &|| {
+    replaced("other users", &|| {
         let everybody = Permissions::from_mode(0o666);
         fs::set_permissions(&files(&path, "cwasm")[0], everybody).unwrap();
     })

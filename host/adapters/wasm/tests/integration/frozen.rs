@@ -86,7 +86,7 @@ async fn later_command_runs_unless_it_imports_new_interfaces() {
     let refused = engine.load("file.wasm", frozen("command_0_1_newer")).await.err().unwrap();
     let message = refused.message;
     assert!(message.contains("quorate:plugin/moon@0.1.9"), "{message}");
-    assert!(message.contains("a newer one may"), "{message}");
+    assert!(message.contains("try a newer quorate"), "{message}");
 }
 
 #[test]

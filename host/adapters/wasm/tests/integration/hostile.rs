@@ -82,7 +82,7 @@ async fn endless_actions_hit_action_limit() {
     let end = run(&command, default_input(), &calls).await;
     assert!(matches!(&end, Outcome::Failed { code, .. } if code == "action-limit"), "{end:?}");
     assert_eq!(calls.calls().len(), 50, "no more actions than the limit came about");
-    assert_limit("acts", "action-limit", "actions is 50 actions").await;
+    assert_limit("acts", "action-limit", "actions is 50 calls").await;
 }
 
 #[tokio::test]
@@ -109,10 +109,10 @@ async fn a_trap_names_its_reason_and_its_function() {
     let (code, message) = run_with_good_guest("traps").await;
     assert_eq!(code, "trap");
     assert!(message.contains("divide_the_ring"), "{message}");
-    assert!(message.contains("unreachable"), "{message}");
+    assert!(message.contains("panic or abort"), "{message}");
     let (code, message) = run_with_good_guest("overflows").await;
     assert_eq!(code, "trap");
-    assert!(message.contains("trapped in overflows::deeper: "), "{message}");
+    assert!(message.contains("crashed in overflows::deeper: "), "{message}");
 }
 
 #[tokio::test]
@@ -130,7 +130,7 @@ async fn exit_and_wasi_sleep_end_the_guest() {
     assert_eq!(code, "plugin", "{message}");
     let (code, message) = run_with_good_guest("sleeps_by_wasi").await;
     assert_eq!(code, "plugin");
-    assert!(message.contains("the `sleep` of quorate's library waits"), "{message}");
+    assert!(message.contains("use `sleep` from the quorate SDK"), "{message}");
 }
 
 #[tokio::test]
@@ -222,15 +222,15 @@ async fn operator_may_grant_more_than_the_manifest() {
 async fn default_of_a_program_argument_must_be_declared() {
     let loaded = engine(limits()).load("widens", hostile("widens_by_default")).await;
     let why = loaded.err().unwrap().message;
-    assert!(why.contains("runs 'sh', which `programs` has to name"), "{why}");
+    assert!(why.contains("runs 'sh', which must be listed in `programs`"), "{why}");
 }
 
 #[tokio::test]
 async fn rejects_invalid_describe() {
     for (name, what) in [
-        ("describes_garbage", "answers no manifest"),
+        ("describes_garbage", "did not return a valid manifest"),
         ("describes_slowly", "cpu-ms is 300 ms"),
-        ("describes_the_cluster", "called cluster.topology in its describe"),
+        ("describes_the_cluster", "called cluster.topology in `describe`"),
     ] {
         let engine = engine(limits_for(name == "describes_slowly"));
         let error = engine.load(name, hostile(name)).await.err().unwrap();
@@ -246,14 +246,14 @@ async fn unsupported_imports_are_rejected_by_name() {
     for (name, what) in [
         ("unknown_import", "quorate:plugin/oracle@0.1.0"),
         ("newer", "quorate:plugin/command-plugin@0.2.0"),
-        ("another_shape", "doesn't fit the contract"),
+        ("another_shape", "does not match quorate's plugin interface"),
     ] {
         let error = engine.load(name, hostile(name)).await.err().unwrap();
         assert!(error.message.contains(what), "{error}");
     }
     for bytes in [b"".as_slice(), b"(component)", b"\0asm\x01\0\0\0", b"\0asm\x0d\0\x01\0"] {
         let error = engine.load("file.wasm", bytes).await.err().unwrap();
-        assert!(error.to_string().starts_with("command file.wasm: it is no "), "{error}");
+        assert!(error.to_string().starts_with("command file.wasm: it is not a "), "{error}");
     }
 }
 
@@ -281,15 +281,15 @@ async fn load_error(engine: &WasmEngine, name: &str, bytes: Vec<u8>) -> String {
 #[tokio::test]
 async fn host_memory_of_small_file_is_limited() {
     let behaves = hostile("behaves");
-    let memory = "it wanted too much memory: its limit memory-bytes is 67108864 bytes \
-                  (--plugin-limit memory-bytes=VALUE raises it)";
+    let memory = "it used too much memory: the limit memory-bytes is 67108864 bytes (raise it with \
+         --plugin-limit memory-bytes=VALUE)";
     for (name, module, instances, limit) in [
         ("globals", made::globals(100_000), 500, memory),
         ("memories", made::memories(100), 100, memory),
         ("tables", made::tables(100, 0), 100, memory),
         ("places", made::tables(1, 10_000_000), 1, memory),
         ("grows", made::grows_its_table(), 1, memory),
-        ("starts", made::loops_at_its_start(), 1, "its limit cpu-ms is 300 ms"),
+        ("starts", made::loops_at_its_start(), 1, "the limit cpu-ms is 300 ms"),
     ] {
         let bytes = made::with_module(&behaves, &module, instances);
         let text = load_error(&engine(limits_for(name == "starts")), name, bytes).await;
@@ -304,9 +304,9 @@ async fn host_memory_of_small_file_is_limited() {
 async fn rejects_trapping_or_oversized_describe() {
     let engine = engine(GuestLimits::default());
     for (name, what) in [
-        ("describes_and_traps", "; it said last: no manifest today"),
+        ("describes_and_traps", "; its last warning was: no manifest today"),
         ("describes_in_latin1", "utf-8"),
-        ("describes_a_book", "bytes, and 262144 are the most"),
+        ("describes_a_book", "bytes, limit 262144)"),
     ] {
         let text = load_error(&engine, name, hostile(name)).await;
         assert!(text.contains(what), "{text}");
@@ -328,14 +328,14 @@ async fn invalid_plan_or_outcome_is_component_error() {
     let relaxed = load(&engine(limits()), "answers_badly").await;
     let strict = load(&engine(limits_for(true)), "answers_badly").await;
     for (how, of_plan, of_run) in [
-        ("trap", "it trapped", "answers-badly trapped"),
+        ("trap", "it crashed", "answers-badly crashed"),
         ("loop", "cpu-ms is 300 ms", "cpu-ms is 300 ms"),
         ("allocate", "memory-bytes is", "memory-bytes is"),
         ("latin1", "utf-8", "utf-8"),
         ("latin1-refusal", "utf-8", "utf-8"),
-        ("large", "request-bytes is", "no outcome"),
-        ("escape", "can't be read", "no outcome"),
-        ("[", "can't be read", "no outcome"),
+        ("large", "request-bytes is", "invalid result"),
+        ("escape", "invalid plan", "invalid result"),
+        ("[", "invalid plan", "invalid result"),
     ] {
         let command = if how == "loop" { &strict } else { &relaxed };
         let arguments = json!({"plan": how, "run": how});
@@ -391,12 +391,12 @@ fn inspect_rejects_hostile_components_safely() {
     let drives = made::importing(&behaves, "quorate:\u{1b}[2J\n/x@0.1.0", 1);
     let wants = made::importing(&behaves, "evil:net/x@0.1.0", 50_000);
     for (bytes, what) in [
-        (both, "it is a command and a strategy at once"),
+        (both, "both a command and a strategy"),
         (drives, "it imports quorate:\u{fffd}[2J\u{fffd}/x@0.1.0"),
-        (wants, "it imports evil:net/x@0.1.0, which this quorate doesn't offer"),
-        (behaves[..100_000].to_vec(), "it is no WebAssembly component"),
-        (Vec::new(), "it is no WebAssembly component"),
-        (made::memories(1), "it is a core module"),
+        (wants, "it imports evil:net/x@0.1.0, which quorate does not provide"),
+        (behaves[..100_000].to_vec(), "damaged or incomplete"),
+        (Vec::new(), "not a WebAssembly component"),
+        (made::memories(1), "core module"),
     ] {
         let why = inspect(&bytes).unwrap_err();
         assert!(why.contains(what) && !why.contains(['\n', '\u{1b}']), "{why}");

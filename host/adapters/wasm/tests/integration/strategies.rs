@@ -142,11 +142,11 @@ async fn unusable_proposal_is_an_error() {
     // A job tells of each node that it can't use.
     let flood = json!({"groups": [{"nodes": vec![9; 1_000]}]}).to_string();
     for (answer, what) in [
-        ("", "its proposal can't be read"),
-        ("\u{1b}[2J", "its proposal can't be read"),
-        (r#"[{"nodes": [1]}]"#, "its proposal can't be read"),
-        (r#"{"groups": [{"nodes": ["n1"]}]}"#, "its proposal can't be read"),
-        (r#"{"groups": [{"nodes": [4294967296]}]}"#, "its proposal can't be read"),
+        ("", "invalid proposal"),
+        ("\u{1b}[2J", "invalid proposal"),
+        (r#"[{"nodes": [1]}]"#, "invalid proposal"),
+        (r#"{"groups": [{"nodes": ["n1"]}]}"#, "invalid proposal"),
+        (r#"{"groups": [{"nodes": [4294967296]}]}"#, "invalid proposal"),
         (r#"{"groups": [{"nodes": [1], "mx-out": 1}]}"#, "mx-out"),
         (r#"{"groups": [], "guard": "off\u001b[2J"}"#, "guard"),
         (
@@ -154,7 +154,7 @@ async fn unusable_proposal_is_an_error() {
             "max-out of group 2 is 0",
         ),
         ("refuse", "not today"),
-        (&flood, "its proposal names 1000 nodes, and the job has 3"),
+        (&flood, "its proposal lists 1000 nodes, but the job has only 3"),
     ] {
         let why = misbehaviour_error(answer).await;
         assert!(why.contains(what), "{answer}: {why}");
@@ -181,11 +181,11 @@ async fn limits_end_a_strategy_and_say_which() {
 #[tokio::test]
 async fn trap_exit_and_sleep_are_errors() {
     let why = misbehaviour_error("trap").await;
-    assert!(why.contains("trapped in strategy::divide_the_ring"), "{why}");
+    assert!(why.contains("crashed in strategy::divide_the_ring"), "{why}");
     let why = misbehaviour_error("exit").await;
-    assert!(why.contains("called exit(0) where it should have returned"), "{why}");
+    assert!(why.contains("called exit(0) instead of returning a result"), "{why}");
     let why = misbehaviour_error("sleep").await;
-    assert!(why.contains("sleeps by a clock that stands still"), "{why}");
+    assert!(why.contains("use `sleep` from the quorate SDK"), "{why}");
 }
 
 #[tokio::test]
@@ -242,9 +242,9 @@ async fn rejects_non_strategy_components() {
     let engine = engine(GuestLimits::default());
     let name = "strategy_describes_a_command";
     let error = engine.load_strategy(name, hostile(name)).await.err().unwrap();
-    assert!(error.to_string().contains("answers no manifest"), "{error}");
+    assert!(error.to_string().contains("did not return a valid manifest"), "{error}");
     let error = engine.load_strategy("x", b"\0asm\x0d\0\x01\0").await.err().unwrap();
-    assert!(error.to_string().starts_with("strategy x: it is no strategy"), "{error}");
+    assert!(error.to_string().starts_with("strategy x: it is not a quorate strategy"), "{error}");
 }
 
 fn cached(path: &Path) -> WasmEngine {
@@ -276,13 +276,13 @@ async fn commands_and_strategies_are_not_interchangeable() {
         let error = engine.load_strategy("behaves", command.clone()).await.err().unwrap();
         assert_eq!(
             error.to_string(),
-            "strategy behaves: it is a command and no strategy: it exports \
+            "strategy behaves: it is a command, not a strategy: it exports \
              quorate:plugin/command-plugin@0.1.0"
         );
         let error = engine.load("rack", strategy).await.err().unwrap();
         assert_eq!(
             error.to_string(),
-            "command rack: it is a strategy and no command: it exports \
+            "command rack: it is a strategy, not a command: it exports \
              quorate:plugin/strategy-plugin@0.1.0"
         );
         let (behaves, rack) = (
@@ -298,6 +298,6 @@ async fn commands_and_strategies_are_not_interchangeable() {
     // The bundled commands as well: none of them imports only what a strategy may.
     for name in ["run", "restart"] {
         let error = cached(&path).load_strategy(name, bundled(name)).await.err().unwrap();
-        assert!(error.message.starts_with("it is a command and no strategy"), "{error}");
+        assert!(error.message.starts_with("it is a command, not a strategy"), "{error}");
     }
 }

@@ -23,13 +23,17 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
     if let PluginManifest::Command(manifest) = &described
         && let Some(why) = manifest_flags::argument_conflict(manifest)
     {
-        return Err(EngineError::unreadable(format!("it can't be used: {why}")).at(&offer.source));
+        return Err(
+            EngineError::unreadable(format!("cannot install the plugin: {why}")).at(&offer.source)
+        );
     }
     print_line(&describe::manifest_text(&name, &entry, &described));
     if entry.kind == ComponentKind::Command
         && bundled_manifests()?.iter().any(|it| *it.name == *name)
     {
-        print_line(&format!("  hides quorate's own `{name}`; --as NAME keeps both"));
+        print_line(&format!(
+            "  will be used instead of the built-in `{name}`; add --as NAME to keep both"
+        ));
     }
     let wanted = offer.capabilities.iter().map(|capability| capability.name()).collect();
     let (runs, question) = (&describe::shell_scope_text(&entry), format!("install {name}"));
@@ -37,8 +41,10 @@ pub(crate) async fn add(plugins: &PluginManager, args: &AddArgs) -> Result<u8, E
         .obtain(&args.consent)?;
     plugins.add((&name, &entry), &offer, &described)?;
     print_line(&match entry.kind {
-        ComponentKind::Command => format!("{name} is installed: quorate {name} --help"),
-        ComponentKind::Strategy => format!("{name} is installed: --strategy {name}"),
+        ComponentKind::Command => {
+            format!("{name} is installed; run `quorate {name} --help` to see how to use it")
+        }
+        ComponentKind::Strategy => format!("{name} is installed; use it with --strategy {name}"),
     });
     Ok(0)
 }
@@ -49,13 +55,16 @@ fn check_name_is_free(
     kind: ComponentKind,
 ) -> Result<(), EngineError> {
     let free = match kind == ComponentKind::Command && verb_names().contains(&**name) {
-        true => Err(EngineError::usage(format!("{name} is the name of a verb of quorate"))),
+        true => Err(EngineError::usage(format!(
+            "the name {name} is already used by a built-in command"
+        ))),
         false => plugins.check_name_is_free(name, kind),
     };
     free.map_err(|error| {
-        let error = error.hint("--as NAME calls it otherwise");
+        let error = error.hint("add --as NAME to install the plugin under another name");
         match plugins.get(name).is_ok() {
-            true => error.hint(format!("`quorate plugin update {name}` replaces the one there is")),
+            true => error
+                .hint(format!("run `quorate plugin update {name}` to update the installed plugin")),
             false => error,
         }
     })

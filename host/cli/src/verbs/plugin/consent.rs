@@ -42,12 +42,12 @@ impl ConsentRequest<'_> {
             return Ok(());
         }
         if !prompt::is_interactive() {
-            let what = "nobody is there to be asked whether it may do that";
+            let what = "cannot ask for confirmation: no terminal";
             return Err(EngineError::not_started(what).hint(self.non_interactive_hint()));
         }
         match prompt::confirm(&self.prompt_text()) {
             true => Ok(()),
-            false => Err(EngineError::not_started("nobody agreed to it")),
+            false => Err(EngineError::not_started("cancelled: you did not confirm")),
         }
     }
 
@@ -71,8 +71,8 @@ impl ConsentRequest<'_> {
         let known: Vec<&str> = Capability::ALL.iter().map(|known| known.name()).collect();
         let grant = args.grant.as_deref().unwrap_or_default();
         if let Some(unknown) = grant.iter().find(|grant| !known.contains(&grant.as_str())) {
-            return Err(EngineError::usage(format!("--grant: there is no capability '{unknown}'"))
-                .hint(format!("there are: {}", known.join(", "))));
+            return Err(EngineError::usage(format!("--grant: unknown capability '{unknown}'"))
+                .hint(format!("use one of: {}", known.join(", "))));
         }
         let is_granted = |wanted: &&&str| grant.iter().any(|grant| grant == **wanted);
         let missing: Vec<&str> =
@@ -81,7 +81,10 @@ impl ConsentRequest<'_> {
         match (&self.subject, missing.as_slice()) {
             (ConsentSubject::Changes([]), []) => Ok(FlagConsent::Agreed),
             (_, missing @ [_, ..]) if has_flag => {
-                let what = format!("it wants {}, which isn't granted", missing.join(", "));
+                let what = format!(
+                    "the plugin needs capabilities that you did not grant: {}",
+                    missing.join(", ")
+                );
                 Err(EngineError::not_started(what).hint(self.non_interactive_hint()))
             }
             (ConsentSubject::Install, []) if has_flag => Ok(FlagConsent::Agreed),
@@ -95,12 +98,12 @@ impl ConsentRequest<'_> {
     fn non_interactive_hint(&self) -> String {
         match (&self.subject, self.wanted.as_slice()) {
             (ConsentSubject::Changes([_, ..]), _) => {
-                "answer at a terminal: no flag agrees to what changed; or `quorate plugin remove`, \
-                 then `add`"
+                "run this command in a terminal, because no flag can confirm these changes; or \
+                 run `quorate plugin remove NAME`, then `quorate plugin add SOURCE`"
                     .into()
             }
-            (_, []) => "type --yes".into(),
-            (_, wanted) => format!("type --grant {}", wanted.join(",")),
+            (_, []) => "add --yes to confirm".into(),
+            (_, wanted) => format!("to allow this, add --grant {}", wanted.join(",")),
         }
     }
 }
@@ -135,14 +138,14 @@ mod tests {
         assert_eq!(told(&[], None, true), Ok(FlagConsent::Agreed));
         let why = told(&both, Some("shell"), true).unwrap_err();
         assert!(
-            why.contains("it wants nodetool,") && why.contains("--grant nodetool,shell"),
+            why.contains("did not grant: nodetool\n") && why.contains("--grant nodetool,shell"),
             "{why}"
         );
         let why = told(&both, None, true).unwrap_err();
-        assert!(why.contains("it wants nodetool, shell, which isn't granted"), "{why}");
+        assert!(why.contains("did not grant: nodetool, shell\n"), "{why}");
         let why = told(&both, Some("shel"), true).unwrap_err();
         assert!(
-            why.contains("'shel'") && why.contains("there are: nodetool, shell, script"),
+            why.contains("'shel'") && why.contains("use one of: nodetool, shell, script"),
             "{why}"
         );
     }

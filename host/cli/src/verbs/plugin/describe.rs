@@ -18,16 +18,13 @@ pub(super) fn offer_text(offer: &PluginCandidate) -> String {
     let _ = match (&offer.signature, &offer.signer) {
         (None, _) => writeln!(text, "  not signed"),
         (Some(key), Ok(signer)) => writeln!(text, "  signed by {signer} ({key})"),
-        (Some(key), Err(why)) => writeln!(text, "  signed by nobody who is known ({key}): {why}"),
+        (Some(key), Err(why)) => writeln!(text, "  signed by an unknown signer ({key}): {why}"),
     };
-    text.push_str("  it wants to ");
-    text.push_str(&match offer.capabilities.as_slice() {
-        [] => "touch nothing: no capability is needed".to_owned(),
-        all => all
-            .iter()
-            .map(|capability| format!("{capability} ({})", capability.name()))
-            .collect::<Vec<_>>()
-            .join(", "),
+    let one = |capability: &Capability| format!("{capability} ({})", capability.name());
+    let wanted: Vec<String> = offer.capabilities.iter().map(one).collect();
+    text.push_str(&match wanted.is_empty() {
+        true => "  needs no capabilities".to_owned(),
+        false => format!("  asks for permission to {}", wanted.join(", ")),
     });
     text
 }
@@ -41,18 +38,20 @@ pub(super) fn manifest_text(name: &str, entry: &LockEntry, described: &PluginMan
         truncate(described.summary(), MAX_LINE_CHARS)
     );
     if *name != *described.name() {
-        let _ = write!(text, "\n  called {name} here; {} is its own name", described.name());
+        let _ = write!(text, "\n  local name: {name} (original name: {})", described.name());
     }
     if let PluginManifest::Command(manifest) = described {
         let impact = match manifest.impact {
-            quorate_engine::Impact::None => "leaves its node as it is, so that nothing is guarded",
-            quorate_engine::Impact::Load => "makes its node slower",
-            quorate_engine::Impact::Down => "takes its node down",
+            quorate_engine::Impact::None => {
+                "does not disturb the node, so it runs without the quorum check"
+            }
+            quorate_engine::Impact::Load => "slows the node down",
+            quorate_engine::Impact::Down => "takes the node down",
         };
-        let _ = write!(text, "\n  says that it {impact}");
+        let _ = write!(text, "\n  declared impact: {impact}");
         if !manifest.lighter_stages.is_empty() {
             let stages = truncate(&manifest.lighter_stages.join(", "), MAX_LINE_CHARS);
-            let _ = write!(text, "\n  may run without the guard in its stages {stages}");
+            let _ = write!(text, "\n  these stages can run without the quorum check: {stages}");
         }
     }
     if entry.capabilities.contains(Capability::Shell.name()) {
@@ -67,7 +66,7 @@ pub(super) fn grant_text(by: &str, capabilities: &BTreeSet<String>, at: u64) -> 
         true => "nothing".to_owned(),
         false => join_names(capabilities),
     };
-    format!("{by} granted it {what} at {} UTC", date_time(at))
+    format!("granted by {by} at {} UTC: {what}", date_time(at))
 }
 
 /// Lists the requested capabilities for a prompt. `runs` is the result of [`shell_scope_text`].
@@ -87,11 +86,14 @@ pub(super) fn shell_scope_text(entry: &LockEntry) -> String {
     }
     if !entry.program_arguments.is_empty() {
         let names = list_or_count(&entry.program_arguments, "argument");
-        let _ = write!(text, "; also any program that you name as {names}");
+        let _ = write!(text, "; also any program that you name in these arguments: {names}");
     }
     if !entry.variables.is_empty() {
         let names = list_or_count(&entry.variables, "variable");
-        let _ = write!(text, "; sets {names}, and a variable can make a program run any other");
+        let _ = write!(
+            text,
+            "; sets variables ({names}), which can make a program run any other program"
+        );
     }
     text
 }
@@ -111,7 +113,7 @@ fn list_or_count(names: &BTreeSet<String>, noun: &str) -> String {
             names.iter().map(|name| abridge(name)).collect::<Vec<_>>().join(", ")
         }
         // A shortened list could omit the names that matter.
-        many => format!("{}, as good as any", counted(many, noun)),
+        many => format!("{} (too many to list; treat this as unrestricted)", counted(many, noun)),
     }
 }
 
@@ -150,7 +152,10 @@ mod tests {
             "script, shell (p0, p1)"
         );
         assert_eq!(capabilities_text(&["shell"], &programs_text(&names(0))), "shell (any program)");
-        assert_eq!(programs_text(&names(1_000)), "1000 programs, as good as any");
+        assert_eq!(
+            programs_text(&names(1_000)),
+            "1000 programs (too many to list; treat this as unrestricted)"
+        );
         assert_eq!(programs_text(&["é".repeat(5_000)].into()).chars().count(), MAX_NAME_CHARS + 1);
         assert_eq!(truncate("é", 1), "é");
         assert!(abridge(&format!("/opt/sync{}../../bin/sh", "/.".repeat(99))).ends_with("/sh"));

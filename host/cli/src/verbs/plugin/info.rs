@@ -41,7 +41,7 @@ fn show(
     print_line(&format!("  a {} from {}, SHA-256 {}", entry.kind, entry.source, entry.sha256));
     print_line(&match &entry.signer {
         Some(signer) => format!("  signed by {signer}"),
-        None => "  signed by nobody who is known".into(),
+        None => "  no known signer".into(),
     });
     print_line(&format!("  {}", describe::grant_text(&entry.by, &entry.capabilities, entry.at)));
     match refused {

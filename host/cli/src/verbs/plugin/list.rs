@@ -20,7 +20,7 @@ pub(crate) fn list(plugins: &PluginManager, output: OutputFormat) -> Result<u8, 
         return Ok(0);
     }
     if all.is_empty() {
-        print_line("no plugin is installed: quorate plugin add FILE");
+        print_line("no plugins are installed; install one with `quorate plugin add FILE`");
         return Ok(0);
     }
     print_line("NAME                 VERSION    KIND      GRANTED");

@@ -77,8 +77,13 @@ pub(crate) async fn test(plugins: &PluginManager, args: &TestArgs) -> Result<u8,
             let runs = stages.concat();
             let failed = runs.iter().any(|(.., end)| matches!(end, Outcome::Failed { .. }));
             if let Some(begin) = dry_run.unmatched_prefix(&runs) {
-                return Err(EngineError::usage(format!("no action begins with '{begin}'"))
-                    .hint("as the lines above have it: 'nodetool drain', 'shell df'"));
+                return Err(EngineError::usage(format!(
+                    "no remote command of the plugin begins with '{begin}'"
+                ))
+                .hint(
+                    "use the beginning of a line printed above, such as 'nodetool drain' or \
+                         'shell df'",
+                ));
             }
             Ok(u8::from(failed))
         }
@@ -93,8 +98,8 @@ pub(crate) async fn test(plugins: &PluginManager, args: &TestArgs) -> Result<u8,
 /// Parses `BEGIN=FILE` into the prefix of an action and its output.
 fn parse_canned_output(text: &str) -> Result<(String, Vec<u8>), EngineError> {
     let (begin, file) = text.rsplit_once('=').ok_or_else(|| {
-        EngineError::usage(format!("--printing '{text}'"))
-            .hint("BEGIN=FILE, as in 'nodetool info=a.txt'")
+        EngineError::usage(format!("invalid value for --printing: '{text}'"))
+            .hint("write it as BEGIN=FILE, such as 'nodetool info=a.txt'")
     })?;
     let printed = fs::read(file).map_err(|error| EngineError::unreadable(error).at(file))?;
     Ok((begin.to_owned(), printed))
@@ -103,8 +108,11 @@ fn parse_canned_output(text: &str) -> Result<(String, Vec<u8>), EngineError> {
 /// Parses `PATH=FILE` into a path on each node and its content.
 fn parse_node_file(text: &str) -> Result<(String, Vec<u8>), EngineError> {
     let Some((path, file)) = text.rsplit_once('=').filter(|_| text.starts_with('/')) else {
-        let hint = "PATH=FILE, as in /etc/cassandra/cassandra.yaml=a.yaml";
-        return Err(EngineError::usage(format!("--node-file '{text}'")).hint(hint));
+        let hint = "write it as PATH=FILE with an absolute PATH, such as \
+             /etc/cassandra/cassandra.yaml=a.yaml";
+        return Err(
+            EngineError::usage(format!("invalid value for --node-file: '{text}'")).hint(hint)
+        );
     };
     Ok((path.to_owned(), fs::read(file).map_err(|error| EngineError::unreadable(error).at(file))?))
 }
@@ -132,9 +140,11 @@ fn component_file(dir: &Path, file: &str) -> Result<String, EngineError> {
         return Ok(file.to_owned());
     }
     if find_project(path).is_some() {
-        return Err(EngineError::usage("it is a part of a project, and no component")
-            .at(path.display())
-            .hint("`quorate plugin build` makes the component, plugin.wasm"));
+        return Err(EngineError::usage(
+            "expected a WebAssembly component, found a file of a plugin project",
+        )
+        .at(path.display())
+        .hint("run `quorate plugin build`, then `quorate plugin test plugin.wasm`"));
     }
     let (_, bytes, warnings) = wrap_script(path)?;
     warnings.iter().for_each(|warning| eprint_line(&format!("warning: {warning}")));

@@ -32,17 +32,19 @@ pub(super) fn group_runs(runs: &[(NodeFacts, Vec<DryRunEvent>, Outcome)]) -> Vec
 pub(super) fn proposal_lines(nodes: &[NodeFacts], proposal: &Proposal) -> Vec<String> {
     let name = |id: &u32| match nodes.get(*id as usize) {
         Some(node) => node.key.clone(),
-        None => format!("{id}, which isn't a node"),
+        None => format!("{id} (unknown node)"),
     };
     let group = |(place, group): (usize, &Group)| {
         let names: Vec<String> = group.nodes.iter().map(name).collect();
-        let max_out =
-            group.max_out.map(|max_out| format!(", {max_out} out at most")).unwrap_or_default();
+        let max_out = group
+            .max_out
+            .map(|max_out| format!(", at most {max_out} unavailable"))
+            .unwrap_or_default();
         let pause = if group.pause_after { ", then the job stops" } else { "" };
         format!("{}. {}{max_out}{pause}", place + 1, names.join(" "))
     };
     match proposal.groups.as_slice() {
-        [] => vec!["it proposes no node".into()],
+        [] => vec!["the strategy proposes no nodes".into()],
         all => all.iter().enumerate().map(group).collect(),
     }
 }
@@ -137,7 +139,7 @@ fn action_lines(work: &ActionRequest) -> (Vec<String>, String) {
     line.push_str(&timeout_suffix(*timeout_ms));
     line.push_str(match on_lost {
         OnLost::Fail => "",
-        OnLost::Again => ", again where lost",
+        OnLost::Again => ", retried if the result is unknown",
         OnLost::Expected => ", takes the node down",
     });
     if *internal {
@@ -175,8 +177,8 @@ mod tests {
             stderr: CapturedOutput::default(),
         };
         let lines = call_lines(&CallRequest::Act(work), &CallAnswer::Act(Ok(ended)));
-        let head = "script bash 'a b', DAYS=7, 2 bytes of input, within 500 ms, again where lost \
-                    -> exit status 3";
+        let head = "script bash 'a b', DAYS=7, 2 bytes of input, within 500 ms, \
+                    retried if the result is unknown -> exit status 3";
         assert_eq!(lines, [head, "| #!/bin/sh", "|", "| echo $1"]);
     }
 }

@@ -22,14 +22,14 @@ use std::{cmp::Ordering, path::Path};
 pub(crate) async fn update(plugins: &PluginManager, args: &UpdateArgs) -> Result<u8, EngineError> {
     let plugins = &plugins.with_limits(&args.limits.plugin_limit)?;
     if (args.from.is_some() || args.consent.signature.is_some()) && args.name.len() != 1 {
-        return Err(EngineError::usage("--from and --signature are for one plugin: name it"));
+        return Err(EngineError::usage("--from and --signature need exactly one plugin name"));
     }
     let named: Result<Vec<InstalledPlugin>, EngineError> =
         args.name.iter().map(|name| plugins.get(name)).collect();
     let mut code = 0;
     for plugin in if args.name.is_empty() { plugins.list()? } else { named? } {
         if let Err(mut why) = update_one(plugins, &plugin, args).await {
-            why.message = format!("{} stays as it is: {}", plugin.name, why.message);
+            why.message = format!("{} was not updated: {}", plugin.name, why.message);
             eprint_line(&with_invoked_name(&error_output::text(&why)));
             code = error_output::exit_status(&why) as u8;
         }
@@ -47,10 +47,13 @@ async fn update_one(
     warn_if_stale(Path::new(source));
     let offer = plugins.fetch_update(old, source, args.consent.signature.as_deref())?;
     if offer.kind != old.kind {
-        let what = format!("{name} is a {}, and this is a {}", old.kind, offer.kind);
-        return Err(EngineError::usage(what)
-            .at(&offer.source)
-            .hint("quorate plugin remove, then add"));
+        let what = format!(
+            "the installed {name} is a {}, but the new version is a {}",
+            old.kind, offer.kind
+        );
+        return Err(EngineError::usage(what).at(&offer.source).hint(format!(
+            "run `quorate plugin remove {name}`, then `quorate plugin add SOURCE`"
+        )));
     }
     let described = with_compile_message(plugins.read_manifest(&offer)).await?;
     let (_, new) = plugins.build_lock_entry(&offer, &described, Some(name))?;
@@ -68,14 +71,14 @@ async fn update_one(
         plugins.replace(old, (name, &same), &offer, &described)?;
         let signer = same.signer.as_ref().filter(|_| same.signer != old.signer);
         let signer = signer.map(|signer| format!(", signed by {signer}")).unwrap_or_default();
-        print_line(&format!("{name} {} is as it was{signer}", old.version));
+        print_line(&format!("{name} {} is up to date{signer}", old.version));
         return Ok(());
     }
     print_line(&format!("{name}: {} -> {}, from {}", old.version, new.version, new.source));
     if new.version.cmp_precedence(&old.version) == Ordering::Less && !args.downgrade {
-        let what = format!("{name} would go back from {} to {}", old.version, new.version);
+        let what = format!("this would downgrade {name} from {} to {}", old.version, new.version);
         return Err(EngineError::not_started(what)
-            .hint("an old version may have faults that are known by now; --downgrade takes it all the same"));
+            .hint("add --downgrade to install it anyway; an older version may have known bugs"));
     }
     if let (PluginManifest::Command(new), before) = (&described, was.as_ref().ok()) {
         check_new_arguments(new, before).map_err(|error| error.at(&offer.source))?;
@@ -93,7 +96,8 @@ async fn update_one(
         // Consent was given for the locked component, perhaps on another machine, and not for this
         // one.
         changes.push(format!(
-            "plugins.lock names the component {:.12}…, which isn't on this machine, and the source has {:.12}… now",
+            "plugins.lock expects the file with SHA-256 {:.12}…, which is not on this machine, \
+             but the source now has {:.12}…",
             old.sha256.to_string(),
             new.sha256.to_string()
         ));
@@ -101,7 +105,7 @@ async fn update_one(
     if !reasons.is_empty() || !changes.is_empty() {
         print_line(&describe::offer_text(&offer));
         print_line(&describe::manifest_text(name, &new, &described));
-        reasons.iter().chain(&changes).for_each(|what| print_line(&format!("  new: {what}")));
+        reasons.iter().chain(&changes).for_each(|what| print_line(&format!("  changed: {what}")));
     }
     let wanted = capabilities.iter().map(String::as_str).collect();
     let (runs, question) = (&describe::shell_scope_text(&new), format!("update {name}"));
@@ -123,6 +127,6 @@ fn check_new_arguments(new: &Manifest, before: Option<&PluginManifest>) -> Resul
     let added = Manifest { arguments: arguments.cloned().collect(), ..new.clone() };
     match manifest_flags::argument_conflict(&added) {
         None => Ok(()),
-        Some(why) => Err(EngineError::unreadable(format!("it can't be used: {why}"))),
+        Some(why) => Err(EngineError::unreadable(format!("cannot use the new version: {why}"))),
     }
 }

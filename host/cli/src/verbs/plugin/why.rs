@@ -42,14 +42,14 @@ pub(crate) fn why(job: &str, output: OutputFormat) -> Result<u8, EngineError> {
     print_line(&match granted {
         Some(GrantRecord { capabilities, installed_by, installed_at, .. }) => {
             format!(
-                "the plugin {name}: {}",
+                "plugin {name}, {}",
                 describe::grant_text(installed_by, capabilities, *installed_at)
             )
         }
         None if open_components()?.is_bundled(name, ComponentKind::Command, digest) => {
-            "it comes with quorate, and needs no grant".into()
+            "built-in command: needs no grant".into()
         }
-        None => "it was made of a script, and nobody had to grant it anything".into(),
+        None => "script: needs no grant".into(),
     });
     if all.is_empty() {
         print_line("nothing ran on any node");
@@ -82,7 +82,7 @@ fn usage_line(view: &JobView, used: &ActionUsage) -> String {
     let script = used.script.as_ref().map(|text| {
         let first = text.lines().find(|line| !line.trim().is_empty() && !line.starts_with("#!"));
         format!(
-            "{} of {}",
+            "{} ({})",
             shell_quote(first.unwrap_or_default()),
             counted(text.lines().count(), "line")
         )

@@ -17,11 +17,14 @@ pub(crate) fn wrap(args: &WrapArgs) -> Result<u8, EngineError> {
     let to = args.output.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.wasm")));
     let inode = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
     if inode(&to).is_some_and(|to| inode(&args.script) == Some(to)) {
-        return Err(EngineError::usage("the component would take the place of its script")
+        return Err(EngineError::usage("the output file would overwrite the script")
             .at(to.display())
-            .hint("name another file with -o"));
+            .hint("choose another output file with -o FILE"));
     }
     fs::write(&to, component).map_err(|error| EngineError::not_started(error).at(to.display()))?;
-    print_line(&format!("{} is the command {name}: quorate plugin add {0}", to.display()));
+    print_line(&format!(
+        "wrote {} (command {name}); install it with `quorate plugin add {0}`",
+        to.display()
+    ));
     Ok(0)
 }

@@ -30,7 +30,7 @@ pub(super) async fn strategy(
 fn log(name: &str, cache: &CacheUse, started: Instant) {
     let ms = started.elapsed().as_millis();
     match cache {
-        CacheUse::Hit => tracing::debug!(%name, ms, "component loaded from the cache"),
-        compiled => tracing::info!(%name, cache = ?compiled, ms, "component compiled"),
+        CacheUse::Hit => tracing::debug!(%name, ms, "plugin loaded from the cache"),
+        compiled => tracing::info!(%name, cache = ?compiled, ms, "plugin compiled"),
     }
 }

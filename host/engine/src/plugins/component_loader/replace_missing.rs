@@ -67,12 +67,13 @@ impl ComponentLoader {
         let old = format!("version {version} of `{name}`");
         let refusal = |why: String| {
             let mut error = missing_component_error(&view.definition, &old, None);
-            error.message = format!("{}; this release's cannot replace it: {why}", error.message);
+            error.message =
+                format!("{}; the current built-in version cannot replace it: {why}", error.message);
             error
         };
         // A run is replayed call by call, and another component may make other calls.
         if let Some(node) = recovery.interrupted.keys().next() {
-            return Err(refusal(format!("{} is in the middle of the command", view.key(*node))));
+            return Err(refusal(format!("the command was interrupted on {}", view.key(*node))));
         }
         let command = self.wasm_engine(limits, true)?.load(name, bytes.clone()).await?;
         let manifest = command.manifest();
@@ -171,7 +172,9 @@ fn missing_defaults(
                     .map_err(|error| error.message)?;
                 if argument.repeated { Value::Array(vec![value]) } else { value }
             }
-            None if argument.required => return Err(format!("it needs `{}`", argument.name)),
+            None if argument.required => {
+                return Err(format!("it requires the argument `{}`", argument.name));
+            }
             None => continue,
         };
         defaults.insert(argument.name.clone(), value);
@@ -201,7 +204,11 @@ async fn check_plan(
         stages => stages.iter().map(|stage| stage.planned.name.as_str()).collect(),
     };
     if new != old {
-        return Err(format!("it has the stages {}, the job {}", new.join(", "), old.join(", ")));
+        return Err(format!(
+            "its stages are {}, but the job's stages are {}",
+            new.join(", "),
+            old.join(", ")
+        ));
     }
     // The job's policy guards each stage by the impact that the old command declared.
     let mut pairs = created.policy.stages.iter().map(|stage| &stage.planned).zip(&planned);
@@ -213,15 +220,17 @@ async fn check_plan(
             || old.read_only && !new.read_only
     };
     match pairs.find(needs_more) {
-        Some((old, _)) => Err(format!("its stage {} needs another guard", old.name)),
+        Some((old, _)) => {
+            Err(format!("its stage {} needs stricter safety checks than the job has", old.name))
+        }
         None => Ok(()),
     }
 }
 
 fn replacement_records(old: &str, replacement: ComponentReplacement) -> [Record; 2] {
     let text = format!(
-        "the job began with {old} of an earlier quorate, which is not available here; \
-         it continues with this release's (version {})",
+        "the job was created with {old} from an older quorate, which is not on this machine; it \
+         continues with the current built-in version ({})",
         replacement.version
     );
     [Record::ComponentReplaced(Box::new(replacement)), Record::Warning { text }]

@@ -17,11 +17,15 @@ pub(super) fn build_topology(facts: &[NodeFacts]) -> Result<Topology, EngineErro
             address: address
                 .parse()
                 .map(Address)
-                .map_err(|_| EngineError::usage(format!("{address} is no address")))?,
+                .map_err(|_| EngineError::usage(format!("{address} is not an IP address")))?,
             data_center: DataCenter::new(&facts.data_center),
             rack: Rack::new(&facts.rack),
-            status: NodeStatus::from_letters(state)
-                .ok_or_else(|| EngineError::usage(format!("--state {state}: UN, DN, UJ, …")))?,
+            status: NodeStatus::from_letters(state).ok_or_else(|| {
+                EngineError::usage(format!(
+                    "invalid --state {state}: use a state from `nodetool status`, such as UN, DN \
+                     or UJ"
+                ))
+            })?,
             version: facts.version.clone(),
         })
     };

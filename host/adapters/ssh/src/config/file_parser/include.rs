@@ -18,26 +18,31 @@ pub(super) fn read_includes(
     from: IncludeContext<'_>,
 ) -> Result<Vec<ConfigFile>, TransportFault> {
     if !line.is_utf8 {
-        return Err(line.fault("the name of the file to include isn't UTF-8"));
+        return Err(line.fault("the file name after Include is not valid UTF-8"));
     }
     if from.depth >= MAX_INCLUDE_DEPTH {
-        return Err(line.fault(format!("more than {MAX_INCLUDE_DEPTH} files include each other")));
+        return Err(line.fault(format!(
+            "Include loop: files are nested more than {MAX_INCLUDE_DEPTH} levels deep"
+        )));
     }
     let mut files = Vec::new();
     for argument in &line.arguments {
         let pattern = absolute_pattern(argument, from).map_err(|message| line.fault(message))?;
         let is_pattern = pattern.to_string_lossy().contains(['*', '?', '[']);
         let unread = |path: &Path, error: &io::Error| {
-            line.fault(format!("{} can't be included: {error}", path.display()))
+            line.fault(format!("cannot include {}: {error}", path.display()))
         };
         let found = expand_glob(&pattern).map_err(|(path, error)| {
-            unread(&path, &error).hint("ssh would go on as if nothing were there")
+            unread(&path, &error).hint(
+                "make the path readable, or remove it from the Include line; ssh would ignore it \
+                 silently",
+            )
         })?;
         for path in found {
             if path.is_dir() && is_pattern {
                 // A directory that a pattern matches was not meant to be included.
                 let note = format!(
-                    "{}:{}: {} is a directory and isn't read",
+                    "{}:{}: ignoring {} because it is a directory",
                     line.file.display(),
                     line.number,
                     path.display()
@@ -47,8 +52,8 @@ pub(super) fn read_includes(
             }
             let bytes = from.state.read_file(&path, PathOrigin::Config).map_err(|error| {
                 let hint = match path.is_dir() {
-                    true => format!("name the files in it: Include {}/*", path.display()),
-                    false => "mend the file, or take it out of what is included".to_owned(),
+                    true => format!("include the files in it: Include {}/*", path.display()),
+                    false => "fix the file, or remove it from the Include line".to_owned(),
                 };
                 unread(&path, &error).hint(hint)
             })?;
@@ -65,7 +70,7 @@ pub(super) fn read_includes(
 /// Expands an argument's variables and makes it an absolute path.
 fn absolute_pattern(argument: &str, from: IncludeContext<'_>) -> Result<PathBuf, String> {
     if argument.is_empty() {
-        return Err("a file to include has no name".into());
+        return Err("Include has an empty file name".into());
     }
     let mut text = String::new();
     let mut rest = argument;
@@ -77,9 +82,7 @@ fn absolute_pattern(argument: &str, from: IncludeContext<'_>) -> Result<PathBuf,
         } else if let Some(tail) = tail.strip_prefix("%d") {
             (rest, _) = (tail, text.push_str(&from.home.to_string_lossy()));
         } else if tail.starts_with('%') {
-            return Err(format!(
-                "{argument}: of the tokens only %d and %% are expanded in Include"
-            ));
+            return Err(format!("{argument}: Include supports only the tokens %d and %%"));
         } else if let Some((name, tail)) =
             tail.strip_prefix("${").and_then(|tail| tail.split_once('}'))
         {
@@ -93,10 +96,12 @@ fn absolute_pattern(argument: &str, from: IncludeContext<'_>) -> Result<PathBuf,
     text.push_str(rest);
     match text.strip_prefix('~') {
         // OpenSSH takes no `~` in the system's file.
-        Some(_) if from.system => Err(format!("{argument}: the system's file can't include by ~")),
+        Some(_) if from.system => {
+            Err(format!("{argument}: ~ is not allowed in an Include of the system-wide ssh_config"))
+        }
         Some("") => Ok(from.home.to_owned()),
         Some(rest) if rest.starts_with('/') => Ok(from.home.join(&rest[1..])),
-        Some(_) => Err(format!("{argument}: another user's home directory can't be looked up")),
+        Some(_) => Err(format!("{argument}: ~USER is not supported; write the full path")),
         None => Ok(from.base_dir.join(text)),
     }
 }

@@ -92,30 +92,30 @@ fn unreadable_includes_are_rejected_by_name() {
     home.write("unmarked", b"P\0o\0r\0t\0 \x005\0\n\0");
     home.write("marked", b"\xef\xbb\xbfPort 5\n");
     for (what, words) in [
-        ("unreadable", "unreadable can't be included"),
-        ("dangling", "dangling can't be included"),
-        ("circle", "circle can't be included"),
-        ("conf.d", "it is a directory, not a file (name the files in it: Include"),
+        ("unreadable", "/unreadable: "),
+        ("dangling", "/dangling: "),
+        ("circle", "/circle: "),
+        ("conf.d", "it is a directory, not a file (include the files in it: Include"),
         ("fifo", "it is a FIFO"),
         ("/dev/zero", "it is a device"),
         ("long", "longer than"),
-        ("utf16", "utf16:1: the file begins with the mark of UTF-16"),
-        ("big-endian", "big-endian:1: the file begins with the mark of UTF-16"),
-        ("unmarked", "unmarked:1: there is a NUL byte"),
-        ("marked", "marked:1: the file begins with the mark of UTF-8"),
-        ("config", "more than 16 files include each other"),
-        ("config config", "more than 16 files include each other"),
-        ("%h.conf", "of the tokens only %d"),
+        ("utf16", "utf16:1: the file begins with a UTF-16 byte order mark"),
+        ("big-endian", "big-endian:1: the file begins with a UTF-16 byte order mark"),
+        ("unmarked", "unmarked:1: this line contains a NUL byte"),
+        ("marked", "marked:1: the file begins with a UTF-8 byte order mark"),
+        ("config", "nested more than 16 levels deep"),
+        ("config config", "nested more than 16 levels deep"),
+        ("%h.conf", "supports only the tokens %d"),
         ("${NO_SUCH_VARIABLE}/x", "the variable NO_SUCH_VARIABLE is not set"),
-        ("~nobody/x", "another user's home directory"),
-        ("\"\"", "no name"),
+        ("~nobody/x", "~USER is not supported"),
+        ("\"\"", "empty file name"),
     ] {
         let shown = home.refused(what);
         assert!(shown.contains(words), "{what}: {shown}");
     }
     home.write("config", b"Include K\xf6ln/*\n");
     let fault = ConfigFile::read(&home.at("config"), home.0.path(), true).unwrap_err();
-    assert!(fault.message.contains("config:1: the name of the file to include isn't UTF-8"));
+    assert!(fault.message.contains("config:1: the file name after Include is not valid UTF-8"));
 }
 
 #[test]
@@ -137,7 +137,8 @@ fn directory_matched_by_glob_is_reported() {
     let file = ConfigFile::read(&home.at("config"), home.0.path(), true).unwrap();
     assert_eq!(file.notes.len(), 1, "{:?}", file.notes);
     assert!(
-        file.notes[0].contains("config:1: ") && file.notes[0].contains("conf.d/old is a directory")
+        file.notes[0].contains("config:1: ")
+            && file.notes[0].contains("conf.d/old because it is a directory")
     );
 }
 

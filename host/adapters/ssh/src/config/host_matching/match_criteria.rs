@@ -128,8 +128,12 @@ pub(super) fn matches(
     }
     match unsupported {
         Some(name) if all_hold => Err(line
-            .fault(format!("Match {name} can't be judged for {}; all, final, host, originalhost, user, localuser, tagged, sessiontype and exec are supported", context.original))
-            .hint("use Host, or name another file with -F")),
+            .fault(format!(
+                "Match {name} is not supported, but is needed for {}; supported are all, final, \
+                 host, originalhost, user, localuser, tagged, sessiontype and exec",
+                context.original
+            ))
+            .hint("use a Host block instead, or use another ssh_config with -F FILE")),
         _ => Ok(all_hold),
     }
 }
@@ -159,11 +163,11 @@ fn evaluate(
         "sessiontype" => list("exec"),
         "exec" => {
             if !line.is_utf8 && value.contains(char::REPLACEMENT_CHARACTER) {
-                return Err(line.fault("the command of Match exec isn't UTF-8"));
+                return Err(line.fault("the command of Match exec is not valid UTF-8"));
             }
             let command = expand_command(line, value, context, values)?;
             context.exec_cache.succeeds(&command).map_err(|error| {
-                line.fault(format!("Match exec: {command:?} can't be run: {error}"))
+                line.fault(format!("Match exec: cannot run {command:?}: {error}"))
             })?
         }
         _ => return Ok(None),
