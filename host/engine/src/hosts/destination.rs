@@ -6,7 +6,7 @@ use crate::hosts::ansible_inventory::{InventoryHost, connection_variables::HostR
 /// # Errors
 /// The text does not have that form.
 pub(crate) fn parse_destination(text: &str) -> Result<String, String> {
-    let wrong = || format!("{text:?} is no host: [USER@]HOST[:PORT]");
+    let wrong = || format!("invalid host {text:?}: expected [USER@]HOST[:PORT]");
     if text.starts_with("ssh://") {
         return Ok(text.to_owned());
     }
@@ -48,7 +48,7 @@ pub(crate) fn inventory_destination(host: &InventoryHost) -> Result<String, Host
     let port = host.port.map(|port| format!(":{port}")).unwrap_or_default();
     let name =
         if name.contains(':') && host.port.is_some() { format!("[{name}]") } else { name.clone() };
-    let hint = "look at ansible_host, ansible_user and ansible_port";
+    let hint = "check ansible_host, ansible_user and ansible_port";
     parse_destination(&format!("{user}{name}{port}"))
         .map_err(|message| HostRefusal { message, hint })
 }

@@ -12,8 +12,8 @@ pub(crate) async fn resolve_host(
     name: &str,
 ) -> Result<Vec<IpAddr>, EngineError> {
     try_resolve_host(logins, name).await?.map_err(|error| {
-        EngineError::not_started(format!("{name} has no address: {error}"))
-            .hint("name nodes by the addresses that `nodetool status` shows")
+        EngineError::not_started(format!("cannot resolve {name}: {error}"))
+            .hint("check the name, or use an address that `nodetool status` shows")
     })
 }
 

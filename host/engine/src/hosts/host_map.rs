@@ -5,7 +5,7 @@ use crate::{
     hosts::{
         ansible_inventory::{self, connection_variables::LoginFlags},
         dns_lookup::{resolve_host, try_resolve_host},
-        host_map_entry::{HostMapEntry, entry_from_inventory, parse_entries},
+        host_map_entry::{HostMapEntry, NODE_HINT, entry_from_inventory, parse_entries},
     },
 };
 use quorate_journal::NodeHost;
@@ -68,7 +68,7 @@ impl NodeIdentifiers {
             match try_resolve_host(logins, name).await? {
                 Ok(found) => self.addresses.extend(found),
                 Err(error) => {
-                    missing.get_or_insert(format!("{name} has no address: {error}"));
+                    missing.get_or_insert(format!("cannot resolve {name}: {error}"));
                 }
             }
         }
@@ -180,10 +180,10 @@ impl HostMap {
             entry.check_usable()?;
             if let Some(earlier) = of_node.insert(node, place) {
                 let what = format!(
-                    "{} and {} are both of node {address}",
+                    "{} and {} both refer to node {address}",
                     self.entries[earlier].location, entry.location
                 );
-                return Err(EngineError::usage(what).hint("leave one line for each node"));
+                return Err(EngineError::usage(what).hint("keep one entry for each node"));
             }
             hosts[node.index()].host.clone_from(&entry.host);
             self.used().insert(place);
@@ -193,13 +193,13 @@ impl HostMap {
             if let Some(other) = seen.insert(&host.host, place) {
                 let name = |place: usize| topology.nodes[place].address;
                 let what = format!(
-                    "{} would be two nodes, {} and {}",
+                    "{} is the SSH host of two nodes, {} and {}",
                     host.host,
                     name(other),
                     name(place)
                 );
                 return Err(EngineError::usage(what)
-                    .hint("a host is one node: look at --host-map or the inventory"));
+                    .hint("give each node its own host in --host-map or the inventory"));
             }
         }
         Ok(())
@@ -223,13 +223,12 @@ impl HostMap {
         let Some((_, first)) = left.first() else { return Ok(()) };
         let more = match left.len() {
             1 => String::new(),
-            2 => ", nor is that of another line".to_owned(),
-            n => format!(", nor are those of {} other lines", n - 1),
+            2 => " (1 more line has the same problem)".to_owned(),
+            n => format!(" ({} more lines have the same problem)", n - 1),
         };
         let what =
             format!("{}: {} isn't a node of the cluster{more}", first.location, first.nodes[0]);
-        Err(EngineError::usage(what)
-            .hint("a line is NODE HOST: NODE is a host id, an address that `nodetool status` shows, or a name of that address"))
+        Err(EngineError::usage(what).hint(NODE_HINT))
     }
 
     /// Returns the entries that a job stores for nodes that join or move later, by host id or
@@ -289,11 +288,11 @@ impl HostMap {
             match (own, &meant.host_id) {
                 (Ok(own), Some(id)) if own.host_id != *id => {
                     let what = format!(
-                        "{host} is the node with the host id {}, not {} ({id})",
+                        "{host} is the wrong node: its host id is {}, but node {} has {id}",
                         own.host_id, meant.address
                     );
                     return Err(EngineError::not_started(what)
-                        .hint("look at its line in --host-map or the inventory, at HostName in the ssh_config, or at the name's address"));
+                        .hint("check its entry in --host-map or the inventory, HostName in the ssh_config, and DNS"));
                 }
                 (Ok(_), _) => {}
                 (Err(error), _) if meant.status == NodeStatus::UP_NORMAL => {
@@ -304,10 +303,7 @@ impl HostMap {
         }
         let names: Vec<String> = unverified.into_iter().collect();
         Ok((!names.is_empty()).then(|| {
-            format!(
-                "down, so that nobody could ask whether the map is right for: {}",
-                names.join(", ")
-            )
+            format!("cannot verify the SSH hosts of nodes that are down: {}", names.join(", "))
         }))
     }
 
@@ -370,11 +366,11 @@ impl HostMap {
         if let Some((place, what)) = new.first() {
             let more = match new.len() {
                 1 => String::new(),
-                2 => ", nor has another host".to_owned(),
-                n => format!(", nor have {} other hosts", n - 1),
+                2 => " and 1 more".to_owned(),
+                n => format!(" and {} more", n - 1),
             };
             let place = &self.entries[*place].location;
-            self.caller.report(&format!("{place}: {what}{more}: taken for no node"));
+            self.caller.report(&format!("{place}: {what}; ignoring this host{more}"));
         }
         Ok(())
     }

@@ -8,6 +8,9 @@ use crate::{
     },
 };
 
+/// The hint for a line of `--host-map` whose node is not found.
+pub(super) const NODE_HINT: &str = "begin the line with the node's host id, its address from `nodetool status`, or a name of that address";
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct HostMapEntry {
     /// Host ids, addresses or names; the first that matches a node counts.
@@ -37,8 +40,8 @@ impl HostMapEntry {
     /// Builds the error for an entry whose node cannot be identified.
     pub(super) fn unresolved_error(&self, what: &str) -> EngineError {
         EngineError::not_started(format!("{}: {what}", self.location)).hint(match self.must_match {
-            true => "NODE is a host id, an address that `nodetool status` shows, or a name of that address",
-            false => "give the host ansible_host=ADDRESS, or quorate_node=ADDRESS where the node has another one, or take it out",
+            true => NODE_HINT,
+            false => "set ansible_host to its SSH address (and quorate_node to its Cassandra address, if that differs), or remove the host",
         })
     }
 }
@@ -75,16 +78,16 @@ pub(super) fn parse_entries(text: &str, file: &str) -> Result<Vec<HostMapEntry>,
                 [] => {}
                 [node, host] => found.push(entry(location, node, host)?),
                 _ => {
-                    return Err(EngineError::usage(format!("{location}: a line is NODE HOST"))
+                    return Err(EngineError::usage(format!("{location}: expected NODE HOST"))
                         .hint(
-                            "NODE is a host id, an address or a name; HOST is what ssh is given",
+                            "write the node's host id, address or name, then its SSH host: [USER@]HOST[:PORT]",
                         ));
                 }
             }
         }
     }
     match found.is_empty() {
-        true => Err(EngineError::usage(format!("--host-map {file}: it maps no node"))),
+        true => Err(EngineError::usage(format!("--host-map {file}: the file has no entries"))),
         false => Ok(found),
     }
 }
@@ -133,12 +136,12 @@ mod tests {
         );
         assert_eq!(pairs(r#" {"a": "n1"}"#), [r#"--host-map map: "a" a n1"#]);
         for (text, error) in [
-            ("10.0.0.1\n", "map:1: a line is NODE HOST"),
-            ("a b c\n", "map:1: a line is NODE HOST"),
-            ("a b:0\n", "map:1: \"b:0\" is no host"),
-            ("# none\n", "it maps no node"),
+            ("10.0.0.1\n", "map:1: expected NODE HOST"),
+            ("a b c\n", "map:1: expected NODE HOST"),
+            ("a b:0\n", "map:1: invalid host \"b:0\""),
+            ("# none\n", "the file has no entries"),
             (r#"{"a": 1}"#, "expected a string"),
-            (r#"{"a": "x", "a": "y"}"#, "\"a\" is there twice"),
+            (r#"{"a": "x", "a": "y"}"#, "duplicate key \"a\""),
         ] {
             let rendered = parse_entries(text, "map").unwrap_err().to_string();
             assert!(rendered.contains(error), "{text:?}: {rendered}");

@@ -33,9 +33,9 @@ pub(crate) async fn use_dns_names(hosts: &mut [NodeHost]) -> Vec<String> {
         let listed = nameless.iter().take(5).cloned().collect::<Vec<_>>().join(", ");
         let more = if nameless.len() > 5 { ", …" } else { "" };
         notes.push(match nameless.len() {
-            1 => format!("one node has no name of its own in DNS and stays an address: {listed}"),
+            1 => format!("1 node has no unique DNS name, so its address is used: {listed}"),
             n => format!(
-                "{n} nodes have no name of their own in DNS and stay addresses: {listed}{more}"
+                "{n} nodes have no unique DNS name, so their addresses are used: {listed}{more}"
             ),
         });
     }

@@ -18,7 +18,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for UniquePairs<T> {
                 let mut pairs: Vec<(String, T)> = Vec::new();
                 while let Some((node, host)) = map.next_entry::<String, T>()? {
                     if pairs.iter().any(|(earlier, _)| *earlier == node) {
-                        let what = format!("{node:?} is there twice");
+                        let what = format!("duplicate key {node:?}");
                         return Err(serde::de::Error::custom(what));
                     }
                     pairs.push((node, host));
