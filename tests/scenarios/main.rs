@@ -64,3 +64,4 @@ mod test_env;
 mod upgrade;
 mod versions;
 mod windows;
+mod yaml_inventory;

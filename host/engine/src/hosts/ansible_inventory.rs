@@ -1,20 +1,28 @@
-//! Reads Ansible inventories: the hosts of a group, and how each is reached. Supports INI files,
-//! and the JSON that `ansible-inventory --list` prints for any other format.
+//! Reads Ansible inventories: the hosts of a group, and how each is reached. Supports INI and YAML
+//! files, and the JSON that `ansible-inventory --list` prints for any other source.
 pub(crate) mod connection_variables;
+mod host_pattern;
 mod ini_format;
+mod json_format;
 mod misspelled_variables;
+mod variables;
+mod yaml_format;
+mod yaml_scalar;
+#[cfg(test)]
+mod yaml_tests;
+mod yaml_tree;
 
 use crate::{
     Caller, EngineError,
-    hosts::{
-        ansible_inventory::{
-            connection_variables::{
-                AnsibleVariables, HOST, HostRefusal, LoginFlags, NODE, PORT, PRIORITY, USER,
-                check_priority, find_unused, is_template, value_text,
-            },
-            ini_format::parse_ini,
+    hosts::ansible_inventory::{
+        connection_variables::{
+            HOST, HostRefusal, LoginFlags, NODE, PORT, PRIORITY, USER, check_priority, find_unused,
+            is_encrypted, is_template, value_text,
         },
-        strict_json::OrderedJson,
+        ini_format::parse_ini,
+        json_format::{has_yaml_structure, parse_json},
+        variables::Variables,
+        yaml_format::{begins_yaml, parse_yaml},
     },
 };
 use serde_json::Value;
@@ -25,7 +33,12 @@ use std::{
 };
 
 /// The group of all hosts.
-pub(crate) const ALL_GROUP: &str = "all";
+const ALL_GROUP: &str = "all";
+/// The group of hosts that are in no other.
+const UNGROUPED: &str = "ungrouped";
+/// The hint for inventories that only Ansible can read.
+const LIST_HINT: &str =
+    "pipe it through Ansible: ansible-inventory -i FILE --list | quorate … --inventory -";
 
 /// A host of an inventory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -49,22 +62,22 @@ pub(crate) struct InventoryHost {
 
 /// A group's own hosts, children and variables.
 #[derive(Default)]
-pub(crate) struct InventoryGroup {
+struct InventoryGroup {
     /// Its hosts.
-    pub(crate) hosts: Vec<String>,
+    hosts: Vec<String>,
     /// The child groups, whose hosts belong to this group too.
-    pub(crate) children: Vec<String>,
+    children: Vec<String>,
     /// Its variables.
-    pub(crate) vars: AnsibleVariables,
+    vars: Variables,
 }
 
 /// A parsed inventory.
 #[derive(Default)]
-pub(crate) struct Inventory {
+struct Inventory {
     /// Its groups.
-    pub(crate) groups: BTreeMap<String, InventoryGroup>,
+    groups: BTreeMap<String, InventoryGroup>,
     /// The variables of each host itself.
-    pub(crate) vars: BTreeMap<String, AnsibleVariables>,
+    vars: BTreeMap<String, Variables>,
     /// The variables of `group_vars` and `host_vars` are included, as in the output of
     /// `ansible-inventory --list`.
     includes_var_files: bool,
@@ -106,9 +119,7 @@ pub(crate) fn read(
 pub(crate) fn warn_of_misspellings(caller: &Caller, path: &Path) -> Result<(), EngineError> {
     let (text, file_name) = (caller.read_file("--inventory", path)?, path.display().to_string());
     let inventory = Inventory::parse(&text, &file_name)?;
-    let of_groups = inventory.groups.values().map(|group| &group.vars);
-    let names = of_groups.chain(inventory.vars.values()).flat_map(AnsibleVariables::keys);
-    for warning in misspelled_variables::warnings(&text, names.map(String::as_str).collect()) {
+    for warning in misspelled_variables::warnings(&text, inventory.variable_lines()) {
         caller.report(&format!("warning: {file_name}{warning}"));
     }
     Ok(())
@@ -126,7 +137,7 @@ fn reject_var_directories(path: &Path) -> Result<(), EngineError> {
                 directory.display()
             ))
         };
-        let unreadable = |error: io::Error| invalid(&format!(" can't be read: {error}"));
+        let unreadable = |error: io::Error| invalid(&format!(" cannot be read: {error}"));
         let entries = match fs::read_dir(&directory) {
             Ok(entries) => entries,
             Err(error)
@@ -142,9 +153,7 @@ fn reject_var_directories(path: &Path) -> Result<(), EngineError> {
         for entry in entries {
             // Ansible ignores hidden files.
             if !entry.map_err(unreadable)?.file_name().as_encoded_bytes().starts_with(b".") {
-                return Err(invalid(" has variables of its hosts, and isn't read").hint(
-                    "ansible-inventory -i FILE --list prints both as JSON: give that with --inventory",
-                ));
+                return Err(invalid(" has variables that quorate does not read").hint(LIST_HINT));
             }
         }
     }
@@ -159,7 +168,7 @@ pub(crate) fn report_overridden(caller: &Caller, hosts: &[InventoryHost], file_n
     for (name, count) in of {
         let hosts = if count == 1 { "1 host".to_owned() } else { format!("{count} hosts") };
         caller.report(&format!(
-            "--inventory {file_name}: {name} of {hosts} isn't read: a flag that was given wins over it"
+            "--inventory {file_name}: {name} is ignored for {hosts}: a flag overrides it"
         ));
     }
 }
@@ -167,17 +176,57 @@ pub(crate) fn report_overridden(caller: &Caller, hosts: &[InventoryHost], file_n
 impl Inventory {
     fn parse(text: &str, file_name: &str) -> Result<Self, EngineError> {
         let invalid = |what: String| EngineError::usage(format!("--inventory: {file_name}{what}"));
-        let begins =
-            text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
-        let first = begins.unwrap_or_default();
-        let is_json = first.starts_with('{');
-        let is_key = first.ends_with(':') && !first.contains(char::is_whitespace);
-        if first == "---" || is_key && !is_json {
-            return Err(invalid(": YAML isn't read".into()).hint(
-                "ansible-inventory -i FILE --list prints it as JSON: give that with --inventory",
-            ));
+        let mut lines = text.split(['\n', '\r']).map(str::trim);
+        let first = lines.find(|line| !line.is_empty() && !line.starts_with('#'));
+        let first = first.unwrap_or_default();
+        if first.starts_with("$ANSIBLE_VAULT;") {
+            return Err(
+                invalid(":1: the file is encrypted with Ansible Vault".into()).hint(LIST_HINT)
+            );
         }
-        if is_json { parse_json(text) } else { parse_ini(text) }.map_err(invalid)
+        let has_brace = first.starts_with('{');
+        let is_yaml = if has_brace { has_yaml_structure(text) } else { begins_yaml(first) };
+        if is_yaml {
+            return parse_yaml(text).map_err(|error| {
+                invalid(format!(":{}: {}", error.line, error.message)).hint(error.hint)
+            });
+        }
+        if has_brace { parse_json(text) } else { parse_ini(text) }.map_err(invalid)
+    }
+
+    /// Adds the hosts of one pattern, each with its port if it has one, to a group.
+    fn add_hosts(
+        &mut self,
+        group: &str,
+        hosts: Vec<(String, Option<u16>)>,
+        vars: &Variables,
+        line: usize,
+    ) -> Result<(), String> {
+        for (name, port) in hosts {
+            let of_host = self.vars.entry(name.clone()).or_default();
+            of_host.extend(vars);
+            match (port, of_host.values.get(PORT[0]).map(value_text)) {
+                (Some(port), None) => of_host.set(PORT[0], port.into(), line),
+                (Some(port), Some(other)) if other != port.to_string() => {
+                    return Err(format!("{name}:{port} and {} differ", PORT[0]));
+                }
+                _ => {}
+            }
+            self.groups.entry(group.to_owned()).or_default().hosts.push(name);
+        }
+        Ok(())
+    }
+
+    /// Makes `ungrouped` the group of exactly those hosts that are in no other group but `all`.
+    fn assign_ungrouped(&mut self) {
+        let groups = self.groups.iter();
+        let groups = groups.filter(|(name, _)| ![ALL_GROUP, UNGROUPED].contains(&name.as_str()));
+        let grouped: BTreeSet<&String> = groups.flat_map(|(_, group)| &group.hosts).collect();
+        let hosts: Vec<String> =
+            self.vars.keys().filter(|host| !grouped.contains(host)).cloned().collect();
+        if !hosts.is_empty() || self.groups.contains_key(UNGROUPED) {
+            self.groups.entry(UNGROUPED.to_owned()).or_default().hosts = hosts;
+        }
     }
 
     fn hosts(
@@ -193,6 +242,19 @@ impl Inventory {
         names.into_iter().map(host).collect()
     }
 
+    /// Returns the name of each variable, with the first line that sets it if that is known.
+    fn variable_lines(&self) -> BTreeMap<&str, Option<usize>> {
+        let mut lines = BTreeMap::new();
+        for vars in self.groups.values().map(|group| &group.vars).chain(self.vars.values()) {
+            for name in vars.values.keys() {
+                let line = vars.lines.get(name).copied();
+                let first = lines.entry(name.as_str()).or_insert(line);
+                *first = line.min(*first);
+            }
+        }
+        lines
+    }
+
     fn members(&self, group: Option<&str>) -> Result<BTreeSet<String>, String> {
         let mut names = BTreeSet::new();
         match group {
@@ -202,7 +264,10 @@ impl Inventory {
             }
             Some(name) if !self.groups.contains_key(name) => {
                 let known: Vec<&str> = self.groups.keys().map(String::as_str).collect();
-                return Err(format!(": there is no group {name}; there are: {}", known.join(", ")));
+                return Err(format!(
+                    ": there is no group {name}; the groups are: {}",
+                    known.join(", ")
+                ));
             }
             Some(name) => {
                 let (mut open, mut seen) = (vec![name], BTreeSet::from([name]));
@@ -217,7 +282,7 @@ impl Inventory {
             }
         }
         match names.is_empty() {
-            true => Err(": it names no host".into()),
+            true => Err(": no hosts found".into()),
             false => Ok(names),
         }
     }
@@ -230,7 +295,9 @@ impl Inventory {
             }
             for child in &group.children {
                 if child == ALL_GROUP {
-                    return Err(format!(": {name}: all holds every group, and is no child of one"));
+                    return Err(format!(
+                        ": {name}: the group all cannot be a child of another group"
+                    ));
                 }
                 tree.parents_of_group.entry(child).or_default().insert(name);
             }
@@ -268,7 +335,7 @@ impl Inventory {
                     tree.parents_of_group[name].iter().find(|name| left.contains_key(*name));
                 name = above.copied().unwrap_or(name);
             }
-            return Err(format!(": the group {name} holds itself"));
+            return Err(format!(": the group {name} contains itself"));
         }
         Ok(tree)
     }
@@ -289,109 +356,59 @@ impl Inventory {
                 open.extend(tree.parents_of_group.get(group).into_iter().flatten());
             }
         }
-        let (mut vars, mut refused) = (AnsibleVariables::new(), None);
+        let (mut vars, mut refused) = (Variables::default(), None);
         for (_, group) in groups {
-            for (key, value) in self.groups.get(group).into_iter().flat_map(|group| &group.vars) {
-                if key == PRIORITY {
-                    refused = refused.or(check_priority(group, value));
-                } else {
-                    vars.insert(key.clone(), value.clone());
-                }
+            let Some(of_group) = self.groups.get(group).map(|group| &group.vars) else { continue };
+            if let Some(priority) = of_group.values.get(PRIORITY) {
+                refused = refused.or(check_priority(group, priority));
             }
+            vars.extend(of_group);
         }
-        vars.extend(self.vars.get(&name).cloned().unwrap_or_default());
-        let unused = find_unused(&vars, login_flags);
-        let take = |keys: &[&str]| -> Result<Option<String>, String> {
-            let Some((key, value)) = keys.iter().find_map(|key| Some((key, vars.get(*key)?)))
-            else {
+        if let Some(of_host) = self.vars.get(&name) {
+            vars.extend(of_host);
+        }
+        let unused = find_unused(&vars.values, login_flags);
+        let line = unused.refused_name.and_then(|name| vars.lines.get(&name));
+        let unsupported = unused.refused.map(|refusal| match line {
+            Some(line) => {
+                HostRefusal { message: format!("{} (line {line})", refusal.message), ..refusal }
+            }
+            None => refusal,
+        });
+        let invalid = |keys: &[&'static str], what: &str| {
+            let key = keys.iter().find(|key| vars.values.contains_key(**key)).unwrap_or(&keys[0]);
+            format!("{}: {name}: {key} {what}", vars.line_suffix(key))
+        };
+        let take = |keys: &[&'static str]| -> Result<Option<String>, String> {
+            let Some(value) = keys.iter().find_map(|key| vars.values.get(*key)) else {
                 return Ok(None);
             };
-            if !matches!(value, Value::String(_) | Value::Number(_) | Value::Null) {
-                return Err(format!(": {name}: {key} is no text"));
-            }
-            let value = value_text(value);
-            match is_template(&value) {
-                true => Err(format!(
-                    ": {name}: {key} is a template, which ansible-inventory --list doesn't fill in either"
-                )),
-                false => Ok(Some(value).filter(|value| !value.is_empty())),
-            }
+            let text = value_text(value);
+            let what = match value {
+                _ if is_encrypted(value) => "is encrypted with Ansible Vault; write it unencrypted",
+                Value::Bool(_) => "must be a string or a number, not a boolean",
+                Value::Array(_) | Value::Object(_) => "must be a string or a number",
+                _ if is_template(&text) => {
+                    "is a Jinja template, which quorate cannot expand; write the value itself"
+                }
+                _ => return Ok(Some(text).filter(|text| !text.is_empty())),
+            };
+            Err(invalid(keys, what))
         };
-        let port = take(&PORT)?;
-        let port = port.map(|port| match port.parse() {
+        let port = take(&PORT)?.map(|port| match port.parse() {
             Ok(port @ 1..) => Ok(port),
-            _ => Err(format!(": {name}: ansible_port is {port:?}")),
+            _ => Err(invalid(&PORT, "must be a number from 1 to 65535")),
         });
         Ok(InventoryHost {
             node: take(&[NODE])?,
             host: take(&HOST)?,
             user: take(&USER)?,
             port: port.transpose()?,
-            refused: unused.refused.or(refused),
+            refused: unsupported.or(refused),
             overridden: unused.overridden,
             name,
         })
     }
-}
-
-/// Parses the output of `ansible-inventory --list`.
-fn parse_json(text: &str) -> Result<Inventory, String> {
-    let json: OrderedJson = serde_json::from_str(text).map_err(|error| format!(": {error}"))?;
-    let value = json.into_value().map_err(|twice| format!(": {twice} is there twice"))?;
-    let mut inventory = Inventory::default();
-    for (name, group) in value.as_object().into_iter().flatten() {
-        if name == "_meta" {
-            let Some(hosts) = group.get("hostvars") else { continue };
-            let hosts = hosts.as_object().ok_or(": _meta: hostvars is no object")?;
-            for (host, vars) in hosts {
-                let vars = parse_variables(vars)
-                    .ok_or_else(|| format!(": {host}: its variables are no object"))?;
-                inventory.vars.insert(host.clone(), vars);
-            }
-            inventory.includes_var_files = true;
-            continue;
-        }
-        let invalid = |what: &str| format!(": {name}: {what}");
-        let list = |member: &str| match group.get(member) {
-            None => Ok(Vec::new()),
-            Some(list) => {
-                parse_names(list).ok_or_else(|| invalid(&format!("{member} is no list of names")))
-            }
-        };
-        // Scripts may print a group as the bare list of its hosts.
-        let group = match parse_names(group) {
-            Some(hosts) => InventoryGroup { hosts, ..InventoryGroup::default() },
-            None if !group.is_object() => return Err(invalid("a group is an object or a list")),
-            None if group
-                .as_object()
-                .into_iter()
-                .flatten()
-                .any(|(key, _)| !["hosts", "children", "vars"].contains(&key.as_str())) =>
-            {
-                return Err(invalid("a group has hosts, children and vars, and nothing else"));
-            }
-            None => InventoryGroup {
-                hosts: list("hosts")?,
-                children: list("children")?,
-                vars: match group.get("vars") {
-                    None => AnsibleVariables::default(),
-                    Some(vars) => {
-                        parse_variables(vars).ok_or_else(|| invalid("vars is no object"))?
-                    }
-                },
-            },
-        };
-        inventory.groups.insert(name.clone(), group);
-    }
-    Ok(inventory)
-}
-
-fn parse_names(list: &Value) -> Option<Vec<String>> {
-    list.as_array()?.iter().map(|name| name.as_str().map(str::to_owned)).collect()
-}
-
-fn parse_variables(object: &Value) -> Option<AnsibleVariables> {
-    Some(object.as_object()?.iter().map(|(name, value)| (name.clone(), value.clone())).collect())
 }
 
 #[cfg(test)]
@@ -568,55 +585,54 @@ mod tests {
     #[test]
     fn parse_errors_name_their_line() {
         for (text, group, error) in [
-            ("[a\n", None, "hosts:1: a range"),
-            ("[a:b]\n", None, "hosts:1: a section is"),
-            ("\n[a]\nn1 x\n", None, "hosts:3: after a host"),
-            ("n1 a='b\n", None, "hosts:1: a quote"),
-            ("n[1:]\n", None, "hosts:1: a range"),
-            ("n[1:99999]\n", None, "hosts:1: a range"),
+            ("[a\n", None, "hosts:1: invalid range"),
+            ("[a:b]\n", None, "hosts:1: invalid section"),
+            ("\n[a]\nn1 x\n", None, "hosts:3: expected NAME=VALUE after"),
+            ("n1 a='b\n", None, "hosts:1: unclosed quote"),
+            ("n[1:]\n", None, "hosts:1: invalid range"),
+            ("n[1:999]x[1:999]\n", None, "hosts:1: the range [1:999] gives more than"),
             ("n[9:1]\n", None, "hosts:1: the range [9:1] runs backwards"),
             ("n[1:2]-[c:a]\n", None, "hosts:1: the range [c:a] runs backwards"),
-            ("n[1:1000000]\n", None, "hosts:1: a range is of 10000 hosts at most"),
-            ("[a:vars]\nx\n", None, "hosts:2: a variable"),
-            (r#"{"a": {"hosts": {"n1": {}}}}"#, None, "a: hosts is no list of names"),
-            (r#"{"a": {"hosts": [1]}}"#, None, "a: hosts is no list of names"),
-            (r#"{"a": "n1"}"#, None, "a: a group is an object or a list"),
+            ("n[1:1000000]\n", None, "hosts:1: the range [1:1000000] gives more than 10000 hosts"),
+            ("[a:vars]\nx\n", None, "hosts:2: expected NAME=VALUE"),
+            (r#"{"a": {"hosts": [1]}}"#, None, "a: hosts must be a list of names"),
+            (r#"{"a": "n1"}"#, None, "a: a group must be an object or a list"),
             (
                 r#"{"a": ["n1"], "_meta": {"hostvars": {"n1": {"ansible_host": {"x": 1}}}}}"#,
                 None,
-                "n1: ansible_host is no text",
+                "n1: ansible_host must be a string or a number",
             ),
             (
                 r#"{"a": ["n1"], "_meta": {"hostvars": {"n1": {"ansible_port": true}}}}"#,
                 None,
-                "n1: ansible_port is no text",
+                "n1: ansible_port must be a string or a number",
             ),
-            ("n1 ansible_port=0\n", None, "n1: ansible_port"),
+            ("n1 ansible_port=0\n", None, "hosts:1: n1: ansible_port must be a number"),
             ("n1 ansible_host={{ip}}\n", None, "template"),
             ("n1 ansible_user='{% if x %}a{% endif %}'\n", None, "template"),
             ("[a:children]\nb\nc\n[b]\nn1\n", Some("a"), "hosts:3: there is no section [c]"),
             ("[a]\nn1\n[b:vars]\nx=y\n", None, "hosts:3: there is no section [b]"),
-            ("[a:children]\nb c\n", None, "hosts:2: a line of :children is"),
-            ("[a b]\n", None, "hosts:1: a group's name"),
-            ("[a:children]\nall\n", None, "a: all holds every group"),
-            ("[a:children]\nb\n[b:children]\na\nc\n[c]\nn1\n", None, "holds itself"),
-            ("n1:ssh\n", None, "hosts:1: \"n1:ssh\" is no host"),
-            ("n1:2:3\n", None, "hosts:1: \"n1:2:3\" is no host"),
-            ("n1#x\n", None, "hosts:1: \"n1#x\" is no host"),
-            ("[::1]:0\n", None, "hosts:1: \"[::1]:0\" is no host"),
+            ("[a:children]\nb c\n", None, "hosts:2: expected one group name"),
+            ("[a b]\n", None, "hosts:1: a group name"),
+            ("[a:children]\nall\n", None, "a: the group all cannot be a child"),
+            ("[a:children]\nb\n[b:children]\na\nc\n[c]\nn1\n", None, "contains itself"),
+            ("n1:ssh\n", None, "hosts:1: invalid host"),
+            ("n1:2:3\n", None, "hosts:1: invalid host"),
+            ("n1#x\n", None, "hosts:1: invalid host"),
+            ("[::1]:0\n", None, "hosts:1: invalid host"),
             ("n1:22 ansible_port=23\n", None, "hosts:1: n1:22 and ansible_port differ"),
-            (r#"{"a": {"hosts": ["n1"]}, "a": {}}"#, None, "a is there twice"),
+            (r#"{"a": {"hosts": ["n1"]}, "a": {}}"#, None, "duplicate key a"),
             (
                 r#"{"_meta": {"hostvars": {"n1": {"ansible_port": 1, "ansible_port": 2}}}}"#,
                 None,
-                "_meta.hostvars.n1.ansible_port is there twice",
+                "duplicate key _meta.hostvars.n1.ansible_port",
             ),
-            (r#"{"_meta": {"hostvars": [1]}}"#, None, "hostvars is no object"),
-            (r#"{"a": {"hosts": ["n1"], "var": {}}}"#, None, "a: a group has hosts, children"),
-            ("[a:children]\na\n", Some("a"), "holds itself"),
-            ("n1\n[a]\nn2\n", Some("b"), "there is no group b; there are: a"),
-            ("", None, "names no host"),
-            ("all:\n  hosts:\n", None, "YAML isn't read"),
+            (r#"{"_meta": {"hostvars": [1]}}"#, None, "hostvars must be an object"),
+            (r#"{"a": {"hosts": ["n1"], "var": {}}}"#, None, "a: a group may only have"),
+            ("[a:children]\na\n", Some("a"), "contains itself"),
+            ("n1\n[a]\nn2\n", Some("b"), "there is no group b; the groups are: a"),
+            ("", None, "no hosts found"),
+            ("ansible_password=x\n", None, "hosts:1: invalid host"),
             ("{\"a\": ", None, "EOF"),
         ] {
             let message =

@@ -62,6 +62,8 @@ impl HostRefusal {
 pub(crate) struct UnusedVariables {
     /// The first one that must not be ignored.
     pub(crate) refused: Option<HostRefusal>,
+    /// The name of that variable.
+    pub(crate) refused_name: Option<String>,
     /// Those that a flag overrides.
     pub(crate) overridden: Vec<String>,
 }
@@ -98,14 +100,17 @@ pub(crate) const USER: [&str; 2] = ["ansible_user", "ansible_ssh_user"];
 /// The name under which the ring knows the host.
 pub(crate) const NODE: &str = "quorate_node";
 
+/// The key of the object that stands for a value encrypted with Ansible Vault.
+pub(super) const VAULT_KEY: &str = "__ansible_vault";
+
 /// The variable that ranks groups of equal depth.
 pub(crate) const PRIORITY: &str = "ansible_group_priority";
 
 /// Returns a refusal unless a group's priority is the default, 1.
 pub(crate) fn check_priority(group: &str, value: &Value) -> Option<HostRefusal> {
     (value_text(value) != "1").then(|| HostRefusal {
-        message: format!("{PRIORITY} of {group} is not read"),
-        hint: "ansible-inventory -i FILE --list settles which group wins: give what it prints with --inventory",
+        message: format!("{PRIORITY} of {group} is not supported"),
+        hint: "let Ansible apply the priorities: ansible-inventory -i FILE --list | quorate … --inventory -",
     })
 }
 
@@ -176,16 +181,9 @@ pub(crate) fn find_unused(
         if let (Some(one), Some(other)) = (variables.get(names[0]), variables.get(names[1]))
             && value_text(one) != value_text(other)
         {
-            refuse(
-                &mut unused,
-                HostRefusal {
-                    message: format!(
-                        "{} and {} are two names of one thing, and differ",
-                        names[0], names[1]
-                    ),
-                    hint: "keep one of them",
-                },
-            );
+            let message =
+                format!("{} and {} mean the same but have different values", names[0], names[1]);
+            refuse(&mut unused, names[1], HostRefusal { message, hint: "keep one of them" });
         }
     }
     for (name, value) in variables {
@@ -197,14 +195,15 @@ pub(crate) fn find_unused(
         let (wins, hint) = override_and_hint(variable_kind, login_flags);
         match wins {
             true => unused.overridden.push(name.clone()),
-            false => refuse(&mut unused, HostRefusal { message, hint }),
+            false => refuse(&mut unused, name, HostRefusal { message, hint }),
         }
     }
     unused
 }
 
-fn refuse(unused: &mut UnusedVariables, refusal: HostRefusal) {
+fn refuse(unused: &mut UnusedVariables, name: &str, refusal: HostRefusal) {
     unused.refused.get_or_insert(refusal);
+    unused.refused_name.get_or_insert_with(|| name.to_owned());
 }
 
 /// Describes the setting that would be lost, without its value, and returns its kind. Returns
@@ -218,15 +217,21 @@ fn describe_unsupported(
     if text.is_empty() {
         return None;
     }
+    if is_encrypted(value) {
+        return Some((variable_kind, format!("{name} is encrypted with Ansible Vault")));
+    }
     if is_template(&text) {
-        return Some((variable_kind, format!("{name} is a template, which is not filled in")));
+        return Some((variable_kind, format!("{name} is a template, which quorate cannot expand")));
     }
     let is = |words: [&str; 6]| words.contains(&text.to_lowercase().as_str());
     let is_true = is(["true", "yes", "on", "1", "y", "t"]);
     let what = match variable_kind {
         VariableKind::SshArgs => {
             let (variable_kind, word) = first_relevant_ssh_option(&text)?;
-            return Some((variable_kind, format!("{name} has {word}, which is not read")));
+            return Some((
+                variable_kind,
+                format!("{name} has {word}, which quorate does not read from an inventory"),
+            ));
         }
         VariableKind::Unknown
             if name == "ansible_ssh_executable" && (text == "ssh" || text.ends_with("/ssh")) =>
@@ -236,16 +241,23 @@ fn describe_unsupported(
         // With checking on, the ssh_config decides, as it does here.
         VariableKind::HostKeyChecking if is_true => return None,
         VariableKind::HostKeyChecking => {
-            format!("{name} switches the proof of host keys off, which is not read")
+            format!(
+                "{name} turns off host key checking, which quorate does not allow in an inventory"
+            )
         }
         VariableKind::Connection => match text.rsplit('.').next().unwrap_or_default() {
             "ssh" | "smart" | "paramiko" | "paramiko_ssh" => return None,
-            kind => format!("ansible_connection is {kind}: it is not reached over SSH"),
+            kind => format!("ansible_connection is {kind}, but quorate only connects over SSH"),
         },
         VariableKind::Sudo if is(["false", "no", "off", "0", "n", "f"]) => return None,
-        _ => format!("{name} is not read"),
+        _ => format!("{name} is not read from an inventory"),
     };
     Some((variable_kind, what))
+}
+
+/// Returns `true` for a value that is encrypted with Ansible Vault.
+pub(super) fn is_encrypted(value: &Value) -> bool {
+    value.get(VAULT_KEY).is_some()
 }
 
 /// Returns `true` for a Jinja template, which `ansible-inventory --list` does not expand either.
@@ -257,35 +269,33 @@ pub(crate) fn is_template(text: &str) -> bool {
 fn override_and_hint(variable_kind: VariableKind, login_flags: LoginFlags) -> (bool, &'static str) {
     match variable_kind {
         VariableKind::User => {
-            (login_flags.user, "write ansible_user, which is read, or give --ssh-username")
+            (login_flags.user, "rename it to ansible_user, or pass --ssh-username")
         }
         VariableKind::Key => (
             login_flags.key || login_flags.config,
-            "give the key with --ssh-identity-file, or IdentityFile in an ssh_config that -F names: either wins over the inventory",
+            "pass --ssh-identity-file, or -F with an ssh_config that sets IdentityFile",
         ),
-        VariableKind::Password => (
-            login_flags.password,
-            "give it with --ssh-password-file or --ask-ssh-password: either wins over the inventory",
-        ),
+        VariableKind::Password => {
+            (login_flags.password, "pass --ssh-password-file or --ask-ssh-password")
+        }
         VariableKind::JumpHost => (
             login_flags.jump || login_flags.config,
-            "give jump hosts with -J, or say it in an ssh_config that -F names: either wins over the inventory",
+            "pass the jump hosts with -J, or -F with an ssh_config that sets them",
         ),
         VariableKind::HostKeyChecking => (
             login_flags.config,
-            "StrictHostKeyChecking and UserKnownHostsFile in an ssh_config that -F names say it, and win over the inventory",
+            "set StrictHostKeyChecking and UserKnownHostsFile in an ssh_config, and pass it with -F",
         ),
         VariableKind::Connection => {
-            (false, "a node is reached over SSH: take the variable out, or give another file")
+            (false, "remove the variable, or select only the nodes with --inventory-group")
         }
         VariableKind::Sudo => (
             login_flags.sudo,
-            "--sudo runs everything on the nodes as root, --sudo=USER as another user; either wins over the inventory",
+            "pass --sudo to run commands as root, or --sudo=USER for another user",
         ),
-        VariableKind::SshArgs | VariableKind::Pkcs11Provider | VariableKind::Unknown => (
-            login_flags.config,
-            "say it in an ssh_config that -F names: that wins over the inventory",
-        ),
+        VariableKind::SshArgs | VariableKind::Pkcs11Provider | VariableKind::Unknown => {
+            (login_flags.config, "put the setting into an ssh_config, and pass it with -F")
+        }
     }
 }
 
@@ -293,7 +303,7 @@ fn override_and_hint(variable_kind: VariableKind, login_flags: LoginFlags) -> (b
 /// Jump options come last, because `-J` overrides only those.
 fn first_relevant_ssh_option(args: &str) -> Option<(VariableKind, String)> {
     let more = |what: &str| Some((VariableKind::SshArgs, what.to_owned()));
-    let Some(words) = shlex::split(args) else { return more("a quote that is not closed") };
+    let Some(words) = shlex::split(args) else { return more("an unclosed quote") };
     let mut words = words.into_iter();
     let mut jump_option = None;
     while let Some(word) = words.next() {
@@ -312,7 +322,7 @@ fn first_relevant_ssh_option(args: &str) -> Option<(VariableKind, String)> {
                 None if word.starts_with('-') => {
                     return more(&word.chars().take(2).collect::<String>());
                 }
-                None => return more("a word that is no option"),
+                None => return more("an argument that is not an option"),
             },
         };
         let end = option.find(|c: char| c == '=' || c.is_whitespace()).unwrap_or(option.len());
@@ -373,7 +383,7 @@ mod tests {
                 "StrictHostKeyChecking",
             ),
             ("ansible_ssh_args", "-i s3cret", "-i"),
-            ("ansible_ssh_args", "-o \"x", "a quote"),
+            ("ansible_ssh_args", "-o \"x", "unclosed quote"),
             ("ansible_ssh_executable", "/opt/s3cret/wrapper", "ansible_ssh_executable"),
             ("ansible_ssh_private_key_file", "s3cret", "ansible_ssh_private_key_file"),
             ("ansible_private_key_file", "s3cret", "ansible_private_key_file"),
@@ -401,7 +411,7 @@ mod tests {
         }
         for kind in ["local", "docker", "community.docker.docker", "winrm"] {
             let refused = unused_of("ansible_connection", kind, all_flags()).refused.unwrap();
-            assert!(refused.message.contains("not reached over SSH"), "{}", refused.message);
+            assert!(refused.message.contains("only connects over SSH"), "{}", refused.message);
         }
         assert!(unused_of("ansible_become", true, LoginFlags::default()).refused.is_some());
         assert!(
@@ -429,7 +439,7 @@ mod tests {
             ("-o StrictHostKeyChecking=yes -o UserKnownHostsFile=/k", "StrictHostKeyChecking"),
             ("-o ProxyJump=b -o UserKnownHostsFile=/k", "UserKnownHostsFile"),
             ("-J b -i /k", "-i"),
-            ("-Jb b2", "a word that is no option"),
+            ("-Jb b2", "an argument that is not an option"),
         ] {
             let refused = unused_of("ansible_ssh_common_args", args, jump).refused.unwrap();
             assert!(refused.message.contains(word), "{args}: {}", refused.message);

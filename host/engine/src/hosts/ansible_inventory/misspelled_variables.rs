@@ -1,7 +1,7 @@
 //! Inventory variables whose names are almost those of variables that decide how a host is reached.
 //! Ansible allows any name, so these are warnings.
 use super::connection_variables::{HOST, NODE, PORT, USER, is_recognized};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// Variables that are not read, and whose presence is reported.
 const REPORTED: [&str; 6] = [
@@ -14,13 +14,16 @@ const REPORTED: [&str; 6] = [
 ];
 
 /// Returns one warning per misspelled name, each starting with `:LINE` of its first use.
-pub(super) fn warnings(text: &str, names: BTreeSet<&str>) -> Vec<String> {
-    let warning = |name: &str| {
+pub(super) fn warnings(text: &str, lines: BTreeMap<&str, Option<usize>>) -> Vec<String> {
+    let warning = |(name, line): (&str, Option<usize>)| {
         let meant = intended(name)?;
-        let line = first_line(text, name).map(|line| format!(":{line}")).unwrap_or_default();
+        let line = line
+            .or_else(|| first_json_line(text, name))
+            .map(|line| format!(":{line}"))
+            .unwrap_or_default();
         Some(format!("{line}: the variable {name:?} is ignored; did you mean {meant}?"))
     };
-    names.into_iter().filter_map(warning).collect()
+    lines.into_iter().filter_map(warning).collect()
 }
 
 fn intended(name: &str) -> Option<&'static str> {
@@ -37,13 +40,9 @@ fn intended(name: &str) -> Option<&'static str> {
     known.find(|known| strsim::damerau_levenshtein(&plain, known) <= 1)
 }
 
-fn first_line(text: &str, name: &str) -> Option<usize> {
-    let assigns = |line: &str| {
-        let rest = line.match_indices(name).map(|(at, _)| &line[at + name.len()..]);
-        rest.map(str::trim_start).any(|rest| rest.starts_with(['=', '"']))
-    };
-    let is_comment = |line: &str| line.trim_start().starts_with(['#', ';']);
-    text.lines().position(|line| !is_comment(line) && assigns(line)).map(|index| index + 1)
+fn first_json_line(text: &str, name: &str) -> Option<usize> {
+    let key = format!("\"{name}\"");
+    text.lines().position(|line| line.contains(&key)).map(|index| index + 1)
 }
 
 #[cfg(test)]
@@ -73,9 +72,9 @@ mod tests {
 
     #[test]
     fn warning_has_the_line_and_no_value() {
-        let text = "# ansible_usr=x\nn1\n[all:vars]\nansible_usr = s3cret\n";
+        let text = "{\n\"all\": {\n\"vars\": {\n\"ansible_usr\": \"s3cret\"}}}";
         assert_eq!(
-            warnings(text, BTreeSet::from(["ansible_usr", "rack"])),
+            warnings(text, BTreeMap::from([("ansible_usr", None), ("rack", None)])),
             [":4: the variable \"ansible_usr\" is ignored; did you mean ansible_user?"]
         );
     }
