@@ -98,7 +98,7 @@ func failureAt(word int) error {
 	// What can't be read of it isn't worth losing the rest for.
 	_ = json.Unmarshal([]byte(textAt(word+4)), &failure.Extra)
 	if line := cmp.Or(lastLine(failure.Extra.Stderr), lastLine(failure.Extra.Stdout)); line != "" {
-		failure.Message += "; it had printed: " + line
+		failure.Message += "; last output: " + line
 	}
 	return failure
 }
@@ -220,7 +220,7 @@ func give(text string, failure *Failure) unsafe.Pointer {
 func describe() unsafe.Pointer {
 	text, failure := answer(func() (any, error) {
 		if exported.manifest == nil {
-			return nil, errors.New("no init calls quorate.Command or quorate.Strategy")
+			return nil, errors.New("call quorate.Command or quorate.Strategy in an init function")
 		}
 		return exported.manifest, nil
 	})

@@ -44,7 +44,7 @@ func Command(manifest Manifest, run func(*Node, Args) (Outcome, error), check ..
 		current := NewNode(host, facts, given)
 		outcome, err := run(current, args)
 		if err == nil && outcome.Status == "" {
-			err = errors.New("the command gave neither Done(…) nor Skipped(…)")
+			err = errors.New("the command returned neither Done(…) nor Skipped(…)")
 		}
 		if err == nil {
 			err = current.checkCalls()
@@ -74,12 +74,12 @@ func Strategy(manifest StrategyManifest, propose func(View, Args) ([]Group, erro
 
 func export(manifest any, name string, arguments []Argument) {
 	if exported.manifest != nil {
-		panic("a component has one command or one strategy, and this is another")
+		panic("a plugin can define only one command or strategy")
 	}
-	checkName("the component", name)
+	checkName("plugin", name)
 	for _, one := range arguments {
-		checkName("an argument", one.Name)
-		checkWord("the Kind of the argument "+one.Name, one.Kind, "text", "integer", "flag", "duration", "file")
+		checkName("argument", one.Name)
+		checkWord("the Kind of the argument "+one.Name, one.Kind, "text", "integer", "flag", "duration", "file", "upload")
 	}
 	exported.manifest, exported.arguments = manifest, arguments
 }

@@ -11,7 +11,7 @@ import (
 // Argument is one argument of a command or a strategy, given as `--NAME`.
 type Argument struct {
 	Name      string   `json:"name"` // letters, digits, dashes and underscores
-	Kind      string   `json:"kind"` // `text`, `integer`, `flag`, `duration` (milliseconds), `file` (its text)
+	Kind      string   `json:"kind"` // `text`, `integer`, `flag`, `duration` (milliseconds), `file` (its text), `upload`
 	Help      string   `json:"help"` // one line for `--help`
 	Required  bool     `json:"required,omitempty"`
 	Default   string   `json:"default,omitempty"`   // as it would be typed
@@ -20,6 +20,7 @@ type Argument struct {
 	Secret    bool     `json:"secret,omitempty"`    // never in a log, a journal, an event or an error
 	Conflicts []string `json:"conflicts,omitempty"` // arguments that can't be given beside it
 	Program   bool     `json:"program,omitempty"`   // a command line, whose first word Shell may run
+	Tunable   bool     `json:"tunable,omitempty"`   // `quorate set` can change it while the job runs: see Tuned
 }
 
 // Manifest is what a command says of itself.
@@ -75,17 +76,17 @@ type Args map[string]any
 func (a Args) Text(name string) string { return read(a, name, "text", as[string]) }
 
 // Texts gives every text of a repeated argument.
-func (a Args) Texts(name string) []string { return readAll(a, name, "a list of texts", as[string]) }
+func (a Args) Texts(name string) []string { return readAll(a, name, "a list of strings", as[string]) }
 
 // Flag tells whether a flag was given.
 func (a Args) Flag(name string) bool { return read(a, name, "a flag", as[bool]) }
 
 // Integer gives a whole number.
-func (a Args) Integer(name string) int64 { return read(a, name, "a whole number", integer) }
+func (a Args) Integer(name string) int64 { return read(a, name, "an integer", integer) }
 
 // Integers gives every whole number of a repeated argument.
 func (a Args) Integers(name string) []int64 {
-	return readAll(a, name, "a list of whole numbers", integer)
+	return readAll(a, name, "a list of integers", integer)
 }
 
 // DurationMS gives a duration in milliseconds, and nil where none was given: so it can be passed on
@@ -166,7 +167,7 @@ func checkDeclared(name string) {
 	}
 	if !slices.Contains(names, name) {
 		has := cmp.Or(strings.Join(names, ", "), "none")
-		panic(&Failure{Code: "usage", Message: fmt.Sprintf("the manifest has no argument %s; it has %s", name, has)})
+		panic(&Failure{Code: "usage", Message: fmt.Sprintf("argument %s is not in the manifest (declared: %s)", name, has)})
 	}
 }
 
@@ -176,18 +177,18 @@ func checkName(what, name string) {
 		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_')
 	}
 	if name == "" || strings.ContainsFunc(name, odd) || strings.ContainsRune("-_", rune(name[0])) || strings.HasSuffix(name, "-") {
-		panic(fmt.Sprintf("%q can't be the name of %s: letters, digits, - and _ can, a letter or digit first and no - at the end", name, what))
+		panic(fmt.Sprintf("invalid %s name %q: use letters, digits, - and _; begin with a letter or digit, and do not end with -", what, name))
 	}
 }
 
 func checkWord(what, word string, known ...string) {
 	if !slices.Contains(known, word) {
-		panic(fmt.Sprintf("%s is one of %s, and not %q", what, strings.Join(known, ", "), word))
+		panic(fmt.Sprintf("%s must be one of %s, got %q", what, strings.Join(known, ", "), word))
 	}
 }
 
 func misread(name, what string) *Failure {
-	return &Failure{Code: "usage", Message: fmt.Sprintf("the argument %s isn't %s", name, what)}
+	return &Failure{Code: "usage", Message: fmt.Sprintf("argument %s is not %s", name, what)}
 }
 
 // StrategyNode is a target of the job.

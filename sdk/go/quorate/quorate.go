@@ -40,12 +40,17 @@ type Failure struct {
 	Extra   Extra
 }
 
+// StaysOut is the code of a Failure that leaves the node without some of its data. The node then
+// counts as unavailable until its command has run again.
+const StaysOut = "stays-out"
+
 // Extra is what belongs to a failure that the host tells: the end of what an action had printed,
 // and after how long the host gave up, where it did.
 type Extra struct {
 	TimeoutMS *int64 `json:"timeout-ms,omitempty"`
 	Stdout    string `json:"stdout,omitempty"`
 	Stderr    string `json:"stderr,omitempty"`
+	Gate      string `json:"gate,omitempty"` // the failing health check, if a wait timed out
 }
 
 func (f *Failure) Error() string { return f.Message }
@@ -59,6 +64,16 @@ type NodeFacts struct {
 	Rack       string `json:"rack"`
 	State      string `json:"state"`   // as `nodetool status` prints it: `UN`, `DN`, …
 	Version    string `json:"version"` // Cassandra's release; empty where it isn't known
+
+	Live *LiveFacts `json:"live,omitempty"` // set only by Node.Refresh
+}
+
+// LiveFacts are the node's own report. A zero value means that the node did not report it.
+type LiveFacts struct {
+	Generation uint64 `json:"generation"` // about when Cassandra started, in seconds since 1970
+	Serving    *bool  `json:"serving"`    // whether the node accepts CQL clients
+	Mode       string `json:"mode"`       // from `nodetool netstats`: `NORMAL`
+	Boot       string `json:"boot"`       // identifies the current boot of the machine
 }
 
 // IsUp tells whether gossip shows the node up, whatever it does in the ring.
@@ -71,6 +86,7 @@ type Context struct {
 	Attempt   int    `json:"attempt"` // 1 for the first on this node
 	Cluster   string `json:"cluster"`
 	TimeoutMS *int64 `json:"timeout-ms"` // the node's time limit, where there is one
+	LeftOut   int    `json:"left-out"`   // the number of targets that take no part in this stage
 }
 
 // Options are what belongs to an action beside its program.
@@ -97,7 +113,7 @@ func (o Output) IsTruncated() bool { return o.TotalBytes > uint64(len(o.Head)+le
 // `truncated`: half a list mustn't pass for a whole one. Head and Tail are there all the same.
 func (o Output) Text() (string, error) {
 	if o.IsTruncated() {
-		message := fmt.Sprintf("it printed %d bytes, too many to be read whole", o.TotalBytes)
+		message := fmt.Sprintf("output is too long to read in full (%d bytes)", o.TotalBytes)
 		return "", &Failure{Code: "truncated", Message: message}
 	}
 	return told(string(o.Head) + string(o.Tail)), nil
@@ -112,8 +128,18 @@ func (o Output) LastLine() string {
 }
 
 // lastLine is the last line that isn't blank, without control characters, of 200 characters at most.
+// systemd's closing "See … for details." is ignored if another line comes before it.
 func lastLine(text string) string {
-	lines := strings.Split(strings.TrimSpace(told(text)), "\n")
+	lines := slices.DeleteFunc(strings.Split(told(text), "\n"), func(line string) bool {
+		return strings.TrimSpace(line) == ""
+	})
+	if len(lines) == 0 {
+		return ""
+	}
+	last := strings.TrimSpace(lines[len(lines)-1])
+	if len(lines) > 1 && strings.HasPrefix(last, "See ") && strings.HasSuffix(last, " for details.") {
+		lines = lines[:len(lines)-1]
+	}
 	line := []rune(strings.Map(func(r rune) rune {
 		if r < ' ' || 0x7f <= r && r <= 0x9f {
 			return -1
@@ -174,6 +200,12 @@ type Call struct {
 // With replaces the action's options.
 func (c Call) With(options Options) Call {
 	c.options = options
+	return c
+}
+
+// Titled sets the name that errors use instead of the command line.
+func (c Call) Titled(title string) Call {
+	c.title = title
 	return c
 }
 
@@ -304,7 +336,7 @@ func (n *Node) Wait(condition Condition, timeoutMS *int64) (NodeFacts, error) {
 func (n *Node) Nodetool(args ...string) Call {
 	return n.call("nodetool "+strings.Join(args, " "), func(options string, stdin []byte) (Finished, error) {
 		if len(stdin) > 0 {
-			return Finished{}, &Failure{Code: "invalid", Message: "nodetool reads no standard input"}
+			return Finished{}, &Failure{Code: "invalid", Message: "nodetool does not accept standard input"}
 		}
 		if err := checkWords(args); err != nil {
 			return Finished{}, err

@@ -19,7 +19,7 @@ func TestAValueOfAnotherTypeEndsTheRunAndNamesTheArgument(t *testing.T) {
 		"text": func() { args.Integer("text") }, "flag": func() { args.Texts("flag") }, "number": func() { args.Flag("number") },
 	} {
 		_, failure := answer(func() (any, error) { read(); return nil, nil })
-		if failure == nil || failure.Code != "usage" || !strings.HasPrefix(failure.Message, "the argument "+name+" isn't ") {
+		if failure == nil || failure.Code != "usage" || !strings.HasPrefix(failure.Message, "argument "+name+" is not ") {
 			t.Error(name, failure)
 		}
 	}
@@ -67,7 +67,7 @@ func TestRepeatedArgumentsAreListsOfTheirKind(t *testing.T) {
 		"texts": func() { args.Integers("texts") }, "ints": func() { args.DurationsMS("ints") }, "times": func() { args.DurationMS("times") },
 	} {
 		_, failure := answer(func() (any, error) { read(); return nil, nil })
-		if failure == nil || !strings.HasPrefix(failure.Message, "the argument "+name+" isn't a ") {
+		if failure == nil || !strings.HasPrefix(failure.Message, "argument "+name+" is not a") {
 			t.Error(name, failure)
 		}
 	}
@@ -124,7 +124,7 @@ func TestALimitOf0IsSentAndANegativeTimeIsRefused(t *testing.T) {
 		func() (any, error) { return node.Shell("a").With(Options{TimeoutMS: Limit(-1)}).Check() },
 	} {
 		_, failure := answer(act)
-		if failure == nil || !strings.Contains(failure.Message, "a time has to be from 0 to 9007199254740991 ms, and this is -1") {
+		if failure == nil || !strings.Contains(failure.Message, "a time must be from 0 to 9007199254740991 ms, got -1") {
 			t.Error(failure)
 		}
 	}
@@ -138,7 +138,7 @@ func TestAWordThatWouldBeChangedOnTheWayIsRefused(t *testing.T) {
 		node.Script("text").With(Options{Interpreter: half}),
 	} {
 		_, failure := answer(func() (any, error) { return call.Check() })
-		if failure == nil || failure.Code != "invalid" || !strings.HasSuffix(failure.Message, `"caf\xe9" isn't well-formed text`) {
+		if failure == nil || failure.Code != "invalid" || !strings.HasSuffix(failure.Message, `"caf\xe9" is not a valid UTF-8 string`) {
 			t.Error(failure)
 		}
 	}
@@ -169,10 +169,10 @@ func TestARunThatNeverRanAnActionFails(t *testing.T) {
 func TestWhatCannotBeInAManifestIsRefusedWithWhatCan(t *testing.T) {
 	defer func() { exported.manifest, exported.arguments = nil, nil }()
 	for expected, manifest := range map[string]Manifest{
-		`Impact is one of none, load, down, and not "laod"`: {Name: "a", Impact: "laod"},
-		`"a-" can't be the name of the component: letters`:  {Name: "a-", Impact: "none"},
-		`"_a" can't be the name of an argument`:             {Name: "a", Impact: "none", Arguments: []Argument{{Name: "_a"}}},
-		`the Kind of the argument a is one of text, integer`: {
+		`Impact must be one of none, load, down, got "laod"`: {Name: "a", Impact: "laod"},
+		`invalid plugin name "a-": use letters`:              {Name: "a-", Impact: "none"},
+		`invalid argument name "_a"`:                         {Name: "a", Impact: "none", Arguments: []Argument{{Name: "_a"}}},
+		`the Kind of the argument a must be one of text, integer`: {
 			Name: "a", Impact: "none", Arguments: []Argument{{Name: "a", Kind: "int"}},
 		},
 	} {
@@ -190,7 +190,7 @@ func TestAnArgumentThatTheManifestDoesNotHaveEndsTheRun(t *testing.T) {
 	defer func() { exported.manifest, exported.arguments, exported.propose = nil, nil, nil }()
 	Strategy(StrategyManifest{Name: "a", Arguments: []Argument{{Name: "days", Kind: "integer"}}}, nil)
 	_, failure := answer(func() (any, error) { return Args{"day": 3}.Integer("day"), nil })
-	if failure == nil || failure.Code != "usage" || failure.Message != "the manifest has no argument day; it has days" {
+	if failure == nil || failure.Code != "usage" || failure.Message != "argument day is not in the manifest (declared: days)" {
 		t.Error(failure)
 	}
 }
@@ -226,7 +226,7 @@ func TestTheLastLineComesFromTheTailWhereThereIsOne(t *testing.T) {
 	if output.LastLine() != "[31mboom[0m" || lastLine(" \n") != "" || len(lastLine(strings.Repeat("x", 300))) != 200 {
 		t.Errorf("%q", output.LastLine())
 	}
-	if _, err := output.Text(); !strings.HasPrefix(fmt.Sprint(err), "it printed 1000 bytes") {
+	if _, err := output.Text(); !strings.HasPrefix(fmt.Sprint(err), "output is too long to read in full (1000 bytes)") {
 		t.Error(err)
 	}
 	halves := Output{[]byte("one\nzw\xe2"), []byte("\x82\xaci"), 10}

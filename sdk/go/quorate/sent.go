@@ -30,7 +30,7 @@ func knownLevel(name string) string {
 func checkMS(time *int64) error {
 	const most = 1<<53 - 1 // the largest number that every language holds exactly
 	if time != nil && (*time < 0 || *time > most) {
-		return fmt.Errorf("a time has to be from 0 to %d ms, and this is %d", most, *time)
+		return fmt.Errorf("a time must be from 0 to %d ms, got %d", most, *time)
 	}
 	return nil
 }
@@ -39,7 +39,7 @@ func checkMS(time *int64) error {
 func checkWords(words []string) error {
 	for _, word := range words {
 		if !utf8.ValidString(word) {
-			return &Failure{Code: "invalid", Message: fmt.Sprintf("%q isn't well-formed text", word)}
+			return &Failure{Code: "invalid", Message: fmt.Sprintf("%q is not a valid UTF-8 string", word)}
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ test('a value of another type names the argument', () => {
   const args = new Args({ time: '90s', flag: 1, number: 1.5, all: ['a', 1] });
   const reads = { time: 'durationMs', flag: 'flag', number: 'integer', all: 'texts' };
   for (const [name, read] of Object.entries(reads)) {
-    assert.throws(() => args[read](name), { code: 'usage', message: new RegExp(`^the argument ${name} isn't a `) });
+    assert.throws(() => args[read](name), { code: 'usage', message: new RegExp(`^argument ${name} is not a`) });
   }
 });
 
@@ -22,9 +22,9 @@ test('repeated arguments are lists of their kind, and numbers are exact', () => 
   const args = new Args({ ints: [1, -(2 ** 53) + 1], times: [0, 1500], texts: ['a'], large: 2 ** 53, all: [2 ** 60] });
   assert.deepEqual([args.integers('ints'), args.integers('none')], [[1, -9007199254740991], []]);
   assert.deepEqual(args.durationsMs('times'), [0, 1500]);
-  assert.throws(() => args.integers('texts'), { message: "the argument texts isn't a list of whole numbers" });
-  assert.throws(() => args.durationsMs('ints'), { message: "the argument ints isn't a list of durations" });
-  assert.throws(() => args.integer('large'), { code: 'usage', message: /^the argument large is larger than/ });
+  assert.throws(() => args.integers('texts'), { message: "argument texts is not a list of integers" });
+  assert.throws(() => args.durationsMs('ints'), { message: "argument ints is not a list of durations" });
+  assert.throws(() => args.integer('large'), { code: 'usage', message: /^argument large is larger than/ });
   assert.throws(() => args.integers('all'), { code: 'usage', message: /^the argument all is larger than/ });
 });
 

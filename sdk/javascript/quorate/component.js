@@ -17,7 +17,7 @@ export function commandPlugin(interfaces) {
         const { arguments: given, ...run } = fromContract(JSON.parse(context));
         const node = new Node(host, fromContract(JSON.parse(facts)), run);
         const outcome = theExported().run(node, new Args(given));
-        if (!outcome?.status) throw new TypeError(`the command gave ${outcome}, not done(…) or skipped(…)`);
+        if (!outcome?.status) throw new TypeError(`the command returned ${outcome}, not done(…) or skipped(…)`);
         Node.checkCalls(node);
         return { ...outcome, summary: told(outcome.summary) };
       }),
@@ -62,10 +62,10 @@ function place(error) {
 }
 
 /** The host's functions with JavaScript's types. */
-function hostOf({ log, flow, cluster, nodetool, shell, script }) {
+function hostOf({ log, flow, cluster, nodetool, shell, script, files, replicas, tunables }) {
   const granted = (one, name) => {
     if (one) return one;
-    throw new Failure('contract', `wit/world.wit doesn't say \`import quorate:plugin/${name}@0.1.0;\``);
+    throw new Failure('contract', `cannot use ${name}: add \`import quorate:plugin/${name}@0.1.0;\` to wit/world.wit`);
   };
   const limit = (timeoutMs) => (timeoutMs === undefined ? undefined : BigInt(timeoutMs));
   return {
@@ -81,6 +81,17 @@ function hostOf({ log, flow, cluster, nodetool, shell, script }) {
     shell: (argv, stdin, options) => finished(() => granted(shell, 'shell').run(argv, stdin, options)),
     script: (text, args, stdin, options) =>
       finished(() => granted(script, 'script').run(text, args, stdin, options)),
+    stat: (path) => asked(() => granted(files, 'files').stat(path)),
+    read: (path, maxBytes) => asked(() => granted(files, 'files').read(path, BigInt(maxBytes))),
+    writeAtomic: (path, bytes, options) => asked(() => granted(files, 'files').writeAtomic(path, bytes, options)),
+    put: (sha256, path, options) => asked(() => granted(files, 'files').put(sha256, path, options)),
+    copy: (source, path, options) => asked(() => granted(files, 'files').copy(source, path, options)),
+    remove: (path, sha256) => asked(() => granted(files, 'files').remove(path, sha256)),
+    keyspaces: () => asked(() => granted(replicas, 'replicas').keyspaces()),
+    ranges: (keyspace) => asked(() => granted(replicas, 'replicas').ranges(keyspace)),
+    claim: (claim) => asked(() => granted(replicas, 'replicas').claim(claim)),
+    release: (restMs) => asked(() => granted(replicas, 'replicas').release(BigInt(restMs))),
+    changed: () => asked(() => granted(tunables, 'tunables').changed()),
   };
 }
 
@@ -92,7 +103,7 @@ function asked(call) {
     const { code, message } = error.payload;
     const extra = extraOf(error.payload);
     const line = lastLine(told(extra.stderr)) || lastLine(told(extra.stdout));
-    throw new Failure(code, line ? `${message}; it had printed: ${line}` : message, extra);
+    throw new Failure(code, line ? `${message}; last output: ${line}` : message, extra);
   }
 }
 

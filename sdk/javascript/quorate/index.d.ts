@@ -13,6 +13,21 @@
  * have to be text themselves: others are a `Failure` with the code `invalid`, and nothing runs.
  */
 
+import type { Files, Upload } from './files.js';
+import type { Replicas } from './replicas.js';
+
+export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
+export type { Claimed, Keyspace, Range, Replicas, Unmet } from './replicas.js';
+
+/** The version of this SDK. */
+export const VERSION: string;
+
+/**
+ * The code of a `Failure` that leaves the node without some of its data. The node then counts as
+ * unavailable until its command has run again.
+ */
+export const STAYS_OUT: 'stays-out';
+
 /** What a command does to the node that it runs on: nothing, slow it, or take it down for a while. */
 export type Impact = 'none' | 'load' | 'down';
 
@@ -21,7 +36,7 @@ export interface Argument {
   /** Lower-case letters, digits and dashes. */
   name: string;
   /** `duration` is typed as `90s` and given as milliseconds, `file` is given as its text. */
-  kind: 'text' | 'integer' | 'flag' | 'duration' | 'file';
+  kind: 'text' | 'integer' | 'flag' | 'duration' | 'file' | 'upload';
   /** One line for `--help`. */
   help: string;
   required?: boolean;
@@ -37,6 +52,8 @@ export interface Argument {
   conflicts?: string[];
   /** The value is a command line, whose first word `shell` may run. */
   program?: boolean;
+  /** `quorate set` can change the value while the job runs: see `Node.tuned`. */
+  tunable?: boolean;
 }
 
 /** What a strategy says of itself. */
@@ -94,7 +111,7 @@ export class Failure extends Error {
   constructor(code: string, message: string, extra?: Failure['extra']);
   code: string;
   /** Of one that the host tells: the end of what an action had printed, and when it gave up. */
-  extra: { stdout?: string; stderr?: string; timeoutMs?: number };
+  extra: { stdout?: string; stderr?: string; timeoutMs?: number; gate?: string };
 }
 
 /**
@@ -121,6 +138,17 @@ export interface NodeFacts {
   state: string;
   /** Cassandra's release, where it is known: `5.0.4`. */
   version?: string;
+  /** The node's own report, set only by `Node.refresh`. */
+  live?: {
+    /** The gossip generation: about when Cassandra started, in seconds since 1970. */
+    generation?: number;
+    /** Whether the node accepts CQL clients. */
+    serving?: boolean;
+    /** The mode from `nodetool netstats`: `NORMAL`. */
+    mode?: string;
+    /** Identifies the current boot of the machine. */
+    boot?: string;
+  };
 }
 
 /** What is kept of a stream. The whole of it is on the operator's disk. */
@@ -176,6 +204,8 @@ export interface Options {
  */
 export interface Call {
   with(options: Options): Call;
+  /** Sets the name that errors use instead of the command line. */
+  titled(title: string): Call;
   /** Runs it to its end, whatever its exit. A `Failure`: it can't be known how it ended. */
   finish(): Finished;
   /** Runs it to its end, which must be exit status 0: else a `Failure` with the code `exit`. */
@@ -188,9 +218,23 @@ export class Node {
   constructor(host: unknown, facts: NodeFacts, context: Node['context']);
   /** The node as it was when the run began. */
   readonly facts: NodeFacts;
-  readonly context: { job: string; stage: string; attempt: number; cluster: string; timeoutMs?: number };
+  readonly context: {
+    job: string;
+    stage: string;
+    attempt: number;
+    cluster: string;
+    timeoutMs?: number;
+    /** The number of the job's targets that take no part in this stage; absent if 0. */
+    leftOut?: number;
+  };
   /** Cassandra's release when the run began, where it was known. */
   get version(): string | undefined;
+  /** The node's files. wit/world.wit must import `files`. */
+  get files(): Files;
+  /** Token ranges and replica locks. wit/world.wit must import `replicas`. */
+  get replicas(): Replicas;
+  /** Returns a copy of `args` with the changes made by `quorate set`. wit/world.wit must import `tunables`. */
+  tuned(args: Args): Args;
   /** A line for the person who watches. `warning` is `warn`, and another level `info`. */
   log(text: string, level?: 'debug' | 'info' | 'warn' | 'error'): void;
   /** What this node does now, in a short phrase, and how far it is, where that is known. */
@@ -239,6 +283,10 @@ export class Args {
   durationMs(name: string): number | undefined;
   /** Every duration of a repeated argument. */
   durationsMs(name: string): number[];
+  /** A local file that `node.files.put` can send to the node. */
+  upload(name: string): Upload | undefined;
+  /** Every upload of a repeated argument. */
+  uploads(name: string): Upload[];
 }
 
 /** A target of the job. */

@@ -1,8 +1,13 @@
 // Writes commands and strategies for quorate in JavaScript. What everything is for stands in
 // index.d.ts, which editors show.
-import { Failure, bytes, knownLevel, limitMs, part, told, wholeMs, words } from './sent.js';
+import { filesOf } from './files.js';
+import { replicasOf } from './replicas.js';
+import { Failure, bytes, fromContract, knownLevel, limitMs, part, toContract, told, wholeMs, words } from './sent.js';
 
-export { Failure };
+export { Failure, fromContract, toContract };
+export { VERSION } from './version.js';
+
+export const STAYS_OUT = 'stays-out';
 
 /** @type {import('./index.js').Exported | undefined} */
 let exported;
@@ -17,14 +22,14 @@ export function strategy(manifest, propose) {
 }
 
 function exportOne(one) {
-  checkName('the component', one.manifest.name);
+  checkName('plugin', one.manifest.name);
   for (const { name, kind } of one.manifest.arguments ?? []) {
-    checkName('an argument', name);
-    checkWord(`the kind of the argument ${name}`, kind, ['text', 'integer', 'flag', 'duration', 'file']);
+    checkName('argument', name);
+    checkWord(`the kind of the argument ${name}`, kind, ['text', 'integer', 'flag', 'duration', 'file', 'upload']);
   }
-  if (exported) throw new TypeError('a component has one command or one strategy, and this is another');
+  if (exported) throw new TypeError('a plugin can define only one command or strategy');
   if ([one.run, one.plan, one.propose].some((act) => act?.constructor.name === 'AsyncFunction')) {
-    throw new TypeError('the function is async: calls wait by themselves here, so leave async and await out');
+    throw new TypeError('async functions are not supported: remove async and await, because all calls block');
   }
   exported = one;
 }
@@ -32,13 +37,13 @@ function exportOne(one) {
 /** As the host does it. */
 function checkName(what, name) {
   if (typeof name === 'string' && /^[a-z0-9]([a-z0-9_-]*[a-z0-9_])?$/i.test(name)) return;
-  const rule = 'letters, digits, - and _ can, a letter or digit first and no - at the end';
-  throw new TypeError(`'${told(name)}' can't be the name of ${what}: ${rule}`);
+  const rule = 'use letters, digits, - and _; begin with a letter or digit, and do not end with -';
+  throw new TypeError(`invalid ${what} name '${told(name)}': ${rule}`);
 }
 
 function checkWord(what, word, known) {
   if (known.includes(word)) return;
-  throw new TypeError(`${what} is one of ${known.join(', ')}, and not '${told(word)}'`);
+  throw new TypeError(`${what} must be one of ${known.join(', ')}, got '${told(word)}'`);
 }
 
 export function theExported() {
@@ -61,7 +66,7 @@ export class Output {
 
   get text() {
     if (!this.isTruncated) return decode(this.head, this.tail);
-    throw new Failure('truncated', `it printed ${this.totalBytes} bytes, too many to be read whole`);
+    throw new Failure('truncated', `output is too long to read in full (${this.totalBytes} bytes)`);
   }
 
   get lastLine() {
@@ -70,7 +75,8 @@ export class Output {
 }
 
 export function lastLine(text) {
-  const line = text.split('\n').map((one) => one.trim()).findLast((one) => one) ?? '';
+  const [last = '', before] = text.split('\n').map((one) => one.trim()).filter((one) => one).reverse();
+  const line = before && last.startsWith('See ') && last.endsWith(' for details.') ? before : last;
   return [...line.replace(/[\x00-\x1f\x7f-\x9f]/g, '')].slice(0, 200).join('');
 }
 
@@ -110,6 +116,11 @@ export class Call {
 
   with(options) {
     Object.assign(this.#options, options);
+    return this;
+  }
+
+  titled(title) {
+    this.#title = title;
     return this;
   }
 
@@ -154,6 +165,18 @@ export class Node {
     return this.facts.version;
   }
 
+  get files() {
+    return filesOf(this.#host);
+  }
+
+  get replicas() {
+    return replicasOf(this.#host);
+  }
+
+  tuned(args) {
+    return Args.merged(args, JSON.parse(this.#host.changed()));
+  }
+
   log(text, level = 'info') {
     this.#host.line(knownLevel(level), told(text));
   }
@@ -194,7 +217,7 @@ export class Node {
 
   nodetool(...args) {
     const act = (options, stdin) => {
-      if (stdin.length) throw new Failure('invalid', 'nodetool reads no standard input');
+      if (stdin.length) throw new Failure('invalid', 'nodetool does not accept standard input');
       return this.#host.nodetool(words(args), options);
     };
     return new Call(title('nodetool', ...args), act, this.#waiting);
@@ -220,12 +243,16 @@ export class Args {
     this.#values = values;
   }
 
+  static merged(args, changed) {
+    return new Args({ ...args.#values, ...changed });
+  }
+
   text(name) {
     return this.#get(name, 'text', (value) => typeof value === 'string');
   }
 
   texts(name) {
-    return this.#all(name, 'a list of texts', (value) => typeof value === 'string');
+    return this.#all(name, 'a list of strings', (value) => typeof value === 'string');
   }
 
   flag(name) {
@@ -233,11 +260,11 @@ export class Args {
   }
 
   integer(name) {
-    return this.#get(name, 'a whole number', Number.isInteger);
+    return this.#get(name, 'an integer', Number.isInteger);
   }
 
   integers(name) {
-    return this.#all(name, 'a list of whole numbers', Number.isInteger);
+    return this.#all(name, 'a list of integers', Number.isInteger);
   }
 
   durationMs(name) {
@@ -248,6 +275,14 @@ export class Args {
     return this.#all(name, 'a list of durations', isDuration);
   }
 
+  upload(name) {
+    return fromContract(this.#get(name, 'an upload', isUpload));
+  }
+
+  uploads(name) {
+    return fromContract(this.#all(name, 'a list of uploads', isUpload));
+  }
+
   #all(name, what, fits) {
     return this.#get(name, what, (value) => Array.isArray(value) && value.every(fits)) ?? [];
   }
@@ -256,10 +291,10 @@ export class Args {
     checkDeclared(name);
     // An argument may be called `constructor`.
     const value = (Object.hasOwn(this.#values, name) ? this.#values[name] : undefined) ?? undefined;
-    if (value !== undefined && !fits(value)) throw new Failure('usage', `the argument ${name} isn't ${what}`);
+    if (value !== undefined && !fits(value)) throw new Failure('usage', `argument ${name} is not ${what}`);
     const isInexact = (one) => Number.isInteger(one) && !Number.isSafeInteger(one);
     if (![value].flat().some(isInexact)) return value;
-    throw new Failure('usage', `the argument ${name} is larger than JavaScript's numbers are exact`);
+    throw new Failure('usage', `argument ${name} is larger than Number.MAX_SAFE_INTEGER`);
   }
 }
 
@@ -267,8 +302,10 @@ export class Args {
 function checkDeclared(name) {
   const names = (exported?.manifest.arguments ?? []).map((one) => one.name);
   if (!exported || names.includes(name)) return;
-  throw new Failure('usage', `the manifest has no argument ${name}; it has ${names.join(', ') || 'none'}`);
+  throw new Failure('usage', `argument ${name} is not in the manifest (declared: ${names.join(', ') || 'none'})`);
 }
+
+const isUpload = (value) => typeof value?.sha256 === 'string';
 
 const isDuration = (value) => Number.isInteger(value) && value >= 0;
 
@@ -279,35 +316,4 @@ function because(what, act) {
     if (error instanceof Failure) error.message = `${what}: ${error.message}`;
     throw error;
   }
-}
-
-/** A run of capitals is one word: `timeoutMS` as `timeoutMs`. */
-const dashed = (name) =>
-  name
-    .replace(/([a-z0-9])([A-Z])/g, '$1-$2')
-    .replace(/([A-Z])([A-Z][a-z])/g, '$1-$2')
-    .toLowerCase();
-const camelCase = (name) => name.replace(/-([a-z])/g, (_, letter) => letter.toUpperCase());
-
-/** Members that aren't the contract's: names that people chose. */
-const FREE = ['env', 'arguments'];
-
-/** The contract writes `timeout-ms`, JavaScript `timeoutMs`. */
-export function toContract(value) {
-  return renamed(value, dashed);
-}
-
-/** The other way; null becomes undefined. */
-export function fromContract(value) {
-  return renamed(value, camelCase);
-}
-
-function renamed(value, rename) {
-  if (Array.isArray(value)) return value.map((one) => renamed(one, rename));
-  if (value === null || typeof value !== 'object') return value ?? undefined;
-  const member = ([name, one]) => {
-    const free = FREE.includes(name) && !Array.isArray(one);
-    return [rename(name), free ? one : renamed(one, rename)];
-  };
-  return Object.fromEntries(Object.entries(value).map(member));
 }

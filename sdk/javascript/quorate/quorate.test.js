@@ -19,7 +19,7 @@ test('a limit of 0 is sent and a time is rounded up', () => {
   assert.deepEqual([host.options, host.limits], [[{ timeoutMs: 0 }, { timeoutMs: 30_001 }, {}], [0, undefined]]);
   host.assertFinished();
   for (const time of [NaN, Infinity, -1, -0.5, 2 ** 53, '5']) {
-    const wrong = { name: 'RangeError', message: /^a time has to be from 0 to / };
+    const wrong = { name: 'RangeError', message: /^a time must be from 0 to / };
     assert.throws(() => node.sleep(time), wrong);
     assert.throws(() => node.waitHealthy(time), wrong);
     assert.throws(() => node.nodetool('c').with({ timeoutMs: time }).check(), wrong);
@@ -38,10 +38,10 @@ test('a word that would be changed on the way is refused', () => {
     node.script(half),
     node.script('text').with({ interpreter: half }),
   ]) {
-    assert.throws(() => call.finish(), { code: 'invalid', message: /^.*: .* isn't well-formed text$/ });
+    assert.throws(() => call.finish(), { code: 'invalid', message: /^.*: .* is not a valid UTF-8 string$/ });
   }
-  assert.throws(() => node.nodetool('a').with({ stdin: 'x' }).finish(), /nodetool reads no standard input$/);
-  assert.throws(() => node.shell('kill', 5).finish(), { code: 'invalid', message: 'kill 5: 5 is a number: String(5)' });
+  assert.throws(() => node.nodetool('a').with({ stdin: 'x' }).finish(), /nodetool does not accept standard input$/);
+  assert.throws(() => node.shell('kill', 5).finish(), { code: 'invalid', message: 'kill 5: 5 is a number: use String(5)' });
 });
 
 test('time is a recent one and passes while a node sleeps', () => {
@@ -95,7 +95,7 @@ test('the last line comes from the tail where there is one', () => {
   const output = new Output(bytes('first\n'), bytes('ne\n\x1b[31mboom\x1b[0m \n\n'), 1000);
   assert.deepEqual([output.lastLine, new Output(bytes('one\ntwo')).lastLine], ['[31mboom[0m', 'two']);
   assert.deepEqual([lastLine(' \n'), lastLine('x'.repeat(300)).length], ['', 200]);
-  assert.throws(() => output.text, /^Failure: it printed 1000 bytes/);
+  assert.throws(() => output.text, /^Failure: output is too long .*1000 bytes/);
   const joined = bytes('one\nzw€i');
   const halves = new Output(joined.slice(0, 7), joined.slice(7), 10);
   assert.deepEqual([halves.text, halves.lastLine], ['one\nzw€i', 'zw€i']);
@@ -159,7 +159,7 @@ test('what the host told of a failure is passed on', () => {
     return ran((node) => node.refresh(), { cluster: { refresh } });
   };
   const extra = '{"timeout-ms":5,"stdout":"half\\n","more":[1]}';
-  const message = 'refresh: too late; it had printed: half';
+  const message = 'refresh: too late; last output: half';
   assert.deepEqual(told(extra), { code: 'a-newer-word', message, extra });
   for (const odd of ['', 'half of a {', '[]', '{"stderr":null}']) {
     const { code, message } = told(odd);
@@ -167,11 +167,17 @@ test('what the host told of a failure is passed on', () => {
   }
 });
 
+test('a missing import names the line to add', () => {
+  const { code, message } = ran((node) => node.files.stat('/a'));
+  assert.equal(code, 'contract');
+  assert.equal(message, 'cannot use files: add `import quorate:plugin/files@0.1.0;` to wit/world.wit');
+});
+
 test('another exception tells what it was', () => {
   for (const [run, message] of [
-    [(node) => node.sleep(-1), /^RangeError: a time has to be from 0 to /],
+    [(node) => node.sleep(-1), /^RangeError: a time must be from 0 to /],
     [() => { throw 'x\ud83c'; }, /^x\ufffd /],
-    [() => undefined, /^TypeError: the command gave undefined/],
+    [() => undefined, /^TypeError: the command returned undefined/],
   ]) {
     const error = ran(run);
     assert.equal(error.code, 'exception');
@@ -199,11 +205,11 @@ test('a run that never ran an action fails', () => {
 test('what cannot be in a manifest is refused with what can', () => {
   const argument = (name, kind) => ({ name: 'a', impact: 'none', arguments: [{ name, kind, help: 'h' }] });
   for (const [manifest, message] of [
-    [{ name: 'a', impact: 'laod' }, /^impact is one of none, load, down, and not 'laod'$/],
-    [{ name: 'a-', impact: 'none' }, /^'a-' can't be the name of the component: letters/],
-    [argument('_a', 'text'), /^'_a' can't be the name of an argument/],
-    [argument('a', 'int'), /^the kind of the argument a is one of text, integer, .* and not 'int'$/],
-    [argument('2_A', 'text'), /^a component has one command or one strategy/],
+    [{ name: 'a', impact: 'laod' }, /^impact must be one of none, load, down, got 'laod'$/],
+    [{ name: 'a-', impact: 'none' }, /^invalid plugin name 'a-': use letters/],
+    [argument('_a', 'text'), /^invalid argument name '_a'/],
+    [argument('a', 'int'), /^the kind of the argument a must be one of text, integer, .*, got 'int'$/],
+    [argument('2_A', 'text'), /^a plugin can define only one command or strategy/],
   ]) {
     assert.throws(() => library.command(manifest, () => done('')), { name: 'TypeError', message });
   }
@@ -212,7 +218,7 @@ test('what cannot be in a manifest is refused with what can', () => {
 test('an argument that the manifest does not have is a failure', () => {
   assert.throws(() => new library.Args({ day: 3 }).integer('day'), {
     code: 'usage',
-    message: 'the manifest has no argument day; it has none',
+    message: 'argument day is not in the manifest (declared: none)',
   });
 });
 

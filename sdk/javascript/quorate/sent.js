@@ -30,7 +30,7 @@ export function part(done, total) {
 /** The next whole millisecond. */
 export function wholeMs(time) {
   if (typeof time === 'number' && time >= 0 && time <= Number.MAX_SAFE_INTEGER) return Math.ceil(time);
-  throw new RangeError(`a time has to be from 0 to ${Number.MAX_SAFE_INTEGER} ms, and this is ${String(time)}`);
+  throw new RangeError(`a time must be from 0 to ${Number.MAX_SAFE_INTEGER} ms, got ${String(time)}`);
 }
 
 /** A time limit: 0 is one, and undefined is none. */
@@ -40,12 +40,43 @@ export const limitMs = (time) => (time === undefined || time === null ? undefine
 export function words(given) {
   for (const word of given) {
     if (typeof word === 'string' && word.isWellFormed()) continue;
-    if (typeof word === 'number') throw new Failure('invalid', `${word} is a number: String(${word})`);
+    if (typeof word === 'number') throw new Failure('invalid', `${word} is a number: use String(${word})`);
     const shown = typeof word === 'string' ? JSON.stringify(word) : String(word);
-    throw new Failure('invalid', `${shown} isn't well-formed text`);
+    throw new Failure('invalid', `${shown} is not a valid UTF-8 string`);
   }
   return given;
 }
 
 /** A text as bytes, or bytes as they are. */
 export const bytes = (text) => (text instanceof Uint8Array ? text : new TextEncoder().encode(words([text])[0]));
+
+/** A run of capitals is one word: `timeoutMS` as `timeoutMs`. */
+const dashed = (name) =>
+  name
+    .replace(/([a-z0-9])([A-Z])/g, '$1-$2')
+    .replace(/([A-Z])([A-Z][a-z])/g, '$1-$2')
+    .toLowerCase();
+const camelCase = (name) => name.replace(/-([a-z])/g, (_, letter) => letter.toUpperCase());
+
+/** Members that aren't the contract's: names that people chose. */
+const FREE = ['env', 'arguments'];
+
+/** The contract writes `timeout-ms`, JavaScript `timeoutMs`. */
+export function toContract(value) {
+  return renamed(value, dashed);
+}
+
+/** The other way; null becomes undefined. */
+export function fromContract(value) {
+  return renamed(value, camelCase);
+}
+
+function renamed(value, rename) {
+  if (Array.isArray(value)) return value.map((one) => renamed(one, rename));
+  if (value === null || typeof value !== 'object') return value ?? undefined;
+  const member = ([name, one]) => {
+    const free = FREE.includes(name) && !Array.isArray(one);
+    return [rename(name), free ? one : renamed(one, rename)];
+  };
+  return Object.fromEntries(Object.entries(value).map(member));
+}

@@ -1,5 +1,6 @@
 // For native tests of logic: a host that plays a script to a command.
 import { Failure, Finished, Node, Output, fromContract, toContract } from './index.js';
+import { ScriptedInterfaces } from './scripted-interfaces.js';
 
 /** A node that is up. */
 export const FACTS = {
@@ -21,9 +22,9 @@ export function exited(code = 0, stderr = '', stdout = '') {
  * Answers calls in the order of its script and fails the test on any other. A call is text, and its
  * answer `exited(…)`, facts or a `Failure`:
  * `nodetool drain`, `shell service cassandra stop`, `script [INTERPRETER] ARGS`, `wait healthy`,
- * `refresh KEY`, `topology`, `sleep 500`.
+ * `refresh KEY`, `topology`, `sleep 500`. testing.d.ts lists all calls.
  */
-export class Scripted {
+export class Scripted extends ScriptedInterfaces {
   #script;
   /** Progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order. */
   shown = [];
@@ -36,12 +37,18 @@ export class Scripted {
   #nodes = [];
 
   constructor(...script) {
+    super((call) => this.#next(call));
     this.#script = script;
   }
 
   /** The node `n1` on this host; facts replace those of `FACTS`. */
   node(facts = {}) {
-    const context = { job: 'job', stage: 'main', attempt: 1, cluster: 'test' };
+    return this.nodeIn('main', facts);
+  }
+
+  /** Like `node`, in the stage with this name. */
+  nodeIn(stage, facts = {}) {
+    const context = { job: 'job', stage, attempt: 1, cluster: 'test' };
     this.#nodes.push(new Node(this, { ...FACTS, ...facts }, context));
     return this.#nodes.at(-1);
   }
@@ -50,12 +57,13 @@ export class Scripted {
   assertFinished() {
     this.#nodes.forEach(Node.checkCalls);
     const left = this.#script.map(([call]) => call);
-    if (left.length) throw new Error(`calls that didn't come: ${left.join(', ')}`);
+    if (left.length) throw new Error(`expected calls were not made: ${left.join(', ')}`);
   }
 
   #next(call) {
-    const [expected, reply] = this.#script.shift() ?? ["the script's end"];
-    if (call !== expected) throw new Error(`called \`${call}\`, the script expects \`${expected}\``);
+    const [expected, reply] = this.#script.shift() ?? [];
+    if (expected === undefined) throw new Error(`expected no more calls, got \`${call}\``);
+    if (call !== expected) throw new Error(`expected the call \`${expected}\`, got \`${call}\``);
     if (reply instanceof Failure) throw reply;
     return reply;
   }

@@ -15,21 +15,38 @@ to be text themselves: others are a `Failure` with the code `invalid`, and nothi
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, field, fields
-from typing import Any, Callable, Literal, Protocol, Sequence, TypeVar, Union
+from dataclasses import dataclass, field
+from typing import Any, Callable, Literal, Protocol, Sequence, TypeVar, Union, cast
 
+from .documents import from_document
+from .files import Content as Content
+from .files import FileFacts as FileFacts
+from .files import Files as Files
+from .files import FilesHost
+from .files import Upload as Upload
 from .manifest import Args as Args
 from .manifest import ArgumentKind as ArgumentKind
 from .manifest import Impact as Impact
 from .manifest import argument as argument
 from .manifest import command as command
 from .manifest import strategy as strategy
+from .replicas import Claimed as Claimed
+from .replicas import Keyspace as Keyspace
+from .replicas import Range as Range
+from .replicas import Replicas as Replicas
+from .replicas import ReplicasHost
+from .replicas import Unmet as Unmet
 from .sent import Failure as Failure
 from .sent import as_bytes, as_document, known_level, limit_ms, part, told, whole_ms, words
+from .version import __version__ as __version__
 
 Level = Literal["debug", "info", "warn", "error"]
 OnLost = Literal["fail", "again", "expected"]
 T = TypeVar("T")
+
+STAYS_OUT = "stays-out"
+"""The code of a `Failure` that leaves the node without some of its data. The node then counts as
+unavailable until its command has run again."""
 
 
 @dataclass(frozen=True)
@@ -56,6 +73,20 @@ Outcome = Union[Done, Skipped]
 
 
 @dataclass(frozen=True)
+class LiveFacts:
+    """The node's own report. None means that the node did not report the value."""
+
+    generation: int | None = None
+    """The gossip generation: about when Cassandra started, in seconds since 1970."""
+    serving: bool | None = None
+    """Whether the node accepts CQL clients."""
+    mode: str | None = None
+    """The mode from `nodetool netstats`: `NORMAL`."""
+    boot: str | None = None
+    """Identifies the current boot of the machine."""
+
+
+@dataclass(frozen=True)
 class NodeFacts:
     """A node as the cluster shows it."""
 
@@ -68,6 +99,8 @@ class NodeFacts:
     host_id: str | None = None
     version: str | None = None
     """Cassandra's release, where it is known: `5.0.4`."""
+    live: LiveFacts | None = field(default=None, metadata={"kind": LiveFacts})
+    """Set only by `Node.refresh`."""
 
     @property
     def is_up(self) -> bool:
@@ -76,8 +109,11 @@ class NodeFacts:
 
 
 def last_line(text: str) -> str:
-    """The last line that isn't blank, without control characters, of 200 characters at most."""
-    line = next((line.strip() for line in reversed(text.split("\n")) if line.strip()), "")
+    """The last line that isn't blank, without control characters, of 200 characters at most.
+    systemd's closing "See … for details." is ignored if another line comes before it."""
+    lines = [line.strip() for line in text.split("\n") if line.strip()] or [""]
+    is_pointer = lines[-1].startswith("See ") and lines[-1].endswith(" for details.")
+    line = lines[-2] if is_pointer and len(lines) > 1 else lines[-1]
     return "".join(c for c in line if c >= " " and not "\x7f" <= c <= "\x9f")[:200]
 
 
@@ -101,7 +137,7 @@ class Output:
         list mustn't pass for a whole one. `head` and `tail` are there all the same."""
         if self.is_truncated:
             raise Failure(
-                "truncated", f"it printed {self.total_bytes} bytes, too many to be read whole"
+                "truncated", f"output is too long to read in full ({self.total_bytes} bytes)"
             )
         return (self.head + self.tail).decode(errors="replace")
 
@@ -148,6 +184,12 @@ class Host(Protocol):
     def script(self, text: bytes, args: list[str], stdin: bytes, options: str) -> Finished: ...
 
 
+class TunablesHost(Protocol):
+    """The contract's interface `tunables`. The result is JSON."""
+
+    def changed(self) -> str: ...
+
+
 class Call:
     """An action. Nothing runs before `check` or `finish`, and a run that never asks for one of them
     fails at its end."""
@@ -155,6 +197,11 @@ class Call:
     def __init__(self, title: str, act: Callable[[], Finished], waiting: list[Call]) -> None:
         self._title, self._act, self._waiting = title, act, waiting
         waiting.append(self)
+
+    def titled(self, title: str) -> Call:
+        """Sets the name that errors use instead of the command line."""
+        self._title = title
+        return self
 
     def finish(self) -> Finished:
         """Runs it to its end, whatever its exit. A `Failure`: it can't be known how it ended."""
@@ -191,6 +238,22 @@ class Node:
         """Cassandra's release when the run began, where it was known."""
         return self.facts.version
 
+    @property
+    def files(self) -> Files:
+        """The node's files. wit/world.wit must import `files`."""
+        return Files(cast(FilesHost, self._host))
+
+    @property
+    def replicas(self) -> Replicas:
+        """Token ranges and replica locks. wit/world.wit must import `replicas`."""
+        return Replicas(cast(ReplicasHost, self._host))
+
+    def tuned(self, args: Args) -> Args:
+        """Returns a copy of `args` with the changes made by `quorate set`. wit/world.wit must
+        import `tunables`."""
+        changed = json.loads(cast(TunablesHost, self._host).changed())
+        return Args(**{**args._values, **changed})
+
     def log(self, text: str, level: Level = "info") -> None:
         """A line for the person who watches. `warning` is `warn`, and another level `info`."""
         self._host.line(known_level(level), told(text))
@@ -214,11 +277,11 @@ class Node:
     def topology(self) -> list[NodeFacts]:
         """Every node of the cluster, in ring order."""
         text = _because("topology", self._host.topology)
-        return [_read(NodeFacts, node) for node in json.loads(text)["nodes"]]
+        return [from_document(NodeFacts, node) for node in json.loads(text)["nodes"]]
 
     def refresh(self) -> NodeFacts:
         """This node's facts, read anew."""
-        return _read(
+        return from_document(
             NodeFacts, json.loads(_because("refresh", lambda: self._host.refresh(self.facts.key)))
         )
 
@@ -231,16 +294,21 @@ class Node:
         """The same for any `Condition` of the contract: `{"condition": "mode", "is": "NORMAL"}`."""
         what, limit = f"waiting until {condition['condition']}", limit_ms(timeout_ms)
         text = _because(what, lambda: self._host.wait(json.dumps(condition), limit))
-        return _read(NodeFacts, json.loads(text)["node"])
+        return from_document(NodeFacts, json.loads(text)["node"])
 
     def _call(self, title: str, act: Callable[[], Finished]) -> Call:
         return Call(title, act, self._waiting)
 
     def nodetool(
-        self, *args: str, timeout_ms: float | None = None, on_lost: OnLost = "fail"
+        self,
+        *args: str,
+        timeout_ms: float | None = None,
+        on_lost: OnLost = "fail",
+        env: dict[str, str] | None = None,
+        internal: bool = False,
     ) -> Call:
         """nodetool with these arguments; the host adds path, host, port and credentials."""
-        options = _options(timeout_ms=timeout_ms, on_lost=on_lost)
+        options = _options(env=env, timeout_ms=timeout_ms, on_lost=on_lost, internal=internal)
         return self._call(
             _title("nodetool", *args), lambda: self._host.nodetool(words(args), options())
         )
@@ -354,12 +422,6 @@ def _options(
 
 def _title(*words: Any) -> str:
     return " ".join(map(str, words))
-
-
-def _read(kind: type[T], document: dict[str, Any]) -> T:
-    """A value of the contract; members of a newer host are ignored."""
-    names = {one.name: one.name.replace("_", "-") for one in fields(kind)}  # type: ignore[arg-type]
-    return kind(**{name: document[key] for name, key in names.items() if key in document})
 
 
 def _because(what: str, act: Callable[[], T]) -> T:

@@ -20,6 +20,7 @@ from quorate import (
     View,
     manifest,
 )
+from quorate.documents import from_document
 from quorate.mistake import in_words
 from quorate.sent import as_document, told
 
@@ -40,11 +41,23 @@ try:
     from wit_world.imports import script
 except ImportError:
     script = None
+try:
+    from wit_world.imports import files
+except ImportError:
+    files = None
+try:
+    from wit_world.imports import replicas
+except ImportError:
+    replicas = None
+try:
+    from wit_world.imports import tunables
+except ImportError:
+    tunables = None
 from wit_world.imports import log, types
 
 
 def _sleep(_: float) -> None:
-    raise RuntimeError("time stands still here: use node.sleep(MS)")
+    raise RuntimeError("time.sleep is not available in a plugin: use node.sleep(MS)")
 
 
 def _look_up(*_: Any, **__: Any) -> None:
@@ -96,11 +109,46 @@ class _Host:
     def script(self, text: bytes, args: list[str], stdin: bytes, options: str) -> Finished:
         return _finished(_asked(_granted(script, "script").run, text, args, stdin, options))
 
+    def stat(self, path: str) -> str:
+        return _asked(_granted(files, "files").stat, path)
+
+    def read(self, path: str, max_bytes: int) -> tuple[bytes, str]:
+        content = _asked(_granted(files, "files").read, path, max_bytes)
+        return content.bytes, content.facts
+
+    def write_atomic(self, path: str, data: bytes, options: str) -> str:
+        return _asked(_granted(files, "files").write_atomic, path, data, options)
+
+    def put(self, sha256: str, path: str, options: str) -> str:
+        return _asked(_granted(files, "files").put, sha256, path, options)
+
+    def copy(self, source: str, path: str, options: str) -> str:
+        return _asked(_granted(files, "files").copy, source, path, options)
+
+    def remove(self, path: str, sha256: str) -> None:
+        _asked(_granted(files, "files").remove, path, sha256)
+
+    def keyspaces(self) -> str:
+        return _asked(_granted(replicas, "replicas").keyspaces)
+
+    def ranges(self, keyspace: str) -> str:
+        return _asked(_granted(replicas, "replicas").ranges, keyspace)
+
+    def claim(self, claim: str) -> str:
+        return _asked(_granted(replicas, "replicas").claim, claim)
+
+    def release(self, rest_ms: int) -> None:
+        _asked(_granted(replicas, "replicas").release, rest_ms)
+
+    def changed(self) -> str:
+        return _asked(_granted(tunables, "tunables").changed)
+
 
 def _granted(interface: Any, name: str) -> Any:
     if interface is None:
         raise Failure(
-            "contract", f"wit/world.wit doesn't say `import quorate:plugin/{name}@0.1.0;`"
+            "contract",
+            f"cannot use {name}: add `import quorate:plugin/{name}@0.1.0;` to wit/world.wit",
         )
     return interface
 
@@ -112,7 +160,7 @@ def _asked(call: Callable[..., Any], *args: Any) -> Any:
         message, extra = error.value.message, _extra(error.value.extra)
         printed = (quorate.last_line(told(extra.get(one))) for one in ("stderr", "stdout"))
         if line := next(filter(None, printed), None):
-            message += f"; it had printed: {line}"
+            message += f"; last output: {line}"
         raise Failure(error.value.code, message, extra) from None
 
 
@@ -181,11 +229,11 @@ class CommandPlugin:
     def run(self, node: str, context: str) -> str:
         def ran() -> dict[str, str]:
             given = json.loads(context)
-            facts = quorate._read(NodeFacts, json.loads(node))
+            facts = from_document(NodeFacts, json.loads(node))
             current = Node(_Host(), facts, given)
             outcome = _exported().function(current, _args(given))
             if not isinstance(outcome, (Done, quorate.Skipped)):
-                raise TypeError(f"the command gave {outcome!r}, not Done(…) or Skipped(…)")
+                raise TypeError(f"the command returned {outcome!r}, not Done(…) or Skipped(…)")
             current._check_calls()
             status = "done" if isinstance(outcome, Done) else "skipped"
             return {"status": status, "summary": outcome.summary}
@@ -202,7 +250,7 @@ class StrategyPlugin:
     def propose(self, view: str) -> str:
         def proposed() -> dict[str, Any]:
             given = json.loads(view)
-            nodes = [quorate._read(StrategyNode, node) for node in given["nodes"]]
+            nodes = [from_document(StrategyNode, node) for node in given["nodes"]]
             groups = _exported().function(View(nodes, given["cluster"]), _args(given))
             members = ((list(one.nodes), one.max_out, one.pause_after) for one in groups)
             return {

@@ -6,13 +6,15 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Literal, Sequence, TypeVar, get_args
 
+from .documents import from_document
+from .files import Upload
 from .sent import Failure, as_document
 
 if TYPE_CHECKING:
     from . import Group, Node, Outcome, View
 
 Impact = Literal["none", "load", "down"]
-ArgumentKind = Literal["text", "integer", "flag", "duration", "file"]
+ArgumentKind = Literal["text", "integer", "flag", "duration", "file", "upload"]
 Plan = Callable[["Args", dict[str, Any]], Sequence[dict[str, Any]]]
 T = TypeVar("T")
 
@@ -33,7 +35,7 @@ class Args:
 
     def texts(self, name: str) -> list[str]:
         """Every text of a repeated argument; empty where none was given."""
-        return self._all(name, "a list of texts", lambda one: isinstance(one, str))
+        return self._all(name, "a list of strings", lambda one: isinstance(one, str))
 
     def flag(self, name: str) -> bool:
         """Whether a flag was given."""
@@ -41,11 +43,11 @@ class Args:
 
     def integer(self, name: str) -> int | None:
         """A whole number."""
-        return self._get(name, "a whole number", _is_integer)
+        return self._get(name, "an integer", _is_integer)
 
     def integers(self, name: str) -> list[int]:
         """Every whole number of a repeated argument; empty where none was given."""
-        return self._all(name, "a list of whole numbers", _is_integer)
+        return self._all(name, "a list of integers", _is_integer)
 
     def duration_ms(self, name: str) -> int | None:
         """A duration in milliseconds."""
@@ -55,6 +57,15 @@ class Args:
         """Every duration of a repeated argument, in milliseconds; empty where none was given."""
         return self._all(name, "a list of durations", _is_duration)
 
+    def upload(self, name: str) -> Upload | None:
+        """A local file that `node.files.put` can send to the node."""
+        value = self._get(name, "an upload", _is_upload)
+        return None if value is None else _as_upload(value)
+
+    def uploads(self, name: str) -> list[Upload]:
+        """Every upload of a repeated argument; empty if none was given."""
+        return [_as_upload(one) for one in self._all(name, "a list of uploads", _is_upload)]
+
     def _all(self, name: str, what: str, fits: Callable[[Any], bool]) -> Any:
         all_fit = lambda value: isinstance(value, list) and all(fits(one) for one in value)
         return self._get(name, what, all_fit) or []
@@ -63,7 +74,7 @@ class Args:
         _check_declared(name)
         value = self._values.get(name.replace("_", "-"))
         if value is not None and not fits(value):
-            raise Failure("usage", f"the argument {name} isn't {what}")
+            raise Failure("usage", f"argument {name} is not {what}")
         return value
 
 
@@ -74,7 +85,7 @@ def _check_declared(name: str) -> None:
     names = [one["name"] for one in exported.manifest["arguments"]]
     if name.replace("_", "-") not in (one.replace("_", "-") for one in names):
         has = ", ".join(names) or "none"
-        raise Failure("usage", f"the manifest has no argument {name}; it has {has}")
+        raise Failure("usage", f"argument {name} is not in the manifest (declared: {has})")
 
 
 def argument(
@@ -89,9 +100,11 @@ def argument(
     secret: bool = False,
     conflicts: Sequence[str] = (),
     program: bool = False,
+    tunable: bool = False,
 ) -> dict[str, Any]:
     """One argument, given as `--NAME`. The default is text, as it would be typed. The value of a
-    `program` is a command line, whose first word `shell` may run."""
+    `program` is a command line, whose first word `shell` may run. `quorate set` can change a
+    `tunable` while the job runs: see `Node.tuned`."""
     _check_name("argument", name)
     _check_word(f"the kind of the argument {name}", kind, ArgumentKind)
     return as_document(
@@ -105,6 +118,7 @@ def argument(
         secret=secret,
         conflicts=_list(conflicts),
         program=program or None,
+        tunable=tunable or None,
     )
 
 
@@ -200,7 +214,7 @@ def strategy(
 def _export(new: Exported) -> Any:
     global exported
     if exported is not None:
-        raise TypeError("a component has one command or one strategy, and this is another")
+        raise TypeError("a plugin can define only one command or strategy")
     exported = new
     return new.function
 
@@ -211,21 +225,29 @@ def _check_name(what: str, name: Any) -> None:
         "[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9_])?", name
     ):
         raise ValueError(
-            f"{name!r} can't be the name of {'an' if what == 'argument' else 'a'} {what}: letters, "
-            "digits, - and _ can, a letter or digit first and no - at the end"
+            f"invalid {what} name {name!r}: use letters, digits, - and _; "
+            "begin with a letter or digit, and do not end with -"
         )
 
 
 def _check_word(what: str, word: Any, known: Any) -> None:
     if word not in get_args(known):
-        raise ValueError(f"{what} is one of {', '.join(get_args(known))}, and not {word!r}")
+        raise ValueError(f"{what} must be one of {', '.join(get_args(known))}, got {word!r}")
 
 
 def _list(given: Sequence[T]) -> list[T]:
     """A text is a sequence as well, of its letters: nobody means that."""
     if isinstance(given, str):
-        raise TypeError(f"this has to be a list: {given!r}")
+        raise TypeError(f"expected a list, got {given!r}")
     return list(given)
+
+
+def _is_upload(value: Any) -> bool:
+    return isinstance(value, Upload) or isinstance(value, dict) and "sha256" in value
+
+
+def _as_upload(value: Any) -> Upload:
+    return value if isinstance(value, Upload) else from_document(Upload, value)
 
 
 def _is_integer(value: Any) -> bool:

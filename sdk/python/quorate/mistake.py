@@ -11,9 +11,9 @@ _LIBRARY = os.path.dirname(os.path.abspath(__file__))
 _PROJECT = os.path.dirname(_LIBRARY)
 
 _LACKS = {
-    "socket.py": "a component has no network",
-    "subprocess.py": "a component runs no programs itself: node.shell does",
-    "threading.py": "a component has no threads",
+    "socket.py": "a plugin has no network access",
+    "subprocess.py": "a plugin cannot run local programs: use node.shell",
+    "threading.py": "a plugin cannot use threads",
 }
 """Why modules of Python's own fail."""
 
@@ -41,7 +41,7 @@ def _why(error: BaseException) -> str | None:
     if isinstance(error, AttributeError) and error.obj is os and error.name in _PROGRAMS:
         return _LACKS["subprocess.py"]
     if isinstance(error, OSError) and error.filename is not None:
-        return "a component has no files"
+        return "a plugin cannot open local files"
     return None
 
 

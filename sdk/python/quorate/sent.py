@@ -51,7 +51,7 @@ def part(done: Any, total: Any) -> tuple[int, int]:
 def whole_ms(time: float) -> int:
     """The next whole millisecond."""
     if not 0 <= time <= _MOST:
-        raise ValueError(f"a time has to be from 0 to {_MOST} ms, and this is {time}")
+        raise ValueError(f"a time must be from 0 to {_MOST} ms, got {time}")
     return math.ceil(time)
 
 
@@ -64,9 +64,9 @@ def words(given: Sequence[Any]) -> list[str]:
     """Texts that have to arrive as they are: one that would be changed on the way is refused."""
     for word in given:
         if isinstance(word, (int, float)) and not isinstance(word, bool):
-            raise Failure("invalid", f"{word!r} is a number: str({word!r})")
+            raise Failure("invalid", f"{word!r} is a number: use str({word!r})")
         if not isinstance(word, str) or _HALF.search(word):
-            raise Failure("invalid", f"{word!r} isn't well-formed text")
+            raise Failure("invalid", f"{word!r} is not a valid UTF-8 string")
     return list(given)
 
 

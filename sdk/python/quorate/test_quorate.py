@@ -50,7 +50,7 @@ class Arguments(unittest.TestCase):
         self.assertEqual(args.integers("ints"), [1, -9007199254740991])
         self.assertEqual((args.durations_ms("times"), args.integers("no")), ([0, 1500], []))
         for read, name in [(args.integers, "texts"), (args.durations_ms, "ints")]:
-            with self.assertRaisesRegex(Failure, f"^the argument {name} isn't a list of "):
+            with self.assertRaisesRegex(Failure, f"^argument {name} is not a list of "):
                 read(name)
 
     def test_an_argument_may_have_any_name(self) -> None:
@@ -66,12 +66,12 @@ class Arguments(unittest.TestCase):
             (wrong.integer, "number"),
             (wrong.texts, "all"),
         ]:
-            with self.assertRaisesRegex(Failure, f"^the argument {name} isn't a ") as raised:
+            with self.assertRaisesRegex(Failure, f"^argument {name} is not a") as raised:
                 read(name)
             self.assertEqual(raised.exception.code, "usage")
 
     def test_a_text_is_no_list_of_its_letters(self) -> None:
-        with self.assertRaisesRegex(TypeError, "^this has to be a list: 'limit'$"):
+        with self.assertRaisesRegex(TypeError, "^expected a list, got 'limit'$"):
             argument("quick", "flag", "Don't wait", conflicts="limit")
 
 
@@ -81,17 +81,17 @@ class Manifests(unittest.TestCase):
         for make, message in [
             (
                 lambda: command(name="a", impact="laod", **wrong),
-                "impact is one of none, load, down",
+                "impact must be one of none, load, down",
             ),
             (
                 lambda: command(name="a-", impact="none", **wrong),
-                "'a-' can't be the name of a comm",
+                "invalid command name 'a-'",
             ),
-            (lambda: strategy(name="a b", **wrong), "'a b' can't be the name of a strategy"),
-            (lambda: argument("_a", "text", "h"), "'_a' can't be the name of an argument"),
+            (lambda: strategy(name="a b", **wrong), "invalid strategy name 'a b'"),
+            (lambda: argument("_a", "text", "h"), "invalid argument name '_a'"),
             (
                 lambda: argument("a", cast(Any, "int"), "h"),
-                "the kind of the argument a is one of text",
+                "the kind of the argument a must be one of text",
             ),
         ]:
             with self.assertRaisesRegex(ValueError, f"^{message}"):
@@ -105,7 +105,7 @@ class Manifests(unittest.TestCase):
         with mock.patch.object(manifest, "exported", exported):
             self.assertEqual(Args(keep_days=3).integer("keep_days"), 3)
             with self.assertRaisesRegex(
-                Failure, "^the manifest has no argument day; it has keep-d"
+                Failure, "^argument day is not in the manifest .declared: keep-d"
             ):
                 Args(day=3).integer("day")
 
@@ -149,7 +149,7 @@ class Actions(unittest.TestCase):
                 node.wait_healthy,
                 lambda ms: node.nodetool("c", timeout_ms=ms),
             ]:
-                with self.assertRaisesRegex(ValueError, "^a time has to be from 0 to "):
+                with self.assertRaisesRegex(ValueError, "^a time must be from 0 to "):
                     act(limit)
 
     def test_a_word_that_would_be_changed_on_the_way_is_refused(self) -> None:
@@ -162,10 +162,10 @@ class Actions(unittest.TestCase):
             node.script(half),
             node.script("text", interpreter=half),
         ]:
-            with self.assertRaisesRegex(Failure, "^.*: .* isn't well-formed text$") as raised:
+            with self.assertRaisesRegex(Failure, "^.*: .* is not a valid UTF-8 string$") as raised:
                 call.finish()
             self.assertEqual(raised.exception.code, "invalid")
-        with self.assertRaisesRegex(Failure, r"^kill 5: 5 is a number: str\(5\)$"):
+        with self.assertRaisesRegex(Failure, r"^kill 5: 5 is a number: use str\(5\)$"):
             node.shell("kill", number).finish()
 
     def test_an_action_that_is_never_run_fails_the_test(self) -> None:
@@ -234,7 +234,7 @@ class Outputs(unittest.TestCase):
         output = Output(b"first\n", b"ne\n\x1b[31mboom\x1b[0m \n\n", 1000)
         self.assertEqual((output.last_line, Output(b"one\ntwo").last_line), ("[31mboom[0m", "two"))
         self.assertEqual((last_line(" \n"), len(last_line("x" * 300))), ("", 200))
-        with self.assertRaisesRegex(Failure, "^it printed 1000 bytes"):
+        with self.assertRaisesRegex(Failure, "^output is too long .*1000 bytes"):
             output.text
         halves = Output("one\nzw€".encode()[:-2], "€i".encode()[1:], 10)
         self.assertEqual((halves.text, halves.last_line), ("one\nzw€i", "zw€i"))
@@ -332,11 +332,16 @@ class Answers(unittest.TestCase):
 
         self.cluster.refresh = refresh
         error = self.failure_of(lambda node, _: node.refresh())
-        self.assertEqual(error.message, "refresh: too late; it had printed: half")
+        self.assertEqual(error.message, "refresh: too late; last output: half")
         self.assertEqual((error.code, json.loads(error.extra)), ("a-newer-word", json.loads(extra)))
         for extra in ["", "half of a {", "[]", '{"stderr": null}']:
             error = self.failure_of(lambda node, _: node.refresh())
             self.assertEqual((error.code, error.message), ("a-newer-word", "refresh: too late"))
+
+    def test_missing_import_names_the_line_to_add(self) -> None:
+        error = self.failure_of(lambda node, _: node.files.stat("/a"))
+        message = "cannot use files: add `import quorate:plugin/files@0.1.0;` to wit/world.wit"
+        self.assertEqual((error.code, error.message), ("contract", message))
 
     def test_a_run_that_never_ran_an_action_fails(self) -> None:
         def forgets(node: Any, _: Any) -> Done:
@@ -355,13 +360,13 @@ class Answers(unittest.TestCase):
     def test_an_exception_tells_the_authors_line_and_what_a_component_lacks(self) -> None:
         project = os.path.dirname(os.path.dirname(__file__))
         for line, message in [
-            ("open('/no/such')", "'/no/such'; a component has no files (plugin.py line 2)"),
+            ("open('/no/such')", "'/no/such'; a plugin cannot open local files (plugin.py line 2)"),
             (
                 "import socket; socket.create_connection(('', -1))",
-                "has no network (plugin.py line 2)",
+                "has no network access (plugin.py line 2)",
             ),
-            ("import subprocess; subprocess.run(5)", "itself: node.shell does (plugin.py line 2)"),
-            ("import os; del os.system; os.system('ls')", "node.shell does (plugin.py line 2)"),
+            ("import subprocess; subprocess.run(5)", "programs: use node.shell (plugin.py line 2)"),
+            ("import os; del os.system; os.system('ls')", "use node.shell (plugin.py line 2)"),
             ("import time; time.sleep(1)", "use node.sleep(MS) (plugin.py line 2)"),
             ("import json; json.loads('{')", "(char 1) (plugin.py line 2)"),
         ]:
@@ -373,9 +378,9 @@ class Answers(unittest.TestCase):
 
     def test_another_exception_is_told(self) -> None:
         for act, message in [
-            (lambda node, _: node.sleep(-1), "ValueError: a time has to be from 0 to "),
+            (lambda node, _: node.sleep(-1), "ValueError: a time must be from 0 to "),
             (lambda *_: sys.exit("a\ud83c"), "SystemExit: a\ufffd"),
-            (lambda *_: None, "TypeError: the command gave None"),
+            (lambda *_: None, "TypeError: the command returned None"),
         ]:
             error = self.failure_of(act)
             self.assertEqual((error.code, error.message[: len(message)]), ("exception", message))

@@ -6,9 +6,12 @@ import json
 from dataclasses import asdict, replace
 from typing import Any, Union
 
-from quorate import Failure, Finished, Node, NodeFacts, Output
+from quorate import Claimed, Content, Failure, FileFacts, Finished, Node, NodeFacts, Output
+from quorate.scripted_interfaces import ScriptedInterfaces
 
-Reply = Union[Finished, Failure, NodeFacts, None]
+Reply = Union[
+    Finished, Failure, NodeFacts, FileFacts, Content, Claimed, list[Any], dict[str, Any], None
+]
 
 FACTS = NodeFacts("n1", "192.0.2.1", "dc1", "r1", "UN", None, "5.0.4")
 """A node that is up."""
@@ -20,14 +23,16 @@ def exited(code: int = 0, stderr: str = "", stdout: str = "") -> Finished:
     return Finished(code, None, out, err)
 
 
-class Scripted:
+class Scripted(ScriptedInterfaces):
     """Answers calls in the order of its script and fails the test on any other.
 
     Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
     `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`.
+    `ScriptedInterfaces` lists the calls about files, replicas and tunables.
     """
 
     def __init__(self, *script: tuple[str, Reply]) -> None:
+        super().__init__()
         self._script = list(script)
         self.shown: list[str] = []
         """Progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order."""
@@ -41,19 +46,25 @@ class Scripted:
 
     def node(self, **facts: Any) -> Node:
         """The node `n1` on this host; facts replace those of `FACTS`."""
-        self._nodes.append(Node(self, replace(FACTS, **facts), {"job": "job", "attempt": 1}))
+        return self.node_in("main", **facts)
+
+    def node_in(self, stage: str, **facts: Any) -> Node:
+        """Like `node`, in the stage with this name."""
+        context = {"job": "job", "stage": stage, "attempt": 1, "cluster": "test"}
+        self._nodes.append(Node(self, replace(FACTS, **facts), context))
         return self._nodes[-1]
 
     def assert_finished(self) -> None:
         """Fails the test where expected calls didn't come, or an action was made and never run."""
         for node in self._nodes:
             node._check_calls()
-        assert not self._script, f"calls that didn't come: {[call for call, _ in self._script]}"
+        left = [call for call, _ in self._script]
+        assert not left, f"expected calls were not made: {left}"
 
     def _next(self, call: str) -> Any:
-        assert self._script, f"called `{call}` after the script's end"
+        assert self._script, f"expected no more calls, got `{call}`"
         expected, reply = self._script.pop(0)
-        assert call == expected, f"called `{call}`, the script expects `{expected}`"
+        assert call == expected, f"expected the call `{expected}`, got `{call}`"
         if isinstance(reply, Failure):
             raise reply
         return reply

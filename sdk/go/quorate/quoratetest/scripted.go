@@ -15,11 +15,14 @@ import (
 //
 // Calls are written as text: `nodetool drain`, `shell service cassandra stop`,
 // `script [INTERPRETER] ARGS`, `wait healthy`, `refresh KEY`, `topology`, `sleep 500`.
+// interfaces.go lists the calls about files, replicas and tunables.
 type Scripted struct {
 	Shown   []string          // progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order
 	Options []quorate.Options // what belonged to each action, in order
 	Limits  []*int64          // the time limits of waits, in order; nil: none
 	NowMS   int64             // what Now gives: the begin of 2026, and later by each sleep
+	Written []Write           // each `write`, `put` and `copy`, in order
+	Claims  []quorate.Claim   // each `claim`, in order
 	script  []Reply
 	test    testing.TB
 }
@@ -31,6 +34,7 @@ type Reply struct {
 	Finished quorate.Finished
 	Facts    quorate.NodeFacts
 	Err      error
+	Value    any // the result of a call about files, replicas or tunables
 }
 
 // Script makes a host that expects these calls, all of them.
@@ -38,7 +42,7 @@ func Script(test testing.TB, script ...Reply) *Scripted {
 	host := &Scripted{NowMS: 1_767_225_600_000, script: script, test: test}
 	test.Cleanup(func() {
 		for _, left := range host.script {
-			test.Errorf("a call that didn't come: %s", left.Call)
+			test.Errorf("expected call was not made: %s", left.Call)
 		}
 	})
 	return host
@@ -57,7 +61,7 @@ func Exited(code int, stderr string) quorate.Finished {
 func (s *Scripted) next(call string) Reply {
 	s.test.Helper()
 	if len(s.script) == 0 || s.script[0].Call != call {
-		s.test.Fatalf("called `%s`, the script expects %v", call, s.script)
+		s.test.Fatalf("unexpected call `%s`; expected %v", call, s.script)
 	}
 	reply := s.script[0]
 	s.script = s.script[1:]
@@ -113,7 +117,7 @@ func (s *Scripted) Wait(condition string, timeoutMS *int64) (string, error) {
 	s.Limits = append(s.Limits, timeoutMS)
 	var read quorate.Condition
 	if json.Unmarshal([]byte(condition), &read) != nil {
-		s.test.Fatalf("a condition that can't be read: %s", condition)
+		s.test.Fatalf("cannot parse the condition %s", condition)
 	}
 	return s.document("wait "+read.Name, `{"waited-ms":42000,"node":%s}`)
 }

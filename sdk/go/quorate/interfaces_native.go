@@ -1,0 +1,9 @@
+//go:build !wasip1
+
+package quorate
+
+// In a unit test, the node's host also serves files, replicas and tunables.
+
+func filesHost(host Host) FilesHost       { return host.(FilesHost) }
+func replicasHost(host Host) ReplicasHost { return host.(ReplicasHost) }
+func tunablesHost(host Host) TunablesHost { return host.(TunablesHost) }

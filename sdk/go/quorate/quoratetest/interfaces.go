@@ -1,0 +1,107 @@
+package quoratetest
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"component/quorate"
+)
+
+// Scripted answers these calls with the Value of their Reply, or with its Err:
+//
+//	stat PATH                               quorate.FileFacts, or nil for a missing file
+//	read PATH                               quorate.Content
+//	write PATH, put PATH, copy SOURCE PATH  quorate.FileFacts
+//	keyspaces                               []quorate.Keyspace
+//	ranges KEYSPACE                         []quorate.Range
+//	claim KEY KEY                           quorate.Claimed
+//	tunables                                quorate.Args
+//	remove PATH, release MS                 no value
+
+// Write is the content and the options of a `write`, `put` or `copy`. Only `write` has content.
+type Write struct {
+	Bytes   []byte
+	Options quorate.WriteOptions
+}
+
+func (s *Scripted) encode(value any) string {
+	s.test.Helper()
+	encoded, err := json.Marshal(value)
+	if err != nil {
+		s.test.Fatal(err)
+	}
+	return string(encoded)
+}
+
+func (s *Scripted) decode(text string, into any) {
+	s.test.Helper()
+	if err := json.Unmarshal([]byte(text), into); err != nil {
+		s.test.Fatal(err)
+	}
+}
+
+func (s *Scripted) value(call string) (string, error) {
+	s.test.Helper()
+	reply := s.next(call)
+	return s.encode(reply.Value), reply.Err
+}
+
+func (s *Scripted) write(call string, bytes []byte, options string) (string, error) {
+	s.test.Helper()
+	write := Write{Bytes: bytes}
+	s.decode(options, &write.Options)
+	s.Written = append(s.Written, write)
+	return s.value(call)
+}
+
+// Stat implements [quorate.FilesHost].
+func (s *Scripted) Stat(path string) (string, error) { return s.value("stat " + path) }
+
+// Read implements [quorate.FilesHost].
+func (s *Scripted) Read(path string, _ uint64) ([]byte, string, error) {
+	reply := s.next("read " + path)
+	content, ok := reply.Value.(quorate.Content)
+	if !ok && reply.Err == nil {
+		s.test.Fatalf("`read %s` needs a quorate.Content, got %T", path, reply.Value)
+	}
+	return content.Bytes, s.encode(content.Facts), reply.Err
+}
+
+// WriteAtomic implements [quorate.FilesHost].
+func (s *Scripted) WriteAtomic(path string, bytes []byte, options string) (string, error) {
+	return s.write("write "+path, bytes, options)
+}
+
+// Put implements [quorate.FilesHost].
+func (s *Scripted) Put(_, path, options string) (string, error) {
+	return s.write("put "+path, nil, options)
+}
+
+// Copy implements [quorate.FilesHost].
+func (s *Scripted) Copy(source, path, options string) (string, error) {
+	return s.write("copy "+source+" "+path, nil, options)
+}
+
+// Remove implements [quorate.FilesHost].
+func (s *Scripted) Remove(path, _ string) error { return s.next("remove " + path).Err }
+
+// Keyspaces implements [quorate.ReplicasHost].
+func (s *Scripted) Keyspaces() (string, error) { return s.value("keyspaces") }
+
+// Ranges implements [quorate.ReplicasHost].
+func (s *Scripted) Ranges(keyspace string) (string, error) { return s.value("ranges " + keyspace) }
+
+// Claim implements [quorate.ReplicasHost].
+func (s *Scripted) Claim(request string) (string, error) {
+	var claim quorate.Claim
+	s.decode(request, &claim)
+	s.Claims = append(s.Claims, claim)
+	return s.value("claim " + strings.Join(claim.Nodes, " "))
+}
+
+// Release implements [quorate.ReplicasHost].
+func (s *Scripted) Release(restMS int64) error { return s.next(fmt.Sprintf("release %d", restMS)).Err }
+
+// Changed implements [quorate.TunablesHost].
+func (s *Scripted) Changed() (string, error) { return s.value("tunables") }

@@ -1,0 +1,45 @@
+// For unit tests of a command: a host that answers calls from a script.
+import type { Finished, Node, NodeFacts, Options, WriteOptions } from './index.js';
+
+/** The facts of a node that is up. */
+export const FACTS: NodeFacts;
+
+/** Returns the result of a remote command with this exit status and output. */
+export function exited(code?: number, stderr?: string, stdout?: string): Finished;
+
+/**
+ * Answers calls in the order of its script, and throws on any other call. Each entry is a call and
+ * its reply. Any reply can be a `Failure`.
+ *
+ * | call | reply |
+ * | --- | --- |
+ * | `nodetool ARGS`, `shell ARGV`, `script [INTERPRETER] ARGS` | `exited(…)` |
+ * | `wait CONDITION`, `refresh KEY`, `topology` | `NodeFacts` |
+ * | `stat PATH` | `FileFacts`, or none for a missing file |
+ * | `read PATH` | `{ bytes, facts }`; `bytes` may be a string |
+ * | `write PATH`, `put PATH`, `copy SOURCE PATH` | `FileFacts` |
+ * | `keyspaces`, `ranges KEYSPACE`, `claim KEY KEY` | `Keyspace[]`, `Range[]`, `Claimed` |
+ * | `tunables` | an object with the changed arguments |
+ * | `sleep MS`, `remove PATH`, `release MS` | none |
+ */
+export class Scripted {
+  constructor(...script: [call: string, reply?: unknown][]);
+  /** Progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order. */
+  shown: string[];
+  /** The options of each remote command. */
+  options: Options[];
+  /** The time limit of each wait. */
+  limits: (number | undefined)[];
+  /** The content and options of each `write`, `put` and `copy`. Only `write` has content. */
+  written: { bytes: Uint8Array; options: WriteOptions & { render?: boolean } }[];
+  /** The request of each `claim`. */
+  claims: { nodes: string[]; gates: string[]; patienceMs: number }[];
+  /** The result of `node.now()`. It begins at 2026-01-01 and advances with each sleep. */
+  nowMs: number;
+  /** Returns the node `n1` in the stage `main`. `facts` override `FACTS`. */
+  node(facts?: Partial<NodeFacts>): Node;
+  /** Like `node`, in another stage. */
+  nodeIn(stage: string, facts?: Partial<NodeFacts>): Node;
+  /** Throws if an expected call was not made, or a remote command was created and never run. */
+  assertFinished(): void;
+}

@@ -1,0 +1,74 @@
+"""The part of `testing.Scripted` that answers calls about files, replicas and tunables."""
+
+from __future__ import annotations
+
+import json
+from abc import ABC, abstractmethod
+from dataclasses import asdict
+from typing import Any
+
+
+class ScriptedInterfaces(ABC):
+    """Answers these calls with these replies, or with a `Failure`:
+
+    `stat PATH`: `FileFacts` or None; `read PATH`: `Content`; `write PATH`, `put PATH` and
+    `copy SOURCE PATH`: `FileFacts`; `remove PATH`: None; `keyspaces`: a list of `Keyspace`;
+    `ranges KEYSPACE`: a list of `Range`; `claim KEY KEY`: `Claimed`; `release MS`: None;
+    `tunables`: a dict of the changed arguments.
+    """
+
+    def __init__(self) -> None:
+        self.written: list[tuple[bytes, dict[str, Any]]] = []
+        """The data and options of each `write`, `put` and `copy`. Only `write` has data."""
+        self.claims: list[dict[str, Any]] = []
+        """The contract's `Claim` of each `claim`."""
+
+    @abstractmethod
+    def _next(self, call: str) -> Any:
+        """Returns the reply to a call, which must be the next one of the script."""
+
+    def _write(self, call: str, data: bytes, options: str) -> str:
+        self.written.append((data, json.loads(options)))
+        return _json(self._next(call))
+
+    def stat(self, path: str) -> str:
+        return _json(self._next(f"stat {path}"))
+
+    def read(self, path: str, max_bytes: int) -> tuple[bytes, str]:
+        content = self._next(f"read {path}")
+        return content.data, _json(content.facts)
+
+    def write_atomic(self, path: str, data: bytes, options: str) -> str:
+        return self._write(f"write {path}", data, options)
+
+    def put(self, sha256: str, path: str, options: str) -> str:
+        return self._write(f"put {path}", b"", options)
+
+    def copy(self, source: str, path: str, options: str) -> str:
+        return self._write(f"copy {source} {path}", b"", options)
+
+    def remove(self, path: str, sha256: str) -> None:
+        self._next(f"remove {path}")
+
+    def keyspaces(self) -> str:
+        return _json(self._next("keyspaces"))
+
+    def ranges(self, keyspace: str) -> str:
+        return _json(self._next(f"ranges {keyspace}"))
+
+    def claim(self, claim: str) -> str:
+        self.claims.append(json.loads(claim))
+        return _json(self._next(" ".join(["claim", *self.claims[-1]["nodes"]])))
+
+    def release(self, rest_ms: int) -> None:
+        self._next(f"release {rest_ms}")
+
+    def changed(self) -> str:
+        return _json(self._next("tunables"))
+
+
+def _json(reply: Any) -> str:
+    def members(value: Any) -> dict[str, Any]:
+        return {name.replace("_", "-"): one for name, one in asdict(value).items()}
+
+    return json.dumps(reply, default=members)
