@@ -1,10 +1,13 @@
 //! Renders the board: a whole job on one screen.
 use crate::{
     Palette,
-    board_symbols::{LEGEND, node_cell},
+    board_symbols::{legend_lines, node_cell},
+    cluster_warnings::is_initial_warning,
     colour::TextStyle,
+    counted,
     event_lines::{self, confirmation_text},
-    job_progress::{PhaseCounts, count_phases},
+    job_progress::{PhaseCounts, count_phases, reported_percent, work_done},
+    phase_word::phase_word,
     rolled_back_nodes::is_still_out,
     stage_text::position_text,
     time_format::duration,
@@ -13,6 +16,9 @@ use quorate_journal::{JobView, LogLevel};
 use quorate_ring::{NodeId, parse::is_unprintable};
 use quorate_schedule::{HoldReason, NodePhase, Outcome};
 use std::collections::BTreeMap;
+
+/// How long the board shows the warnings from the job's creation before it only counts them.
+const INITIAL_WARNINGS_MS: u64 = 10_000;
 
 /// The state of a running job that is not in its journal.
 #[derive(Clone, Debug, Default)]
@@ -45,28 +51,30 @@ pub fn board_summary(view: &JobView) -> String {
 }
 
 fn counts_line(sum: &PhaseCounts) -> String {
-    let text = format!(
-        "{} of {} over: {} done, {} failed, {} skipped; {} running, {} confirming, {} waiting",
-        sum.done + sum.skipped + sum.failed,
-        sum.targets,
-        sum.done,
-        sum.failed,
-        sum.skipped,
-        sum.running,
-        sum.confirming,
-        sum.waiting
-    );
-    match sum.skipped {
-        0 => text.replace(", 0 skipped", ""),
-        _ => text,
+    let listed = |counts: &[(usize, &str)]| {
+        let present = counts.iter().filter(|(count, _)| *count > 0);
+        present.map(|(count, word)| format!("{count} {word}")).collect::<Vec<_>>().join(", ")
+    };
+    let mut text = format!("{} of {} finished", sum.finished(), sum.targets);
+    let not_done = listed(&[(sum.failed, "failed"), (sum.skipped, "skipped")]);
+    if !not_done.is_empty() {
+        text.push_str(&format!(" ({not_done})"));
     }
+    let open = listed(&[
+        (sum.running, "running"),
+        (sum.confirming, "verifying"),
+        (sum.waiting, "waiting"),
+    ]);
+    if open.is_empty() { text } else { format!("{text}; {open}") }
 }
 
 impl Board {
     /// Returns the board's lines: at most `height`, none wider than `width`. `now` is in
     /// milliseconds since 1970.
     pub fn draw(&self, view: &JobView, live: &LiveStatus, now: u64) -> Vec<String> {
-        let mut lines = vec![self.header(view), self.dimmed(LEGEND), String::new()];
+        let mut lines = vec![self.header(view)];
+        lines.extend(legend_lines(view).iter().map(|line| self.dimmed(line)));
+        lines.push(String::new());
         let foot = self.footer(view, now);
         let detail = self.selected.map(|node| self.detail_lines(view, live, node, now));
         let detail = detail.unwrap_or_default();
@@ -77,7 +85,9 @@ impl Board {
         if grid.len() > room {
             let hidden = grid.len() - room + 1;
             grid.truncate(room - 1);
-            grid.push(self.dimmed(&format!("… {hidden} more lines: a larger window shows them")));
+            grid.push(
+                self.dimmed(&format!("… {hidden} more lines; enlarge the window to see them")),
+            );
         }
         lines.append(&mut grid);
         lines.push(String::new());
@@ -166,24 +176,17 @@ impl Board {
 
     fn footer(&self, view: &JobView, now: u64) -> Vec<String> {
         let sum = count_phases(view);
-        let finished = sum.done + sum.skipped + sum.failed;
+        let finished = sum.finished();
         let elapsed = now.saturating_sub(view.created_at);
         let stage = position_text(view, now)
             .map(|it| self.paint.apply(TextStyle::Bold, &self.truncate(&it)));
         let mut time = format!("{} elapsed", duration(elapsed));
-        // The unit is a percent of a node. A running node that reports no progress counts as half
-        // done.
-        let parts =
-            || view.job.in_phase(NodePhase::Running).map(|node| view.progress_counts.get(&node));
-        let running: usize = parts().map(|part| part.map_or(50, |it| it.percent().into())).sum();
-        let done = 100 * finished + 50 * sum.confirming + running;
+        let done = work_done(view);
         let left = 100 * sum.targets - done;
-        let all_report_progress = sum.running > 0 && parts().all(|part| part.is_some());
-        if all_report_progress {
-            time.push_str(&format!(", {} %", done / sum.targets));
-        }
+        let percent = reported_percent(view);
+        time.extend(percent.map(|percent| format!(", {percent} %")));
         let is_active = view.job.end().is_none() && view.job.paused().is_none();
-        if (finished > 0 || all_report_progress) && done > 0 && left > 0 && is_active {
+        if (finished > 0 || percent.is_some()) && done > 0 && left > 0 && is_active {
             let elapsed =
                 view.job.stages().last().map_or(elapsed, |it| now.saturating_sub(it.started_at));
             let of = if stage.is_some() { " of this stage" } else { "" };
@@ -193,13 +196,16 @@ impl Board {
             ));
             if finished > 0 {
                 let rate = finished as f64 * 60_000.0 / elapsed.max(1) as f64;
-                time.push_str(&format!(", {rate:.1} nodes a minute"));
+                time.push_str(&format!(", {rate:.1} nodes per minute"));
             }
         }
-        if let Some(cause) = view.job.stopping() {
-            time.push_str(&format!("; no further node is started: {cause}"));
-        }
-        stage.into_iter().chain([self.truncate(&counts_line(&sum)), self.truncate(&time)]).collect()
+        let halted = match (view.job.stopping(), view.job.paused()) {
+            _ if view.job.end().is_some() => None,
+            (Some(cause), _) => Some(format!("stopping: {cause}")),
+            (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
+        };
+        let lines = [counts_line(&sum), time].into_iter().chain(halted);
+        stage.into_iter().chain(lines.map(|line| self.truncate(&line))).collect()
     }
 
     /// Renders running, unconfirmed and failed nodes, what blocks the next start, and the latest
@@ -219,13 +225,13 @@ impl Board {
         );
         important.extend(self.failure_lines(view));
         important.extend(self.hold_lines(view, live));
-        important.extend(self.message_lines(view));
+        important.extend(self.message_lines(view, now));
         let mut lines = self.active_lines(view, live, now);
         let room = room.saturating_sub(important.len() + 1).max(2);
         if lines.len() > room {
             let hidden = lines.len() - room + 1;
             lines.truncate(room - 1);
-            lines.push(self.dimmed(&format!("  … {hidden} more run or are being confirmed")));
+            lines.push(self.dimmed(&format!("  … {hidden} more running or verifying")));
         }
         lines.insert(0, String::new());
         lines.append(&mut important);
@@ -251,7 +257,7 @@ impl Board {
                 }
                 NodePhase::Confirming => {
                     let time = since(run.ended_at);
-                    ('~', format!("confirming {time}: {}", confirmation_text(view, run, now)))
+                    ('~', format!("verifying {time}: {}", confirmation_text(view, run, now)))
                 }
                 _ => continue,
             };
@@ -274,18 +280,26 @@ impl Board {
             let dc = &topology.node(*node).data_center;
             if !centers.contains(&dc) {
                 centers.push(dc);
-                let text = format!(". {}  waits: {}", view.key(*node), reason.text(topology));
+                let text = format!(". {}  waiting: {}", view.key(*node), reason.text(topology));
                 lines.extend(self.split_if_long(&text));
             }
         }
         lines
     }
 
-    fn message_lines(&self, view: &JobView) -> Vec<String> {
+    fn message_lines(&self, view: &JobView, now: u64) -> Vec<String> {
+        let is_past = view.job.end().is_some() || now >= view.created_at + INITIAL_WARNINGS_MS;
+        let messages = view.messages.iter().rev().filter(|m| m.level > LogLevel::Debug);
+        let (counted_only, shown): (Vec<_>, Vec<_>) =
+            messages.partition(|message| is_past && is_initial_warning(view, message));
         let mut lines = Vec::new();
-        for message in view.messages.iter().rev().filter(|m| m.level > LogLevel::Debug).take(3) {
+        for message in shown.into_iter().take(3) {
             let node = message.node.map(|n| format!("{}  ", view.key(n))).unwrap_or_default();
             lines.push(self.dimmed(&format!("  {node}{}", message.text)));
+        }
+        if !counted_only.is_empty() {
+            let (warnings, job) = (counted(counted_only.len(), "warning"), &view.definition.job);
+            lines.push(self.dimmed(&format!("  {warnings}: see `quorate show {job}`")));
         }
         lines
     }
@@ -301,7 +315,7 @@ impl Board {
         let place = view.job.topology().node(node);
         let mut text = format!("> {}  {} {}", view.key(node), place.data_center, place.rack);
         if let Some(run) = view.job.nodes().get(&node) {
-            text.push_str(&format!("  {}", run.phase.as_str()));
+            text.push_str(&format!("  {}", phase_word(run.phase)));
             if let Some(start) = run.started_at {
                 let end = run.confirmed_at.or(run.ended_at).unwrap_or(now);
                 text.push_str(&format!(" {}", duration(end.saturating_sub(start))));
@@ -309,7 +323,7 @@ impl Board {
         }
         let hold = live.holds.iter().find(|(id, _)| *id == node);
         let last = match hold {
-            Some((_, reason)) => format!("  waits: {}", reason.text(view.job.topology())),
+            Some((_, reason)) => format!("  waiting: {}", reason.text(view.job.topology())),
             None => live.last_lines.get(&node).map(|l| format!("  {l}")).unwrap_or_default(),
         };
         let ended = view.job.nodes().get(&node).and_then(|run| run.outcome.as_ref());
@@ -324,7 +338,7 @@ impl Board {
 
 fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let run = &view.job.nodes()[&node];
-    let out = if is_still_out(view, run) { ", still out" } else { "" };
+    let out = if is_still_out(view, run) { "; still unavailable" } else { "" };
     match &run.outcome {
         Some(Outcome::Failed { code, message }) => {
             format!("{}{out}", event_lines::failure_text(code, message))

@@ -3,6 +3,7 @@ use crate::{colour::TextStyle, rolled_back_nodes::is_still_out};
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
 use quorate_schedule::NodePhase;
+use std::collections::BTreeSet;
 
 /// A node on the board.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,9 +13,27 @@ pub struct NodeCell {
     pub(crate) hue: TextStyle,
 }
 
-/// The legend of all characters.
-pub(crate) const LEGEND: &str =
-    "+ done  * running  ~ confirming  ! failed  s skipped  . waiting   down: - / : X";
+const COMMON_LEGEND: &str = "+ done  * running  ~ verifying  ! failed  s skipped  . waiting";
+
+/// The characters that the legend explains only while they are on the board.
+const RARE_SYMBOLS: [(char, &str); 4] = [
+    ('X', "failed, unavailable"),
+    ('-', "done, down"),
+    ('/', "running, down"),
+    (':', "waiting, down"),
+];
+
+/// Returns the legend of a job's board: one line, or two if nodes are down.
+pub(crate) fn legend_lines(view: &JobView) -> Vec<String> {
+    let targets = view.definition.targets.iter();
+    let shown: BTreeSet<char> = targets.map(|node| node_cell(view, *node).character).collect();
+    let other_stage = if shown.contains(&'_') { "  _ other stage" } else { "" };
+    let rare = RARE_SYMBOLS.iter().filter(|(symbol, _)| shown.contains(symbol));
+    let rare: Vec<String> = rare.map(|(symbol, meaning)| format!("{symbol} {meaning}")).collect();
+    let mut lines = vec![format!("{COMMON_LEGEND}{other_stage}")];
+    lines.extend((!rare.is_empty()).then(|| rare.join("  ")));
+    lines
+}
 
 /// Returns the cell of a node: a blank if it is not a target, and `_` for a target outside the
 /// current stage.

@@ -1,9 +1,20 @@
 //! Derives warnings about a cluster from its topology, guard and policy, before anything is done to
 //! it.
 use crate::counted;
+use quorate_journal::{JobMessage, JobView, LogLevel};
 use quorate_ring::{DataCenter, Keyspace, Replication, Topology};
 use quorate_schedule::{Guard, HoldReason, Outages, Policy, ReplicationGroup, SchemaView};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The warning about `system_auth`. It comes with every guarded job, so the fix is left to the
+/// reports that call [`with_fix`].
+const SYSTEM_AUTH_WARNING: &str =
+    "system_auth has too few replicas: logins may fail (see `quorate doctor`)";
+
+/// Returns `true` for a warning that was journalled together with the job's creation.
+pub(crate) fn is_initial_warning(view: &JobView, message: &JobMessage) -> bool {
+    message.at == view.created_at && message.node.is_none() && message.level == LogLevel::Warn
+}
 
 /// Returns one sentence for each finding; none if all is well.
 pub fn findings(topology: &Topology, guard: &Guard, policy: &Policy) -> Vec<String> {
@@ -49,17 +60,16 @@ fn no_tolerance_finding(guard: &Guard, policy: &Policy) -> Option<String> {
     };
     let replica = if first.full_only { "full replica" } else { "replica" };
     let who = match nodes {
-        1 => "while its one node is out".into(),
-        nodes => format!("whichever of its {nodes} nodes is out"),
+        1 => "its only node".into(),
+        nodes => format!("any of its {nodes} nodes"),
     };
     let others = match keyspaces.len() {
         1 => String::new(),
-        2 => "; so it is with one more keyspace".into(),
-        n => format!("; so it is with {} more keyspaces", n - 1),
+        n => format!(" (also affects {})", counted(n - 1, "other keyspace")),
     };
     Some(format!(
-        "{} (RF {}{location}) bears no {replica} out at {}: {who}, some ranges fail, in any order; they go one \
-         at a time{others}",
+        "{} (RF {}{location}) tolerates no unavailable {replica}: some {} requests fail while \
+         {who} is down{others}; nodes are processed one at a time",
         costly(first)[0],
         first.factor,
         first.level,
@@ -75,25 +85,23 @@ fn unknown_rf_findings(guard: &Guard) -> Vec<String> {
             by_dc.entry(group.data_center.as_ref()).or_insert_with(|| (group, BTreeSet::new()));
         names.extend(group.keyspaces.iter().map(|name| name.as_str()));
     }
-    let text = |(location, (group, names)): (
-        Option<&DataCenter>,
-        (&ReplicationGroup, BTreeSet<&str>),
-    )| {
-        let shown = group.keyspaces[0].as_str();
-        let others = match names.len() {
-            1 => String::new(),
-            n => format!(" (so it is with {} more)", n - 1),
+    let text =
+        |(location, (group, names)): (Option<&DataCenter>, (&ReplicationGroup, BTreeSet<&str>))| {
+            let shown = group.keyspaces[0].as_str();
+            let others = match names.len() {
+                1 => String::new(),
+                n => format!(" (also affects {})", counted(n - 1, "other keyspace")),
+            };
+            let (location, example) = match location {
+                Some(dc) => (format!(" in {dc}"), format!("{shown}:{dc}=N")),
+                None => (String::new(), format!("{shown}:DC=N,DC=N (or {shown}=N)")),
+            };
+            format!(
+                "{shown} has {}{location}, but its configured RF is unknown{others}, so nodes are \
+             processed one at a time; give the RF with --rf {example}",
+                counted(group.factor as usize, "replica")
+            )
         };
-        let (location, example) = match location {
-            Some(dc) => (format!(" in {dc}"), format!("{shown}:{dc}=N")),
-            None => (String::new(), format!("{shown}:DC=N,DC=N (or {shown}=N)")),
-        };
-        format!(
-            "{shown} has {}{location}, and nobody tells whether it is configured for more{others}: its \
-             nodes go one at a time; --rf {example} says it",
-            counted(group.factor as usize, "replica")
-        )
-    };
     by_dc.into_iter().map(text).collect()
 }
 
@@ -110,7 +118,7 @@ pub(crate) fn observed_outages(topology: &Topology, guard: &Guard) -> Outages {
 fn below_level_findings(topology: &Topology, guard: &Guard) -> Vec<String> {
     let outages = observed_outages(topology, guard);
     let text = |set: quorate_schedule::ReplicaSetHold| {
-        format!("below its level already: {}", set.text(topology))
+        format!("too few replicas are up already: {}", set.text(topology))
     };
     guard.sets_below_level(topology, &outages).into_iter().map(text).collect()
 }
@@ -123,7 +131,7 @@ fn topology_change_findings(topology: &Topology, policy: &Policy) -> Vec<String>
     }
     let found = |dc: &DataCenter| {
         let change = HoldReason::TopologyChange(topology.unknown_pending_cause(Some(dc))?);
-        Some(format!("no node of {dc} that is up is started: {}", change.text(topology)))
+        Some(format!("all live nodes of {dc} are blocked: {}", change.text(topology)))
     };
     topology.data_centers().into_iter().filter_map(found).collect()
 }
@@ -143,7 +151,7 @@ fn missing_dc_findings(topology: &Topology) -> Vec<String> {
     }
     let text = |(dc, keyspaces): (&DataCenter, Vec<&str>)| {
         format!(
-            "{} replicated to {dc}, which has no node: it holds nothing here, but QUORUM counts it",
+            "{} replicated to {dc}, which has no nodes; QUORUM still counts those replicas",
             subject_with_verb(&keyspaces)
         )
     };
@@ -172,7 +180,8 @@ fn unguarded_dc_findings(topology: &Topology, policy: &Policy) -> Vec<String> {
         let nodes = topology.ids().map(|id| topology.node(id)).filter(|n| n.data_center == *dc);
         let names: Vec<String> = nodes.map(|node| node.address.to_string()).collect();
         format!(
-            "no keyspace is replicated to {dc}: nothing keeps its nodes ({}) from going at the same time as any other",
+            "no keyspace is replicated to {dc}: the quorum check does not limit how many of its \
+             nodes ({}) are down at once",
             first_few(&names)
         )
     };
@@ -187,8 +196,8 @@ fn unknown_location_finding(topology: &Topology) -> Option<String> {
     let names: Vec<String> = lost.iter().map(|node| node.address.to_string()).collect();
     let (is, them) = if lost.len() == 1 { ("is", "it") } else { ("are", "them") };
     Some(format!(
-        "{} {is} shown in rack {} of {}, as a snitch calls the place of a node that gossip hasn't told it: what is \
-         replicated where can't be trusted; ask another node (--seed-host), and where the place stays unknown run \
+        "{} {is} shown in rack {} of {}, the snitch's default for an unknown location, so replica \
+         placement may be wrong; try another --seed-host, and if the location stays unknown, run \
          `nodetool disablegossip` and `nodetool enablegossip` on {them}",
         first_few(&names),
         first.rack,
@@ -221,23 +230,33 @@ fn system_auth_finding(topology: &Topology, policy: &Policy) -> Option<String> {
     if keyspace.is_guarded() || policy.guarantee.keyspaces.contains_key(&keyspace.name) {
         return None;
     }
-    let mut counts: BTreeMap<&DataCenter, usize> = BTreeMap::new();
+    let could_have_more = nodes_per_dc(topology).values().any(|nodes| *nodes >= 3);
+    could_have_more.then(|| SYSTEM_AUTH_WARNING.to_owned())
+}
+
+fn nodes_per_dc(topology: &Topology) -> BTreeMap<&DataCenter, usize> {
+    let mut counts = BTreeMap::new();
     for id in topology.ids() {
         *counts.entry(&topology.node(id).data_center).or_default() += 1;
     }
-    if counts.values().all(|nodes| *nodes < 3) {
-        return None;
+    counts
+}
+
+/// Returns a finding with its fix, if the short form leaves that out.
+pub(crate) fn with_fix(topology: &Topology, finding: &str) -> String {
+    if finding != SYSTEM_AUTH_WARNING {
+        return finding.to_owned();
     }
     let factor = |(dc, nodes): (&&DataCenter, &usize)| {
         format!("'{}': {}", dc.as_str().replace('\'', "''"), nodes.min(&3))
     };
-    let factors: Vec<String> = counts.iter().map(factor).collect();
-    Some(format!(
-        "system_auth has too few replicas to be guarded: where logins are used, they may fail while a node \
-         is out; better: ALTER KEYSPACE system_auth WITH replication = {{'class': \
-         'NetworkTopologyStrategy', {}}}; then repair it",
+    let factors: Vec<String> = nodes_per_dc(topology).iter().map(factor).collect();
+    format!(
+        "system_auth has too few replicas: logins may fail while a node is down. To fix it, run \
+         ALTER KEYSPACE system_auth WITH replication = {{'class': 'NetworkTopologyStrategy', \
+         {}}}; then repair system_auth",
         factors.join(", ")
-    ))
+    )
 }
 
 fn simple_strategy_finding(topology: &Topology, policy: &Policy) -> Option<String> {
@@ -250,7 +269,8 @@ fn simple_strategy_finding(topology: &Topology, policy: &Policy) -> Option<Strin
         topology.keyspaces.iter().filter(simple).map(|ks| ks.name.as_str()).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "{} replicated by SimpleStrategy, which knows no data centers: its quorum is taken over all of them",
+            "{} replicated by SimpleStrategy, which ignores data centers: the quorum check counts \
+             replicas in all of them",
             subject_with_verb(&names)
         )
     })
@@ -273,8 +293,10 @@ fn schema_findings(topology: &Topology) -> Vec<String> {
     let several = counts.into_iter().filter(|(_, versions)| *versions > 1);
     several
         .map(|(release, versions)| match release.is_empty() {
-            true => format!("the cluster has {versions} schema versions already"),
-            false => format!("nodes of {release} have {versions} schema versions already"),
+            true => format!("schema disagreement: the cluster has {versions} schema versions"),
+            false => {
+                format!("schema disagreement: nodes on {release} have {versions} schema versions")
+            }
         })
         .collect()
 }

@@ -1,5 +1,5 @@
 //! Renders the findings of `doctor`: one table, then a line for each issue with its hint.
-use crate::{column_layout::table, counted};
+use crate::{cluster_warnings::with_fix, column_layout::table, counted};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{NodeKey, NodePreflight, PreflightIssue, PreflightReport, Probe};
 use serde_json::{Value, json};
@@ -88,22 +88,26 @@ impl DoctorView<'_> {
         text.push_str(&self.table());
         let _ = writeln!(text);
         for issue in self.issues {
-            let grade = if issue.is_fatal { "trouble" } else { "warning" };
+            let grade = if issue.is_fatal { "error" } else { "warning" };
             let _ = writeln!(text, "{grade}: {}", issue_line(issue, self.keys));
             if !issue.hint.is_empty() {
-                let _ = writeln!(text, "   cure: {}", issue.hint);
+                let _ = writeln!(text, " hint: {}", issue.hint);
             }
         }
         for line in self.unsettled {
             let _ = writeln!(text, "warning: {line}");
         }
-        for line in self.notes {
+        for line in self.notes_with_fixes() {
             let _ = writeln!(text, "note: {line}");
         }
         if self.is_fine() {
-            let _ = writeln!(text, "nothing is amiss on the nodes");
+            let _ = writeln!(text, "no problems found on the nodes");
         }
         text
+    }
+
+    fn notes_with_fixes(&self) -> Vec<String> {
+        self.notes.iter().map(|note| with_fix(self.topology, note)).collect()
     }
 
     fn rows(&self) -> BTreeMap<RowKey, RowMembers> {
@@ -139,7 +143,7 @@ impl DoctorView<'_> {
         };
         RowKey {
             rank: -(breaking * 1000 + own.len() as i32),
-            verdict: if words.is_empty() { "fine".into() } else { words.join(", ") },
+            verdict: if words.is_empty() { "ok".into() } else { words.join(", ") },
             user: of(|probe| probe.user.clone()),
             directory: of(|probe| probe.directory.clone()),
             system: of(|probe| probe.file_system.clone().unwrap_or_else(|| "?".into())),
@@ -148,7 +152,16 @@ impl DoctorView<'_> {
     }
 
     fn table(&self) -> String {
-        let head = ["NODES", "USER", "STATE OF ACTIONS", "ON", "FREE", "CLOCK", "CASSANDRA", ""];
+        let head = [
+            "NODES",
+            "USER",
+            "STATE DIRECTORY",
+            "FILESYSTEM",
+            "FREE",
+            "CLOCK SKEW",
+            "CASSANDRA",
+            "RESULT",
+        ];
         let mut lines: Vec<[String; 8]> = vec![head.map(str::to_owned)];
         for (row, members) in self.rows() {
             let nodes = match members.nodes.len() {
@@ -203,7 +216,7 @@ impl DoctorView<'_> {
             "nodes": nodes.collect::<Vec<_>>(),
             "troubles": issues.collect::<Vec<_>>(),
             "unsettled": self.unsettled,
-            "notes": self.notes,
+            "notes": self.notes_with_fixes(),
         })
     }
 }
@@ -232,7 +245,7 @@ fn certain_skew_ms(min_ms: i64, max_ms: i64) -> i64 {
 
 fn skew_text(ms: i64) -> String {
     match ms {
-        -99..=99 => "right".into(),
+        -99..=99 => "none".into(),
         ms => format!("{:+.1} s", ms as f64 / 1000.0),
     }
 }

@@ -4,8 +4,8 @@ use crate::{
     time_format::{clock_time, duration},
 };
 use quorate_journal::{
-    ActionClose, CallAnswer, CallRequest, Exit, JobView, JournalEntry, LogLevel, REBOOTING_STATUS,
-    Record, RecordValue,
+    ActionClose, ActionId, CallAnswer, CallRequest, JobView, JournalEntry, LogLevel,
+    REBOOTING_STATUS, Record, RecordValue,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{HoldReason, IssuedInstruction, NodePhase, NodeRun, Outcome, Transition};
@@ -13,24 +13,24 @@ use quorate_schedule::{HoldReason, IssuedInstruction, NodePhase, NodeRun, Outcom
 /// Returns the line for a record, or `None` if it has none at this verbosity. The record must
 /// already be applied to `view`.
 pub fn event_line(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option<String> {
-    let line = |node: NodeId, text: String| {
-        Some(format!("{} {} {text}", clock_time(entry.at), view.key(node)))
-    };
+    let (node, text) = event_text(view, entry, verbosity)?;
+    let node = node.map(|node| format!("{} ", view.key(node))).unwrap_or_default();
+    Some(format!("{} {node}{text}", clock_time(entry.at)))
+}
+
+/// Returns the node and the text of [`event_line`].
+pub(crate) fn event_text(
+    view: &JobView,
+    entry: &JournalEntry,
+    verbosity: u8,
+) -> Option<(Option<NodeId>, String)> {
+    let line = |node: NodeId, text: String| Some((Some(node), text));
     match &entry.record {
-        Record::Created(created) => Some(format!(
-            "{} job {} on {}: {}",
-            clock_time(entry.at),
-            created.job,
-            created.topology.cluster,
-            created.command.summary
-        )),
-        Record::Step(step) => {
-            let (node, text) = step_text(view, step, entry.at)?;
-            match node {
-                Some(node) => line(node, text),
-                None => Some(format!("{} {text}", clock_time(entry.at))),
-            }
+        Record::Created(created) => {
+            let (job, cluster) = (&created.job, &created.topology.cluster);
+            Some((None, format!("job {job} on {cluster}: {}", created.command.summary)))
         }
+        Record::Step(step) => step_text(view, step, entry.at),
         Record::Claimed { .. } => None,
         // The board shows each step.
         Record::Progress { count: Some(part), .. } if part.percent() % 10 != 0 => None,
@@ -41,40 +41,28 @@ pub fn event_line(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
             let latest = view.messages.last().map(|message| message.text.clone());
             line(*node, latest.unwrap_or_default())
         }
-        Record::Warning { text } => Some(format!("{} warning: {text}", clock_time(entry.at))),
+        Record::Warning { text } => Some((None, format!("warning: {text}"))),
         Record::Log { level: LogLevel::Debug, .. } if verbosity < 1 => None,
         Record::Log { node, level, text } => {
             let warns = matches!(level, LogLevel::Warn | LogLevel::Error);
             let text = format!("{}{text}", if warns { "warning: " } else { "" });
             match node {
                 Some(node) => line(*node, text),
-                None => Some(format!("{} the strategy: {text}", clock_time(entry.at))),
+                None => Some((None, format!("strategy: {text}"))),
             }
         }
-        Record::Intended { node, action, summary, .. } if verbosity >= 1 => {
-            line(*node, format!("action {} {summary}", action.seq))
+        Record::Intended { node, summary, .. } if verbosity >= 1 => {
+            line(*node, format!("running `{summary}`"))
         }
-        Record::Finished { node, action, close } => match close {
-            ActionClose::Exited(Exit::Code(0)) | ActionClose::TookNodeDown if verbosity < 1 => None,
-            ActionClose::Exited(exit) => line(*node, format!("action {}: {exit}", action.seq)),
-            ActionClose::TimedOut(ms) => {
-                line(*node, format!("action {} ended after its {}", action.seq, duration(*ms)))
-            }
-            ActionClose::Lost(why) => line(*node, format!("action {} lost: {why}", action.seq)),
-            ActionClose::NotStarted(why) => {
-                line(*node, format!("action {} not started: {why}", action.seq))
-            }
-            ActionClose::TookNodeDown => {
-                line(*node, format!("action {} took the node down", action.seq))
-            }
-            ActionClose::Terminated => {
-                let text = format!(
-                    "action {} of attempt {}, which was lost, runs no more",
-                    action.seq, action.attempt
-                );
-                line(*node, text)
-            }
-        },
+        // A command may expect a program to fail. If the failure matters, its outcome says so.
+        Record::Finished { close: ActionClose::Exited(_) | ActionClose::TookNodeDown, .. }
+            if verbosity < 1 =>
+        {
+            None
+        }
+        Record::Finished { node, action, close } => {
+            line(*node, close_text(view, *node, action, close))
+        }
         Record::Observed { node, request, answer } if verbosity >= 2 => {
             line(*node, format!("{request}: {answer}"))
         }
@@ -82,9 +70,10 @@ pub fn event_line(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
             let (request, answer) = call_texts(request, answer);
             line(*node, format!("{request}: {answer}"))
         }
-        Record::Diverged { node, call, before, now } => {
-            let text =
-                format!("its command can't go on: call {call} was `{before}`, and is `{now}` now");
+        Record::Diverged { node, before, now, .. } => {
+            let text = format!(
+                "cannot continue: the plugin now asks for `{now}`, but the journal has `{before}`"
+            );
             line(*node, text)
         }
         Record::Run { .. }
@@ -101,6 +90,22 @@ pub fn event_line(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
         | Record::ReceiversChanged(_)
         | Record::Notice(_)
         | Record::Delivered { .. } => None,
+    }
+}
+
+/// Describes how an action ended.
+fn close_text(view: &JobView, node: NodeId, action: &ActionId, close: &ActionClose) -> String {
+    let known = view.actions.get(&node).filter(|known| known.id == *action);
+    let name = known.map_or("remote command".into(), |known| format!("`{}`", known.summary));
+    match close {
+        ActionClose::Exited(exit) => format!("{name} ended with {exit}"),
+        ActionClose::TimedOut(ms) => format!("{name} timed out after {}", duration(*ms)),
+        ActionClose::Lost(why) => format!("result of {name} is unknown: {why}"),
+        ActionClose::NotStarted(why) => format!("{name} did not run: {why}"),
+        ActionClose::TookNodeDown => format!("{name} took the node down, as expected"),
+        ActionClose::Terminated => {
+            format!("{name} from attempt {} is no longer running", action.attempt)
+        }
     }
 }
 
@@ -132,39 +137,42 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
             Some((None, stage_started_text(view, nodes.len(), at)?))
         }
         Transition::StageReassigned { node, other } => {
-            some(node, format!("the stage is tried on {} instead", view.key(*other)))
+            some(node, format!("trying the stage on {} instead", view.key(*other)))
         }
         Transition::GivenUp { node } if view.job.policy().observes() => {
             let waits =
                 view.job.nodes().get(node).is_some_and(|run| run.phase == NodePhase::Waiting);
-            let until =
-                if waits { " until its command runs again" } else { ": it is waited for no more" };
-            some(node, format!("stays out{until}"))
+            let until = if waits {
+                " until the command runs on it again"
+            } else {
+                "; the job no longer waits for it"
+            };
+            some(node, format!("counts as unavailable{until}"))
         }
-        Transition::GivenUp { node } => some(node, "it is waited for no more".into()),
-        Transition::Started { node, attempt: 1, .. } => some(node, "started".into()),
+        Transition::GivenUp { node } => some(node, "the job no longer waits for it".into()),
+        Transition::Started { node, attempt: 1, .. } => some(node, "work begun".into()),
         Transition::Started { node, attempt, .. } => {
-            some(node, format!("started, attempt {attempt}"))
+            some(node, format!("work begun, attempt {attempt}"))
         }
-        Transition::Requeued { node } => some(node, "waits again: nothing had reached it".into()),
-        Transition::Retried { node } => some(node, "failed before; it is to run again".into()),
+        Transition::Requeued { node } => some(node, "back in the queue: nothing ran on it".into()),
+        Transition::Retried { node } => some(node, "queued for a retry".into()),
         Transition::Ended { node, outcome } => {
             let after = match view.job.nodes().get(node).and_then(|run| run.started_at) {
                 Some(start) => format!(" after {}", duration(at.saturating_sub(start))),
                 None => String::new(),
             };
             match outcome {
-                Outcome::Done(text) => some(node, format!("ended{after}: {text}")),
+                Outcome::Done(text) => some(node, format!("command finished{after}: {text}")),
                 Outcome::Skipped(text) => some(node, format!("skipped{after}: {text}")),
                 Outcome::Failed { code, message } => {
                     some(node, format!("failed{after}: {}", failure_text(code, message)))
                 }
             }
         }
-        Transition::Confirmed { node } => some(node, "confirmed".into()),
+        Transition::Confirmed { node } => some(node, "verified healthy".into()),
         Transition::TimedOut { node, limit_ms, gate } => {
             let gate = gate.as_ref().map(|g| format!(": {}", g.text(topology))).unwrap_or_default();
-            some(node, format!("failed: not confirmed within {}{gate}", duration(*limit_ms)))
+            some(node, format!("failed: not verified healthy within {}{gate}", duration(*limit_ms)))
         }
         Transition::SkippedDown { node } => some(node, "skipped: it is down".into()),
         Transition::LeftCluster { node } => some(node, "skipped: it left the cluster".into()),
@@ -174,40 +182,41 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
             let (node, sign) = nodes.first_key_value()?;
             let more = match nodes.len() - 1 {
                 0 => String::new(),
-                more => format!(" (and {more} more under suspicion)"),
+                more => format!(" (and {more} more suspected down)"),
             };
-            Some((None, format!("{} {} and counts as out{more}", view.key(*node).0, sign.text())))
+            Some((
+                None,
+                format!("{} {} and counts as unavailable{more}", view.key(*node).0, sign.text()),
+            ))
         }
         // The view's latest message describes the change.
         Transition::TopologyRead(_) | Transition::TopologyChanged(_) => {
             let latest = view.messages.last().map(|message| message.text.clone());
-            Some((None, latest.unwrap_or_else(|| "a new map".into())))
+            Some((None, latest.unwrap_or_else(|| "the topology changed".into())))
         }
         Transition::Proposed(proposed) => {
             let groups: Vec<String> =
                 proposed.groups.iter().map(|group| group.nodes.len().to_string()).collect();
             let dropped: String =
-                proposed.dropped.iter().map(|dropped| format!("; dropped: {dropped}")).collect();
+                proposed.dropped.iter().map(|dropped| format!("; ignored: {dropped}")).collect();
             let proposed = match groups.as_slice() {
                 [] => "none".to_owned(),
                 [one] if one == "1" => "1 node".to_owned(),
                 groups => format!("{} nodes", groups.join(", then ")),
             };
-            Some((None, format!("the strategy's groups: {proposed}{dropped}")))
+            Some((None, format!("strategy groups: {proposed}{dropped}")))
         }
         Transition::Held { node, reason } => {
-            some(node, format!("waits: {}", reason.text(topology)))
+            some(node, format!("waiting: {}", reason.text(topology)))
         }
         Transition::Healthy { node } => some(node, "healthy".into()),
         Transition::Unconfirmed { node, gate } => {
-            some(node, format!("not confirmed yet: {}", gate.text(topology)))
+            some(node, format!("not healthy yet: {}", gate.text(topology)))
         }
         Transition::Instructed { issued, refused } => {
             Some((issued.instruction.node(), instructed_text(issued, refused.as_deref())))
         }
-        Transition::Stopping { cause } => {
-            Some((None, format!("no further node is started: {cause}")))
-        }
+        Transition::Stopping { cause } => Some((None, format!("stopping: {cause}"))),
     }
 }
 
@@ -215,8 +224,8 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
 fn instructed_text(instructed: &IssuedInstruction, refused: Option<&str>) -> String {
     let IssuedInstruction { by, instruction, .. } = instructed;
     match refused {
-        None => format!("{by} asked for `{instruction}`"),
-        Some(why) => format!("{by} asked for `{instruction}`, which isn't done: {why}"),
+        None => format!("{by} requested `{instruction}`"),
+        Some(why) => format!("{by} requested `{instruction}`; refused: {why}"),
     }
 }
 
@@ -231,14 +240,15 @@ pub fn journal_status_line(now: u64, why: Option<&str>) -> String {
 }
 
 pub(crate) fn journal_error_text(why: &str) -> String {
-    format!("nothing starts until the journal can be written: {why}")
+    format!("no new work begins until the journal can be written: {why}")
 }
 
-/// Describes a failure. Omits the code if the message starts with it.
+/// Describes a failure. Omits the code if it adds nothing to the message.
 pub(crate) fn failure_text(code: &str, message: &str) -> String {
-    match message.starts_with(code) {
+    let words = if code == "lost" { "result unknown".to_owned() } else { code.replace('-', " ") };
+    match code == "exit" || message.starts_with(code) || message.starts_with(&words) {
         true => message.to_owned(),
-        false => format!("{code}: {message}"),
+        false => format!("{words}: {message}"),
     }
 }
 
@@ -251,11 +261,11 @@ pub(crate) fn timeout_text(view: &JobView, node: NodeId, run: &NodeRun) -> Strin
     let next = match view.progress.get(&node) {
         // Its command has ended, so nothing will start what it stopped.
         Some(did) if did == REBOOTING_STATUS => {
-            "when it is back, start its Cassandra; --retry-failed reboots it again"
+            "start Cassandra when the node is back; --retry-failed would reboot it again"
         }
-        _ => "look at what it left",
+        _ => "check the node's state",
     };
-    format!("its time was over in the middle of its command{did}, {next}{gate}")
+    format!("timed out before the command finished{did}{gate}; {next}")
 }
 
 /// Describes what a node's confirmation waits for: a failing gate, or only time.
@@ -267,7 +277,7 @@ pub(crate) fn confirmation_text(view: &JobView, run: &NodeRun, now: u64) -> Stri
             duration(now.saturating_sub(since).min(view.job.policy().stable_ms)),
             duration(view.job.policy().stable_ms)
         ),
-        (None, None) => "looking at the cluster".into(),
+        (None, None) => "checking cluster status".into(),
     }
 }
 
@@ -292,20 +302,22 @@ pub fn waiting_lines(view: &JobView, now: u64) -> Vec<String> {
             }
             NodePhase::Confirming => {
                 format!(
-                    "unconfirmed for {}: {}",
+                    "verifying for {}: {}",
                     since(run.ended_at),
                     confirmation_text(view, run, now)
                 )
             }
             NodePhase::Waiting => match hold_reason(view, run) {
-                Some(reason) if run.held.is_some() => format!("waits: {}", reason.text(topology)),
+                Some(reason) if run.held.is_some() => {
+                    format!("waiting: {}", reason.text(topology))
+                }
                 _ => continue,
             },
             _ => continue,
         };
         lines.push(format!("{} {} {text}", clock_time(now), view.key(*node)));
         if lines.len() == 20 {
-            lines.push(format!("{} … and others", clock_time(now)));
+            lines.push(format!("{} … and more nodes", clock_time(now)));
             break;
         }
     }

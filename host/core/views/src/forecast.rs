@@ -10,27 +10,27 @@ pub(crate) fn forecast_text(created: &JobDefinition, forecast: &WindowForecast) 
     let starts = match &forecast.starts_at {
         Some(_) if forecast.is_open => "now",
         Some(starts) => &starts.text,
-        None => "never: no window opens any more",
+        None => "never: the last window has passed",
     };
     let closes = forecast.closes_at.as_ref().map(|at| format!("; that window closes {}", at.text));
     let fit = match &forecast.wave_fit {
         Some(fit) => fit_lines(fit).join("\n         "),
-        None => "unknown: no earlier job of this command tells how long nodes take".into(),
+        None => "unknown: no earlier job of this command to estimate from".into(),
     };
     let (windows, closes) = (&created.policy.windows, closes.unwrap_or_default());
-    format!("windows  {windows}\nstarts   {starts}{closes}\nfit      {fit}\n")
+    format!("windows  {windows}\nbegins   {starts}{closes}\nestimate {fit}\n")
 }
 
 fn fit_lines(fit: &WindowFit) -> Vec<String> {
     let mut lines = vec![match &fit.ends_at {
         Some(ends) => format!("the job ends about {}, if nodes take as long as before", ends.text),
-        None => "no node starts".into(),
+        None => "no node would run".into(),
     }];
     for (nodes, what) in [
         (&fit.unknown_duration, "without a past duration, counted as the slowest"),
         (&fit.overrunning, "would still run when a window closes"),
         (&fit.in_later_window, "would wait for a later window"),
-        (&fit.without_window, "wouldn't start before the last window has passed"),
+        (&fit.without_window, "would not fit into any window"),
     ] {
         if !nodes.is_empty() {
             lines.push(format!("{} {what}", counted(nodes.len(), "node")));

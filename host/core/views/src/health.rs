@@ -10,7 +10,7 @@ const RECENT_RESTART_S: u64 = 600;
 
 /// Each gauge with its column and its name in JSON.
 const GAUGES: [(Gauge, &str, &str); 5] = [
-    (Gauge::Latency, "MS", "latency_ms"),
+    (Gauge::Latency, "LATENCY(MS)", "latency_ms"),
     (Gauge::Compactions, "COMPACTIONS", "pending_compactions"),
     (Gauge::Streams, "STREAMS", "streams"),
     (Gauge::Hints, "HINTS", "hints"),
@@ -92,8 +92,9 @@ impl HealthView<'_> {
         let well = nodes.keys().filter(|node| self.health.is_node_healthy(**node)).count();
         let schema = if self.health.schema_is_agreed() { "" } else { "; schemas disagree" };
         let (cluster, all) = (&self.topology.cluster, counted(nodes.len(), "node"));
-        let title = format!("{cluster}: {well} of {all} well{schema} ({})", timestamp(self.at));
-        let head = [&["CQL"][..], &GAUGES.map(|it| it.1), &["UN FOR", "SCHEMA", "NODES"]].concat();
+        let title = format!("{cluster}: {well} of {all} healthy{schema} ({})", timestamp(self.at));
+        let head =
+            [&["CQL"][..], &GAUGES.map(|it| it.1), &["SEEN UP BY", "SCHEMA", "NODES"]].concat();
         let rows = self.rows();
         let mut cells = vec![head.into_iter().map(str::to_owned).collect()];
         cells.extend(rows.iter().map(|(row_key, nodes)| self.cells(row_key, nodes)));
@@ -102,16 +103,17 @@ impl HealthView<'_> {
         for node in rows.values().map(|nodes| nodes[0]) {
             lines.extend(nodes[&node].problem.iter().map(|why| format!("problem: {why}")));
             if let Some((observer, status)) = self.health.observers_not_showing_up(node).next() {
-                let shown = status.map_or("not at all".into(), |status| format!("as {status}"));
-                lines.push(format!(
-                    "problem: {} shows {} {shown}",
-                    self.key(observer),
-                    self.key(node)
-                ));
+                let (observer, node) = (self.key(observer), self.key(node));
+                lines.push(match status {
+                    Some(status) => format!("problem: {observer} shows {node} as {status}"),
+                    None => format!("problem: {observer} does not list {node}"),
+                });
             }
         }
         lines.extend(
-            observer_errors.iter().map(|why| format!("problem: an observer gave no view: {why}")),
+            observer_errors
+                .iter()
+                .map(|why| format!("problem: a polled node did not answer: {why}")),
         );
         lines.extend(self.notes.iter().map(|note| format!("note: {note}")));
         lines.join("\n")
@@ -171,10 +173,11 @@ pub fn concurrent_activity(
         |it: &NodeHealth| it.started_at_s.is_some_and(|at| at + RECENT_RESTART_S > now / 1000);
     let has_reaper = topology.keyspaces.iter().any(|it| it.name.as_str() == "reaper_db");
     let found = [
-        on("a repair runs", &|it| it.gauges.get(&Gauge::Repairs).is_some_and(|n| *n > 0)),
-        on("auto repair is switched on", &|it| it.has_auto_repair),
+        on("a repair is running", &|it| it.gauges.get(&Gauge::Repairs).is_some_and(|n| *n > 0)),
+        on("auto repair is enabled", &|it| it.has_auto_repair),
         on("Cassandra started within the last 10 minutes", &is_new),
-        has_reaper.then(|| "keyspace reaper_db is there: Reaper may begin repairs any time".into()),
+        has_reaper
+            .then(|| "keyspace reaper_db exists: Reaper may begin a repair at any time".into()),
     ];
     found.into_iter().flatten().collect()
 }

@@ -1,12 +1,16 @@
 //! Renders the output of `show`: a job's header and one line for each target, or JSON.
 use crate::{
+    cluster_warnings::is_initial_warning,
     event_lines::{failure_text, hold_reason, timeout_text},
     job_list::job_summary_json,
-    job_progress::{count_phases, interrupted_text, job_state_word},
+    job_progress::{
+        count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
+    },
     json_events::{gate_json, outcome_json},
+    phase_word::phase_word,
     rolled_back_nodes::is_still_out,
-    stage_text::{counted_stage_suffix, dropped_targets, stages_json, stages_table},
-    time_format::{duration, timestamp},
+    stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
+    time_format::{date_time, duration, timestamp},
     wait_explanations::reason_json,
 };
 use quorate_journal::{JobView, StoredSpec};
@@ -17,12 +21,24 @@ use std::fmt::Write;
 
 /// Renders one job: its header, then one line per target.
 pub fn job_report(view: &JobView, running: bool) -> String {
+    header_text(view, running) + "\n" + &nodes_text(view, running)
+}
+
+/// Returns the whole command line of a job; `None` if its journal has none that can be read.
+fn command_line(view: &JobView) -> Option<String> {
+    let Some(StoredSpec::Known(spec)) = &view.definition.spec else { return None };
+    Some(spec.to_command_line())
+}
+
+fn header_text(view: &JobView, running: bool) -> String {
     let mut text = String::new();
-    let sum = count_phases(view);
+    let sum = count_overall_phases(view);
     let elapsed = duration(view.last_record_at - view.created_at);
+    let command = command_line(view).unwrap_or_else(|| view.definition.command.summary.clone());
     let _ = writeln!(text, "job      {}", view.definition.job);
-    let _ = writeln!(text, "command  {}", view.definition.command.summary);
+    let _ = writeln!(text, "created  {} UTC", date_time(view.created_at));
     let _ = writeln!(text, "cluster  {}", view.definition.topology.cluster);
+    let _ = writeln!(text, "command  {command}");
     let _ = writeln!(
         text,
         "state    {}, {} of {} done, {} failed, {} skipped{}, {elapsed}",
@@ -31,35 +47,54 @@ pub fn job_report(view: &JobView, running: bool) -> String {
         sum.targets,
         sum.failed,
         sum.skipped,
-        counted_stage_suffix(view)
+        position_suffix(view)
     );
+    if let Some(percent) = reported_percent(view) {
+        let of = if view.job.stage().is_some() { " of this stage" } else { "" };
+        let _ = writeln!(text, "progress {percent} %{of}");
+    }
+    for warning in view.messages.iter().filter(|message| is_initial_warning(view, message)) {
+        let _ = writeln!(text, "warning  {}", warning.text);
+    }
     text.push_str(&stages_table(view));
     let dropped = dropped_targets(view).join(", ");
     if view.job.stage().is_some() && !dropped.is_empty() {
-        let _ = writeln!(text, "left out {dropped}");
+        let _ = writeln!(text, "skipped  {dropped}");
     }
-    let _ = writeln!(text);
+    text
+}
+
+fn nodes_text(view: &JobView, running: bool) -> String {
+    let mut text = String::new();
     // A job ends with running nodes only if they wait for a claim.
-    let left = if view.job.end().is_some() { "stopped" } else { "cut off" };
+    let left = if view.job.end().is_some() { "stopped" } else { "interrupted" };
     let width = view.roster.hosts.iter().map(|h| h.key.0.len()).max().unwrap_or(0);
-    for (node, run) in view.job.nodes() {
-        let place = view.job.topology().node(*node);
-        let spent = match (run.started_at, run.confirmed_at.or(run.ended_at)) {
-            (Some(start), Some(end)) => duration(end.saturating_sub(start)),
-            _ => String::new(),
+    for (node, overall) in overall_phases(view) {
+        let place = view.job.topology().node(node);
+        let (state, spent, detail) = match view.job.nodes().get(&node) {
+            Some(run) => {
+                let is_left = run.phase == NodePhase::Running && !running;
+                let times = run.started_at.zip(run.confirmed_at.or(run.ended_at));
+                let spent = times.map(|(start, end)| duration(end.saturating_sub(start)));
+                let state = if is_left { left } else { phase_word(run.phase) };
+                (state, spent.unwrap_or_default(), node_detail(view, node, run, running))
+            }
+            None => (phase_word(overall), String::new(), other_stage_detail(overall).into()),
         };
-        let line = format!(
-            "{:<width$}  {:<6} {:<6} {:<10} {:>7}  {}",
-            view.key(*node),
-            place.data_center,
-            place.rack,
-            if run.phase == NodePhase::Running && !running { left } else { run.phase.as_str() },
-            spent,
-            node_detail(view, *node, run, running),
-        );
+        let (key, dc, rack) = (view.key(node), &place.data_center, &place.rack);
+        let line = format!("{key:<width$}  {dc:<6} {rack:<6} {state:<11} {spent:>7}  {detail}");
         let _ = writeln!(text, "{}", line.trim_end());
     }
     text
+}
+
+/// Returns the detail of a target that takes no part in the current stage.
+fn other_stage_detail(overall: NodePhase) -> &'static str {
+    match overall {
+        NodePhase::Done => "in an earlier stage",
+        NodePhase::Waiting => "for a later stage",
+        _ => "",
+    }
 }
 
 fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> String {
@@ -67,13 +102,14 @@ fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> St
     let gate = || run.gate.as_ref().map(|gate| gate.text(topology)).unwrap_or_default();
     match (&run.outcome, run.phase) {
         (Some(Outcome::Failed { code, message }), _) => {
-            let out = if is_still_out(view, run) { ", still out" } else { "" };
+            let out = if is_still_out(view, run) { "; still unavailable" } else { "" };
             format!("{}{out}", failure_text(code, message))
         }
         (None, NodePhase::Failed) => timeout_text(view, node, run),
         (_, NodePhase::Confirming) => gate(),
         (Some(Outcome::Done(text) | Outcome::Skipped(text)), _) => text.clone(),
         (None, NodePhase::Running) if !running => interrupted_text(view, node),
+        (None, NodePhase::Running) => view.progress.get(&node).cloned().unwrap_or_default(),
         // The reason that held it when the job ended is out of date.
         (None, NodePhase::Waiting) if running => {
             hold_reason(view, run).map(|reason| reason.text(topology)).unwrap_or_default()
@@ -92,9 +128,10 @@ pub fn interrupted_lines(view: &JobView) -> Vec<String> {
 pub fn job_json(view: &JobView, running: bool) -> Value {
     let mut value = job_summary_json(view, running);
     value["format"] = json!(1);
-    if let Some(StoredSpec::Known(spec)) = &view.definition.spec {
-        value["line"] = json!(spec.to_command_line());
+    if let Some(line) = command_line(view) {
+        value["line"] = json!(line);
     }
+    value["percent"] = json!(reported_percent(view));
     if !view.job.policy().stages.is_empty() {
         value["stages"] = stages_json(view);
         value["left_out"] = json!(dropped_targets(view));

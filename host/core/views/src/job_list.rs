@@ -1,8 +1,8 @@
 //! Renders the output of `jobs`: one line for each job, or JSON.
 use crate::{
-    job_progress::{count_phases, job_state_word},
-    json_events::counts_json,
-    stage_text::counted_stage_suffix,
+    job_progress::{count_overall_phases, job_state_word},
+    json_events::{counts_json, phase_counts_json},
+    stage_text::position_suffix,
     time_format::{date_time, timestamp},
 };
 use quorate_journal::JobView;
@@ -25,8 +25,8 @@ pub fn jobs_table(rows: &[JobRow<'_>]) -> String {
     );
     for row in rows {
         let view = row.view;
-        let sum = count_phases(view);
-        let left = sum.targets - sum.done - sum.skipped - sum.failed;
+        let sum = count_overall_phases(view);
+        let left = sum.targets - sum.finished();
         let _ = writeln!(
             table,
             "{:<9} {}  {:<11} {:>4} {:>6} {:>4}  {}: {}{}",
@@ -38,7 +38,7 @@ pub fn jobs_table(rows: &[JobRow<'_>]) -> String {
             left,
             view.definition.topology.cluster,
             view.definition.command.summary,
-            counted_stage_suffix(view),
+            position_suffix(view),
         );
     }
     table
@@ -60,5 +60,6 @@ pub(crate) fn job_summary_json(view: &JobView, running: bool) -> Value {
         "newest": timestamp(view.last_record_at),
         "state": job_state_word(view, running),
         "counts": counts_json(view),
+        "total_counts": phase_counts_json(count_overall_phases(view)),
     })
 }

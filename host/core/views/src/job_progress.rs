@@ -2,12 +2,13 @@
 use crate::{
     counted,
     rolled_back_nodes::all_rolled_back,
-    stage_text::{dropped_targets, position_text, stopped_between_stages_text},
+    stage_text::{dropped_targets, phases, position_text, stopped_between_stages_text},
     time_format::duration,
 };
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
-use quorate_schedule::{JobEnd, NodePhase};
+use quorate_schedule::{JobEnd, NodePhase, Outcome, StageRun};
+use std::collections::BTreeMap;
 
 /// The number of targets in each phase.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,24 +29,87 @@ pub struct PhaseCounts {
     pub waiting: usize,
 }
 
-/// Counts a job's targets.
-pub fn count_phases(view: &JobView) -> PhaseCounts {
-    let mut sum = PhaseCounts { targets: view.job.nodes().len(), ..PhaseCounts::default() };
-    for run in view.job.nodes().values() {
-        *match run.phase {
-            NodePhase::Waiting => &mut sum.waiting,
-            NodePhase::Running => &mut sum.running,
-            NodePhase::Confirming => &mut sum.confirming,
-            NodePhase::Done => &mut sum.done,
-            NodePhase::Skipped => &mut sum.skipped,
-            NodePhase::Failed => &mut sum.failed,
-        } += 1;
+impl PhaseCounts {
+    fn from_phases(phases: impl Iterator<Item = NodePhase>) -> Self {
+        let mut sum = Self::default();
+        for phase in phases {
+            sum.targets += 1;
+            *match phase {
+                NodePhase::Waiting => &mut sum.waiting,
+                NodePhase::Running => &mut sum.running,
+                NodePhase::Confirming => &mut sum.confirming,
+                NodePhase::Done => &mut sum.done,
+                NodePhase::Skipped => &mut sum.skipped,
+                NodePhase::Failed => &mut sum.failed,
+            } += 1;
+        }
+        sum
     }
-    sum
+
+    /// Returns the number of targets that are done, skipped or failed.
+    pub(crate) fn finished(&self) -> usize {
+        self.done + self.skipped + self.failed
+    }
 }
 
-/// Returns a job's state as one word.
-pub(crate) fn job_state_word(view: &JobView, running: bool) -> &'static str {
+/// Counts a job's targets. In a job with stages, counts those of the current stage.
+pub fn count_phases(view: &JobView) -> PhaseCounts {
+    PhaseCounts::from_phases(view.job.nodes().values().map(|run| run.phase))
+}
+
+/// Counts a job's targets over all its stages.
+pub(crate) fn count_overall_phases(view: &JobView) -> PhaseCounts {
+    PhaseCounts::from_phases(overall_phases(view).into_values())
+}
+
+/// Returns the phase of each target over all stages. A node waits while a later stage is expected
+/// to select it. Afterwards it is done, unless every stage skipped it.
+pub(crate) fn overall_phases(view: &JobView) -> BTreeMap<NodeId, NodePhase> {
+    let job = &view.job;
+    let current = job.nodes().iter().map(|(node, run)| (*node, run.phase));
+    if job.policy().stages.is_empty() {
+        return current.collect();
+    }
+    let mut all: BTreeMap<_, _> =
+        view.definition.targets.iter().map(|node| (*node, NodePhase::Skipped)).collect();
+    let past = (0..job.stages().len()).flat_map(|index| phases(view, index));
+    all.extend(past.filter(|(node, phase)| *phase == NodePhase::Done && !job.is_dropped(*node)));
+    let (mut stages, candidates) = (job.stages().to_vec(), job.targets_for_later_stages());
+    while stages.len() < job.policy().stages.len() {
+        let selected = job.policy().select_stage_nodes(&stages, job.topology(), &candidates);
+        all.extend(selected.iter().map(|node| (*node, NodePhase::Waiting)));
+        let nodes = selected.into_iter().map(|node| (node, NodePhase::Done)).collect();
+        stages.push(StageRun { nodes, ..StageRun::default() });
+    }
+    all.extend(current.filter(|(_, phase)| !matches!(phase, NodePhase::Done | NodePhase::Skipped)));
+    all
+}
+
+/// Estimates the work done in the current stage, in percent of one node's work. A running node
+/// counts as half done, unless the command reports its progress.
+pub(crate) fn work_done(view: &JobView) -> usize {
+    let sum = count_phases(view);
+    let unreported = if reports_progress(view) { 0 } else { 50 };
+    let percent = |node| view.progress_counts.get(&node).map_or(unreported, |it| it.percent());
+    let running: usize = view.job.in_phase(NodePhase::Running).map(percent).map(usize::from).sum();
+    100 * sum.finished() + 50 * sum.confirming + running
+}
+
+/// Returns how much of the current stage is done; `None` if no running node reports its progress.
+pub(crate) fn reported_percent(view: &JobView) -> Option<usize> {
+    reports_progress(view).then(|| work_done(view) / view.job.nodes().len())
+}
+
+fn reports_progress(view: &JobView) -> bool {
+    view.job.in_phase(NodePhase::Running).any(|node| view.progress_counts.contains_key(&node))
+}
+
+/// Every word that [`job_state_word`] returns.
+pub const JOB_STATES: [&str; 8] =
+    ["running", "paused", "done", "failed", "stopped", "interrupted", "cancelled", "exported"];
+
+/// Returns a job's state as one word. `running` says whether a process is running the job now.
+pub fn job_state_word(view: &JobView, running: bool) -> &'static str {
     match view.job.end() {
         _ if running && view.job.paused().is_some() => "paused",
         _ if running => "running",
@@ -75,18 +139,38 @@ pub fn end_line(view: &JobView, end: Option<&JobEnd>) -> String {
     if stages > 0 && end == Some(&JobEnd::Completed) {
         let dropped = dropped_targets(view).len();
         let without = if dropped > 0 {
-            format!(", {} left out", counted(dropped, "node"))
+            format!(", {} skipped", counted(dropped, "node"))
         } else {
             String::new()
         };
-        return format!("{} done in {time}{without}", counted(stages, "stage"));
+        return format!(
+            "{} done in {time}{without}{}",
+            counted(stages, "stage"),
+            product_text(view, end)
+        );
     }
     if let Some(line) = end.and_then(|_| stopped_between_stages_text(view, &job)) {
         return line;
     }
     let stage =
         position_text(view, view.last_record_at).map(|it| format!("{it}: ")).unwrap_or_default();
-    stage + &stage_end_text(view, end, &job, &time) + &failed_nodes_text(view, end)
+    stage
+        + &stage_end_text(view, end, &job, &time)
+        + &failed_nodes_text(view, end)
+        + &product_text(view, end)
+}
+
+/// Names what a completed job has made, such as a backup. Such a thing is named `LABEL-JOB`, and
+/// the nodes' results begin with a clause that has this name.
+fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
+    let suffix = format!("-{}", view.definition.job);
+    let mut clauses = view.job.nodes().values().filter_map(|run| match &run.outcome {
+        Some(Outcome::Done(text)) => text.split(": ").next(),
+        _ => None,
+    });
+    let clause = clauses.find(|clause| clause.split(' ').any(|word| word.ends_with(&suffix)));
+    let clause = clause.filter(|_| end == Some(&JobEnd::Completed));
+    clause.map(|clause| format!("; {clause}")).unwrap_or_default()
 }
 
 /// Names the failed nodes of a job that went on without them: their failures may be hours old.
@@ -103,7 +187,7 @@ fn failed_nodes_text(view: &JobView, end: Option<&JobEnd>) -> String {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    format!("; not done on {}{more}", names.join(", "))
+    format!("; failed on {}{more}", names.join(", "))
 }
 
 /// Describes how the nodes of one stage ended. `job` is the argument for `continue`.
@@ -118,47 +202,54 @@ fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -
             format!("{} done, {} skipped in {time}", counted(sum.done, "node"), sum.skipped)
         }
         Some(JobEnd::Failed { failed, left }) => format!(
-            "{}, {failed} failed, {left} left; see `quorate show {}`{}",
+            "{}, {failed} failed, {left} not begun; see `quorate show {}`{}",
             finished_text(&sum),
             view.definition.job,
             if !view.lost_nodes().is_empty() {
                 // It may still run there.
                 format!(
-                    "; look at those that were lost, then `quorate continue {job} --retry-lost`"
+                    "; check the nodes whose result is unknown, then run `quorate continue {job} \
+                     --retry-lost`"
                 )
             } else if let Some(node) = node_lacking_data(view) {
                 let key = view.key(node);
                 format!(
-                    "; {key} may lack data, and stays out until `quorate continue {job} --retry {key}` has run there"
+                    "; {key} may lack data, and counts as unavailable until you run `quorate \
+                     continue {job} --retry {key}`"
                 )
             } else if all_rolled_back(view) {
                 // A retry would repeat the change that has just failed.
                 "; rolled back and healthy: correct the change, then start a new job".into()
             } else if failed_on_service(view) {
                 format!(
-                    "; fix the service command: `quorate continue {job} --retry-failed` takes --sudo and --service"
+                    "; the service command failed: run `quorate continue {job} --retry-failed` \
+                     with the right --sudo or --service"
                 )
             } else if view.job.next_stage().is_some() && !view.job.has_pending_stage() {
                 format!(
-                    "; no later stage begins before `quorate continue {job} --retry-failed` or `quorate skip`"
+                    "; to reach the next stage, run `quorate continue {job} --retry-failed`, or \
+                     `quorate skip` the failed nodes"
                 )
             } else if *left > 0 {
-                format!(", go on with `quorate continue {job}`")
+                format!("; continue with `quorate continue {job}`")
             } else if !view.job.in_phase(NodePhase::Failed).any(|node| view.job.may_retry(node)) {
                 String::new()
             } else {
-                format!(", run these again with `quorate continue {job} --retry-failed`")
+                format!("; retry with `quorate continue {job} --retry-failed`")
             }
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
-            "cancelled with {} and {left} left; `quorate continue {job}` goes on with it",
+            "cancelled with {} and {left} not begun; to undo, run `quorate continue {job}`",
             finished_text(&sum)
         ),
         Some(JobEnd::Stopped { left }) => {
-            format!("{}, {left} left; go on with `quorate continue {job}`", finished_text(&sum))
+            format!(
+                "{}, {left} not begun; continue with `quorate continue {job}`",
+                finished_text(&sum)
+            )
         }
         None => format!(
-            "left with {} running and {} unconfirmed; go on with `quorate continue {job}`",
+            "interrupted with {} running and {} verifying; continue with `quorate continue {job}`",
             sum.running, sum.confirming
         ),
     }
@@ -173,7 +264,6 @@ fn node_lacking_data(view: &JobView) -> Option<NodeId> {
 
 /// Whether a node failed in a way that another `--service`, or `--sudo`, can fix.
 fn failed_on_service(view: &JobView) -> bool {
-    use quorate_schedule::Outcome;
     view.job.in_phase(NodePhase::Failed).filter(|node| view.job.may_retry(*node)).any(|node| {
         let outcome = &view.job.nodes()[&node].outcome;
         matches!(outcome, Some(Outcome::Failed { code, .. }) if code == "service")
@@ -182,11 +272,11 @@ fn failed_on_service(view: &JobView) -> bool {
 
 /// Describes the last step of an interrupted node's command, and how to continue it.
 pub(crate) fn interrupted_text(view: &JobView, node: NodeId) -> String {
-    let progress = view.progress.get(&node).map_or("its command ran", String::as_str);
+    let progress = view.progress.get(&node).map(|it| format!(" ({it})")).unwrap_or_default();
     let is_cancelled = view.job.end().is_some() && view.job.cancelled().is_some();
     let reopen = if is_cancelled { " --reopen" } else { "" };
     format!(
-        "left while {progress}; `quorate continue {}{reopen}` goes on there",
+        "interrupted{progress}; continue with `quorate continue {}{reopen}`",
         view.definition.job
     )
 }

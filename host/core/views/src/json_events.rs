@@ -2,7 +2,7 @@
 use crate::{
     event_lines::call_texts,
     forecast::windows_json,
-    job_progress::{count_phases, end_line},
+    job_progress::{PhaseCounts, count_phases, end_line},
     output_line_splitter::OutputLine,
     plan::{guarantee_text, strategy_name},
     stage_text::planned_json,
@@ -363,7 +363,10 @@ fn created_json(created: &JobDefinition) -> Value {
 
 /// Returns the number of targets in each phase.
 pub(crate) fn counts_json(view: &JobView) -> Value {
-    let sum = count_phases(view);
+    phase_counts_json(count_phases(view))
+}
+
+pub(crate) fn phase_counts_json(sum: PhaseCounts) -> Value {
     json!({
         "targets": sum.targets,
         "waiting": sum.waiting,

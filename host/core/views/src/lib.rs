@@ -9,20 +9,24 @@ mod colour;
 mod column_layout;
 mod doctor;
 mod event_lines;
+mod folded_output;
 mod forecast;
 mod health;
 mod job_details;
+mod job_filter;
 mod job_list;
 mod job_progress;
 mod json_events;
 mod notice_message;
 mod output_line_splitter;
+mod phase_word;
 mod plan;
 mod plural;
 mod rolled_back_nodes;
 mod stage_text;
 mod svg;
 mod time_format;
+mod timeline;
 mod topology;
 mod wait_explanations;
 
@@ -33,10 +37,12 @@ pub use cluster_warnings::{findings, transient_findings};
 pub use colour::Palette;
 pub use doctor::{DoctorView, issue_line};
 pub use event_lines::{event_line, journal_status_line, waiting_lines};
+pub use folded_output::FoldedOutput;
 pub use health::{HealthView, concurrent_activity};
 pub use job_details::{interrupted_lines, job_json, job_report};
+pub use job_filter::JobFilter;
 pub use job_list::{JobRow, jobs_json, jobs_table};
-pub use job_progress::{PhaseCounts, count_phases, end_line};
+pub use job_progress::{JOB_STATES, PhaseCounts, count_phases, end_line, job_state_word};
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     journal_status_json, not_started_json, output_json, stop_requested_json, waiting_json,
@@ -46,6 +52,7 @@ pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
 pub use stage_text::stage_lines;
-pub use time_format::{clock_time, date_time, duration, timestamp};
+pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};
+pub use timeline::{Timeline, TimelineExtent};
 pub use topology::{TopologyView, ranges_json, ranges_text};
 pub use wait_explanations::{explain, explain_json, reason_json};

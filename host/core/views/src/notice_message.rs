@@ -18,11 +18,7 @@ const MAX_TEXT_CHARS: usize = 2_000;
 pub fn notice_text(view: &JobView, due: &DueNotice, why: &str) -> String {
     let what = match &due.kind {
         NoticeKind::Failed => failed_text(view, &due.nodes),
-        NoticeKind::Held if due.nodes.is_empty() => {
-            format!(
-                "it waits until its journal can be written, and starts nothing meanwhile: {why}"
-            )
-        }
+        NoticeKind::Held if due.nodes.is_empty() => event_lines::journal_error_text(why),
         NoticeKind::Held => held_text(view, &due.nodes),
         NoticeKind::Ended(end) => end_line(view, Some(end)),
         NoticeKind::Detached => format!("{}: {why}", end_line(view, None)),
@@ -84,7 +80,7 @@ fn failed_text(view: &JobView, nodes: &[NodeId]) -> String {
             _ => event_lines::timeout_text(view, *node, run),
         })
     });
-    let first = if nodes.len() > 1 { ", the first of them" } else { "" };
+    let first = if nodes.len() > 1 { "; first failure" } else { "" };
     format!("{} failed{first}: {}", nodes_text(view, nodes), why.unwrap_or_default())
 }
 
@@ -95,9 +91,9 @@ fn held_text(view: &JobView, nodes: &[NodeId]) -> String {
             HoldCause::Reason(reason) => reason.text(topology),
             HoldCause::Gate(gate) => gate.text(topology),
             HoldCause::Connection(text) => text.clone(),
-            HoldCause::Reboot => "it was told to go down, and isn't back".into(),
+            HoldCause::Reboot => "it has not come back from its reboot".into(),
         })
     });
-    let is = if nodes.len() > 1 { "are held, the first of them" } else { "is held" };
+    let is = if nodes.len() > 1 { "are blocked; first reason" } else { "is blocked" };
     format!("{} {is}: {}", nodes_text(view, nodes), why.unwrap_or_default())
 }

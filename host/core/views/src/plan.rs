@@ -14,7 +14,8 @@ use std::{collections::BTreeSet, fmt::Write as _};
 /// The number of nodes of one rack that a wave names. The rest are counted.
 const MAX_NAMED_NODES: usize = 8;
 
-const FOOTER: &str = "\nA node starts as soon as those that hold it are back; no wave is waited for. Nothing was touched.\n";
+const FOOTER: &str = "\nWaves are estimates: work on a node begins once the other replicas are up.\n\
+                      This is only a plan; nothing was touched.\n";
 
 /// A plan, for rendering.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +44,7 @@ impl PlanView<'_> {
             created.topology.cluster,
             counted(created.targets.len(), "target")
         );
-        let _ = writeln!(text, "keeps    {}", guarantee_text(created));
+        let _ = writeln!(text, "protects {}", guarantee_text(created));
         let _ = writeln!(
             text,
             "order    strategy {}, {}",
@@ -61,11 +62,12 @@ impl PlanView<'_> {
             let _ = match waves.waves.iter().map(Vec::len).max() {
                 Some(largest) => writeln!(
                     text,
-                    "waves    {}, {largest} at most at a time; no order needs fewer than {}",
+                    "waves    {}, up to {} at a time (best possible: {})",
                     waves.waves.len(),
+                    counted(largest, "node"),
                     waves.bound.waves
                 ),
-                None => writeln!(text, "waves    none, as things are"),
+                None => writeln!(text, "waves    none: no node can run now"),
             };
             let _ = writeln!(text, "limit    {}", waves.bound.bottleneck.text());
         }
@@ -122,7 +124,7 @@ impl PlanView<'_> {
             }
         }
         if !waves.held.is_empty() {
-            let _ = writeln!(text, "\nnot started as things are: {}", waves.held.len());
+            let _ = writeln!(text, "\nblocked now: {}", counted(waves.held.len(), "node"));
             let shown =
                 if self.verbose { waves.held.len() } else { MAX_NAMED_NODES.min(waves.held.len()) };
             for (node, reason) in &waves.held[..shown] {
@@ -199,12 +201,12 @@ impl PlanView<'_> {
     fn dc_order_text(&self) -> &'static str {
         match (self.created.topology.data_centers().len(), self.created.policy.dc_parallel) {
             (1, _) => "one data center",
-            (_, true) => "data centers at the same time",
+            (_, true) => "data centers in parallel",
             // A component's groups come first, whatever data centers they have.
             (_, false) if self.created.strategy.is_some() => {
-                "one data center of a group after the other"
+                "one data center at a time within each group"
             }
-            (_, false) => "one data center after the other",
+            (_, false) => "one data center at a time",
         }
     }
 
@@ -228,12 +230,12 @@ impl PlanView<'_> {
 pub(crate) fn guarantee_text(created: &JobDefinition) -> String {
     let policy = &created.policy;
     match (policy.observes(), policy.unguarded) {
-        _ if policy.keeps_serving => "every node serving; no node counts as out".into(),
+        _ if policy.keeps_serving => "availability: every node keeps serving".into(),
         (false, _) if policy.affects_clients() => {
-            "every node serving; no replica works for two at once".into()
+            "availability: every node keeps serving, with one task per replica at a time".into()
         }
         (false, _) => "nothing: the command has no impact".into(),
-        (true, true) => "nothing: strategy all was given by hand".into(),
+        (true, true) => "nothing: --strategy all turns off the quorum check".into(),
         (true, false) => policy.guarantee.text(),
     }
 }

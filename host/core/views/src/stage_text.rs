@@ -2,11 +2,12 @@
 use crate::{
     column_layout::table,
     counted,
+    phase_word::phase_word,
     time_format::{date_time, duration, timestamp},
 };
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
-use quorate_schedule::{Impact, NodePhase, Policy, StagePolicy, StopCause};
+use quorate_schedule::{Impact, JobEnd, NodePhase, Policy, StagePolicy, StopCause};
 use serde_json::{Value, json};
 
 pub(crate) fn impact_text(impact: Impact) -> &'static str {
@@ -22,10 +23,11 @@ pub(crate) fn impact_text(impact: Impact) -> &'static str {
 pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
     let StagePolicy { planned, impact, gates, .. } = &policy.stages[index];
     let name = &planned.name;
-    let impact = if planned.claims { "takes turns on replicas" } else { impact_text(*impact) };
+    let impact =
+        if planned.claims { "one task per replica at a time" } else { impact_text(*impact) };
     let stops = |until: &str| match policy.is_stage_approved(index) {
-        true => "--yes-through passes this".to_owned(),
-        false => format!("the job stops first, until {until}"),
+        true => "approved by --yes-through".to_owned(),
+        false => format!("the job stops before this stage until you {until}"),
     };
     let gates: Vec<String> = gates.iter().map(ToString::to_string).collect();
     let only = |what: &str, stage: &Option<String>| {
@@ -33,15 +35,18 @@ pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
     };
     let more = [
         Some(planned.summary.clone()).filter(|summary| !summary.is_empty()),
-        only("had something to do", &planned.select.done_of),
+        only("were done", &planned.select.done_of),
         only("failed", &planned.select.failed_of),
-        (!gates.is_empty()).then(|| format!("gates: {}", gates.join(", "))),
-        planned.pause.as_ref().map(|text| format!("pause ({}): {text}", stops("`continue`"))),
+        (!gates.is_empty()).then(|| format!("health checks: {}", gates.join(", "))),
+        planned
+            .pause
+            .as_ref()
+            .map(|text| format!("pause ({}): {text}", stops("run `quorate continue`"))),
         planned.no_way_back.as_ref().map(|text| {
-            format!("NO WAY BACK ({}): {text}", stops(&format!("--yes-through {name}")))
+            format!("IRREVERSIBLE ({}): {text}", stops(&format!("pass --yes-through {name}")))
         }),
         (planned.soak_ms > 0)
-            .then(|| format!("soak: {} after the stage before", duration(planned.soak_ms))),
+            .then(|| format!("soak: {} after the previous stage", duration(planned.soak_ms))),
     ];
     let head = format!("{}. {name}  {extent}, {impact}", index + 1);
     [head]
@@ -59,7 +64,7 @@ pub(crate) fn position_text(view: &JobView, now: u64) -> Option<String> {
         return Some(format!("stage {started} of {all}, {}", job.stage()?.planned.name));
     };
     let soak = job.soaks_until().filter(|until| *until > now);
-    let soak = soak.map(|until| format!(", which begins no sooner than {} UTC", date_time(until)));
+    let soak = soak.map(|until| format!(", soaking until {} UTC", date_time(until)));
     Some(format!(
         "before stage {} of {all}, {}{}",
         started + 1,
@@ -72,7 +77,7 @@ pub(crate) fn position_text(view: &JobView, now: u64) -> Option<String> {
 pub(crate) fn stage_started_text(view: &JobView, nodes: usize, now: u64) -> Option<String> {
     let (position, summary) = (position_text(view, now)?, &view.job.stage()?.planned.summary);
     Some(match nodes {
-        0 => format!("{position}: no node takes part"),
+        0 => format!("{position}: no nodes selected"),
         _ if summary.is_empty() => format!("{position}, on {}", counted(nodes, "node")),
         _ => format!("{position}, on {}: {summary}", counted(nodes, "node")),
     })
@@ -85,17 +90,17 @@ pub(crate) fn stopped_between_stages_text(view: &JobView, job: &str) -> Option<S
     view.job.next_stage().filter(|_| is_between)?;
     let (why, flag) = match view.job.stopping()? {
         StopCause::NoWayBack { stage, text } => {
-            (format!("no way back: {text}"), format!(" --yes-through {stage}"))
+            (format!("irreversible: {text}"), format!(" --yes-through {stage}"))
         }
         StopCause::BeforeStage { text, .. } => (text.clone(), String::new()),
         other => (other.to_string(), String::new()),
     };
     let (position, why) = (position_text(view, view.last_record_at)?, why.trim_end_matches(';'));
-    Some(format!("stopped {position}: {why}; go on with `quorate continue {job}{flag}`"))
+    Some(format!("stopped {position}: {why}; continue with `quorate continue {job}{flag}`"))
 }
 
 /// Returns the phase of each node in the stage at this index.
-fn phases(view: &JobView, index: usize) -> Vec<(NodeId, NodePhase)> {
+pub(crate) fn phases(view: &JobView, index: usize) -> Vec<(NodeId, NodePhase)> {
     let Some(run) = view.job.stages().get(index) else { return Vec::new() };
     let present = |node: &NodeId| view.job.nodes().get(node).filter(|_| run.ended_at.is_none());
     run.nodes.iter().map(|(id, phase)| (*id, present(id).map_or(*phase, |it| it.phase))).collect()
@@ -115,19 +120,11 @@ pub(crate) fn dropped_targets(view: &JobView) -> Vec<&str> {
     dropped.map(|node| view.key(*node).0.as_str()).collect()
 }
 
-/// Says which stage a count of nodes is of; empty in a job without stages.
-pub(crate) fn counted_stage_suffix(view: &JobView) -> String {
-    let stages = &view.job.policy().stages;
-    let index = view.job.stages().iter().rposition(|run| !run.nodes.is_empty());
-    let render = |index: usize| {
-        format!(
-            " (nodes of stage {} of {}, {})",
-            index + 1,
-            stages.len(),
-            stages[index].planned.name
-        )
-    };
-    index.map(render).unwrap_or_default()
+/// Says in brackets which stage a job has reached; empty if it has no stages or is complete.
+pub(crate) fn position_suffix(view: &JobView) -> String {
+    let is_complete = view.job.end() == Some(&JobEnd::Completed);
+    let position = position_text(view, view.last_record_at).filter(|_| !is_complete);
+    position.map(|position| format!(" ({position})")).unwrap_or_default()
 }
 
 /// Renders one line for each stage of a job.
@@ -144,12 +141,12 @@ pub(crate) fn stages_table(view: &JobView) -> String {
         ];
         let count = |phase: NodePhase| {
             let count = phases.iter().filter(|(_, is)| *is == phase).count();
-            (count > 0).then(|| format!("{count} {}", phase.as_str()))
+            (count > 0).then(|| format!("{count} {}", phase_word(phase)))
         };
         let run = view.job.stages().get(index);
         let took = run.and_then(|run| Some(duration(run.ended_at?.saturating_sub(run.started_at))));
         let more = match (run, &stage.planned.no_way_back, &stage.planned.pause) {
-            (None, Some(text), _) => format!("no way back: {text}"),
+            (None, Some(text), _) => format!("irreversible: {text}"),
             (None, None, Some(text)) => format!("pause: {text}"),
             _ => all.into_iter().filter_map(count).collect::<Vec<_>>().join(", "),
         };

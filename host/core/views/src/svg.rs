@@ -5,7 +5,7 @@
 //! tokens, because arcs that are too narrow to draw are merged.
 mod rings;
 
-use crate::{TopologyView, cluster_warnings::findings, counted, topology::NodeRow};
+use crate::{TopologyView, counted, topology::NodeRow};
 use quorate_ring::{DataCenter, Liveness, NodeMode, NodeStatus};
 use std::{collections::BTreeMap, fmt::Write as _};
 
@@ -42,15 +42,11 @@ const STYLE: &str = "\
 
 /// Class, border, meaning.
 const LEGEND: [(&str, &str, &str); 5] = [
-    ("c0", "", "a node that is up, in the colour of its rack, and its slack: how many more"),
-    ("back", "", "members its tightest replica set bears out"),
-    (
-        "c0 zero",
-        ZERO_SLACK_BORDER,
-        "slack 0: no further member may go out; marked inside of the ring",
-    ),
-    ("out", "", "a node that is out; marked outside of the ring"),
-    ("c0", JOINING_BORDER, "a node that joins: its tokens aren't on the ring yet"),
+    ("c0", "", "node that is up, in the colour of its rack, with the number of further"),
+    ("back", "", "failures that its most exposed replica set tolerates"),
+    ("c0 zero", ZERO_SLACK_BORDER, "tolerates no further failure; marked inside the ring"),
+    ("out", "", "unavailable node; marked outside the ring"),
+    ("c0", JOINING_BORDER, "joining node; its tokens are not on the ring yet"),
 ];
 const ZERO_SLACK_BORDER: &str = " stroke-width=\"2.5\"";
 const JOINING_BORDER: &str = " fill-opacity=\"0.4\" stroke=\"#888\" stroke-dasharray=\"4 3\"";
@@ -105,7 +101,7 @@ impl TopologyView<'_> {
             escape_xml(self.topology.cluster.as_str())
         );
         let text = format!(
-            "{} in {}, {}, {}; {} kept; {other} not UN, {zero} of the others with slack 0",
+            "{} in {}, {}, {}; protects {}; {other} not UN, {zero} up with no failure tolerated",
             counted(all().count(), "node"),
             counted(rows.len(), "data center"),
             counted(self.topology.ring.owned().len(), "token"),
@@ -128,7 +124,7 @@ impl TopologyView<'_> {
             y += LINE_HEIGHT + 4.0;
         }
         y += LINE_HEIGHT;
-        let found = findings(self.topology, self.guard, self.policy);
+        let found = self.findings();
         let lines: Vec<String> = found.iter().flat_map(|finding| wrap_finding(finding)).collect();
         let fits = if lines.len() > FINDING_LINES { FINDING_LINES - 1 } else { lines.len() };
         for line in &lines[..fits] {
@@ -136,7 +132,7 @@ impl TopologyView<'_> {
             y += LINE_HEIGHT;
         }
         if fits < lines.len() {
-            draw_text(body, "soft", SIDEBAR_X, y, "… the table and the JSON have all of it");
+            draw_text(body, "soft", SIDEBAR_X, y, "… more findings: see the text or JSON output");
         }
     }
 }
@@ -146,7 +142,7 @@ fn draw_nodes(body: &mut String, centers: &BTreeMap<&DataCenter, Vec<NodeRow<'_>
     let all = || centers.values().flatten();
     let longest = all().map(|row| row.node.address.to_string().len()).max().unwrap_or(0);
     let (wide, high) = match all().count() <= MAX_LABELLED_NODES {
-        true => ((longest as f64 * CHAR_WIDTH + 14.0).max(96.0), 38.0),
+        true => ((longest as f64 * CHAR_WIDTH + 14.0).max(108.0), 38.0),
         false => (20.0, 18.0),
     };
     let mut top = NODES_Y;
@@ -223,7 +219,7 @@ fn draw_node(
     );
     if h > 20.0 {
         let slack = match row.slack {
-            Some(slack) => format!("{}  slack {slack}", row.node.status),
+            Some(slack) => format!("{}  tolerates {slack}", row.node.status),
             None => row.node.status.to_string(),
         };
         draw_text(body, ink, x + 6.0, y + 14.0, &row.node.address.to_string());
@@ -255,9 +251,9 @@ fn tooltip(row: &NodeRow<'_>) -> String {
     }
     match row.slack {
         Some(slack) => {
-            let _ = write!(text, ", slack {slack}");
+            let _ = write!(text, ", failures tolerated: {slack}");
         }
-        None => text.push_str(", in no guarded replica set"),
+        None => text.push_str(", no replica of a protected keyspace"),
     }
     text
 }

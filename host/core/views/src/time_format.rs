@@ -1,4 +1,4 @@
-//! Formats times and durations.
+//! Formats times and durations, and parses the times that `jobs` prints.
 
 /// A time of day in UTC: `02:51:07Z`.
 pub fn clock_time(unix_ms: u64) -> String {
@@ -17,9 +17,22 @@ pub fn timestamp(unix_ms: u64) -> String {
 }
 
 /// A date in UTC: `2001-02-03`.
-fn date(unix_ms: u64) -> String {
+pub(crate) fn date(unix_ms: u64) -> String {
     let epoch = jiff::civil::date(1970, 1, 1);
     epoch.saturating_add(core::time::Duration::from_millis(unix_ms)).to_string()
+}
+
+/// Parses `2001-02-03` or `2001-02-03 04:05`, in UTC, into milliseconds since 1970. Returns `None`
+/// for other texts, and for times before 1970.
+pub fn parse_date_time(text: &str) -> Option<u64> {
+    // The parser accepts an offset or a time zone and ignores it, which would shift the time.
+    let time = text.get(10..)?;
+    if time.contains(['+', '-', '[']) {
+        return None;
+    }
+    let parsed: jiff::civil::DateTime = text.strip_suffix('Z').unwrap_or(text).parse().ok()?;
+    let epoch = jiff::civil::date(1970, 1, 1).at(0, 0, 0, 0);
+    parsed.duration_since(epoch).as_millis().try_into().ok()
 }
 
 /// A duration: `0.4s`, `12s`, `3m05s`, `2h07m`, `3d04h`.
@@ -45,6 +58,16 @@ mod tests {
         assert_eq!(date_time(981_173_106_000), "2001-02-03 04:05");
         assert_eq!(clock_time(981_173_106_000), "04:05:06Z");
         assert_eq!(timestamp(981_173_106_007), "2001-02-03T04:05:06.007Z");
+    }
+
+    #[test]
+    fn parses_only_utc_dates_and_times() {
+        assert_eq!(parse_date_time("2000-02-29"), Some(951_782_400_000));
+        assert_eq!(parse_date_time("2001-02-03 04:05"), Some(981_173_100_000));
+        assert_eq!(parse_date_time("2001-02-03T04:05:06.007Z"), Some(981_173_106_007));
+        for text in ["", "today", "2001-02-30", "1969-12-31", "2001-02-03T04:05+02:00"] {
+            assert_eq!(parse_date_time(text), None, "{text}");
+        }
     }
 
     #[test]

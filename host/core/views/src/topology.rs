@@ -3,7 +3,7 @@ mod range_list;
 mod ring_share;
 
 use crate::{
-    cluster_warnings::{findings, observed_outages},
+    cluster_warnings::{findings, observed_outages, with_fix},
     counted,
 };
 use quorate_ring::{DataCenter, Keyspace, Node, NodeId, Replication, Topology};
@@ -109,7 +109,7 @@ impl TopologyView<'_> {
             all().count(),
             counted(rows.len(), "data center"),
         );
-        let _ = writeln!(text, "keeps        {}", self.policy.guarantee.text());
+        let _ = writeln!(text, "protects     {}", self.policy.guarantee.text());
         let mut cells: Vec<[String; 7]> = all().map(row_cells).collect();
         cells.insert(0, HEADINGS.map(str::to_owned));
         let widths: [usize; 7] = std::array::from_fn(|at| {
@@ -136,8 +136,9 @@ impl TopologyView<'_> {
         text
     }
 
-    fn findings(&self) -> Vec<String> {
-        let mut found = findings(self.topology, self.guard, self.policy);
+    pub(crate) fn findings(&self) -> Vec<String> {
+        let found = findings(self.topology, self.guard, self.policy);
+        let mut found: Vec<String> = found.iter().map(|it| with_fix(self.topology, it)).collect();
         found.extend(self.view_findings.iter().cloned());
         found
     }
@@ -154,8 +155,8 @@ impl TopologyView<'_> {
         let mut text = String::new();
         for ((_, replication, guarded), names) in folded {
             let guarded = match guarded {
-                Ok(level) => format!("kept at {level}"),
-                Err(why) => format!("not guarded: {why}"),
+                Ok(level) => format!("protected at {level}"),
+                Err(why) => format!("not protected: {why}"),
             };
             let more = match names.len().saturating_sub(MAX_NAMED_KEYSPACES) {
                 0 => String::new(),
@@ -177,13 +178,13 @@ impl TopologyView<'_> {
             return Ok(group.level);
         }
         Err(match &keyspace.replication {
-            Replication::Local => "every node has its own",
-            Replication::Meta(_) => "the members of the metadata service aren't known",
-            _ if guarantee.level_of(keyspace).is_some() => "no node holds it",
-            Replication::Everywhere => "every node holds all of it",
-            _ if keyspace.is_guarded() => "--keyspace names others",
+            Replication::Local => "local to each node",
+            Replication::Meta(_) => "the members of the metadata service are unknown",
+            _ if guarantee.level_of(keyspace).is_some() => "it has no replicas",
+            Replication::Everywhere => "replicated to every node",
+            _ if keyspace.is_guarded() => "not listed in --keyspace",
             _ if keyspace.name.as_str() == "system_auth" => "too few replicas",
-            _ => "no client waits for it",
+            _ => "clients do not depend on it",
         })
     }
 
@@ -224,7 +225,8 @@ impl TopologyView<'_> {
     }
 }
 
-const HEADINGS: [&str; 7] = ["RACK", "ADDRESS", "STATE", "VERSION", "TOKENS", "SHARE", "SLACK"];
+const HEADINGS: [&str; 7] =
+    ["RACK", "ADDRESS", "STATE", "VERSION", "TOKENS", "SHARE", "FAILURES TOLERATED"];
 
 fn row_cells(row: &NodeRow<'_>) -> [String; 7] {
     [

@@ -2,6 +2,7 @@
 use crate::{
     event_lines::{confirmation_text, timeout_text},
     job_progress::interrupted_text,
+    phase_word::phase_word,
     stage_text::position_text,
     timestamp,
 };
@@ -113,11 +114,11 @@ pub fn explain(
     let key = view.key(node);
     let text = match view.job.nodes().contains_key(&node) {
         true => node_state_text(view, node, reason, now, running),
-        false if view.job.is_dropped(node) => format!("{key} was skipped, and is left out"),
+        false if view.job.is_dropped(node) => format!("{key} was skipped for the rest of the job"),
         false if view.job.next_stage().is_some() => {
-            format!("{key} waits for a stage that selects it")
+            format!("{key} is waiting for a later stage")
         }
-        false => format!("{key} takes no part in the last stage"),
+        false => format!("{key} is not part of the last stage"),
     };
     let stops = view.job.stopping().filter(|_| reason.is_none()).map(|cause| format!("; {cause}"));
     format!("{text} ({position}{})", stops.unwrap_or_default())
@@ -132,13 +133,13 @@ fn node_state_text(
 ) -> String {
     let key = view.key(node);
     let Some(run) = view.job.nodes().get(&node) else {
-        return format!("{key} is no target of this job");
+        return format!("{key} is not a target of this job");
     };
     if let (NodePhase::Waiting, Some(reason)) = (run.phase, reason) {
-        return format!("{key} waits: {}", reason.text(view.job.topology()));
+        return format!("{key} is waiting: {}", reason_with_range(view.job.topology(), reason));
     }
     if run.phase == NodePhase::Waiting {
-        return format!("{key} waits for its turn: nothing else holds it now");
+        return format!("{key} is waiting for its turn; nothing blocks it now");
     }
     if run.phase == NodePhase::Running && !running {
         return format!("{key} was {}", interrupted_text(view, node));
@@ -154,20 +155,39 @@ fn node_state_text(
         }
         (_, Some(Outcome::Failed { message, .. })) => {
             let is_out = crate::rolled_back_nodes::is_still_out(view, run);
-            format!(": {message}{}", if is_out { "; it is still out" } else { "" })
+            format!(": {message}{}", if is_out { "; still unavailable" } else { "" })
         }
         (NodePhase::Failed, None) => {
-            let out = if run.out { "; it is still out" } else { "" };
+            let out = if run.out { "; still unavailable" } else { "" };
             format!(": {}{out}", timeout_text(view, node, run))
         }
         (NodePhase::Running, _) if view.job.stage().is_some() => {
-            let held = reason
-                .map(|it| format!("; its next claim waits: {}", it.text(view.job.topology())));
+            let held = reason.map(|it| {
+                format!(
+                    "; waiting for a replica lock: {}",
+                    reason_with_range(view.job.topology(), it)
+                )
+            });
             view.progress.get(&node).map(|it| format!(": {it}")).into_iter().chain(held).collect()
         }
         _ => String::new(),
     };
-    format!("{key} is {}{more}", run.phase.as_str())
+    match run.phase {
+        NodePhase::Failed => format!("{key} failed{more}"),
+        NodePhase::Confirming => format!("{key} is being verified{more}"),
+        phase => format!("{key} is {}{more}", phase_word(phase)),
+    }
+}
+
+/// Describes a reason together with the token range that it is about, if it has one.
+fn reason_with_range(topology: &Topology, reason: &HoldReason) -> String {
+    let mut text = reason.text(topology);
+    if let HoldReason::ReplicaSet(set) = reason
+        && let Some((start, end)) = &set.range
+    {
+        text.push_str(&format!("; token range ({start}, {end}] at {}", set.level));
+    }
+    text
 }
 
 /// [`explain`] as JSON: `job`, `node`, `state`, and `reason` where it waits.

@@ -20,12 +20,12 @@ pub fn ranges_text(topology: &Topology, keyspace: &Keyspace) -> String {
             let _ = write!(text, " {name}");
         });
         if !held.pending.is_empty() {
-            let _ = write!(text, "  to come: {}", addresses(topology, held.pending).join(" "));
+            let _ = write!(text, "  pending: {}", addresses(topology, held.pending).join(" "));
         }
         text.push('\n');
     });
     doubts(topology, keyspace).for_each(|doubt| {
-        let _ = writeln!(text, "in doubt: {}", doubt.describe(topology));
+        let _ = writeln!(text, "mismatch: {}", doubt.describe(topology));
     });
     text
 }

@@ -1,10 +1,12 @@
 //! Snapshot tests of the board and the event lines.
 
 use quorate_fixtures::{ClusterFixture, view_of};
-use quorate_journal::{JobView, JournalEntry, LogLevel, Record};
+use quorate_journal::{ActionClose, ActionId, Exit, JobView, JournalEntry, LogLevel, Record};
 use quorate_ring::{ClusterName, KeyspaceName, NodeId, NodeStatus};
 use quorate_schedule::{GateFailure, HoldReason, JobId, Outcome, Policy, Transition};
-use quorate_views::{Board, LiveStatus, Palette, event_line, job_report, waiting_lines};
+use quorate_views::{
+    Board, LiveStatus, Palette, Timeline, TimelineExtent, event_line, job_report, waiting_lines,
+};
 use std::collections::BTreeMap;
 
 /// Two data centers of two racks with `per_rack` nodes each.
@@ -171,4 +173,60 @@ fn colours_do_not_change_text() {
     }
     plain.push_str(&rest);
     assert_eq!(plain, draw(Palette::Plain));
+}
+
+#[test]
+fn initial_warnings_shrink_to_one_line() {
+    let mut view = view(1);
+    for text in ["first thing", "second thing"] {
+        apply_record(&mut view, 1_000_000, Record::Warning { text: text.into() });
+    }
+    apply_record(&mut view, 1_002_000, Record::Warning { text: "news".into() });
+    let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: None };
+    let draw = |now| board.draw(&view, &LiveStatus::default(), now).join("\n");
+    assert!(draw(1_003_000).contains("first thing"));
+    let later = draw(1_060_000);
+    assert!(later.ends_with("  news\n  2 warnings: see `quorate show 2rwq63lq`"), "{later}");
+    assert!(job_report(&view, true).contains("warning  first thing\nwarning  second thing\n"));
+}
+
+#[test]
+fn lines_hide_probes_and_internal_codes() {
+    let (mut view, node) = (view(1), NodeId(0));
+    apply_step(&mut view, 1_000_000, Transition::Started { node, attempt: 1, generation: None });
+    let (job, key) = (view.definition.job.clone(), view.key(node).clone());
+    let action =
+        ActionId { job, node: key, stage: "main".into(), attempt: 1, seq: 15, nonce: None };
+    let intended = Record::Intended {
+        action: action.clone(),
+        node,
+        digest: "00".into(),
+        summary: "nodetool info".into(),
+        first_try: None,
+        details: None,
+    };
+    apply_record(&mut view, 1_000_000, intended);
+    let record = Record::Finished { action, node, close: ActionClose::Exited(Exit::Code(1)) };
+    assert_eq!(apply_record(&mut view, 1_000_000, record.clone()), None);
+    let verbose = event_line(&view, &JournalEntry { at: 0, record }, 1).unwrap();
+    assert_eq!(verbose, "00:00:00Z 10.0.0.0 `nodetool info` ended with exit status 1");
+    let outcome = Outcome::Failed { code: "exit".into(), message: "stop: exit status 3".into() };
+    let line = apply_step(&mut view, 1_000_600, Transition::Ended { node, outcome }).unwrap();
+    assert!(line.ends_with(" failed after 0.6s: stop: exit status 3"), "{line}");
+}
+
+#[test]
+fn short_timeline_is_bounded_and_dated() {
+    let created = Record::Created(Box::new(view(1).definition));
+    let progress =
+        |step| Record::Progress { node: NodeId(0), text: format!("step {step}"), count: None };
+    let records = [created].into_iter().chain((1..=30).map(progress));
+    let entry = |(hour, record): (u64, Record)| JournalEntry { at: hour * 3_600_000, record };
+    let records: Vec<_> = (0..).zip(records).map(entry).collect();
+    let text = |extent| Timeline::from_journal(&records, extent).unwrap().text();
+    let short = text(TimelineExtent::Recent);
+    assert!(short.starts_with("timeline (last 20 of 31 events; "), "{short}");
+    assert!(short.contains("step 23\n1970-01-02\n00:00:00Z 10.0.0.0 step 24\n"), "{short}");
+    assert!(!short.contains("step 10\n"), "{short}");
+    assert_eq!(text(TimelineExtent::Full).matches(" step ").count(), 30);
 }

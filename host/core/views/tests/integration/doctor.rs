@@ -48,7 +48,7 @@ fn render(topology: &Topology, preflight: &PreflightReport) -> String {
         preflight,
         issues: &found,
         unsettled: &unsettled,
-        notes: &["shop bears no replica out".into()],
+        notes: &["shop tolerates no unavailable replica".into()],
     };
     format!("{}\n{}\n", view.text(), serde_json::to_string_pretty(&view.json()).unwrap())
 }

@@ -344,7 +344,7 @@ fn detailed_events_need_verbosity() {
         event_json(&view, &JournalEntry { at: START, record: of_strategy.clone() }, 0).unwrap();
     assert!(event.get("node").is_none() && event["level"] == "warn");
     let line = event_line(&view, &JournalEntry { at: START, record: of_strategy }, 0).unwrap();
-    assert!(line.ends_with(" the strategy: warning: no rack"), "{line}");
+    assert!(line.ends_with(" strategy: warning: no rack"), "{line}");
 }
 
 #[test]

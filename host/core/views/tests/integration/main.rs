@@ -4,6 +4,7 @@
 mod board;
 mod doctor;
 mod events;
+mod folded_output;
 mod reasons;
 mod rollback;
 mod snapshot;

@@ -330,8 +330,20 @@ fn narrow_board_still_names_out_nodes() {
     let live = LiveStatus { holds, ..LiveStatus::default() };
     let board = Board { width: 60, height: 24, paint: Palette::Plain, selected: None };
     let drawn = board.draw(&view, &live, NOW);
-    assert!(drawn.iter().any(|line| line.ends_with("  10.0.0.0 is running")), "{drawn:#?}");
+    assert!(drawn.iter().any(|line| line.starts_with("    10.0.0.0 is ")), "{drawn:#?}");
     assert!(drawn.iter().all(|line| line.chars().count() <= 60));
+}
+
+#[test]
+fn board_has_quorum_first_and_only_explain_has_tokens() {
+    let mut view = view(&three_nodes(), policy(Strategy::Quorum), vec![started(0)], true);
+    let holds: Vec<_> = view.job.explain(NOW).into_iter().collect();
+    let explained = explain(&view, holds[0].0, Some(&holds[0].1), NOW, true);
+    assert_eq!(explained.matches("range (200, 0]").count(), 1, "{explained}");
+    let live = LiveStatus { holds, ..LiveStatus::default() };
+    let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: None };
+    let drawn = board.draw(&view, &live, NOW).join("\n");
+    assert!(drawn.contains("waiting: needs 2 of 3 ") && !drawn.contains("(200"), "{drawn}");
 }
 
 #[test]
@@ -341,7 +353,7 @@ fn interrupted_node_is_not_shown_as_running() {
     let said = |running| explain(&view, NodeId(0), None, NOW, running);
     assert_eq!(said(true), "10.0.0.0 is running");
     let cut_off =
-        format!("left while its command ran; `quorate continue {}` goes", view.definition.job);
+        format!("was interrupted; continue with `quorate continue {}`", view.definition.job);
     assert!(said(false).contains(&cut_off), "{}", said(false));
 }
 
@@ -356,7 +368,7 @@ fn timeout_during_reboot_gives_recovery_hint() {
     }
     let told = explain(&view, NodeId(0), None, NOW, false);
     assert!(
-        told.contains("when it is back, start its Cassandra; --retry-failed reboots it again"),
+        told.contains("start Cassandra when the node is back; --retry-failed would reboot it"),
         "{told}"
     );
 }

@@ -53,6 +53,7 @@ fn views_name_stage_and_point_of_no_return() {
     };
     view.apply(&JournalEntry { at: 3_000, record }).unwrap();
     shown.push(draw(&view));
+    assert!(job_report(&view, true).contains("\nprogress 25 % of this stage\n"));
     let cause = StopCause::NoWayBack { stage: "roll".into(), text: "files are rewritten".into() };
     let (outcome, end) = (Outcome::Done("fine".into()), JobEnd::Stopped { left: 3 });
     apply(
@@ -92,4 +93,37 @@ fn end_line_offers_retry_for_node_lacking_data() {
     let cure = format!("--retry {}`", view.key(node));
     assert!(line.contains("may lack data") && line.contains(&cure), "{line}");
     assert!(!line.contains("skip"), "{line}");
+}
+
+/// Returns the transitions of a whole stage in which every node has this result.
+fn stage_on(nodes: &[NodeId], result: &str) -> Vec<Transition> {
+    let mut steps = vec![Transition::StageStarted { nodes: nodes.iter().copied().collect() }];
+    for node in nodes.iter().copied() {
+        steps.push(Transition::Started { node, attempt: 1, generation: None });
+        steps.push(Transition::Ended { node, outcome: Outcome::Done(result.into()) });
+    }
+    steps.push(Transition::StageEnded);
+    steps
+}
+
+#[test]
+fn totals_span_stages_and_end_line_names_the_tag() {
+    let stages = json!([
+        {"name": "canary", "impact": "none", "once": true},
+        {"name": "rest", "impact": "none", "select": {"rest-of": "canary"}},
+    ]);
+    let topology = ClusterFixture::new("dc1 r1 3").shop_keyspace().topology();
+    let mut view = view_of(created_record(topology, with_stages(Policy::default(), stages)), 0);
+    let totals = |view: &JobView| {
+        let counts = &job_json(view, false)["total_counts"];
+        ["done", "waiting", "targets"].map(|name| counts[name].as_u64().unwrap())
+    };
+    assert_eq!(totals(&view), [0, 3, 3]);
+    apply(&mut view, stage_on(&[NodeId(0)], "fine"));
+    assert_eq!(totals(&view), [1, 2, 3]);
+    apply(&mut view, stage_on(&[NodeId(1), NodeId(2)], "backed up as nightly-k1: 9 files"));
+    assert_eq!(totals(&view), [3, 0, 3]);
+    assert_eq!(job_json(&view, false)["counts"]["done"], 2);
+    let line = end_line(&view, Some(&JobEnd::Completed));
+    assert!(line.ends_with("s; backed up as nightly-k1"), "{line}");
 }

@@ -58,7 +58,8 @@ fn json_matches_snapshot_and_findings() {
     let json = render(&topology, &Policy::default(), |view| view.json());
     assert_snapshot("topology.json", &format!("{json:#}\n"));
     assert_eq!(json["format"], 1);
-    assert_eq!(json["findings"], json!(findings_of(&topology, &Policy::default())));
+    let found = findings_of(&topology, &Policy::default());
+    assert_eq!(json["findings"].as_array().unwrap().len(), found.len());
     let nodes = json["nodes"].as_array().unwrap();
     for dc in ["dc1", "dc2"] {
         let of = nodes.iter().filter(|node| node["data_center"] == dc);
@@ -179,11 +180,11 @@ fn ranges_show_pending_replicas_and_doubts() {
     };
     let to_come = json!(["10.0.0.4"]);
     assert!(json(0)["ranges"].as_array().unwrap().iter().any(|range| range["pending"] == to_come));
-    assert!(ranges_text(&topology, &topology.keyspaces[0]).contains("  to come: 10.0.0.4\n"));
+    assert!(ranges_text(&topology, &topology.keyspaces[0]).contains("  pending: 10.0.0.4\n"));
     for (number, doubts) in [(0, 1), (1, 1), (2, 0)] {
         assert_eq!(json(number)["doubts"].as_array().unwrap().len(), doubts);
         let text = ranges_text(&topology, &topology.keyspaces[number]);
-        assert_eq!(text.lines().filter(|line| line.starts_with("in doubt: ")).count(), doubts);
+        assert_eq!(text.lines().filter(|line| line.starts_with("mismatch: ")).count(), doubts);
     }
     assert_one_finding(&topology, &Policy::default(), &["describering"]);
     let range = topology.mismatches[0].ranges[0].clone();
@@ -206,7 +207,7 @@ fn keyspaces_without_tolerance_are_reported_once() {
     assert_one_finding(
         &cluster.topology(),
         &policy,
-        &["bears no replica out", "with 5 more keyspaces"],
+        &["tolerates no unavailable replica", "5 other keyspaces"],
     );
     // All but one are accepted: that one is named, and no other counted.
     let mut accepting = Policy::default();
@@ -214,11 +215,11 @@ fn keyspaces_without_tolerance_are_reported_once() {
         accepting.guarantee.accepted_outages.insert(KeyspaceName::new(format!("cache{number}")));
     }
     let found = findings_of(&cluster.topology(), &accepting);
-    assert!(found[0].starts_with("shop (RF 2") && !found[0].contains("more"), "{found:#?}");
+    assert!(found[0].starts_with("shop (RF 2") && !found[0].contains("other"), "{found:#?}");
     accepting.guarantee.accepted_outages.insert(KeyspaceName::new("shop"));
     assert_eq!(self::findings_of(&cluster.topology(), &accepting), [""; 0]);
     let lone = ClusterFixture::new("dc1 r1 1").keyspace("shop", "dc1=3").topology();
-    assert_one_finding(&lone, &policy, &["shop (RF 3 in dc1)", "its one node"]);
+    assert_one_finding(&lone, &policy, &["shop (RF 3 in dc1)", "its only node"]);
 }
 
 #[test]
@@ -228,7 +229,7 @@ fn accepted_keyspace_is_omitted_from_its_group() {
     let mut policy = Policy::default();
     policy.guarantee.accepted_outages.insert(KeyspaceName::new("aged"));
     let found = findings_of(&cluster.topology(), &policy);
-    assert!(found[0].starts_with("shop (RF 1") && !found[0].contains("more"), "{found:#?}");
+    assert!(found[0].starts_with("shop (RF 1") && !found[0].contains("other"), "{found:#?}");
 }
 
 #[test]
@@ -237,13 +238,11 @@ fn reports_replication_status_and_schema_findings() {
     let topology = shop();
     assert_one_finding(&topology, &policy, &["old is replicated to dc9, which has no node"]);
     assert_one_finding(&topology, &policy, &["simple is replicated by SimpleStrategy"]);
-    assert_one_finding(
-        &topology,
-        &policy,
-        &[
-            "ALTER KEYSPACE system_auth WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 3, 'dc2': 3};",
-        ],
-    );
+    let found = findings_of(&topology, &policy);
+    assert!(found.iter().any(|text| text.starts_with("system_auth") && text.len() < 78));
+    let fix = "ALTER KEYSPACE system_auth WITH replication = \
+               {'class': 'NetworkTopologyStrategy', 'dc1': 3, 'dc2': 3};";
+    assert!(render(&topology, &policy, |view| view.text()).contains(fix));
     assert_one_finding(&topology, &policy, &["10.0.0.4 of dc1 is DN"]);
     let mut versions = topology.clone();
     let address = versions.nodes[0].address;
@@ -253,17 +252,17 @@ fn reports_replication_status_and_schema_findings() {
     let well = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
     assert_eq!(findings_of(&well.topology(), &policy), [""; 0]);
     let quoted = ClusterFixture::new("it's r1 3").system_keyspaces().topology();
-    assert_one_finding(&quoted, &policy, &["'it''s': 3}"]);
+    assert!(render(&quoted, &policy, |view| view.text()).contains("'it''s': 3}"));
 }
 
 #[test]
 fn moving_node_is_reported_as_blocking_dc() {
     let cluster = ClusterFixture::new("dc1 r1 3, dc2 r1 3").shop_keyspace().status(1, "UM");
     let mut policy = Policy::default();
-    assert_one_finding(&cluster.topology(), &policy, &["no node of dc1", "10.0.0.1 moves"]);
+    assert_one_finding(&cluster.topology(), &policy, &["nodes of dc1 are blocked: 10.0.0.1 "]);
     policy.guarantee.allow_topology_change = true;
     let found = findings_of(&cluster.topology(), &policy);
-    assert!(!found.iter().any(|text| text.contains("is started")), "{found:#?}");
+    assert!(!found.iter().any(|text| text.contains("are blocked")), "{found:#?}");
 }
 
 #[test]

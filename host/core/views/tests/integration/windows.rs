@@ -26,12 +26,12 @@ fn plan_shows_start_time_and_window_overruns() {
     };
     let expected = "
 windows  --between '1970-01-02..1970-01-03 02:00-03:00 Europe/Berlin'
-starts   Fri 1970-01-02 02:00 CET; that window closes Fri 1970-01-02 03:00 CET
-fit      the job ends about Sat 1970-01-03 03:20 CET, if nodes take as long as before
+begins   Fri 1970-01-02 02:00 CET; that window closes Fri 1970-01-02 03:00 CET
+estimate the job ends about Sat 1970-01-03 03:20 CET, if nodes take as long as before
          1 node without a past duration, counted as the slowest
          2 nodes would still run when a window closes
          2 nodes would wait for a later window
-         1 node wouldn't start before the last window has passed
+         1 node would not fit into any window
 ";
     assert!(view.text().contains(expected), "{}", view.text());
     let windows = &view.json()["windows"];

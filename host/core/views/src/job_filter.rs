@@ -1,0 +1,29 @@
+//! Selects the jobs that `jobs` lists.
+use crate::{JobRow, job_progress::job_state_word};
+
+/// Conditions that a job must meet. An empty one lets every job pass.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JobFilter {
+    /// The job is in one of these states.
+    pub states: Vec<String>,
+    /// The name of its command.
+    pub command: Option<String>,
+    /// The name of its cluster.
+    pub cluster: Option<String>,
+    /// The earliest time of creation, in milliseconds since 1970.
+    pub since: Option<u64>,
+}
+
+impl JobFilter {
+    /// Returns `true` if the job meets every condition.
+    pub fn matches(&self, row: &JobRow<'_>) -> bool {
+        let (definition, state) = (&row.view.definition, job_state_word(row.view, row.running));
+        // The summary starts with the name as it was typed: `par` uses the component of `run`.
+        let command = definition.command.summary.split(' ').next();
+        let is_cluster = |name: &str| name == definition.topology.cluster.as_str();
+        (self.states.is_empty() || self.states.iter().any(|wanted| wanted == state))
+            && self.command.as_deref().is_none_or(|name| Some(name) == command)
+            && self.cluster.as_deref().is_none_or(is_cluster)
+            && self.since.is_none_or(|since| row.view.created_at >= since)
+    }
+}
