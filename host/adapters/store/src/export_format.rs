@@ -141,7 +141,7 @@ pub(crate) fn read_item(
         return Ok(None);
     }
     if text.last() != Some(&b'\n') {
-        return Err(invalid(&"it was cut, or has a line that is too long"));
+        return Err(invalid(&"the file is truncated, or has a line that is too long"));
     }
     let line = std::str::from_utf8(&text[..text.len() - 1]).map_err(|e| invalid(&e))?;
     let record =
@@ -149,7 +149,7 @@ pub(crate) fn read_item(
     let part = match record {
         Some(body) => ExportItem::Record(body.to_owned()),
         None => ExportItem::Other(serde_json::from_str(line).map_err(|error| {
-            invalid(&format!("it isn't a job that `quorate jobs export` wrote: {error}"))
+            invalid(&format!("not a file from `quorate jobs export`: {error}"))
         })?),
     };
     Ok(Some((part, text)))
@@ -195,15 +195,17 @@ pub(crate) fn copy_and_validate(
     let invalid = |what: &dyn std::fmt::Display| storage_error(name, what);
     let head = match read_item(from, name)? {
         Some((ExportItem::Other(ExportLine::Job(head)), text)) => (head, text),
-        _ => return Err(invalid(&"it isn't a job that `quorate jobs export` wrote")),
+        _ => return Err(invalid(&"not a file from `quorate jobs export`")),
     };
     let (ExportHeader { format, id: job }, text) = head;
     if format > FORMAT {
-        let what = format!("a newer quorate wrote it (format {format}, this one reads {FORMAT})");
+        let what =
+            format!("written by a newer quorate (format {format}; this version reads {FORMAT})");
         return Err(invalid(&what));
     }
     // It becomes the name of a directory.
-    quorate_journal::check_job_id(&job.0).map_err(|what| invalid(&format!("its id: {what}")))?;
+    quorate_journal::check_job_id(&job.0)
+        .map_err(|what| invalid(&format!("invalid job id: {what}")))?;
     let mut validator = ExportValidator {
         name,
         job,
@@ -217,14 +219,14 @@ pub(crate) fn copy_and_validate(
     to.write_all(&text).map_err(|e| invalid(&e))?;
     loop {
         let Some((part, text)) = read_item(from, name)? else {
-            return Err(invalid(&"it was cut: its end is missing"));
+            return Err(invalid(&"the file is truncated: its checksum is missing"));
         };
         if let ExportItem::Other(ExportLine::End(digest)) = &part {
             if *digest != format!("{:x}", hash.finalize()) {
-                return Err(invalid(&"it was changed: its checksum is another"));
+                return Err(invalid(&"checksum mismatch: the file was changed or damaged"));
             }
             if read_item(from, name)?.is_some() {
-                return Err(invalid(&"something stands behind its end"));
+                return Err(invalid(&"unexpected data after the checksum"));
             }
             return validator.end();
         }
@@ -245,14 +247,16 @@ impl ExportValidator<'_> {
             ExportItem::Other(ExportLine::Data(data)) => {
                 let bytes = decode_data(&data, self.name)?;
                 match &mut self.data_owner {
-                    DataOwner::Nothing => Err(self.invalid(&"data belongs to nothing")),
+                    DataOwner::Nothing => {
+                        Err(self.invalid(&"unexpected data before any plugin or output"))
+                    }
                     DataOwner::Output => Ok(()),
                     DataOwner::Component { hash, length, .. } => {
                         hash.update(&bytes);
                         *length += bytes.len() as u64;
                         let is_large = *length > MAX_COMPONENT_BYTES;
                         if is_large {
-                            Err(self.invalid(&"a component is too large"))
+                            Err(self.invalid(&"a plugin in the file is too large"))
                         } else {
                             Ok(())
                         }
@@ -261,7 +265,7 @@ impl ExportValidator<'_> {
             }
             // Data that follows would be taken for an output's.
             ExportItem::Other(ExportLine::Component(_)) if !self.seen_outputs.is_empty() => {
-                Err(self.invalid(&"a component stands behind outputs"))
+                Err(self.invalid(&"unexpected plugin after the outputs"))
             }
             ExportItem::Other(ExportLine::Component(digest)) => {
                 self.verify_component()?;
@@ -269,7 +273,9 @@ impl ExportValidator<'_> {
                     component_digests(&view.definition).any(|named| *named == digest)
                 });
                 if !known || !self.seen_components.insert(digest.clone()) {
-                    return Err(self.invalid(&"it holds a component that the job doesn't name"));
+                    return Err(
+                        self.invalid(&"the file contains a plugin that the job does not use")
+                    );
                 }
                 self.data_owner = DataOwner::Component { digest, hash: Sha256::new(), length: 0 };
                 Ok(())
@@ -280,21 +286,21 @@ impl ExportValidator<'_> {
                 let is_known = nodes.into_iter().any(|host| host.key == output.node);
                 if !is_known || !self.seen_outputs.insert(output) {
                     return Err(
-                        self.invalid(&"it holds outputs of a node that the job doesn't have")
+                        self.invalid(&"the file contains output of a node that is not in the job")
                     );
                 }
                 self.data_owner = DataOwner::Output;
                 Ok(())
             }
             ExportItem::Other(ExportLine::Job(_) | ExportLine::End(_)) => {
-                Err(self.invalid(&"it holds two jobs"))
+                Err(self.invalid(&"the file contains two jobs"))
             }
         }
     }
 
     fn add_record(&mut self, body: &str) -> Result<(), StoreError> {
         if !matches!(self.data_owner, DataOwner::Nothing) {
-            return Err(self.invalid(&"a record stands behind the journal's end"));
+            return Err(self.invalid(&"unexpected record after the end of the journal"));
         }
         let record = decode(body).map_err(|e| self.invalid(&e))?;
         let folded = match &mut self.view {
@@ -305,7 +311,9 @@ impl ExportValidator<'_> {
         if let Record::Created(created) = &record.record {
             let is_path = |host: &quorate_ports::NodeHost| !is_valid_directory_name(&host.key);
             if created.job != self.job || created.hosts.iter().any(is_path) {
-                return Err(self.invalid(&"its records are of another job, or name no nodes"));
+                return Err(
+                    self.invalid(&"the journal belongs to another job, or has invalid node names")
+                );
             }
         }
         self.last_entry = Some(record);
@@ -321,7 +329,7 @@ impl ExportValidator<'_> {
         };
         match format!("{:x}", hash.finalize()) == digest {
             true => Ok(()),
-            false => Err(self.invalid(&format!("component {digest} isn't what its name says"))),
+            false => Err(self.invalid(&format!("plugin {digest} does not match its digest"))),
         }
     }
 
@@ -329,7 +337,7 @@ impl ExportValidator<'_> {
         self.verify_component()?;
         match (self.view.take(), self.last_entry.take()) {
             (Some(view), Some(last_entry)) => Ok(ValidatedExport { view, last_entry }),
-            _ => Err(self.invalid(&"it holds no journal")),
+            _ => Err(self.invalid(&"the file contains no journal")),
         }
     }
 }

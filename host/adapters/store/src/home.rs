@@ -33,14 +33,16 @@ impl Home {
         let metadata = fs::metadata(root).map_err(|e| storage_error(root, &e))?;
         if metadata.uid() != rustix::process::geteuid().as_raw() {
             let what = format!(
-                "it belongs to another user (uid {}): name one of your own with QUORATE_HOME",
+                "the directory belongs to another user (uid {}); set QUORATE_HOME to one of your \
+                 own",
                 metadata.uid()
             );
             return Err(storage_error(root, &what));
         }
         if metadata.permissions().mode() & 0o022 != 0 {
             let what = format!(
-                "others may write to it: chmod go-w {}, or name another with QUORATE_HOME",
+                "other users can write to the directory; run `chmod go-w {}`, or set QUORATE_HOME \
+                 to another one",
                 root.display()
             );
             return Err(storage_error(root, &what));
@@ -73,8 +75,8 @@ impl Home {
 fn refuse_shared(root: &Path, number: u32) -> Result<(), StoreError> {
     let Some(name) = shared_filesystem::shared_name(number) else { return Ok(()) };
     let what = format!(
-        "it is on {name}, which other machines may share: journals need a disk of this machine. \
-         Name a directory on one with QUORATE_HOME"
+        "the directory is on {name}, but journals need a local disk; set QUORATE_HOME to a local \
+         directory"
     );
     Err(storage_error(root, &what))
 }

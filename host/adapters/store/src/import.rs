@@ -195,7 +195,9 @@ impl Import {
                     if !same.map_err(store.error_mapper())? {
                         return Err(storage_error(
                             &name,
-                            &format!("record {seq} of job {job} is another here"),
+                            &format!(
+                                "record {seq} of job {job} differs from the one on this machine"
+                            ),
                         ));
                     }
                 }
@@ -208,7 +210,7 @@ impl Import {
         if seq < local_count {
             return Err(storage_error(
                 &name,
-                &format!("job {job} is further here than it was there"),
+                &format!("the file is older than job {job} on this machine"),
             ));
         }
         Ok(seq)

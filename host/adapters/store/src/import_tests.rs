@@ -126,10 +126,7 @@ async fn import_extends_only_a_returning_job() {
     let output = FileOutputs::new(&other.home).open(&job, &node).unwrap();
     output.append(OutputStream::Stdout, b"another's").unwrap();
     let refused = from.import(&other.export(&job, None)).unwrap_err().to_string();
-    assert!(
-        refused.contains("record 2 of job") && refused.contains("is another here"),
-        "{refused}"
-    );
+    assert!(refused.contains("record 2 of job") && refused.contains("differs"), "{refused}");
     assert_eq!(from.store.read(&job).unwrap().len(), 3);
     assert_eq!(lengths(), [150_000, 0]);
     // An old copy of the same one.
@@ -153,15 +150,15 @@ async fn truncated_or_tampered_file_imports_nothing() {
         let error = to.import(file).unwrap_err().to_string();
         assert!(error.starts_with("x: ") && error.contains(why), "{why}: {error}");
     };
-    refuses(b"", "it isn't a job");
+    refuses(b"", "not a file from");
     refuses(b"PK\x03\x04\n", "");
     for cut in [1, 100, file.len() / 2, file.len() - 1] {
-        refuses(&file[..cut], "it was cut");
+        refuses(&file[..cut], "is truncated");
     }
     (1..lines.len()).for_each(|cut| refuses((lines[..cut].join("\n") + "\n").as_bytes(), ""));
     refuses((text.clone() + "\n").as_bytes(), "");
-    refuses((text.clone() + lines[1] + "\n").as_bytes(), "behind its end");
-    refuses(text.replacen("\"at\":2", "\"at\":3", 1).as_bytes(), "its checksum");
+    refuses((text.clone() + lines[1] + "\n").as_bytes(), "after the checksum");
+    refuses(text.replacen("\"at\":2", "\"at\":3", 1).as_bytes(), "checksum mismatch");
     refuses(text.replacen("\"format\":1", "\"format\":2", 1).as_bytes(), "a newer quorate");
     // An attacker can compute checksums too.
     let signed = |from: &str, to: &str| {
@@ -176,13 +173,13 @@ async fn truncated_or_tampered_file_imports_nothing() {
     fs::remove_dir_all(to.home.root().join("components")).unwrap();
     let id = format!("\"id\":\"{job}\"");
     for (from, with, why) in [
-        (id.as_str(), "\"id\":\"../../x\"", "its id"),
-        (id.as_str(), "\"id\":\"other\"", "of another job"),
-        ("\"node\":\"10.0.0.1\"", "\"node\":\"..\"", "a node that the job doesn't have"),
+        (id.as_str(), "\"id\":\"../../x\"", "invalid job id"),
+        (id.as_str(), "\"id\":\"other\"", "belongs to another job"),
+        ("\"node\":\"10.0.0.1\"", "\"node\":\"..\"", "a node that is not in the job"),
         ("\"10.0.0.1\"", "\"..\"", ""),
         ("\"file\":\"out\"", "\"file\":\"../x\"", "unknown variant"),
-        ("{\"component\":\"", "{\"component\":\"../", "doesn't name"),
-        ("{\"data\":\"BwcH", "{\"data\":\"CAcH", "isn't what its name says"),
+        ("{\"component\":\"", "{\"component\":\"../", "does not use"),
+        ("{\"data\":\"BwcH", "{\"data\":\"CAcH", "does not match its digest"),
         ("{\"data\":\"BwcH", "{\"data\":\"----", ""),
     ] {
         refuses(signed(from, with).as_bytes(), why);
@@ -193,7 +190,7 @@ async fn truncated_or_tampered_file_imports_nothing() {
         (begins("{\"component\""), begins("{\"output\""), begins("{\"end\""));
     let body = [&text[..component], &text[output..end], &text[component..output]].concat();
     let moved = format!("{body}{{\"end\":\"{:x}\"}}\n", Sha256::digest(&body));
-    refuses(moved.as_bytes(), "behind outputs");
+    refuses(moved.as_bytes(), "after the outputs");
     assert!(!to.store.contains(&job).unwrap());
     let left = to.files();
     assert!(left.iter().all(|path| path.ends_with("lock")), "{left:?}");

@@ -88,7 +88,7 @@ fn read(
     for row in rows {
         let (id, at, by, instruction): (i64, i64, String, String) = row.map_err(to_error)?;
         let instruction = serde_json::from_str(&instruction).map_err(|error| {
-            storage_error(path, &format!("instruction {id} for job {job} can't be read: {error}"))
+            storage_error(path, &format!("cannot read request {id} for job {job}: {error}"))
         })?;
         read.push(IssuedInstruction { id: id as u64, at: at as u64, by, instruction });
     }

@@ -30,6 +30,9 @@ const REMOVAL_BATCH_SIZE: usize = 1_000;
 /// The pause between two batches, in which other writers get their turn.
 const REMOVAL_PAUSE: Duration = Duration::from_millis(10);
 
+/// The name that stands for the newest job.
+const LATEST_JOB: &str = "last";
+
 type AppendReply = oneshot::Sender<Result<(), StoreError>>;
 
 struct AppendRequest {
@@ -148,7 +151,8 @@ impl SqliteStore {
         job_exists(&self.connect()?, job).map_err(self.error_mapper())
     }
 
-    /// Returns the one job whose id starts with `prefix`.
+    /// Returns the one job whose id starts with `prefix`. `last` names the newest job, unless a job
+    /// has exactly that id.
     ///
     /// # Errors
     /// No job or several match, or the job is being removed.
@@ -157,6 +161,10 @@ impl SqliteStore {
         // Query these second, so that a removal that starts meanwhile cannot hide its job.
         let removing = self.jobs_being_removed()?;
         found.retain(|job| !removing.contains(job));
+        let is_an_id = found.iter().chain(&removing).any(|job| job.0 == prefix);
+        if prefix == LATEST_JOB && !is_an_id {
+            return found.pop().ok_or_else(|| StoreError::NoSuchJob(prefix.to_owned()));
+        }
         found.extend(removing.iter().cloned());
         found.retain(|job| job.0.starts_with(prefix));
         let found = match (found.len(), found.iter().position(|job| job.0 == prefix)) {
@@ -281,10 +289,11 @@ impl Store for SqliteStore {
             let append = AppendRequest { job: job.clone(), epoch, lines, done };
             let sent = self.writer.as_ref().is_some_and(|writer| writer.send(append).is_ok());
             if !sent {
-                return Err(to_error(&"the journal's writer has ended"));
+                return Err(to_error(&"the journal's writer thread has stopped"));
             }
-            let written =
-                written.await.unwrap_or_else(|_| Err(to_error(&"the journal's writer has ended")));
+            let written = written
+                .await
+                .unwrap_or_else(|_| Err(to_error(&"the journal's writer thread has stopped")));
             if written.is_ok() && epoch.is_none() {
                 self.epochs().insert(job.clone(), FIRST_EPOCH);
             }
@@ -418,6 +427,19 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn last_is_newest_job_unless_it_is_an_id() {
+        let (_dir, home) = home();
+        let store = SqliteStore::open(&home).unwrap();
+        assert_eq!(store.find("last"), Err(StoreError::NoSuchJob("last".into())));
+        for (at, id, found) in
+            [(1, "lastweek", "lastweek"), (2, "aa", "aa"), (3, "last", "last"), (4, "bb", "last")]
+        {
+            store.append(&JobId(id.into()), vec![created(at)]).await.unwrap();
+            assert_eq!(store.find("last").unwrap().0, found);
+        }
+    }
+
+    #[tokio::test]
     async fn concurrent_job_creation_has_one_winner() {
         let (_dir, home) = home();
         let (one, two) = (SqliteStore::open(&home).unwrap(), SqliteStore::open(&home).unwrap());
@@ -434,7 +456,7 @@ mod tests {
             other => panic!("{other:?}"),
         };
         assert_eq!(second.1, StoreError::Exists(job.clone()));
-        assert_eq!(second.1.to_string(), "there is a job weekly already");
+        assert!(second.1.to_string().contains("weekly"));
         assert_eq!(times(first, &job), [1, 2]);
         // The other one owns nothing of it, and the first goes on.
         let error = second.0.append(&job, vec![warning(3)]).await.unwrap_err();

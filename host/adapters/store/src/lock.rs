@@ -58,7 +58,7 @@ impl JobLock {
             Ok(()) => {}
             Err(TryLockError::Error(error)) => return Err(to_error(error)),
             Err(TryLockError::WouldBlock) => {
-                let pid = "(which is taking it over as well)".into();
+                let pid = "(another --take-over)".into();
                 return Err(StoreError::Busy { job: job.clone(), pid });
             }
         }
@@ -115,7 +115,7 @@ impl JobLock {
             drop(file);
             pause();
         }
-        let pid = "(which one can't be told)".into();
+        let pid = "(unknown pid)".into();
         Err(StoreError::Busy { job: job.clone(), pid })
     }
 

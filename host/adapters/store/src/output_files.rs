@@ -171,7 +171,7 @@ fn append(file: &mut File, bytes: &[u8]) -> io::Result<()> {
         Ok(()) => error,
         Err(truncate_error) => {
             let message =
-                format!("{error}; nor can its beginning be removed again: {truncate_error}");
+                format!("{error}; cannot undo the partial write either: {truncate_error}");
             io::Error::new(error.kind(), message)
         }
     })

@@ -73,7 +73,8 @@ impl PinnedComponents {
         match actual == digest {
             true => Ok(Some(bytes)),
             false => {
-                let what = format!("it was changed: its digest is {actual}, not that of its name");
+                let what =
+                    format!("the file was changed: its digest {actual} does not match its name");
                 Err(storage_error(&path, &what))
             }
         }
@@ -130,7 +131,7 @@ mod tests {
         assert!(path.exists());
         fs::write(&path, "abd").unwrap();
         let error = pinned.read(ABC).unwrap_err().to_string();
-        assert!(error.contains("it was changed"), "{error}");
+        assert!(error.contains("was changed"), "{error}");
         // Storing the right bytes replaces a corrupted file.
         pinned.store(ABC, b"abc").unwrap();
         assert_eq!(pinned.read(ABC), Ok(Some(b"abc".to_vec())));

@@ -21,9 +21,9 @@ const SHARED_FILESYSTEMS: [(u32, &str); 20] = [
     (0x1983_0326, "BeeGFS"),
     (0xAAD7_AAEA, "PanFS"),
     (0x2003_0528, "OrangeFS"),
-    (0x786F_4256, "a folder of VirtualBox"),
-    (0xBACB_ACBC, "a folder of VMware"),
-    (0x7C7C_6013, "a folder of Parallels"),
+    (0x786F_4256, "a VirtualBox shared folder"),
+    (0xBACB_ACBC, "a VMware shared folder"),
+    (0x7C7C_6013, "a Parallels shared folder"),
 ];
 
 /// Returns the name of a file system that several machines may share, or `None` for a local one.
