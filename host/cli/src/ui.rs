@@ -4,6 +4,7 @@ pub(crate) mod alternate_screen;
 pub(crate) mod display_mode;
 pub(crate) mod displayed_job;
 pub(crate) mod job_monitor;
+pub(crate) mod job_output;
 pub(crate) mod live_board;
 pub(crate) mod message_buffer;
 pub(crate) mod prompt;

@@ -1,44 +1,125 @@
-//! Arguments of `jobs` and its subcommands.
-use super::OutputFormat;
-use clap::{Args, Subcommand};
-use std::path::PathBuf;
+//! Arguments of `show`, and of `jobs` and its subcommands.
+use super::{OutputFormat, parse_duration};
+use clap::{Args, Subcommand, builder::PossibleValuesParser};
+use quorate_views::{JOB_STATES, JobFilter, parse_date_time};
+use std::{num::NonZeroUsize, path::PathBuf};
+
+const DAY_MS: u64 = 86_400_000;
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct ShowArgs {
+    /// Job id, a prefix of it, or `last`
+    pub(crate) job: String,
+    /// Show the whole timeline, including remote commands
+    #[arg(long)]
+    pub(crate) timeline: bool,
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
+    pub(crate) output: OutputFormat,
+}
 
 #[derive(Clone, Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct JobsArgs {
-    /// In which form
-    #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+    /// Only jobs in these states, separated by commas
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(JOB_STATES))]
+    state: Vec<String>,
+    /// Only jobs of this command, such as restart
+    #[arg(long, value_name = "NAME")]
+    command: Option<String>,
+    /// Only jobs on this cluster
+    #[arg(short, long, value_name = "NAME")]
+    cluster: Option<String>,
+    /// Only jobs created since then: 12h, 7d, or a UTC date
+    #[arg(long, value_name = "WHEN", value_parser = parse_since)]
+    since: Option<Since>,
+    /// Only the newest N matching jobs
+    #[arg(long, value_name = "N", value_parser = parse_limit)]
+    pub(crate) limit: Option<NonZeroUsize>,
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
     #[command(subcommand)]
     pub(crate) verb: Option<JobsVerb>,
 }
 
-/// What can be done with jobs beside listing them.
+impl JobsArgs {
+    /// Returns the conditions that the flags set. `now` is in milliseconds since 1970.
+    pub(crate) fn filter(&self, now: u64) -> JobFilter {
+        JobFilter {
+            states: self.state.clone(),
+            command: self.command.clone(),
+            cluster: self.cluster.clone(),
+            since: self.since.map(|since| match since {
+                Since::AgeMs(age) => now.saturating_sub(age),
+                Since::UnixMs(time) => time,
+            }),
+        }
+    }
+}
+
+/// The value of `--since`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Since {
+    AgeMs(u64),
+    UnixMs(u64),
+}
+
+/// Parses an age or a date. A number needs a unit: other flags take it for seconds, or for days.
+fn parse_since(text: &str) -> Result<Since, &'static str> {
+    let age = match text.strip_suffix('d') {
+        Some(days) => days.parse::<u64>().ok().and_then(|days| days.checked_mul(DAY_MS)),
+        None => parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic)),
+    };
+    age.map(Since::AgeMs)
+        .or_else(|| parse_date_time(text).map(Since::UnixMs))
+        .ok_or("expected an age (30m, 12h, 7d) or a UTC date (2026-01-02, '2026-01-02 03:00')")
+}
+
+fn parse_limit(text: &str) -> Result<NonZeroUsize, &'static str> {
+    text.parse().map_err(|_| "expected a whole number, 1 or more")
+}
+
+/// The subcommands of `jobs`.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum JobsVerb {
-    /// Writes a job into a file, so that it can go on from another machine; it doesn't go on here
-    /// then
+    /// Move a job into a file, to continue it on another machine
     Export(ExportArgs),
-    /// Takes in a job that was exported on another machine; `continue` goes on with it
+    /// Import a job that was exported on another machine
     Import(ImportArgs),
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ExportArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// The file, which mustn't be there yet; `-` is standard output [default: quorate-JOB.jsonl]
+    /// New file to write, or `-` for standard output [default: quorate-JOB.jsonl]
     pub(crate) file: Option<PathBuf>,
-    /// Leave the job here, too; where both go on, a node that one has begun refuses the other
+    /// Export a copy; the job can still continue on this machine
     #[arg(long)]
     pub(crate) copy: bool,
-    /// Leave out what nodes printed
+    /// Omit the nodes' output
     #[arg(long)]
     pub(crate) without_outputs: bool,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ImportArgs {
-    /// The file; `-` is standard input
+    /// File to read, or `-` for standard input
     pub(crate) file: PathBuf,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn since_takes_age_with_unit_or_date() {
+        assert_eq!(parse_since("7d"), Ok(Since::AgeMs(7 * DAY_MS)));
+        assert_eq!(parse_since("90m"), Ok(Since::AgeMs(5_400_000)));
+        assert_eq!(parse_since("1970-01-02"), Ok(Since::UnixMs(DAY_MS)));
+        for text in ["", "7", "d", "-1d", "2w", "yesterday", "99999999999999999d"] {
+            assert!(parse_since(text).is_err(), "{text}");
+        }
+    }
 }

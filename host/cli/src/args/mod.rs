@@ -24,7 +24,7 @@ pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, OutputFormat};
 pub(crate) use hosts::{AddressingArgs, HostArgs, VariablesArgs};
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};
 pub(crate) use job::JobArgs;
-pub(crate) use jobs::{ExportArgs, ImportArgs, JobsArgs, JobsVerb};
+pub(crate) use jobs::{ExportArgs, ImportArgs, JobsArgs, JobsVerb, ShowArgs};
 pub(crate) use lease::LeaseArgs;
 pub(crate) use nodetool::{NodetoolArgs, NodetoolCallArgs};
 pub(crate) use notify::NotifyArgs;

@@ -179,7 +179,7 @@ fn hand_over(home: &Home, job: &JobId, handover_state: &HandoverState) -> Handov
     let opened = SqliteStore::open(home).and_then(|store| Ok((store.epoch(job)?, store)));
     let (before, store) = match opened {
         Ok(opened) => opened,
-        Err(error) => return HandoverStatus::Failed(format!("job {job} stays here: {error}")),
+        Err(error) => return HandoverStatus::Failed(format!("cannot detach job {job}: {error}")),
     };
     // If the epoch cannot be read, nothing can be written either.
     let is_local = || store.epoch(job).is_ok_and(|now| now == before);
@@ -213,8 +213,8 @@ fn try_successors(
         }
     }
     match is_local() {
-        true => HandoverStatus::Failed(format!("job {job} stays here: {last}")),
-        false => HandoverStatus::Lost(format!("nobody runs job {job} any more: {last}")),
+        true => HandoverStatus::Failed(format!("cannot detach job {job}: {last}")),
+        false => HandoverStatus::Lost(format!("job {job} is no longer running: {last}")),
     }
 }
 
@@ -225,7 +225,8 @@ fn spawn_successor(
     handover_state: &HandoverState,
 ) -> Result<u32, SuccessorError> {
     let not_started = |why: String| SuccessorError { why, killed: false };
-    let failed = |error: io::Error| not_started(format!("no process could take it over: {error}"));
+    let failed =
+        |error: io::Error| not_started(format!("cannot start a background process: {error}"));
     let (log, path) =
         open_background_log(home, job).map_err(|error| not_started(error.to_string()))?;
     let earlier = log.metadata().map_or(0, |about| about.len());
@@ -252,7 +253,7 @@ fn spawn_successor(
     }
     let killed = child.wait().is_ok_and(|status| status.signal().is_some());
     let why = format!(
-        "the process that was to take it over says in {}: {}",
+        "the background process failed (see {}): {}",
         path.display(),
         last_error(&path, earlier)
     );
@@ -277,7 +278,7 @@ fn last_error(log: &Path, from: u64) -> String {
     let text = String::from_utf8_lossy(bytes.get(from as usize..).unwrap_or_default());
     match text.rfind("error: ") {
         Some(at) => text[at..].trim_end().to_owned(),
-        None => "nothing".into(),
+        None => "no error was logged".into(),
     }
 }
 
@@ -310,14 +311,15 @@ pub(crate) fn logout_warnings(job: &JobId) -> Vec<String> {
     let socket = env::var("SSH_AUTH_SOCK").unwrap_or_default();
     if is_set("SSH_CONNECTION") && socket.starts_with("/tmp/ssh-") {
         lines.push(
-            "keys of the forwarded agent are gone when this login ends, and nodes that let nobody else in can't be \
-             reached then: name a key file with --ssh-identity-file, or stay logged in"
+            "the forwarded SSH agent ends when you log out, and the job may then lose access to \
+             the nodes; stay logged in, or use --ssh-identity-file"
                 .into(),
         );
     }
     if is_set("XDG_SESSION_ID") && systemd_kills_on_logout() {
         lines.push(format!(
-            "systemd ends this login's processes with it (KillUserProcesses=yes): `loginctl enable-linger`, then \
+            "systemd kills the job when you log out (KillUserProcesses=yes); run \
+             `loginctl enable-linger`, then \
              `systemd-run --user --scope quorate continue {job} --take-over`"
         ));
     }
@@ -352,7 +354,7 @@ mod tests {
             (try_successors(&job, spawn, || is_local), tried)
         };
         assert_eq!(tries(1, true, true), (HandoverStatus::TakenOver(7), 2));
-        let stays = HandoverStatus::Failed("job aa stays here: it says so".into());
+        let stays = HandoverStatus::Failed("cannot detach job aa: it says so".into());
         assert_eq!(tries(1, false, true), (stays.clone(), 1));
         assert_eq!(tries(9, true, true), (stays, MAX_ATTEMPTS));
         assert_eq!(

@@ -4,8 +4,8 @@ use crate::{
     args::{ColourMode, DisplayArgs, OutputFormat},
     control::signals::SignalReceiver,
     ui::{
-        alternate_screen::Screen, job_monitor::JobMonitor, live_board::LiveBoard,
-        message_buffer::MessageBuffer, stdout_stderr::eprint_line,
+        alternate_screen::Screen, job_monitor::JobMonitor, job_output::print_job_output,
+        live_board::LiveBoard, message_buffer::MessageBuffer, stdout_stderr::eprint_line,
     },
 };
 use quorate_engine::JobEvents;
@@ -14,7 +14,7 @@ use quorate_ports::Clock;
 use quorate_views::Palette;
 use std::{
     env,
-    io::{IsTerminal, stdout},
+    io::{self, IsTerminal, stdout},
 };
 
 /// Returns whether the board is drawn, and whether colours are used.
@@ -43,16 +43,23 @@ pub(crate) async fn display_jobs<C: Clock>(
     signals: SignalReceiver,
 ) -> Vec<JobView> {
     let (board, paint) = display_mode(&monitor.show);
-    if board {
-        match Screen::open() {
-            Ok(screen) => {
-                messages.start_buffering();
-                let views = LiveBoard::new(monitor, screen, paint).run(events, signals).await;
-                messages.flush();
-                return views;
-            }
-            Err(error) => eprint_line(&format!("no board: {error}")),
+    let cannot_draw =
+        |error: &io::Error| eprint_line(&format!("quorate: cannot draw the board: {error}"));
+    let screen = if board { Screen::open().inspect_err(cannot_draw).ok() } else { None };
+    // Without a board, `-v` prints the nodes' output as it arrives.
+    let prints_live = screen.is_none() && monitor.show.verbose > 0;
+    let (home, format) = (monitor.home.clone(), monitor.show.output);
+    let views = match screen {
+        Some(screen) => {
+            messages.start_buffering();
+            let views = LiveBoard::new(monitor, screen, paint).run(events, signals).await;
+            messages.flush();
+            views
         }
+        None => monitor.run(events, signals).await,
+    };
+    if format == OutputFormat::Text && !prints_live {
+        views.iter().for_each(|view| print_job_output(&home, view));
     }
-    monitor.run(events, signals).await
+    views
 }

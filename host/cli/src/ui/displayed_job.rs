@@ -24,7 +24,7 @@ impl DisplayedJob {
     pub(crate) fn apply(&mut self, record: &JournalEntry) {
         self.has_started |= matches!(record.record, Record::Step(Transition::RunnerStarted { .. }));
         if let Err(error) = self.view.apply(record) {
-            eprint_line(&format!("the journal can't be shown: {error}"));
+            eprint_line(&format!("quorate: cannot display the journal: {error}"));
         }
     }
 
@@ -70,7 +70,7 @@ impl DisplayedJob {
         if skipped > 0 {
             let job = &self.view.definition.job;
             let skipped = counted(skipped, "byte");
-            rendered.push(format!("{key} | … {skipped} left out here: quorate logs {job} {key}"));
+            rendered.push(format!("{key} | … {skipped} omitted; see `quorate logs {job} {key}`"));
         }
         rendered.extend(lines.iter().map(|line| format!("{key} | {}", line.printable())));
         rendered

@@ -69,7 +69,7 @@ impl<C: Clock> JobMonitor<C> {
         let jobs = self.jobs.iter().filter(|job| job.view.job.end().is_none());
         let jobs: Vec<_> = jobs.map(|job| job.view.definition.job.clone()).collect();
         match &mut self.detacher {
-            None => Some("the cluster is in this process: it can't be left"),
+            None => Some("cannot detach: the demo cluster runs in this process"),
             Some(detacher) if detacher.is_in_progress() => None,
             Some(detacher) => {
                 detacher.start(jobs);
@@ -114,7 +114,7 @@ impl<C: Clock> JobMonitor<C> {
         if signal == StopSignal::HangUp && self.detacher.is_some() {
             self.is_hung_up = true;
             self.detach();
-            return Some("the terminal is gone: another process takes over".into());
+            return Some("terminal closed: moving the job to the background".into());
         }
         if self.is_detaching() {
             // A successor that has the job already must stop too.
@@ -300,16 +300,17 @@ impl<C: Clock> JobMonitor<C> {
     /// itself.
     fn record_stop_request(&mut self, signal: StopSignal) -> String {
         if self.requests.record(signal) == StopRequest::Detach {
-            return "leaving".into();
+            return "exiting now".into();
         }
         let ids: Vec<_> = self.jobs.iter().map(|job| job.view.definition.job.to_string()).collect();
         let signal = match signal {
             StopSignal::Interrupt => "",
-            StopSignal::Terminate => "told to end: ",
-            StopSignal::HangUp => "told to end, for the terminal is gone: ",
+            StopSignal::Terminate => "received SIGTERM: ",
+            StopSignal::HangUp => "terminal closed: ",
         };
         format!(
-            "{signal}starting no further node; what runs is waited for. {} leaves at once, with nodes of job {} in the middle of it",
+            "{signal}stopping after the running nodes finish. {} exits now and leaves job {} \
+             interrupted",
             self.immediate_stop_hint(),
             ids.join(", ")
         )

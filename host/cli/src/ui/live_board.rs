@@ -169,22 +169,20 @@ impl<C: Clock> LiveBoard<C> {
         let pause = if is_paused { "p: resume" } else { "p: pause" };
         let mut keys = match (self.monitor.requests.stop(), self.picked) {
             _ if !note.is_empty() => note,
-            _ if self.monitor.is_detaching() => {
-                "another process takes over; this one leaves once it has".to_owned()
-            }
+            _ if self.monitor.is_detaching() => "moving the job to the background…".to_owned(),
             (_, None) if self.monitor.is_spectator => {
-                format!("arrows: pick a node   {pause}   q: leave it alone")
+                format!("arrows: select node   {pause}   q: quit watching")
             }
             (StopRequest::Continue, None) => {
-                let leave = if self.monitor.can_detach() { "q: leave it running   " } else { "" };
-                format!("arrows: pick a node   {pause}   {leave}Ctrl-C: start no more")
+                let leave = if self.monitor.can_detach() { "q: detach   " } else { "" };
+                format!("arrows: select node   {pause}   {leave}Ctrl-C: stop after running nodes")
             }
             (StopRequest::Continue, Some(_)) => {
-                "arrows: another node   l: its output   e: its errors   Esc".to_owned()
+                "arrows: select node   l: output   e: standard error   Esc: back".to_owned()
             }
             _ => {
                 let leaving = self.monitor.immediate_stop_hint();
-                format!("starting no further node; {leaving} leaves at once   arrows, l, e, Esc")
+                format!("stopping after the running nodes finish; {leaving} exits now")
             }
         };
         if self.monitor.jobs.len() > 1 {
@@ -232,13 +230,13 @@ impl<C: Clock> LiveBoard<C> {
         let mut all: Vec<String> = text.lines().map(clean).collect();
         if all.is_empty() {
             let over = job.view.job.nodes().get(&node).is_some_and(|run| run.ended_at.is_some());
-            all.push(if over { "(it printed nothing here)" } else { "(nothing yet)" }.into());
+            all.push(if over { "(no output)" } else { "(no output yet)" }.into());
         }
         let from = all.len().saturating_sub(height.saturating_sub(2));
         let mut lines = vec![clean(&format!("{key}  {}", path.display()))];
         lines.extend_from_slice(&all[from..]);
         lines.resize(height.saturating_sub(1), String::new());
-        lines.push(clean("l or Esc: back to the board   e: standard error   arrows: another node"));
+        lines.push(clean("l or Esc: back to the board   e: standard error   arrows: select node"));
         lines
     }
 }

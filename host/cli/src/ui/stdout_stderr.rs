@@ -324,7 +324,7 @@ fn stdout_dropped_marker(lines: usize) -> String {
 
 fn text_dropped_marker(lines: usize) -> String {
     let lines = counted(lines, "line");
-    format!("… {lines} left out here, which nobody read in time: quorate show, quorate logs\n")
+    format!("… {lines} omitted (reader too slow); see `quorate show` and `quorate logs`\n")
 }
 
 #[cfg(test)]
@@ -365,8 +365,7 @@ mod tests {
             assert_eq!(next().parse::<usize>().unwrap(), number);
         }
         let left_out = |text: &str| -> usize {
-            let words =
-                text.strip_prefix("… ").and_then(|text| text.split_once(" left out here, "));
+            let words = text.strip_prefix("… ").and_then(|text| text.split_once(" omitted "));
             words.unwrap().0.split(' ').next().unwrap().parse().unwrap()
         };
         let (mut number, mut missed) = (0, 0);
@@ -387,7 +386,7 @@ mod tests {
         }
         assert_eq!(number, 5 * LINES);
         assert!(missed > LINES, "{missed}");
-        assert!(next().starts_with("… 1 line left out here, "));
+        assert!(next().starts_with("… 1 line omitted "));
         stream.drain(STALLED_READER_TIMEOUT, || false);
         assert_eq!(stream.state().bytes, 0);
     }

@@ -9,10 +9,10 @@ use quorate_schedule::NodePhase;
 pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
     let handle = JobHandle::find(&args.job)?;
     let job = &handle.job;
-    let what = if args.kill { "what runs is ended" } else { "what runs is brought to its end" };
-    let confirmation = format!(
-        "job {job} is cancelled: {what}, and no further node is started; `quorate continue {job} --reopen` undoes it"
-    );
+    let what =
+        if args.kill { "running commands will be killed" } else { "running nodes will finish" };
+    let confirmation =
+        format!("job {job} is cancelled: {what}; to undo, run `quorate continue {job} --reopen`");
     let response = handle.instruct(Instruction::Cancel { kill: args.kill }, &confirmation).await?;
     if args.kill && response == InstructionDelivery::Followed {
         unconfirmed_node_lines(&handle.view()?).iter().for_each(|line| print_line(line));
@@ -36,7 +36,8 @@ fn unconfirmed_node_lines(view: &JobView) -> Vec<String> {
     let line = |node| {
         let key = view.key(node);
         format!(
-            "{key}: its command has ended, and the job waits until it is healthy; `quorate skip {job} {key}` has it waited for no more"
+            "{key}: the job is waiting for this node to become healthy; to stop waiting, run \
+             `quorate skip {job} {key}`"
         )
     };
     view.job.in_phase(NodePhase::Confirming).map(line).collect()

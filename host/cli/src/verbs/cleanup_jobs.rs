@@ -21,7 +21,7 @@ pub(crate) async fn cleanup(args: CleanupArgs) -> Result<u8, EngineError> {
     let each = |removed: &RemovedJob| report_removed(removed, args.dry_run, args.verbose > 0);
     let removed = open_session(DisplayArgs::default(), passwords)?.cleanup(&options, each).await?;
     if removed == 0 {
-        print_line(&format!("no job that has ended is older than {}", duration(args.max_job_age)));
+        print_line(&format!("no finished job is older than {}", duration(args.max_job_age)));
     }
     Ok(0)
 }
@@ -40,7 +40,7 @@ fn report_removed(
             };
             format!("job {job} {done}: it ended {} ago{never}", duration(*age))
         }
-        None => format!("job {job} {done}: that was begun and cut short"),
+        None => format!("job {job} {done}: an earlier removal was interrupted"),
     });
     report_leftovers(leftovers, each);
 }
@@ -49,13 +49,13 @@ fn report_leftovers(left: &[(String, String)], each: bool) {
     let Some((node, why)) = left.first() else { return };
     if each {
         for (node, why) in left {
-            eprint_line(&format!("quorate: its files on {node} stay: {why}"));
+            eprint_line(&format!("quorate: cannot remove the job's files on {node}: {why}"));
         }
         return;
     }
     let others = match left.len() - 1 {
         0 => String::new(),
-        more => format!(", and on {more} more (-v names them)"),
+        more => format!("; also on {more} more (-v lists them)"),
     };
-    eprint_line(&format!("quorate: its files on {node} stay: {why}{others}"));
+    eprint_line(&format!("quorate: cannot remove the job's files on {node}: {why}{others}"));
 }

@@ -1,6 +1,7 @@
 //! `jobs`: lists stored jobs, and exports or imports one.
 use crate::{
     args::{DisplayArgs, ExportArgs, ImportArgs, JobsArgs, JobsVerb, OutputFormat},
+    clock::now,
     error_output,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::{TerminalFilter, eprint_line, print_line},
@@ -8,7 +9,7 @@ use crate::{
 use quorate_engine::{EngineError, ExportRequest, Session, TransferredJob};
 use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
-use quorate_views::{JobRow, jobs_json, jobs_table};
+use quorate_views::{JobFilter, JobRow, jobs_json, jobs_table};
 use std::{
     fs::{self, File},
     io::{self, IsTerminal, Read},
@@ -23,7 +24,7 @@ use std::{
 pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     match args.verb {
-        None => list(&session, args.output),
+        None => list(&session, &args),
         Some(JobsVerb::Export(args)) => export(&session, args).await,
         Some(JobsVerb::Import(args)) => import(&session, &args),
     }
@@ -32,7 +33,8 @@ pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, EngineError> {
 async fn export(session: &Session, args: ExportArgs) -> Result<u8, EngineError> {
     let job = session.store.find(&args.job)?;
     let path = args.file.unwrap_or_else(|| PathBuf::from(format!("quorate-{job}.jsonl")));
-    let fault = |error| EngineError::unreadable(format!("{}: {error}", path.display()));
+    let fault =
+        |error| EngineError::unreadable(format!("cannot write {}: {error}", path.display()));
     let is_pipe = path == Path::new("-");
     let mut to_terminal = None;
     let mut file = match is_pipe {
@@ -61,18 +63,20 @@ async fn export(session: &Session, args: ExportArgs) -> Result<u8, EngineError> 
     }
     let what = match exported? {
         TransferredJob { is_copy: true, .. } => {
-            "it is a copy: the job stays here, too. Where both go on, a node that one has begun refuses the other"
+            "it is a copy, so the job also stays on this machine. If you continue both, each node \
+             accepts only the first to reach it"
         }
         TransferredJob { view, .. } if view.job.end() == Some(&JobEnd::Completed) => {
             "the job is done"
         }
         // The reader of the pipe may refuse the job, and this process would not learn of it.
         _ if is_pipe => &format!(
-            "the job doesn't go on here any more; if the import failed: quorate continue {job} --take-over"
+            "it can no longer continue on this machine. If the import failed, run `quorate \
+             continue {job} --take-over`"
         ),
-        _ => "the job doesn't go on here any more",
+        _ => "it can no longer continue on this machine",
     };
-    eprint_line(&format!("quorate: job {job} is in {}; {what}", path.display()));
+    eprint_line(&format!("quorate: exported job {job} to {}; {what}", path.display()));
     Ok(0)
 }
 
@@ -80,40 +84,55 @@ fn import(session: &Session, args: &ImportArgs) -> Result<u8, EngineError> {
     let mut from: Box<dyn Read> = match args.file == Path::new("-") {
         true => Box::new(io::stdin()),
         false => Box::new(File::open(&args.file).map_err(|error| {
-            EngineError::unreadable(format!("{}: {error}", args.file.display()))
+            EngineError::unreadable(format!("cannot read {}: {error}", args.file.display()))
         })?),
     };
     let TransferredJob { view, is_copy, receivers } = session.import(&mut *from, &args.file)?;
     let job = &view.definition.job;
     if is_copy {
         eprint_line(&format!(
-            "quorate: it is a copy: job {job} may have gone on elsewhere since. Nodes where it did refuse this one, and count as failed here"
+            "quorate: it is a copy: job {job} may have continued on another machine. Nodes that \
+             it processed there refuse this copy and count as failed"
         ));
     }
     if !receivers.is_empty() {
         eprint_line(&format!(
-            "quorate: `quorate continue {job}` tells of it from this machine, and runs the commands among these here, also where nothing is left to do: {}. The file has them in full; --notify and its like name others instead",
+            "quorate: `quorate continue {job}` will run these notification commands and call \
+             these URLs from this machine, even if no work is left: {}. Check them in the file, \
+             or replace them with --notify or --notify-url",
             receivers.join(", ")
         ));
     }
-    print_line(&format!("job {job} is here; `quorate continue {job}` goes on with it"));
+    print_line(&format!("imported job {job}; continue with `quorate continue {job}`"));
     Ok(0)
 }
 
 /// Prints the jobs. Returns the exit code.
-fn list(session: &Session, output: OutputFormat) -> Result<u8, EngineError> {
+fn list(session: &Session, args: &JobsArgs) -> Result<u8, EngineError> {
+    let (filter, jobs) = (args.filter(now()), session.store.jobs()?);
     let mut views = Vec::new();
-    for job in session.store.jobs()? {
-        let running = JobLock::is_held(&session.home, &job)?;
-        match session.view(&job) {
-            Ok(view) => views.push((view, running)),
+    // Newest first, so that a limit spares reading the older journals.
+    for job in jobs.iter().rev() {
+        if args.limit.is_some_and(|limit| views.len() == limit.get()) {
+            break;
+        }
+        let running = JobLock::is_held(&session.home, job)?;
+        match session.view(job) {
+            Ok(view) if filter.matches(&JobRow { view: &view, running }) => {
+                views.push((view, running))
+            }
+            Ok(view) if filter.since > Some(view.created_at) => break,
+            Ok(_) => {}
             Err(error) => eprint_line(&error_output::text(&error)),
         }
     }
     let rows: Vec<_> =
-        views.iter().map(|(view, running)| JobRow { view, running: *running }).collect();
-    match output {
+        views.iter().rev().map(|(view, running)| JobRow { view, running: *running }).collect();
+    match args.output {
         OutputFormat::Json => print_line(&jobs_json(&rows).to_string()),
+        OutputFormat::Text if rows.is_empty() && filter != JobFilter::default() => {
+            print_line("no job matches")
+        }
         OutputFormat::Text if rows.is_empty() => print_line("there are no jobs yet"),
         OutputFormat::Text => print_line(jobs_table(&rows).trim_end()),
     }

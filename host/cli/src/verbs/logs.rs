@@ -1,6 +1,7 @@
 //! `logs`: prints the output of a job's nodes.
 use crate::{
     args::{DisplayArgs, LogsArgs},
+    invoked_name::with_invoked_name,
     terminal_client::{Passwords, open_session},
     ui::{
         displayed_job::DisplayedJob,
@@ -46,7 +47,9 @@ pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, EngineError> {
         }
     }
     if silent {
-        eprint_line("no node printed anything");
+        eprint_line(&with_invoked_name(&format!(
+            "no node printed anything; see what ran with `quorate show {job} --timeline`"
+        )));
     }
     Ok(0)
 }

@@ -7,8 +7,9 @@ use quorate_ports::Instruction;
 pub(crate) async fn pause(prefix: &str) -> Result<u8, EngineError> {
     let handle = JobHandle::find(prefix)?;
     let job = &handle.job;
-    let confirmation =
-        format!("job {job} starts no further node until `quorate resume {job}`; what runs goes on");
+    let confirmation = format!(
+        "job {job} is paused; running nodes will finish. Resume with `quorate resume {job}`"
+    );
     handle.instruct(Instruction::Pause, &confirmation).await?;
     Ok(0)
 }

@@ -7,8 +7,10 @@ use quorate_ports::Instruction;
 pub(crate) async fn resume(prefix: &str) -> Result<u8, EngineError> {
     let handle = JobHandle::find(prefix)?;
     let confirmation = match handle.view()?.job.stopping() {
-        None => format!("job {} starts nodes again", handle.job),
-        Some(cause) => format!("job {} isn't paused any more, and ends: {cause}", handle.job),
+        None => format!("job {} is resumed", handle.job),
+        Some(cause) => {
+            format!("job {} is no longer paused, but it is stopping: {cause}", handle.job)
+        }
     };
     handle.instruct(Instruction::Resume, &confirmation).await?;
     Ok(0)

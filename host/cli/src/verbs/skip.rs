@@ -10,16 +10,17 @@ pub(crate) async fn skip(args: &SkipArgs) -> Result<u8, EngineError> {
     let view = handle.view()?;
     let node = Session::find_node(&view, &args.node)?;
     let (job, key) = (&handle.job, view.key(node));
-    let again = format!("`quorate continue {job} --retry {key}` runs it there again");
+    let again = format!("to run on it later, use `quorate continue {job} --retry {key}`");
     let confirmation = match view.job.nodes().get(&node).map(|run| run.phase) {
-        Some(NodePhase::Waiting) => format!("job {job} leaves {key} out; {again}"),
+        Some(NodePhase::Waiting) => format!("job {job} skips {key}; {again}"),
         None | Some(NodePhase::Done | NodePhase::Skipped | NodePhase::Failed)
             if view.job.next_stage().is_some() =>
         {
-            format!("job {job} leaves {key} out of all later stages")
+            format!("job {job} skips {key} in all later stages")
         }
         _ => format!(
-            "job {job} waits for {key} no more, where its command had begun: look at the node, which may be drained or stopped; {again}"
+            "job {job} no longer waits for {key}. Work on it had begun, so check whether it is \
+             drained or stopped; {again}"
         ),
     };
     handle.instruct(Instruction::Skip(node), &confirmation).await?;

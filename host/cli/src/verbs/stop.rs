@@ -8,7 +8,8 @@ pub(crate) async fn stop(prefix: &str) -> Result<u8, EngineError> {
     let handle = JobHandle::find(prefix)?;
     let job = &handle.job;
     let confirmation = format!(
-        "job {job} starts no further node, and ends once nothing runs any more; `quorate continue {job}` runs the rest"
+        "job {job} stops after its running nodes finish; continue later with `quorate continue \
+         {job}`"
     );
     handle.instruct(Instruction::Stop, &confirmation).await?;
     Ok(0)

@@ -30,8 +30,9 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
         }
     }
     if jobs.is_empty() {
-        return Err(EngineError::unreadable("no job runs on this machine")
-            .hint("`quorate jobs` lists those that ran; `quorate watch JOB` shows one of them"));
+        return Err(EngineError::unreadable("no job is running on this machine").hint(
+            "list past jobs with `quorate jobs`, or see the latest with `quorate show last`",
+        ));
     }
     jobs.dedup();
     let (views, events) = session.watch(&jobs)?;
@@ -46,7 +47,7 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
     for view in views {
         let job: &JobId = &view.definition.job;
         if JobLock::is_held(&session.home, job)? {
-            print_line(&format!("job {job} goes on"));
+            print_line(&format!("job {job} is still running"));
             continue;
         }
         print_line(&with_invoked_name(&format!("job {job}: {}", end_line(&view, view.job.end()))));

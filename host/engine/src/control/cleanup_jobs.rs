@@ -155,7 +155,9 @@ async fn finish_interrupted_removals(
             Ok(records) => records,
             Err(StoreError::NoSuchJob(_)) => Vec::new(),
             Err(error) => {
-                session.caller.report(&format!("job {job}: its files on nodes stay: {error}"));
+                session
+                    .caller
+                    .report(&format!("cannot remove the files of job {job} on the nodes: {error}"));
                 Vec::new()
             }
         };
@@ -237,8 +239,9 @@ fn read_if_expired(
     match view.job.end() {
         _ if view.handed_over => Ok(Some((records, age, 0))),
         None => {
-            let how = format!("`quorate continue {job}` goes on with it");
-            report_not_removed(&format!("it was left in the middle, and {how}"));
+            report_not_removed(&format!(
+                "it was interrupted; finish it with `quorate continue {job}`"
+            ));
             Ok(None)
         }
         Some(JobEnd::Completed) => Ok(Some((records, age, 0))),
@@ -269,7 +272,7 @@ async fn remove_node_files(
         let on_nodes = matches!(view.definition.execution_site, ExecutionSite::Node);
         if on_nodes && login.password.is_some() && password.is_none() {
             // Do not prompt for a password just to clean up.
-            let what = "the job logged in with a password (--ssh-password-file gives it)";
+            let what = "the job used an SSH password; give it with --ssh-password-file";
             return Err(EngineError::unreadable(what));
         }
         login.password = password.cloned();
@@ -375,7 +378,8 @@ mod tests {
         let database = rusqlite::Connection::open(root.join("state.db")).unwrap();
         database
             .execute_batch(
-                "INSERT INTO owner VALUES ('aa', 3, 1); INSERT INTO record VALUES ('aa', 7, 0, 'x');",
+                "INSERT INTO owner VALUES ('aa', 3, 1); INSERT INTO record VALUES ('aa', 7, 0, \
+                 'x');",
             )
             .unwrap();
         drop(JobLock::take(&Home::open(&root).unwrap(), &job).unwrap());
@@ -489,10 +493,10 @@ mod tests {
             assert_eq!(count_files_named(root, "over"), over, "{what}");
             assert_eq!(count_files_named(root, "out"), outputs, "{what}");
             match session.store.find(&job.0) {
-                Err(error) if removing => assert_eq!(
-                    EngineError::from(error).to_string(),
-                    "job k1 is being removed\n`quorate cleanup-jobs` ends a removal that was cut short",
-                ),
+                Err(error) if removing => {
+                    assert_eq!(error, StoreError::Removing(job.clone()));
+                    assert!(EngineError::from(error).hints[0].contains("quorate cleanup-jobs"));
+                }
                 found => assert_eq!((found, removing), (Ok(job.clone()), false), "{what}"),
             }
             // Its id stays taken, so no new job inherits its files.

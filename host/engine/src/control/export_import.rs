@@ -61,10 +61,12 @@ impl Session {
         let lock = lock.filter(|_| !request.copy);
         let is_copy = lock.is_none();
         if is_copy && view.definition.execution_site != ExecutionSite::Node {
-            let what = format!("job {job} runs commands on this machine, and can't be copied");
+            let what = format!("cannot copy job {job}: it runs commands on this machine");
             return Err(EngineError::unreadable(what)
-                .hint("nothing on the nodes would keep a copy from running them again")
-                .hint(format!("let it end first (quorate stop {job}), and leave --copy out")));
+                .hint("a copy could run the same commands a second time")
+                .hint(format!(
+                    "stop the job with `quorate stop {job}`, then export it without --copy"
+                )));
         }
         // A completed job has nothing left to do elsewhere.
         let hands_over =
@@ -75,14 +77,16 @@ impl Session {
         let more = JournalEntry { at: self.clock.now(), record: Record::HandedOver };
         let more = hands_over.then_some(&more);
         self.store.export(&self.home, &job, more, request.outputs, (to, name))?;
-        let fault = |error| EngineError::unreadable(format!("{}: {error}", name.display()));
+        let fault =
+            |error| EngineError::unreadable(format!("cannot write {}: {error}", name.display()));
         // A pipe has nothing to sync.
         if to.metadata().map_err(fault)?.is_file() {
             to.sync_all().map_err(fault)?;
         }
         if let Some(more) = more {
             self.append(&job, std::slice::from_ref(more)).await.map_err(|error| {
-                EngineError::from(error).hint("the job isn't handed over, and goes on here")
+                EngineError::from(error)
+                    .hint("the export failed; the job can still continue on this machine")
             })?;
             // The reader of a pipe already has the job, so later instructions are not in it.
             for instruction in self.store.instructions(&job, view.job.last_instruction_id())? {
@@ -91,7 +95,8 @@ impl Session {
                     .node()
                     .map_or(String::new(), |node| format!(" {}", view.key(node)));
                 self.caller.report(&format!(
-                    "{} asked for `{}{at}` while the job was exported: ask it where the job goes on",
+                    "{} requested `{}{at}` during the export; repeat that on the machine that \
+                     imports the job",
                     instruction.by, instruction.instruction
                 ));
             }
@@ -148,11 +153,12 @@ impl Session {
             return Ok(());
         }
         if !takes_over {
-            let what = format!("job {job} was exported, to go on elsewhere");
+            let what = format!("cannot continue job {job}: it was exported to another machine");
             return Err(EngineError::unreadable(what)
-                .hint(format!("where it was imported: quorate continue {job}"))
+                .hint(format!("run `quorate continue {job}` on the machine that imported it"))
                 .hint(format!(
-                    "where nobody goes on with it: quorate continue {job} --take-over takes it back"
+                    "if it runs nowhere else, undo the export with `quorate continue {job} \
+                     --take-over`"
                 )));
         }
         let former_nonce = Some(job_nonce(&self.view(job)?));
@@ -167,11 +173,11 @@ fn check_no_local_actions(view: &JobView) -> Result<(), EngineError> {
     let Some((node, action)) = view.unfinished_actions().next() else { return Ok(()) };
     let job = &view.definition.job;
     let what = format!(
-        "job {job} runs commands on this machine, and `{}` may still run here",
+        "cannot export job {job}: `{}` may still be running on this machine",
         action.summary
     );
     Err(EngineError::unreadable(what).at(view.key(node)).hint(format!(
-        "quorate continue {job} --stop-after 0 waits for it and starts nothing more; export the job then"
+        "wait for it with `quorate continue {job} --stop-after 0`, then export the job"
     )))
 }
 
@@ -221,7 +227,7 @@ mod tests {
             session.export(&request, &mut to, Path::new("x")).await
         };
         let refused = export().await.unwrap_err().to_string();
-        assert!(refused.contains("`ssh` may still run here"), "{refused}");
+        assert!(refused.contains("`ssh` may still be running"), "{refused}");
         assert!(!session.view(&job).unwrap().handed_over);
         let close = ActionClose::Exited(Exit::Code(0));
         let record = Record::Finished { action, node, close };

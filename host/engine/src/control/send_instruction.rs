@@ -8,6 +8,7 @@ use quorate_ports::{Instruction, IssuedInstruction, JobId};
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, JobSetting, Transition};
 use quorate_store::JobLock;
+use quorate_views::job_state_word;
 use std::time::{Duration, Instant};
 
 /// The time that the job's process has to answer; it may be writing to a slow disk.
@@ -15,7 +16,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval at which the journal and the job's lock are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The reason why a job that does not run cannot be stopped.
-const NOT_RUNNING: &str = "nobody runs it; `cancel` keeps it from going on";
+const NOT_RUNNING: &str = "the job is not running; use `quorate cancel` to end it for good";
 
 /// The result of an instruction that was not refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,11 +34,11 @@ impl InstructionDelivery {
     pub fn describe(self, job: &JobId) -> Option<String> {
         match self {
             Self::Followed => None,
-            Self::Stored => {
-                Some(format!("nobody runs job {job} now: it counts for `quorate continue {job}`"))
-            }
+            Self::Stored => Some(format!(
+                "job {job} is not running; the request takes effect with `quorate continue {job}`"
+            )),
             Self::Unanswered => Some(format!(
-                "the process that runs job {job} hasn't answered yet; it follows once it does"
+                "the process of job {job} is not responding; the request takes effect when it does"
             )),
         }
     }
@@ -51,8 +52,8 @@ impl Session {
     pub fn find_node(view: &JobView, name: &str) -> Result<NodeId, EngineError> {
         let job = &view.definition.job;
         view.by_key(name).ok_or_else(|| {
-            EngineError::usage(format!("{name} isn't a node of job {job}"))
-                .hint(format!("quorate show {job}"))
+            EngineError::usage(format!("{name} is not a node of job {job}"))
+                .hint(format!("list its nodes with `quorate show {job}`"))
         })
     }
 
@@ -84,11 +85,14 @@ impl Session {
         if !is_running && instruction == Instruction::Stop {
             return Err(instruction_error(&view, instruction, NOT_RUNNING));
         }
+        if !is_running && instruction == Instruction::Resume && view.job.paused().is_none() {
+            return Err(not_paused_error(&view));
+        }
         // If no process runs the job, `continue` makes the same check.
         if is_running && instruction == Instruction::Resume {
-            self.components.check_may_continue(&view).map_err(|error| {
-                error.hint(format!("`quorate stop {job}` ends it with what has run"))
-            })?;
+            self.components
+                .check_may_continue(&view)
+                .map_err(|error| error.hint(format!("stop the job with `quorate stop {job}`")))?;
         }
         if let Instruction::Set(JobSetting::Windows(windows)) = &instruction {
             self.check_windows(windows)?;
@@ -183,9 +187,23 @@ fn answer_to(stored: &IssuedInstruction, record: &JournalEntry) -> Option<Option
 /// Builds the error for an instruction to an exported job, which this machine no longer controls.
 fn exported_error(view: &JobView, instruction: Instruction) -> EngineError {
     let job = &view.definition.job;
-    instruction_error(view, instruction, "it was exported, to go on elsewhere")
-        .hint("ask it on the machine that it was taken to")
-        .hint(format!("where nobody goes on with it: quorate continue {job} --take-over"))
+    instruction_error(view, instruction, "the job was exported to another machine")
+        .hint("repeat this on the machine that imported it")
+        .hint(format!(
+            "if it runs nowhere else, undo the export with `quorate continue {job} --take-over`"
+        ))
+}
+
+/// Builds the error for `resume` of a job that has ended or was interrupted.
+fn not_paused_error(view: &JobView) -> EngineError {
+    let (job, state) = (&view.definition.job, job_state_word(view, false));
+    let flag = match view.job.end() {
+        _ if view.job.cancelled().is_some() => " --reopen",
+        Some(JobEnd::Failed { left: 0, .. }) => " --retry-failed",
+        _ => "",
+    };
+    EngineError::unreadable(format!("cannot resume job {job}: it is not paused (state: {state})"))
+        .hint(format!("run `quorate continue {job}{flag}`"))
 }
 
 /// Builds the error for a refused instruction.
@@ -199,7 +217,7 @@ pub(crate) fn instruction_error(
         Some(node) => format!("{}, job {job}", view.key(node)),
         None => format!("job {job}"),
     };
-    EngineError::unreadable(format!("`{instruction}` can't be done: {why}"))
+    EngineError::unreadable(format!("cannot apply `{instruction}`: {why}"))
         .at(at)
-        .hint(format!("quorate show {job}"))
+        .hint(format!("see the job's state with `quorate show {job}`"))
 }

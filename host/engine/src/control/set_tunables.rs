@@ -25,15 +25,15 @@ impl Session {
         all.extend(view.job.tunables().clone());
         let mut settings = Vec::new();
         for text in texts {
-            let (name, given) = text
-                .split_once('=')
-                .ok_or_else(|| EngineError::usage(format!("{text:?} isn't NAME=VALUE")))?;
+            let (name, given) = text.split_once('=').ok_or_else(|| {
+                EngineError::usage(format!("expected NAME=VALUE, found {text:?}"))
+            })?;
             let Some(argument) = tunable().find(|argument| argument.name == name) else {
                 let names: Vec<&str> = tunable().map(|argument| argument.name.as_str()).collect();
                 let names = if names.is_empty() { "none".into() } else { names.join(", ") };
                 let command = &view.definition.command.name;
                 return Err(EngineError::usage(format!(
-                    "`{command}` has no tunable {name}; it has {names}"
+                    "cannot set {name} in a `{command}` job; arguments that can be set: {names}"
                 )));
             };
             let value = command_arguments::parse_value(argument, given)?;
