@@ -200,7 +200,7 @@ impl Board {
             }
         }
         let halted = match (view.job.stopping(), view.job.paused()) {
-            _ if view.job.end().is_some() => None,
+            (Some(cause), _) if view.job.end().is_some() => Some(format!("stopped: {cause}")),
             (Some(cause), _) => Some(format!("stopping: {cause}")),
             (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
         };
