@@ -138,7 +138,7 @@ impl<'a, H: Host + Files + Nodetool + Script + Shell> FileChangeSet<'a, H> {
         } else if let Some(current) = current {
             remove(host, current)?;
         } else if host.stat(&draft.path)?.is_some() {
-            let why = format!("{} exists, although writing it failed", draft.path);
+            let why = format!("{} exists, but quorate did not finish writing it", draft.path);
             return Err(Failure::new("changed", why));
         }
         remove(host, marker)

@@ -1,7 +1,7 @@
 //! Computes the new contents of a node's files from a request, before anything is written.
 use crate::{
     change::ABSENT_SUFFIX,
-    jvm_faults,
+    diff, jvm_faults,
     jvm_files::JvmFiles,
     keys, owner,
     request::{ConfigureRequest, FileUpload},
@@ -25,7 +25,7 @@ pub(crate) struct FileDraft {
 }
 
 enum DraftContent {
-    Text(Vec<u8>),
+    Text { bytes: Vec<u8>, diff: String },
     Upload { sha256: String, mode: Option<String>, render: bool },
 }
 
@@ -47,7 +47,9 @@ impl FileDraft {
             if let Ok(release) = Release::of(node.facts()) {
                 warnings.extend(keys::check(&paths.yaml, (&old, &new), &release, request)?);
             }
-            drafts.push(Self::from_edit(host, facts, new.text().into(), differences)?);
+            let diff = diff::unified(&facts.path, old.text(), new.text());
+            let content = DraftContent::Text { bytes: new.text().into(), diff };
+            drafts.push(Self::from_edit(host, facts, content, differences)?);
         }
         if request.edits_jvm() {
             let old = JvmFiles::read(node, paths)?;
@@ -58,20 +60,25 @@ impl FileDraft {
                 warnings.extend(jvm_faults::check(host, (&old, &new), paths, request)?);
             }
             // A file that has none of the options may be replaced by a sent one.
-            let concerned = new.all().filter(|file| {
+            let concerned = old.all().zip(new.all()).filter(|(_, file)| {
                 !file.differences.is_empty()
                     || request.jvm_set.iter().any(|option| jvm::has(&file.text, option))
                     || request.files.iter().all(|upload| upload.path(paths) != file.facts.path)
             });
-            for file in concerned {
+            for (before, file) in concerned {
                 let (facts, differences) = (file.facts.clone(), file.differences.clone());
-                drafts.push(Self::from_edit(host, facts, file.bytes(), differences)?);
+                let diff = diff::unified(&facts.path, &before.text, &file.text);
+                let content = DraftContent::Text { bytes: file.bytes(), diff };
+                drafts.push(Self::from_edit(host, facts, content, differences)?);
             }
         }
         for upload in &request.files {
             let draft = Self::from_upload(node, upload, request.render, paths, warnings)?;
             if drafts.iter().any(|other| other.path == draft.path) {
-                return Err(Failure::usage(format!("two arguments concern {}", draft.path)));
+                return Err(Failure::usage(format!(
+                    "two arguments change the same file: {}",
+                    draft.path
+                )));
             }
             drafts.push(draft);
         }
@@ -80,6 +87,19 @@ impl FileDraft {
 
     pub(crate) fn differs(&self) -> bool {
         !self.differences.is_empty()
+    }
+
+    /// Describes the changes in one line that is the same on nodes with the same changes.
+    pub(crate) fn summary(&self) -> String {
+        format!("{}: {}", diff::file_name(&self.path), self.differences.join(", "))
+    }
+
+    /// Returns the diff of an edit. An upload has only a summary: a command cannot read it.
+    pub(crate) fn diff(&self) -> String {
+        match &self.content {
+            DraftContent::Text { diff, .. } => diff.clone(),
+            DraftContent::Upload { .. } => format!("{} (no diff for --file)\n", self.summary()),
+        }
     }
 
     pub(crate) fn is_upload(&self) -> bool {
@@ -108,7 +128,7 @@ impl FileDraft {
     fn send(&self, host: &impl Files, mut options: WriteOptions) -> Result<FileFacts, Failure> {
         options.replaces = self.old.as_ref().and_then(|old| old.sha256.clone());
         Ok(match &self.content {
-            DraftContent::Text(bytes) => host.write_atomic(&self.path, bytes, &options)?,
+            DraftContent::Text { bytes, .. } => host.write_atomic(&self.path, bytes, &options)?,
             DraftContent::Upload { sha256, mode, render } => {
                 (options.mode, options.render) = (mode.clone(), *render);
                 host.put(sha256, &self.path, &options)?
@@ -119,10 +139,10 @@ impl FileDraft {
     fn from_edit(
         host: &impl Files,
         old: FileFacts,
-        bytes: Vec<u8>,
+        content: DraftContent,
         differences: Vec<String>,
     ) -> Result<Self, Failure> {
-        let (path, content) = (old.path.clone(), DraftContent::Text(bytes));
+        let path = old.path.clone();
         let draft = Self { path, old: Some(old), differences, owner: None, content };
         if draft.differs() {
             draft.dry_run(host)?;
@@ -146,7 +166,7 @@ impl FileDraft {
         let mut differences = match &draft.old {
             None => vec![format!("new, mode {}", new.mode)],
             Some(old) => {
-                let content = (old.sha256 != new.sha256).then(|| "other content".into());
+                let content = (old.sha256 != new.sha256).then(|| "content differs".into());
                 let mode = mode.as_ref().filter(|mode| **mode != old.mode);
                 let mode = mode.map(|mode| format!("mode {} -> {mode}", old.mode));
                 content.into_iter().chain(mode).collect()

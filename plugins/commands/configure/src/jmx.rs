@@ -30,12 +30,14 @@ impl JmxSetter {
     pub(crate) fn new(key: &str, value: &str) -> Result<Self, Failure> {
         let Some((key, unit, args)) = SETTERS.into_iter().find(|row| row.0 == key) else {
             let known = SETTERS.map(|row| row.0).join(", ");
-            return Err(Failure::usage(format!("--apply jmx can't set {key}, only {known}")));
+            return Err(Failure::usage(format!(
+                "--apply jmx cannot set {key}; it supports {known}"
+            )));
         };
         // YAML would read 010 as 8.
         let is_decimal = |text: &&str| text.parse::<u32>().is_ok_and(|n| n.to_string() == *text);
         let number = value.strip_suffix(unit).filter(is_decimal).ok_or_else(|| {
-            Failure::usage(format!("--apply jmx takes {key} as a whole number, like 64{unit}"))
+            Failure::usage(format!("--apply jmx needs a whole number for {key}, like 64{unit}"))
         })?;
         let args = args.split(' ').chain([number]).map(Into::into).collect();
         Ok(Self { key, has_unit: !unit.is_empty(), args })

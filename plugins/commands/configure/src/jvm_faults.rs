@@ -63,14 +63,14 @@ pub(crate) fn check(
         let (before, after) = (faults(&old, &env), faults(&new, &env));
         fails_always &= after.iter().any(|fault| fault.is_certain);
         for fault in after.into_iter().filter(|fault| !before.contains(fault)) {
-            warnings.push(format!("the node may not start with {path}: {}", fault.text));
+            warnings.push(format!("Cassandra may not start with {path}: {}", fault.text));
             refusal = refusal.or(fault.is_certain.then_some(fault.text));
         }
     }
     match refusal.filter(|_| fails_always && !request.skip_jvm_check) {
         Some(text) => {
             let hint = "start a new job with the corrected options, or with";
-            let why = format!("the node wouldn't start: {text} ({hint} --{SKIP_JVM_CHECK})");
+            let why = format!("Cassandra would not start: {text} ({hint} --{SKIP_JVM_CHECK})");
             Err(Failure::new("refused", why))
         }
         None => Ok(warnings),
@@ -127,7 +127,7 @@ fn faults(options: &[&str], env: &EnvScript) -> Vec<JvmFault> {
         }
         if HEAP.iter().any(|it| option.strip_prefix(it).is_some_and(|it| parse_size(it).is_none()))
         {
-            add(format!("{name} has no size such as 8G or 512M"), true);
+            add(format!("{name} needs a size such as 8G or 512M"), true);
         }
         if let Some(unlock) = known_unlock(option).filter(|it| !options[..at].contains(it)) {
             add(
@@ -150,7 +150,7 @@ fn faults(options: &[&str], env: &EnvScript) -> Vec<JvmFault> {
         add(text.into(), is_stock && env.tests_both("$DEFINED_XMX", "$DEFINED_XMS"));
     }
     if young.is_some() && max.is_none() {
-        let text = "cassandra-env.sh needs -Xms and -Xmx beside -Xmn";
+        let text = "cassandra-env.sh needs -Xms and -Xmx if -Xmn is set";
         add(text.into(), is_stock && env.tests_both("$DEFINED_XMN", "$DEFINED_XMX"));
     }
     if young.is_some() && options.contains(&G1) && env.tests_both("$DEFINED_XMN", "$USING_G1") {

@@ -92,7 +92,8 @@ impl JvmFiles {
         let main = TextFile::read(node.host(), &path(name))?;
         let mut by_java: Vec<TextFile> = Vec::new();
         if name == MAIN_FILE {
-            let listed = script::run(node, "listing the JVM's files", ["list", &paths.conf_dir])?;
+            let listed =
+                script::run(node, "listing the JVM option files", ["list", &paths.conf_dir])?;
             for name in listed.split(' ').skip(1) {
                 let file = TextFile::read(node.host(), &path(name))?;
                 // Two names may be links to one file.
@@ -155,7 +156,7 @@ impl JvmFiles {
                 _ if !avoids_main => {}
                 None => file.set(option)?,
                 Some(unlock) => warnings.push(format!(
-                    "{} lacks {unlock}, so {option} isn't set for its Java",
+                    "{} lacks {unlock}, so {option} is not set for that Java version",
                     file.facts.path
                 )),
             }
@@ -183,7 +184,7 @@ impl JvmFiles {
         self.all().find_map(|file| {
             let mut names = jvm::options(&file.text).map(jvm::name);
             let other = names.find(|it| *it != name && it.eq_ignore_ascii_case(&name))?;
-            Some(format!("{} has {other}, which is another option than {name}", file.facts.path))
+            Some(format!("{} has {other}, which is not the same option as {name}", file.facts.path))
         })
     }
 }

@@ -51,15 +51,17 @@ pub(crate) fn check(
     let (mut warnings, mut refusals) = (Vec::new(), Vec::new());
     for key in new.keys().into_iter().filter(|key| is_unknown(key)) {
         let advice = settings::advice(key, line);
-        let doubt = format!("{key} is no known setting of {line}: the node may not start{advice}");
+        let doubt = format!("unknown setting {key}: Cassandra {line} may not start{advice}");
         if let Some(at) = old.line(key) {
             warnings.push(format!("{path}: line {at}: {doubt}"));
         } else if IRREVERSIBLE_KEYS.contains(&key) {
-            let why =
-                format!("{release} doesn't start with {key}, and that key is never rolled back");
+            let why = format!(
+                "Cassandra {release} doesn't start with {key}, and this setting cannot be rolled \
+                 back"
+            );
             return Err(Failure::new("refused", why));
         } else if settings::support(key, release) == Support::Rejected && !request.allow_unknown {
-            refusals.push(format!("{release} doesn't start with {key}{advice}"));
+            refusals.push(format!("Cassandra {release} doesn't start with {key}{advice}"));
         } else {
             warnings.push(doubt);
         }

@@ -2,6 +2,7 @@
 //! doesn't start with it.
 
 mod change;
+mod diff;
 mod drafts;
 mod jmx;
 mod jvm_faults;

@@ -4,6 +4,7 @@
 #   owner PATH USER GROUP   UID:GID that the file has (- if it is absent), and that it shall have
 #   chown PATH UID:GID
 #   chown-like PATH MODEL
+#   print                   copies its input, for the operator
 set -eu
 export LC_ALL=C
 
@@ -20,7 +21,7 @@ resolve() {
     *) uid=$1 ;;
     esac
     case $2 in
-    '') gid=$(id -g "$1" 2>/dev/null) || fail "user $1 has no group on the node: name one" ;;
+    '') gid=$(id -g "$1" 2>/dev/null) || fail "user $1 has no group on the node: add :GROUP to --file" ;;
     *[!0-9]*)
         gid=$({ getent group "$2" || cat /etc/group; } 2>/dev/null |
             awk -F: -v name="$2" '$1 == name { print $3; exit }')
@@ -39,7 +40,7 @@ verb=$1
 shift
 case $verb in
 list)
-    [ -r "$1" ] || fail "this account can't list $1 (see --sudo)"
+    [ -r "$1" ] || fail "this account cannot list $1: use --sudo"
     names=
     for file in "$1"/jvm[0-9]*-server.options; do
         version=${file##*/jvm}
@@ -65,12 +66,13 @@ owner)
     resolve "$2" "$3"
     if [ "$me" != 0 ] && [ "$old" != "$uid:$gid" ]; then
         if [ "$uid" != "$me" ] || ! id -G | tr ' ' '\n' | grep -qx "$gid"; then
-            fail "this account can't give $1 to $uid:$gid (see --sudo)"
+            fail "this account cannot change the owner of $1 to $uid:$gid: use --sudo"
         fi
     fi
     printf '%s %s\n' "$old" "$uid:$gid"
     ;;
 chown) give "$1" "$2" ;;
 chown-like) give "$1" "$(stat -c %u:%g "$2")" ;;
-*) fail "there is no verb $verb" ;;
+print) cat ;;
+*) fail "unknown step $verb" ;;
 esac

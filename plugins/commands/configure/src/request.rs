@@ -20,6 +20,7 @@ pub(crate) struct ConfigureRequest {
     pub(crate) jvm_unset: Vec<String>,
     pub(crate) files: Vec<FileUpload>,
     pub(crate) render: bool,
+    pub(crate) dry_run: bool,
     pub(crate) allow_unknown: bool,
     pub(crate) skip_jvm_check: bool,
     /// Present with `--apply jmx`.
@@ -42,29 +43,26 @@ pub(crate) fn arguments() -> Vec<Argument> {
     use ArgumentKind::{Duration, Flag, Text, Upload};
     let repeated = |name, kind, help| Argument { repeated: true, ..argument(name, kind, help) };
     vec![
-        repeated("set", Text, "KEY=VALUE or KEY.CHILD=VALUE for cassandra.yaml; VALUE is YAML"),
-        repeated("unset", Text, "Remove a key of cassandra.yaml, or a JVM option: --unset=-Xmn"),
-        repeated("jvm", Text, "Set a JVM option: --jvm=-Xmx8G"),
-        repeated(
-            "file",
-            Upload,
-            "LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]: send a file; a relative REMOTE lies in --conf-dir",
-        ),
-        argument("render", Flag, "Fill each {{NAME}} of a --file from --hosts-variables"),
-        argument(ALLOW_UNKNOWN, Flag, "Write keys that the node's release is known to reject"),
-        argument(SKIP_JVM_CHECK, Flag, "Write JVM options that are known to prevent a start"),
-        argument("canary", Flag, "Stop after the first node, until `quorate continue`"),
+        repeated("set", Text, "Set KEY=VALUE or KEY.CHILD=VALUE in cassandra.yaml"),
+        repeated("unset", Text, "Remove a cassandra.yaml setting or a JVM option"),
+        repeated("jvm", Text, "Set a JVM option, such as -Xmx8G"),
+        repeated("file", Upload, "Upload a file: LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]"),
+        argument("render", Flag, "Replace {{NAME}} in each --file using --hosts-variables"),
+        argument(ALLOW_UNKNOWN, Flag, "Allow settings that this Cassandra version does not know"),
+        argument(SKIP_JVM_CHECK, Flag, "Allow JVM options that would prevent startup"),
+        argument("dry-run", Flag, "Print the changes as a diff, and change nothing"),
+        argument("canary", Flag, "Change one node, then wait for `quorate continue`"),
         Argument {
             default: Some(format!("{ROLL_BACK_MINUTES}m")),
             ..argument(
                 "roll-back-after",
                 Duration,
-                "Restore the old files of a node that isn't up so long after its start",
+                "Roll back a node that is not up after this time",
             )
         },
         Argument {
             default: Some("restart".into()),
-            ..argument("apply", Text, "restart, or jmx for settings that nodetool can change")
+            ..argument("apply", Text, "How to apply the change: restart, or jmx (no restart)")
         },
         Service::argument(),
         Paths::argument(),
@@ -77,7 +75,8 @@ impl ConfigureRequest {
         let (set, jvm_set, unset) = (args.texts("set")?, args.texts("jvm")?, args.texts("unset")?);
         if set.iter().chain(&jvm_set).chain(&unset).any(|text| settings::holds_secret(text)) {
             return Err(Failure::usage(
-                "a password in an argument would stay in the journal; send it in a --file",
+                "passwords are not allowed in arguments, because the journal stores them; use \
+                 --file",
             ));
         }
         let (jvm_unset, unset): (Vec<_>, Vec<_>) =
@@ -98,6 +97,7 @@ impl ConfigureRequest {
                 .map(FileUpload::new)
                 .collect::<Result<_, _>>()?,
             render: args.flag("render")?,
+            dry_run: args.flag("dry-run")?,
             allow_unknown: args.flag(ALLOW_UNKNOWN)?,
             skip_jvm_check: args.flag(SKIP_JVM_CHECK)?,
             setters: None,
@@ -134,13 +134,13 @@ impl ConfigureRequest {
 
     fn check(&self) -> Result<(), Failure> {
         if self.keys.is_empty() && !self.edits_jvm() && self.files.is_empty() {
-            return Err(Failure::usage("name a change with --set, --unset, --jvm or --file"));
+            return Err(Failure::usage("nothing to change: use --set, --unset, --jvm or --file"));
         }
         if self.render && self.files.is_empty() {
             return Err(Failure::usage("--render needs a --file"));
         }
         if self.roll_back_after_ms == 0 {
-            return Err(Failure::usage("--roll-back-after must leave a node time to start"));
+            return Err(Failure::usage("--roll-back-after must be more than 0"));
         }
         self.check_keys()?;
         self.check_jvm()
@@ -185,7 +185,7 @@ impl ConfigureRequest {
                 return Err(identity_error(&name));
             }
             if names.contains(&name) {
-                return Err(Failure::usage(format!("the JVM option {name} is named twice")));
+                return Err(Failure::usage(format!("the JVM option {name} is given twice")));
             }
             names.push(name);
         }
@@ -193,7 +193,7 @@ impl ConfigureRequest {
     }
 
     fn as_setters(&self) -> Result<Vec<JmxSetter>, Failure> {
-        let only_set = || Failure::usage("--apply jmx works with --set alone");
+        let only_set = || Failure::usage("--apply jmx works only with --set");
         if self.edits_jvm() || !self.files.is_empty() {
             return Err(only_set());
         }
@@ -203,7 +203,7 @@ impl ConfigureRequest {
 }
 
 fn identity_error(name: &str) -> Failure {
-    Failure::usage(format!("{name} is part of a node's identity, which configure doesn't change"))
+    Failure::usage(format!("{name} is part of a node's identity; configure cannot change it"))
 }
 
 impl FileUpload {
@@ -227,8 +227,8 @@ impl FileUpload {
         };
         let lacks_mode = at.is_none() && parts.len() > 1;
         if remote.is_empty() || remote.ends_with('/') || lacks_mode || !names.iter().all(is_name) {
-            let how = "write LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]], with a file as REMOTE and a MODE \
-                       like 640";
+            let how =
+                "expected LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]; REMOTE is a file, MODE is like 640";
             return Err(Failure::usage(format!("--file {}: {how}", upload.name)));
         }
         let [owner, group] = [0, 1].map(|at| names.get(at).map(|name| (*name).to_owned()));

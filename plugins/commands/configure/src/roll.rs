@@ -20,7 +20,7 @@ impl<H: Host + Files + Nodetool + Script + Shell> NodeRollout<'_, H> {
         self.request.service.check(self.node)?;
         if let Err(failure) = self.write_and_stop() {
             self.restore(&failure)?;
-            return Err(failure.because("the files are as before"));
+            return Err(failure.because("the files are unchanged"));
         }
         // No later attempt or job may take back what the node has been started with.
         if self.request.irreversible_key().is_some() {
@@ -50,7 +50,7 @@ impl<H: Host + Files + Nodetool + Script + Shell> NodeRollout<'_, H> {
     }
 
     fn restore(&self, cause: &Failure) -> Result<(), Failure> {
-        let what = format!("{cause}; the old files couldn't all be restored");
+        let what = format!("{cause}; cannot restore all old files");
         self.change.restore().map_err(|failure| failure.because(what))
     }
 
@@ -59,22 +59,26 @@ impl<H: Host + Files + Nodetool + Script + Shell> NodeRollout<'_, H> {
     fn roll_back(&self, cause: Failure) -> Result<Outcome, Failure> {
         let serves = self.serves()?;
         if serves && !is_node_fault(&cause) {
-            return Err(cause.because("the node serves with the new configuration, and keeps it"));
+            return Err(cause.because(
+                "not rolled back, because the node is serving with the new configuration",
+            ));
         }
         if let Some(key) = self.request.irreversible_key() {
-            return Err(cause.because(format!("not rolled back, since {key} has no way back")));
+            return Err(
+                cause.because(format!("not rolled back, because changing {key} is irreversible"))
+            );
         }
         if !self.change.has_markers() {
-            return Err(cause.because("not rolled back, since quorate changed no file"));
+            return Err(cause.because("not rolled back, because quorate changed no file"));
         }
         self.node.progress("rolling back");
         self.restore(&cause)?;
         let context =
-            |failure: Failure| failure.because(format!("{cause}; the old files are back"));
+            |failure: Failure| failure.because(format!("{cause}; the old files were restored"));
         if serves {
             self.request.service.check(self.node).map_err(context)?;
             if let Err(failure) = quorate_service::drain(self.node) {
-                self.node.warn(&format!("the node is stopped without a drain: {failure}"));
+                self.node.warn(&format!("stopping Cassandra without a drain: {failure}"));
             }
         }
         self.request.service.halt(self.node).map_err(context)?;

@@ -5,6 +5,7 @@ use crate::{
     jmx::{JmxSetter, UNITS_SINCE},
     request::{self, ConfigureRequest},
     roll::NodeRollout,
+    script,
 };
 use quorate_lifecycle::{Paths, Release, settings, start_limit_ms};
 use quorate_sdk::{
@@ -24,19 +25,23 @@ pub fn manifest() -> Manifest {
         ..quorate_sdk::manifest(
             "configure",
             env!("CARGO_PKG_VERSION"),
-            "Change settings or files and restart; a node that doesn't come up is rolled back",
+            "Change settings or files, with automatic rollback",
             Impact::Down,
         )
     }
 }
 
-/// Plans to check every node, then change one node alone, then the rest.
+/// Plans to check every node, then change one node alone, then the rest. A dry run only checks.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     let request = ConfigureRequest::read(&args)?;
+    let check = Stage::at_once(CHECK, "Check the changes on every node, without writing");
+    if request.dry_run {
+        return Ok(PlanDocument { stages: vec![check] });
+    }
     let (gates, how) = match request.setters {
         Some(_) => (Vec::new(), "without a restart"),
         None => (vec!["new-process".into()], "with a restart"),
@@ -47,17 +52,16 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         strategy: Some("one".into()),
         gates: gates.clone(),
         no_way_back: request.irreversible_key().map(|key| {
-            format!("with another {key}, nodes write data that the old configuration may not read")
+            format!("after {key} changes, nodes write data that the old configuration may not read")
         }),
         ..Stage::new(CANARY, &format!("Change one node, {how}"))
     };
     let roll = Stage {
         select: Select { rest_of: Some(CANARY.into()), ..changing },
         gates,
-        pause: args.flag("canary")?.then(|| "look at the canary before the others follow".into()),
+        pause: args.flag("canary")?.then(|| "check the canary node before you continue".into()),
         ..Stage::new("roll", &format!("Change the other nodes, {how}"))
     };
-    let check = Stage::at_once(CHECK, "Work out each node's edits, and write nothing");
     Ok(PlanDocument { stages: vec![check, canary, roll] })
 }
 
@@ -81,18 +85,23 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
         warnings.iter().for_each(|warning| node.warn(warning));
     }
     let drafts = drafts?;
-    let differences = describe_differences(&drafts);
+    let changed = || drafts.iter().filter(|draft| draft.differs());
+    let differences = changed().map(FileDraft::summary).collect::<Vec<_>>().join("; ");
+    if request.dry_run {
+        let diff: String = changed().map(FileDraft::diff).collect();
+        script::print(node, if diff.is_empty() { "no change\n" } else { &diff })?;
+    }
     let checked = |or: &str| Outcome::done(if differences.is_empty() { or } else { &differences });
     if let Some(setters) = &request.setters {
         return match is_check {
-            true => Ok(checked("the file is as asked; the running node is still to be told")),
+            true => Ok(checked("the file is up to date; the setting will be applied by JMX")),
             false => set_by_jmx(node, setters, &drafts),
         };
     }
     let mut edits = drafts.iter().flat_map(|draft| &draft.differences);
     if !node.facts().is_up() && edits.any(|edit| edit.starts_with("commitlog_directory ")) {
-        let why = "the node is down and can't be drained: with another commitlog_directory it \
-                   would lose the writes in its commit log";
+        let why = "cannot change commitlog_directory: the node is down and cannot be drained, so \
+                   it would lose the writes in its commit log";
         return Err(Failure::new("refused", why));
     }
     let mut change = FileChangeSet::new(node, drafts)?;
@@ -102,28 +111,24 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
         (true, true) => {
             request.service.check(node)?;
             warn_of_short_timeout(node, &request);
-            Ok(checked("the files are as asked, but the node isn't known to run with them"))
+            if request.dry_run && differences.is_empty() {
+                script::print(node, "Cassandra would be restarted to load its current files\n")?;
+            }
+            Ok(checked("the files are up to date, but Cassandra needs a restart to load them"))
         }
-        (true, false) if change.has_markers() => Ok(checked("only old markers are to be removed")),
+        (true, false) if change.has_markers() => {
+            Ok(checked("up to date; leftover marker files will be removed"))
+        }
         (false, true) => NodeRollout { node, request: &request, paths: &paths, change }.run(),
-        (_, false) => change.commit().map(|()| Outcome::skipped("equal already")),
+        (_, false) => change.commit().map(|()| Outcome::skipped("already up to date")),
     }
-}
-
-/// Describes the edits without directories, so that nodes with the same edits report the same line.
-fn describe_differences(drafts: &[FileDraft]) -> String {
-    let lines = drafts.iter().filter(|draft| draft.differs()).map(|draft| {
-        let name = draft.path.rsplit('/').next().unwrap_or_default();
-        format!("{name}: {}", draft.differences.join(", "))
-    });
-    lines.collect::<Vec<_>>().join("; ")
 }
 
 fn warn_of_short_timeout<H: Host>(node: &Node<H>, request: &ConfigureRequest) {
     let limit_ms = start_limit_ms(node, request.roll_back_after_ms);
     if limit_ms < request.roll_back_after_ms {
         let seconds = limit_ms.div_ceil(1000);
-        node.warn(&format!("a roll-back begins after {seconds} s already, to fit into --timeout"));
+        node.warn(&format!("--timeout shortens --roll-back-after to {seconds} s"));
     }
 }
 
@@ -147,7 +152,10 @@ fn set_by_jmx<H: Host + Files + Nodetool>(
         let keys: Vec<_> = done.iter().map(|setter| setter.key).collect();
         match keys.is_empty() {
             true => failure,
-            false => failure.because(format!("only the running node has {}", keys.join(", "))),
+            false => failure.because(format!(
+                "{} was set by JMX but not saved in cassandra.yaml",
+                keys.join(", ")
+            )),
         }
     };
     for (at, setter) in setters.iter().enumerate() {

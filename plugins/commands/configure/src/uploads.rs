@@ -80,7 +80,7 @@ fn require_same_identity(
     let new = new.map_err(|refusal| refused(path, &refusal))?;
     match new.iter().find(|setting| !old.contains(setting)) {
         Some((key, _)) => {
-            Err(Failure::new("refused", format!("{path}: a --file mustn't change {key}")))
+            Err(Failure::new("refused", format!("{path}: --file must not change {key}")))
         }
         None => Ok(()),
     }

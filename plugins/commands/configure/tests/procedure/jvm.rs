@@ -73,9 +73,9 @@ fn options_that_prevent_a_start_are_refused() {
     for (main, mut args, why) in [
         ("", json!({"jvm": ["-Xmx8G"]}), "-Xms and -Xmx together"),
         ("-Xms4G\n-Xmx4G\n", json!({"unset": ["-Xms"]}), "-Xms and -Xmx together"),
-        ("", json!({"jvm": ["-Xmn1G"]}), "beside -Xmn"),
+        ("", json!({"jvm": ["-Xmn1G"]}), "if -Xmn is set"),
         ("-Xms4G\n-Xmx4G\n", json!({"jvm": ["-Xmx2048m"]}), "-Xms4G is larger than -Xmx2048m"),
-        ("-Xms4G\n-Xmx4G\n", json!({"jvm": ["-Xmx8GB"]}), "no size"),
+        ("-Xms4G\n-Xmx4G\n", json!({"jvm": ["-Xmx8GB"]}), "needs a size"),
         ("", json!({"jvm": ["-xss1M"]}), "doesn't know -xss1M"),
         ("-XX:+UseG1GC\n", json!({"jvm": ["-XX:+UseZGC"]}), "two garbage collectors"),
         ("", json!({"jvm": [YOUNG]}), "needs -XX:+UnlockExperimentalVMOptions"),
@@ -83,7 +83,7 @@ fn options_that_prevent_a_start_are_refused() {
     ] {
         let node = machine_with(&[(MAIN, main)]);
         let end = node.run("check", &args);
-        assert_contains(&end, "refused: the node wouldn't start");
+        assert_contains(&end, "refused: Cassandra would not start");
         assert_contains(&end, why);
         args["skip-jvm-check"] = true.into();
         assert_contains(&node.run("check", &args), "done");
@@ -99,7 +99,7 @@ fn fault_that_may_not_apply_only_warns() {
     {
         let node = machine_with(&[file]);
         assert_contains(&node.run("check", &json!({"jvm": ["-Xmx8G"]})), "done");
-        assert_contains(&node.state().warnings[0], "the node may not start");
+        assert_contains(&node.state().warnings[0], "Cassandra may not start");
     }
 }
 
@@ -120,7 +120,7 @@ fn untouched_file_of_a_java_can_be_sent_too() {
     assert_contains(&machine_with(&[]).run("roll", &args), "done");
     assert_contains(
         &machine_with(&[(JAVA_17, "-Da=1\n")]).run("roll", &args),
-        "two arguments concern",
+        "two arguments change",
     );
 }
 

@@ -15,7 +15,7 @@ fn rejected_key_is_refused_with_a_hint() {
             let node = machine();
             node.state().version = version;
             let end = node.run(stage, &json!({"set": [set]}));
-            assert_contains(&end, &format!("refused: {version} doesn't start with"));
+            assert_contains(&end, &format!("refused: Cassandra {version} doesn't start with"));
             let cure = "start a new job with the corrected setting, or with";
             assert_contains(&end, &format!("{hint} ({cure} --allow-unknown-settings)"));
             assert_eq!(count(&node, "write"), 0);
@@ -28,21 +28,24 @@ fn key_that_may_work_only_warns() {
     let node = machine();
     node.state().version = "4.1.99";
     assert_contains(&node.run("check", &json!({"set": ["a_later_key=1"]})), "done");
-    assert_contains(&node.state().warnings[0], "a_later_key is no known setting of 4.1");
+    assert_contains(&node.state().warnings[0], "unknown setting a_later_key: Cassandra 4.1");
 
     let node = machine();
     node.state().set(YAML, &format!("{OLD}patched_in: 1\n"));
     assert_contains(&node.run("check", &json!({"set": ["patched_in=2"]})), "done");
     assert_contains(
         &node.state().warnings[0],
-        "cassandra.yaml: line 4: patched_in is no known setting",
+        "cassandra.yaml: line 4: unknown setting patched_in",
     );
 }
 
 #[test]
 fn misspelt_unset_is_reported() {
     let node = machine();
-    assert_contains(&node.run("check", &json!({"unset": ["concurent_reads"]})), "equal already");
+    assert_contains(
+        &node.run("check", &json!({"unset": ["concurent_reads"]})),
+        "already up to date",
+    );
     assert_contains(&node.state().warnings[0], "did you mean concurrent_reads?");
 }
 

@@ -69,7 +69,7 @@ fn check_reports_edits_and_change_applies_once() {
     assert_eq!(settled(&node)[YAML], OLD.replace("32", "64"));
     assert_eq!(settled(&node)["/c/jvm17-server.options"], "-Xmx8G\n");
     assert_eq!(node.state().text("/c/cassandra.yaml.quorate-job").unwrap(), OLD);
-    assert_eq!(node.run("check", &args), "skipped: equal already");
+    assert_eq!(node.run("check", &args), "skipped: already up to date");
     assert!(node.state().warnings.is_empty());
 }
 
@@ -77,7 +77,7 @@ fn check_reports_edits_and_change_applies_once() {
 fn unknown_key_warns_and_rolls_back_all_files() {
     let (node, args) = (machine(), four_file_change("bad=1"));
     assert_contains(&node.run("check", &args), "done");
-    assert_contains(&node.state().warnings[0], "bad is no known setting of 4.1");
+    assert_contains(&node.state().warnings[0], "unknown setting bad: Cassandra 4.1");
     assert_contains(
         &node.run("canary", &args),
         "rolled-back: rolled back, healthy: the log says \"ERROR",
@@ -110,7 +110,7 @@ fn failed_write_or_drain_restores_files() {
         node.state().failing_call = call;
         assert_contains(
             &node.run("roll", &four_file_change("concurrent_reads=64")),
-            "the files are as before",
+            "the files are unchanged",
         );
         assert_eq!(settled(&node), settled(&machine()));
     }
@@ -123,7 +123,7 @@ fn serving_node_rolls_back_only_for_own_faults() {
         let node = machine();
         node.state().gate = Some(gate);
         node.run("roll", &args);
-        assert_eq!(node.run("roll", &args), "skipped: equal already");
+        assert_eq!(node.run("roll", &args), "skipped: already up to date");
         assert_ne!(settled(&node)[YAML], OLD);
     }
     let node = machine();
@@ -176,7 +176,7 @@ fn a_new_name_replaces_the_old_one() {
 fn uploaded_file_may_not_change_identity() {
     for sent in [file("num_tokens: 4\n", YAML), file("dc=b\n", "cassandra-rackdc.properties")] {
         let node = machine();
-        assert_contains(&node.run("roll", &json!({"file": sent})), "mustn't change");
+        assert_contains(&node.run("roll", &json!({"file": sent})), "must not change");
         assert_eq!((settled(&node), count(&node, "stop")), (settled(&machine()), 0));
     }
     assert_contains(
@@ -189,7 +189,7 @@ fn uploaded_file_may_not_change_identity() {
 fn irreversible_key_is_flagged_and_kept() {
     let args = json!({"set": ["storage_compatibility_mode=bad"], "canary": true});
     let node = machine();
-    assert_contains(&node.run("check", &args), "refused: 4.1.9 doesn't start with");
+    assert_contains(&node.run("check", &args), "refused: Cassandra 4.1.9 doesn't start with");
     node.state().version = "5.0.4";
     assert_contains(&node.run("canary", &args), "not rolled back");
     assert_contains(&node.state().texts()[YAML], "bad");
@@ -250,7 +250,7 @@ fn jmx_sets_the_running_node_and_then_the_file() {
 #[test]
 fn rejects_bad_arguments_without_echoing_values() {
     for (args, why) in [
-        (json!({}), "name a change"),
+        (json!({}), "nothing to change"),
         (json!({"set": ["hunter2"]}), "KEY=VALUE"),
         (json!({"set": ["a='hunter2"]}), "isn't valid YAML"),
         (json!({"set": ["num_tokens=4"]}), "identity"),
@@ -267,7 +267,7 @@ fn rejects_bad_arguments_without_echoing_values() {
         (json!({"file": file("", "/a:rw")}), "MODE"),
         (json!({"file": file("", "/a:640:-R")}), "OWNER"),
         (json!({"file": file("", "/a:640:")}), "OWNER"),
-        (json!({"set": ["a=1"], "apply": "jmx"}), "can't set a"),
+        (json!({"set": ["a=1"], "apply": "jmx"}), "cannot set a"),
         (json!({"set": ["compaction_throughput=32"], "apply": "jmx"}), "64MiB/s"),
     ] {
         let message = plan(args).unwrap_err().message;

@@ -1,0 +1,128 @@
+//! The unified diff of `--dry-run`.
+//!
+//! The diff has no context lines and no directories. Both differ from node to node, and would keep
+//! equal edits from being folded into one output.
+use similar::{Algorithm, DiffTag, capture_diff_slices};
+use std::ops::Range;
+
+/// Parts of the names whose values are masked, in lower case.
+const SECRET_WORDS: [&str; 5] = ["password", "passwd", "passphrase", "secret", "private_key"];
+const MASK: &str = "***";
+
+/// Returns the last part of a path.
+pub(crate) fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or_default()
+}
+
+/// Returns the diff of two versions of a file, with secrets masked; empty if their lines are equal.
+pub(crate) fn unified(path: &str, old: &str, new: &str) -> String {
+    let (old, new) = (Vec::from_iter(old.lines()), Vec::from_iter(new.lines()));
+    let (shown_old, shown_new) = (mask_secrets(&old), mask_secrets(&new));
+    let mut lines = Vec::new();
+    for edit in capture_diff_slices(Algorithm::Myers, &old, &new) {
+        let (tag, removed, added) = edit.as_tag_tuple();
+        if tag == DiffTag::Equal {
+            continue;
+        }
+        let parent = match removed.is_empty() {
+            true => parent_key(&shown_new, added.start),
+            false => parent_key(&shown_old, removed.start),
+        };
+        let parent = parent.map(|line| format!(" {line}")).unwrap_or_default();
+        lines.push(format!("@@ -{} +{} @@{parent}\n", span(&removed), span(&added)));
+        lines.extend(shown_old[removed].iter().map(|line| format!("-{line}\n")));
+        lines.extend(shown_new[added].iter().map(|line| format!("+{line}\n")));
+    }
+    if lines.is_empty() {
+        return String::new();
+    }
+    let name = file_name(path);
+    format!("--- a/{name}\n+++ b/{name}\n{}", lines.concat())
+}
+
+/// Formats a hunk's lines as `FIRST,COUNT`. An empty range names the line before it.
+fn span(lines: &Range<usize>) -> String {
+    format!("{},{}", lines.start + usize::from(!lines.is_empty()), lines.len())
+}
+
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+/// Returns the top-level key that an indented line belongs to, with its colon.
+fn parent_key(lines: &[String], at: usize) -> Option<&str> {
+    lines.get(at).filter(|line| indentation(line) > 0)?;
+    let top = lines[..at].iter().rfind(|line| line.starts_with(char::is_alphabetic))?;
+    top.split_inclusive(':').next()
+}
+
+/// Masks the rest of a line after a secret's name, and the deeper lines that continue its value.
+fn mask_secrets(lines: &[&str]) -> Vec<String> {
+    let mut secret_depth = None;
+    let mask = |line: &&str| {
+        let (depth, content) = (indentation(line), line.trim_start());
+        if content.is_empty() {
+            return (*line).to_owned();
+        }
+        if secret_depth.is_some_and(|secret| depth > secret) {
+            return format!("{}{MASK}", &line[..depth]);
+        }
+        let masked = mask_value(line);
+        if !content.starts_with('#') {
+            // The keys of a list item are as deep as the first one, which follows the dash.
+            let key_depth = depth + if content.starts_with("- ") { 2 } else { 0 };
+            secret_depth = masked.is_some().then_some(key_depth);
+        }
+        masked.unwrap_or_else(|| (*line).to_owned())
+    };
+    lines.iter().map(mask).collect()
+}
+
+/// Returns the line up to its first secret's name, and a mask. `None` if it names no secret.
+fn mask_value(line: &str) -> Option<String> {
+    let lower = line.to_ascii_lowercase();
+    let word = SECRET_WORDS.iter().filter_map(|word| lower.find(word)).min()?;
+    let is_name = |c: char| c.is_ascii_alphanumeric() || "_.-\"'".contains(c);
+    let rest = line[word..].trim_start_matches(is_name);
+    let name = &line[..line.len() - rest.len()];
+    // The word may be part of the value itself: then nothing after the separator is shown.
+    Some(match rest.trim_start().chars().next() {
+        Some('=') => format!("{name}={MASK}"),
+        Some(':') => format!("{name}: {MASK}"),
+        _ => format!("{}{MASK}", &line[..line[..word].find([':', '=']).map_or(word, |at| at + 1)]),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::unified;
+
+    #[test]
+    fn hunks_have_line_numbers_and_parent_keys() {
+        let old = "a: 1\ntls:\n  on: false\nb: 2\n";
+        let diff = unified("/etc/c.yaml", old, "tls:\n  on: true\nb: 2\nc: 3\n");
+        let expected = "--- a/c.yaml\n+++ b/c.yaml\n@@ -1,1 +0,0 @@\n-a: 1\n\
+                        @@ -3,1 +2,1 @@ tls:\n-  on: false\n+  on: true\n@@ -4,0 +4,1 @@\n+c: 3\n";
+        assert_eq!(diff, expected);
+        assert_eq!(unified("/etc/c.yaml", old, old), "");
+    }
+
+    #[test]
+    fn secrets_are_masked_in_every_form() {
+        for old in [
+            "  keystore_password: hunter2 # old\n",
+            "  \"keystore_password\" : 'hunter2'\n",
+            "tls: {enabled: true, truststore_password: hunter2}\n",
+            "keystore_password:\n# note\n\n  hunter2\n",
+            "  - private_key: |\n      BEGIN\n      hunter2\n",
+            "# keystore_password: hunter2\n",
+            "-Djavax.net.ssl.keyStorePassword=hunter2\n",
+            "token: hunter2-secret\n",
+        ] {
+            let diff = unified("f", old, "");
+            assert!(diff.contains("***") && !diff.contains("hunter2"), "{diff}");
+        }
+        let diff = unified("f", "- key_password: hunter2\n  alias: a\n", "");
+        assert!(diff.ends_with("-- key_password: ***\n-  alias: a\n"), "{diff}");
+    }
+}
