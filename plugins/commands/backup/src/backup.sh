@@ -14,18 +14,18 @@ snapshot_files() {
 # The draft of the manifest, from standard input, marks the tag as this job's.
 claim_tag() {
     [ -f "$work/draft.json" ] || [ -z "$(snapshot_files "$@")" ] ||
-        fail "a snapshot $TAG exists that this job hasn't taken: choose another --label"
+        fail "a snapshot named $TAG already exists: choose another --label"
     for data; do make_aside "$data" "$TAG"; done
     cat >"$work/draft.json"
 }
 
 note_snapshot() {
     snapshot_files "$@" >"$work/snapshot"
-    [ -s "$work/snapshot" ] || fail "the snapshot $TAG isn't in $*: is --conf-dir right?"
+    [ -s "$work/snapshot" ] || fail "the snapshot $TAG was not found in $*: check --conf-dir"
     missing=$(find_missing <"$work/snapshot")
     [ -z "$missing" ] ||
         fail "the snapshot $TAG is incomplete in the data directories of cassandra.yaml: $missing" \
-            "is missing. Is --conf-dir right, and was Cassandra restarted after the last edit?"
+            "is missing. Check --conf-dir, and that Cassandra was restarted after the last edit"
 }
 
 # Reads the paths of the snapshot's files, and prints the first thing that they lack. Cassandra

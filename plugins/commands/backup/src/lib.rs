@@ -1,5 +1,6 @@
 //! The command `backup`: a snapshot of each node, sent to the operator's store with a manifest.
 
+mod list;
 mod logic;
 mod stages;
 

@@ -1,5 +1,8 @@
 //! Runs the stages of `backup` on one node.
-use crate::stages::{label, upload_command};
+use crate::{
+    list,
+    stages::{label, upload_command},
+};
 use quorate_lifecycle::{DirectorySettings, Paths, Release, check_tag};
 use quorate_node_data::{BackupManifest, FileList, Origin, Transfer, answer, place, step};
 use quorate_sdk::{
@@ -14,20 +17,23 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    let stage = node.context().stage.as_str();
+    if stage == "list" {
+        return list::print(node);
+    }
     // With the job's id in the tag, no job clears another's snapshot or overwrites its backup.
     let tag = format!("{}-{}", label(args)?, node.context().job);
     check_tag(&tag)?;
-    let stage = node.context().stage.as_str();
     if stage == "medusa" {
         node.shell(["medusa", "backup", "--backup-name", &tag]).check()?;
-        return Ok(Outcome::done(format!("medusa has made {tag}")));
+        return Ok(Outcome::done(format!("backed up with medusa as {tag}")));
     }
     let settings = Paths::find(node, args)?.directory_settings(node)?;
     let settings = settings.with_working_directory(node)?;
     let backup = NodeBackup { node, tag, directories: settings.sstables()? };
     match stage {
         "snapshot" => backup.snapshot(&Transfer::read(args)?, &settings),
-        "upload" => backup.upload_and_clear(upload_command(args)?),
+        "upload" => backup.upload_and_clear(upload_command(args)?, &Transfer::read(args)?),
         // Jobs that were planned before `upload` cleared the snapshot have this stage.
         "clear" => backup.clear().map(|()| Outcome::done(format!("backed up as {}", backup.tag))),
         other => Err(Failure::usage(format!("backup has no stage '{other}'"))),
@@ -54,7 +60,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeBackup<'_, H> {
         transfer: &Transfer,
         settings: &DirectorySettings,
     ) -> Result<Outcome, Failure> {
-        let advice = "back it up later with --host, or leave it out with --ignore-down-nodes";
+        let advice = "back it up later with --host, or skip it with --ignore-down-nodes";
         let mut manifest =
             BackupManifest::new(&self.tag, Origin::ask_or_advise(self.node, advice)?);
         if Release::parse(&manifest.origin.release).is_ok_and(|it| it.has_storage_mode()) {
@@ -85,22 +91,23 @@ impl<H: Host + Nodetool + Replicas + Script> NodeBackup<'_, H> {
         self.step("note_snapshot").env("WANTED", wanted).check().map(drop)
     }
 
-    fn upload_and_clear(&self, command: &str) -> Result<Outcome, Failure> {
+    fn upload_and_clear(&self, command: &str, scope: &Transfer) -> Result<Outcome, Failure> {
         let tag = &self.tag;
-        let summary = self.upload(command).map_err(|failure| {
-            failure.because(format!("{tag} is incomplete, and its snapshot stays"))
+        let summary = self.upload(command, scope).map_err(|failure| {
+            failure.because(format!("{tag} is incomplete; its snapshot is kept for a retry"))
         })?;
         self.clear().map_err(|failure| {
-            failure.because(format!("{tag} is complete in the store, but wasn't cleared here"))
+            failure.because(format!("{tag} was uploaded, but its snapshot was not cleared"))
         })?;
         Ok(Outcome::done(format!("backed up as {tag}: {summary}")))
     }
 
     /// Uploads the files and then the manifest, unless an earlier attempt has. Returns a summary.
-    fn upload(&self, command: &str) -> Result<String, Failure> {
+    fn upload(&self, command: &str, scope: &Transfer) -> Result<String, Failure> {
         let mut manifest = BackupManifest::parse(&answer(self.step("read_draft"))?)?;
         let place = place(&self.tag, &manifest.origin.cluster, &manifest.origin.identity);
         if self.node.context().attempt > 1 && answer(self.step("is_uploaded"))?.trim() == "yes" {
+            list::add(self.node, &manifest, scope);
             return Ok(format!("an earlier attempt uploaded it to {place}"));
         }
         let upload = |name| self.step(name).env("TRANSFER", command).env("PLACE", &place);
@@ -111,6 +118,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeBackup<'_, H> {
         let summary = format!("uploaded {} files, {mebibytes} MiB, to {place}", files.count);
         manifest.files = Some(files);
         upload("upload_manifest").stdin(manifest.to_json()?).check()?;
+        list::add(self.node, &manifest, scope);
         Ok(summary)
     }
 

@@ -2,8 +2,9 @@
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
 use quorate_sdk::{
-    AfterFailure, Args, Argument, ArgumentKind::Text, Failure, Impact, Manifest, PlanContext,
-    PlanDocument, Stage, argument,
+    AfterFailure, Args, Argument,
+    ArgumentKind::{Flag, Text},
+    Failure, Impact, Manifest, PlanContext, PlanDocument, Stage, argument,
 };
 
 const DEFAULT_LABEL: &str = "backup";
@@ -11,29 +12,25 @@ const DEFAULT_LABEL: &str = "backup";
 /// Returns the manifest of `backup`.
 pub fn manifest() -> Manifest {
     let own = vec![
-        argument(
-            "upload",
-            Text,
-            "A shell command that copies what is in $LOCAL_DIR on the node to $REMOTE_DIR in your \
-             store; the job's journal keeps the command, so write no secret into it",
-        ),
+        argument("upload", Text, "Command that copies $LOCAL_DIR to $REMOTE_DIR; no secrets"),
         Argument {
             conflicts: ["upload", "keyspace-name", "table", "conf-dir"].map(Into::into).into(),
-            ..argument("tool", Text, "Let this tool do the backup on each node: medusa")
+            ..argument("tool", Text, "Back up with this tool instead: medusa")
         },
         Argument {
             default: Some(DEFAULT_LABEL.into()),
-            ..argument("label", Text, "The backup's tag is this word, a dash and the job's id")
+            ..argument("label", Text, "First part of the backup's tag, LABEL-JOB")
         },
+        argument("list", Flag, "List the backups that the nodes have uploaded"),
     ];
     Manifest {
-        arguments: [own, Transfer::arguments("Only this keyspace; all without it")].concat(),
-        lighter_stages: ["snapshot", "upload", "medusa"].map(Into::into).into(),
+        arguments: [own, Transfer::arguments("Back up only this keyspace")].concat(),
+        lighter_stages: ["snapshot", "upload", "medusa", "list"].map(Into::into).into(),
         programs: vec!["medusa".into()],
         ..quorate_sdk::manifest(
             "backup",
             env!("CARGO_PKG_VERSION"),
-            "Take a snapshot on every node, upload it with a manifest, and clear it",
+            "Take a snapshot of every node and upload it",
             Impact::Load,
         )
     }
@@ -48,13 +45,17 @@ pub(crate) fn upload_command(args: &Args) -> Result<&str, Failure> {
     command.ok_or_else(|| Failure::usage("backup needs --upload COMMAND or --tool medusa"))
 }
 
-/// Plans the stages `snapshot` and `upload`, or `medusa` alone. A failed node does not hold back
-/// the others.
+/// Plans the stages `snapshot` and `upload`, or `medusa` or `list` alone. A failed node does not
+/// hold back the others.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
+    if args.flag("list")? {
+        let list = Stage::at_once("list", "List the backups that each node has recorded");
+        return Ok(PlanDocument { stages: vec![list] });
+    }
     check_tag(label(&args)?)?;
     let max_concurrency = Some(Transfer::read(&args)?.nodes);
     let after_failure = AfterFailure::GoOn;
@@ -66,13 +67,17 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ..Stage::new(name, summary)
     };
     let stages = match args.text("tool")? {
-        Some("medusa") => vec![bounded("medusa", "run medusa backup")],
-        Some(other) => return Err(Failure::usage(format!("--tool knows medusa, not '{other}'"))),
+        Some("medusa") => vec![bounded("medusa", "Run medusa backup")],
+        Some(other) => {
+            return Err(Failure::usage(format!(
+                "unknown --tool '{other}': only medusa is supported"
+            )));
+        }
         None => {
             Transfer::check_command("upload", upload_command(&args)?)?;
             vec![
-                Stage { after_failure, ..Stage::at_once("snapshot", "flush and take a snapshot") },
-                bounded("upload", "upload the snapshot and its manifest, then clear the snapshot"),
+                Stage { after_failure, ..Stage::at_once("snapshot", "Flush and take a snapshot") },
+                bounded("upload", "Upload the snapshot and its manifest, then clear the snapshot"),
             ]
         }
     };

@@ -40,7 +40,7 @@ fn foreign_snapshot_is_not_cleared() {
     let machine = Machine::default();
     machine.sh("cd d2/shop/carts-01; mkdir -p snapshots/backup-job; : >snapshots/backup-job/a");
     for _attempt in 0..2 {
-        assert!(stage(&machine, "snapshot").unwrap_err().message.contains("hasn't taken"));
+        assert!(stage(&machine, "snapshot").unwrap_err().message.contains("already exists"));
     }
     assert!(!machine.sh("cat calls").contains("clearsnapshot"));
 }
@@ -50,7 +50,7 @@ fn unrestorable_snapshot_is_not_uploaded() {
     for (before, between, why) in [
         (":", "rm -r d2/shop/carts-01/snapshots", "cleared or changed"),
         ("echo x >d2/shop/carts-01/nb-1-big-Data.db", ":", "twice"),
-        (": >'d2/shop/carts-01/a b'", ":", "names no file"),
+        (": >'d2/shop/carts-01/a b'", ":", "not a valid table file"),
     ] {
         let machine = Machine::default();
         machine.sh(before);
@@ -153,7 +153,7 @@ fn retry_after_failed_clear_uploads_nothing() {
     let machine = Machine::default();
     stage(&machine, "snapshot").unwrap();
     machine.sh("echo 'rm -r d1/*/*/snapshots; exit 1' >before-clearsnapshot");
-    assert!(stage(&machine, "upload").unwrap_err().message.contains("is complete in the store"));
+    assert!(stage(&machine, "upload").unwrap_err().message.contains("was uploaded, but"));
     machine.sh("rm before-clearsnapshot; : >outage");
     let first = machine.node("upload");
     let context = RunContext { attempt: 2, ..first.context().clone() };

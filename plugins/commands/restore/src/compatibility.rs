@@ -13,20 +13,23 @@ pub(crate) fn check(
 ) -> Result<(), Failure> {
     let recorded = &manifest.origin;
     let why = if manifest.files.as_ref() != Some(list) {
-        "is incomplete or damaged: files.txt isn't the list that its manifest names".into()
+        "is incomplete or damaged: files.txt does not match its manifest".into()
     } else if manifest.tag != options.tag {
-        format!("has the tag {:?}: does --download heed $REMOTE_DIR?", manifest.tag)
+        format!("has the tag {:?}: check that --download uses $REMOTE_DIR", manifest.tag)
     } else if recorded.cluster != options.from_cluster.unwrap_or(&current.cluster) {
-        format!("is of the cluster {:?}: see --from-cluster", recorded.cluster)
+        format!("is from the cluster {:?}: use --from-cluster to accept it", recorded.cluster)
     } else if recorded.identity.tokens != current.identity.tokens {
-        format!("was taken on {:?} with other tokens than this node has", recorded.address)
+        format!("was taken on {:?} with different tokens than this node has", recorded.address)
     } else if recorded.identity.host_id != current.identity.host_id && !options.other_host_ids {
         format!(
-            "is of the host id {:?}, which had this node's tokens: --other-host-ids accepts that",
+            "is from host ID {:?}, which had this node's tokens: use --other-host-ids to accept it",
             recorded.identity.host_id
         )
     } else if Release::parse(&recorded.release)?.line() > Release::parse(&current.release)?.line() {
-        format!("is of Cassandra {:?}, which is too new for {}", recorded.release, current.release)
+        format!(
+            "is from Cassandra {:?}, which is too new for {}",
+            recorded.release, current.release
+        )
     } else {
         return Ok(());
     };
@@ -38,8 +41,8 @@ pub(crate) fn ring_change(recorded: &Origin, current: &Origin) -> Option<String>
     recorded.predecessors.iter().find_map(|(token, old)| {
         let new = current.predecessors.get(token).filter(|new| *new != old)?;
         Some(format!(
-            "nodes have left or joined the ring since the backup (the range up to {token} began at \
-             {old:?}, and begins at {new:?}), so nodes may own rows that their backups lack"
+            "nodes have left or joined the ring since the backup, so a node may own rows that are \
+             not in its backup (the range ending at {token} started at {old:?}, now at {new:?})"
         ))
     })
 }
@@ -49,6 +52,8 @@ pub(crate) fn check_importable(directory: &str) -> Result<(), Failure> {
     if !directory.contains([' ', '\t', '*', '?', '[']) {
         return Ok(());
     }
-    let message = format!("nodetool import can't take a path below {directory:?}");
+    let message = format!(
+        "nodetool import cannot read from {directory:?}: the path has a space or a wildcard"
+    );
     Err(Failure::new("refused", message))
 }

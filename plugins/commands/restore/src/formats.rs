@@ -26,7 +26,7 @@ impl SstableReader {
         let old_mode_hint = if mode.eq_ignore_ascii_case(OLD_MODE) {
             Some("set storage_compatibility_mode to UPGRADING or NONE, and restart the node")
         } else if !local_files.is_empty() && local_files.lines().all(is_old) {
-            Some("restart the node, since its cassandra.yaml has another mode by now")
+            Some("restart the node, so that it uses the mode in its cassandra.yaml")
         } else {
             None
         };
@@ -50,11 +50,11 @@ impl SstableReader {
         let then = backup.storage_mode.as_ref().map(|mode| format!(" in the storage mode {mode}"));
         let (mode, hint) = match self.old_mode_hint.filter(|_| version.starts_with('o')) {
             Some(hint) => (format!(" in the storage mode {OLD_MODE}"), hint),
-            None if is_too_new(version) => (String::new(), "restore into a newer release"),
-            None => (String::new(), "restore into an older release, and run upgradesstables"),
+            None if is_too_new(version) => (String::new(), "restore into a newer version"),
+            None => (String::new(), "restore into an older version, and run upgradesstables"),
         };
         let message = format!(
-            "the backup of Cassandra {}{} holds SSTables of the format {version}, which {}{mode} \
+            "the backup of Cassandra {}{} has SSTables in format {version}, which {}{mode} \
              can't read: {hint}",
             backup.origin.release,
             then.unwrap_or_default(),

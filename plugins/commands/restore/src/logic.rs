@@ -26,6 +26,13 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Files>(
         "check" => restore.check(),
         "download" => restore.download(),
         "tables" => restore.check_tables(),
+        "statements" => {
+            restore.step("print_statements").check()?;
+            Ok(Outcome::done(format!(
+                "see the statements with `quorate logs {}`",
+                node.context().job
+            )))
+        }
         "load" => restore.load(),
         "clear" => {
             restore.step("clean_up").check()?;
@@ -94,10 +101,13 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
         may_differ: bool,
     ) -> Result<(), Failure> {
         if recorded.predecessors.is_empty() || now.predecessors.is_empty() {
-            self.node.warn("it isn't known whether nodes have left the ring since the backup");
+            self.node.warn("cannot check whether nodes have left the ring since the backup");
         } else if let Some(change) = compatibility::ring_change(recorded, now) {
             if !may_differ {
-                return Err(Failure::new("ring", format!("{change}: --other-ring accepts that")));
+                return Err(Failure::new(
+                    "ring",
+                    format!("{change}: use --other-ring to accept this"),
+                ));
             }
             self.node.warn(&format!("{change}: repair after the restore"));
         }
@@ -105,7 +115,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
     }
 
     fn check(&self) -> Result<Outcome, Failure> {
-        let advice = "start it, or leave it out with --ignore-down-nodes";
+        let advice = "start Cassandra, or skip the node with --ignore-down-nodes";
         let now = Origin::ask_or_advise(self.node, advice)?;
         if Release::parse(&now.release)?.has_import() {
             compatibility::check_importable(&self.directories[0])?;
@@ -117,7 +127,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
         self.compare_rings(recorded, &now, self.options.other_ring)?;
         if (&recorded.data_center, &recorded.rack) != (&now.data_center, &now.rack) {
             self.node.warn(&format!(
-                "the backup was taken in rack {:?} of {:?}: this node may hold other ranges",
+                "the backup was taken in rack {:?} of {:?}: this node may own different ranges",
                 recorded.rack, recorded.data_center
             ));
         }
@@ -127,15 +137,15 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
         self.step("choose_files").env("WANTED", wanted.join(" ").replace('.', "/")).check()?;
         self.check_formats(&manifest, &now)?;
         Ok(Outcome::done(match recorded.schema_versions == now.schema_versions {
-            true => "the backup fits this node",
-            false => "the backup fits this node; the schema has changed since",
+            true => "the backup matches this node",
+            false => "the backup matches this node; the schema has changed since the backup",
         }))
     }
 
     fn download(&self) -> Result<Outcome, Failure> {
         self.node.progress("downloading and verifying");
         self.transfer("download_data", &self.manifest()?.origin)?;
-        Ok(Outcome::done("every file has the SHA-256 of the manifest"))
+        Ok(Outcome::done("downloaded; all checksums match"))
     }
 
     fn check_tables(&self) -> Result<Outcome, Failure> {
@@ -144,7 +154,8 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
             return Ok(Outcome::done("every table exists"));
         }
         let unsaved = unsaved.trim_end().replace('/', ".").replace('\n', ", ");
-        let advice = format!("don't truncate what the backup doesn't hold: {unsaved}");
+        let advice =
+            format!("do not truncate these tables, which are not in the backup: {unsaved}");
         self.node.warn(&advice);
         Ok(Outcome::done(format!("every table exists; {advice}")))
     }
@@ -161,7 +172,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeRestore<'_, H> {
         let words = words.chain(["-t", &self.name]).chain(keyspaces);
         let taken = self.node.nodetool(words).check();
         let found = taken
-            .map_err(|failure| failure.because("every keyspace has to exist"))
+            .map_err(|failure| failure.because("every keyspace must exist before the restore"))
             .and_then(|_| answer(self.step("find_tables")));
         let cleared = clear();
         found.and_then(|unsaved| cleared.map(|_| unsaved))

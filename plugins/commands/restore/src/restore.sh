@@ -9,14 +9,14 @@ download() {
     mkdir -p "$work/$1"
     transfer "$work/$1" "$1"
     odd=$(find "$work/$1" ! -type f ! -type d -print -quit)
-    [ -z "$odd" ] || fail "the download holds a link or a special file: $odd"
+    [ -z "$odd" ] || fail "the download contains a link or a special file: $odd"
 }
 
 download_manifest() {
     make_aside "$1" "$RESTORE"
     download manifest
     [ -f "$work/manifest/manifest.json" ] && [ -f "$list" ] ||
-        fail "--download brought no manifest.json or no files.txt to \$LOCAL_DIR"
+        fail "--download did not copy manifest.json and files.txt to \$LOCAL_DIR"
 }
 
 read_manifest() { cat "$work/manifest/manifest.json"; }
@@ -42,7 +42,7 @@ is_empty_auth() {
 # WANTED holds words KEYSPACE or KEYSPACE/TABLE.
 choose_files() {
     for name in $WANTED; do
-        grep -F " $name/" "$list" || is_empty_auth "$name" || fail "the backup holds nothing of $name"
+        grep -F " $name/" "$list" || is_empty_auth "$name" || fail "the backup does not contain $name"
     done >"$work/chosen"
     cut -d ' ' -f 3 "$work/chosen" | cut -d / -f 1,2 | sort -u >"$work/tables"
     need_room "$1" "$(kibibytes <"$work/chosen")"
@@ -110,6 +110,13 @@ find_tables() {
     done | sort -u | comm -23 - "$work/tables"
 }
 
+# Prints CQL that the operator can paste.
+print_statements() {
+  echo "-- To keep only the backup's rows, run these statements in cqlsh BEFORE the stage load."
+  echo "-- Do not run them if the job has skipped a node: that node would lose its data."
+  sed 's|\(.*\)/\(.*\)|TRUNCATE "\1"."\2";|' "$work/tables"
+}
+
 # Cassandra takes away what it loads, so it gets links, and the download stays whole for another
 # attempt. It builds secondary indexes itself. Prints the links' directory, then the tables.
 link_sstables() {
@@ -158,7 +165,7 @@ place_sstables() {
 # nodetool ends well also where Cassandra has passed over an SSTable.
 confirm_load() {
     while read -r file; do
-        [ ! -e "$file" ] || fail "Cassandra's log should tell why it hasn't loaded $file"
+        [ ! -e "$file" ] || fail "Cassandra did not load $file: see its log"
     done <"$work/offered"
 }
 

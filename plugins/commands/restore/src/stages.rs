@@ -15,23 +15,22 @@ const NODE_STATE_KEYSPACES: [&str; 4] =
 pub fn manifest() -> Manifest {
     let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
     let own = vec![
-        required("tag", "The backup's tag, as `quorate backup` told it"),
-        required(
-            "download",
-            "A shell command that copies what is in $REMOTE_DIR of your store to $LOCAL_DIR on the \
-             node; the job's journal keeps the command, so write no secret into it",
-        ),
-        argument("other-host-ids", Flag, "Accept the backup of another node with the same tokens"),
-        argument("other-ring", Flag, "Go on although nodes have left or joined since the backup"),
-        argument("from-cluster", Text, "The name of the backup's cluster, where that is another"),
+        required("tag", "Tag of the backup; see `quorate backup --list`"),
+        required("download", "Command that copies $REMOTE_DIR to $LOCAL_DIR; no secrets"),
+        argument("other-host-ids", Flag, "Accept a backup from another node with the same tokens"),
+        argument("other-ring", Flag, "Continue even if nodes joined or left since the backup"),
+        argument("from-cluster", Text, "Accept a backup from the cluster with this name"),
     ];
     Manifest {
-        arguments: [own, Transfer::arguments("A keyspace to restore; at least one")].concat(),
-        lighter_stages: ["check", "download", "tables", "load", "clear"].map(Into::into).into(),
+        arguments: [own, Transfer::arguments("Keyspace to restore (at least one is required)")]
+            .concat(),
+        lighter_stages: ["check", "download", "tables", "statements", "load", "clear"]
+            .map(Into::into)
+            .into(),
         ..quorate_sdk::manifest(
             "restore",
             env!("CARGO_PKG_VERSION"),
-            "Download tables of a backup, verify them on all nodes, merge them into the live data",
+            "Download a backup and merge it into the live data",
             Impact::Load,
         )
     }
@@ -62,7 +61,7 @@ impl<'a> RestoreOptions<'a> {
             transfer.keyspaces.iter().find(|name| NODE_STATE_KEYSPACES.contains(&name.as_str()))
         {
             return Err(Failure::usage(format!(
-                "the keyspace {own} is Cassandra's own state, and can't be merged into a live node"
+                "cannot restore the keyspace {own}: it holds Cassandra's internal state"
             )));
         }
         Ok(Self {
@@ -76,53 +75,52 @@ impl<'a> RestoreOptions<'a> {
     }
 }
 
-/// Plans the stages `check`, `download`, `tables`, `load` and `clear`.
+/// Plans the stages `check`, `download`, `tables`, `load` and `clear`. If every node is restored,
+/// `statements` precedes `load`.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let transfer = RestoreOptions::read(&Args::new(context.arguments.clone()))?.transfer;
-    let stages = vec![
-        Stage::at_once("check", "compare the backup's manifest with the node"),
+    let (targets, nodes) = (context.targets.len(), context.nodes.len());
+    let mut stages = vec![
+        Stage::at_once("check", "Check that the backup matches each node"),
         Stage {
             max_concurrency: Some(transfer.nodes),
             keeps_serving: true,
-            ..Stage::new("download", "download the files and verify each")
+            ..Stage::new("download", "Download and verify the files")
         },
-        Stage::at_once("tables", "see that every table exists"),
-        Stage {
-            no_way_back: Some(merge_warning(&transfer, context)),
-            keeps_serving: true,
-            ..Stage::new("load", "load the SSTables")
-        },
-        Stage::at_once("clear", "remove the download"),
+        Stage::at_once("tables", "Check that every table exists"),
     ];
+    if targets >= nodes {
+        let summary = "Print a TRUNCATE statement for each table, without running it";
+        stages.push(Stage {
+            once: true,
+            again_elsewhere: true,
+            ..Stage::at_once("statements", summary)
+        });
+    }
+    stages.extend([
+        Stage {
+            no_way_back: Some(merge_warning(targets, nodes)),
+            keeps_serving: true,
+            ..Stage::new("load", "Load the SSTables")
+        },
+        Stage::at_once("clear", "Remove the downloaded files"),
+    ]);
     Ok(PlanDocument { stages })
 }
 
-fn merge_warning(transfer: &Transfer, context: &PlanContext) -> String {
-    let merged = "The backup is merged with the live data for good: newer writes and deletions \
-                  win, and rows whose tombstones are gone come back.";
-    let (some, all) = (context.targets.len(), context.nodes.len());
-    if some < all {
-        return format!("{merged} Truncate nothing: this job restores only {some} of {all} nodes.");
+fn merge_warning(targets: usize, nodes: usize) -> String {
+    let merged = "The backup is merged with the live data: newer writes and deletions win, and \
+                  deleted rows may come back.";
+    if targets < nodes {
+        return format!(
+            "{merged} Do not truncate: this job restores only {targets} of {nodes} nodes"
+        );
     }
-    let statements: Vec<String> = if transfer.tables.is_empty() {
-        transfer
-            .keyspaces
-            .iter()
-            .map(|name| format!("TRUNCATE \"{name}\".<each table of the backup>;"))
-            .collect()
-    } else {
-        transfer
-            .tables
-            .iter()
-            .map(|name| format!("TRUNCATE \"{}\";", name.replace('.', "\".\"")))
-            .collect()
-    };
     format!(
-        "{merged} To have the backup's rows alone, where no node was left out of this job, first \
-         run in cqlsh: {}",
-        statements.join(" ")
+        "{merged} To keep only the backup's rows, first run the TRUNCATE statements that \
+         `quorate logs JOB` shows"
     )
 }

@@ -91,17 +91,17 @@ fn never_loads_damaged_or_foreign_backup() {
     for (harm, stage, why) in [
         ("rm b/manifest/manifest.json", "check", "no complete backup"),
         ("sed -i 1d b/manifest/files.txt", "check", "incomplete or damaged"),
-        ("sed -i s/test/other/ b/manifest/manifest.json", "check", "of the cluster"),
+        ("sed -i s/test/other/ b/manifest/manifest.json", "check", "from the cluster"),
         ("sed -i s/backup-job/old/ b/manifest/manifest.json", "check", "has the tag"),
         ("sed -i /format/s/1/2/ b/manifest/manifest.json", "check", "format is 2"),
-        ("sed -i s/7/8/ info", "check", "other tokens"),
-        ("sed -i 2d cassandra.yaml", "check", "import can't take"),
+        ("sed -i s/7/8/ info", "check", "different tokens"),
+        ("sed -i 2d cassandra.yaml", "check", "import cannot read"),
         ("echo 4.1.9 >release", "check", "too new"),
         ("echo 'echo; echo a 9 9 0 100% /' >bin/df; chmod +x bin/df", "check", "MiB free"),
         ("echo owt >b/data/shop/carts/nb-2-big-Data.db", "download", "nb-2-big-Data.db"),
         ("rm b/data/shop/carts/nb-1-big-TOC.txt", "download", "nb-1-big-TOC.txt"),
         ("ln -s / b/data/shop/carts/out", "download", "a link"),
-        ("echo 'exit 0' >before-import", "load", "hasn't loaded"),
+        ("echo 'exit 0' >before-import", "load", "did not load"),
     ] {
         machine.sh(&format!("rm -r store bin; cp -a sound/* .; {harm}"));
         assert_refused(&machine, stage, why);
@@ -122,7 +122,7 @@ fn rejects_unsafe_paths_in_file_list() {
         "shop/carts/a\\0",
     ] {
         machine.sh(&format!("printf '%064d 1 {path}\\n' 0 >b/manifest/files.txt"));
-        assert_refused(&machine, "check", "names no file of a table");
+        assert_refused(&machine, "check", "not a valid table file");
     }
 }
 
@@ -146,8 +146,8 @@ fn interrupted_load_repeats_without_the_store() {
 
 #[test]
 fn plan_stops_before_load_and_shows_truncate() {
-    let load = plan(&context(json!({"table": ["carts"]}))).unwrap().stages.remove(3);
-    assert!(load.no_way_back.unwrap().ends_with(r#"TRUNCATE "shop"."carts";"#));
+    let load = plan(&context(json!({"table": ["carts"]}))).unwrap().stages.remove(4);
+    assert!(load.no_way_back.unwrap().contains("TRUNCATE statements"));
     for wrong in [
         json!({"keyspace-name": []}),
         json!({"keyspace-name": ["system"]}),
@@ -179,7 +179,8 @@ fn never_advises_truncating_unrestored_data() {
     let (machine, args) = (backed_up("5.0.4"), Args::new(context.arguments));
     machine.sh("mkdir d2/shop/newer-02");
     let [_, told] = ["check", "tables"].map(|stage| run(&machine.node(stage), &args).unwrap());
-    let advice = "every table exists; don't truncate what the backup doesn't hold: shop.newer";
+    let advice =
+        "every table exists; do not truncate these tables, which are not in the backup: shop.newer";
     assert_eq!(told, Outcome::done(advice));
 }
 
@@ -193,15 +194,14 @@ fn with_sstable(release: &str, name: &str) -> Machine {
 fn format_that_the_storage_mode_cannot_read_is_refused() {
     let machine = with_sstable("5.0.4", "oa-3gqb_0ymq_2ktz42e1oyy6kxkvbc-big");
     machine.sh("sed -i /^storage/d cassandra.yaml");
-    let why =
-        "mode NONE holds SSTables of the format oa, which 5.0.4 in the storage mode CASSANDRA_4";
+    let why = "mode NONE has SSTables in format oa, which 5.0.4 in the storage mode CASSANDRA_4";
     assert_refused(&machine, "check", why);
     // Older manifests have no mode.
     machine.sh("sed -i /storage-mode/d b/manifest/manifest.json");
     assert_refused(&machine, "check", "set storage_compatibility_mode");
     machine.sh(&format!("{MODE_NONE}; mkdir -p d2/system/local-02"));
     machine.sh(": >d2/system/local-02/nb-1-big-Data.db");
-    assert_refused(&machine, "check", "has another mode by now");
+    assert_refused(&machine, "check", "uses the mode in its cassandra.yaml");
     machine.sh(": >d2/system/local-02/oa-2-big-Data.db");
     restore(&machine, json!({})).unwrap();
 }
@@ -231,7 +231,7 @@ fn node_without_roles_restores_system_auth() {
     let auth = |table| json!({"keyspace-name": ["system_auth"], "table": [table]});
     restore(&machine, auth("roles")).unwrap();
     restore(&machine, json!({"keyspace-name": ["system_auth"]})).unwrap();
-    assert!(restore(&machine, auth("rols")).unwrap_err().contains("holds nothing of"));
+    assert!(restore(&machine, auth("rols")).unwrap_err().contains("does not contain"));
     machine.sh("test ! -e loaded");
 }
 
@@ -241,21 +241,21 @@ fn older_full_backup_without_roles_restores_system_auth() {
     let auth = || json!({"keyspace-name": ["system_auth"]});
     let local = "mkdir -p d1/system/local-02; : >d1/system/local-02/nb-1-big-Data.db";
     restore(&backed_up_after("5.0.4", local), auth()).unwrap();
-    assert!(restore(&backed_up("5.0.4"), auth()).unwrap_err().contains("holds nothing of"));
+    assert!(restore(&backed_up("5.0.4"), auth()).unwrap_err().contains("does not contain"));
 }
 
 #[test]
 fn backup_that_left_system_auth_out_is_refused() {
     let machine = backed_up_after("5.0.4", "mkdir -p d1/system/batches-02");
     let failure = restore(&machine, json!({"keyspace-name": ["system_auth"]})).unwrap_err();
-    assert!(failure.starts_with("check") && failure.contains("holds nothing of"), "{failure}");
+    assert!(failure.starts_with("check") && failure.contains("does not contain"), "{failure}");
 }
 
 #[test]
 fn backup_and_restore_say_that_a_node_is_down() {
     let machine = backed_up("5.0.4");
     machine.sh("rm up");
-    assert_refused(&machine, "check", "the node is down (start it");
+    assert_refused(&machine, "check", "the node is down (start Cassandra");
     let backup = command_backup::run(&machine.node("snapshot"), &args([("upload", json!(":"))]));
     let message = backup.unwrap_err().message;
     assert!(message.starts_with("the node is down") && message.contains("--host"), "{message}");

@@ -20,7 +20,7 @@ impl Identity {
     /// nodetool failed, or the node hasn't joined a ring.
     pub fn ask<H: Host + Nodetool>(node: &Node<H>) -> Result<Self, Failure> {
         Self::parse(&answer(node.nodetool(["info", "-T"]))?).ok_or_else(|| {
-            Failure::new("nodetool", "nodetool info -T tells no host id or no tokens")
+            Failure::new("nodetool", "nodetool info -T shows no host ID or no tokens")
         })
     }
 

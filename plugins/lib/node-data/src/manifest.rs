@@ -88,7 +88,7 @@ impl BackupManifest {
 }
 
 fn unusable(why: impl core::fmt::Display) -> Failure {
-    Failure::new("manifest", format!("the manifest is unusable: {why}"))
+    Failure::new("manifest", format!("cannot read the backup's manifest: {why}"))
 }
 
 impl FileList {
@@ -98,7 +98,7 @@ impl FileList {
     /// The text is something else.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let [sha256, count, bytes] = text.split_whitespace().collect::<Vec<_>>()[..] else {
-            return Err(unusable("its list of files couldn't be summed up"));
+            return Err(unusable("invalid summary of its file list"));
         };
         let number = |text: &str| text.parse::<u64>().map_err(unusable);
         Ok(Self { sha256: sha256.into(), count: number(count)?, bytes: number(bytes)? })
@@ -115,13 +115,13 @@ impl Origin {
         let version = answer(node.nodetool(["version"]))?;
         let release = values(&version, "ReleaseVersion")
             .next()
-            .ok_or_else(|| Failure::new("nodetool", "nodetool version tells no release"))?;
+            .ok_or_else(|| Failure::new("nodetool", "nodetool version shows no version"))?;
         // The answer lists every node, so only its head may arrive; schema versions stand there.
         let cluster =
             node.nodetool(["describecluster"]).internal().on_lost(OnLost::Again).check()?;
         // A backup has to work while a node joins, when no ranges are told.
         let predecessors = predecessors(node.host(), &identity).unwrap_or_else(|failure| {
-            node.warn(&format!("the node's ranges aren't known: {failure}"));
+            node.warn(&format!("cannot read the node's token ranges: {failure}"));
             BTreeMap::new()
         });
         let facts = node.facts();
@@ -187,7 +187,8 @@ mod released_tests {
     #[test]
     fn released_manifest_loses_no_member() {
         let old = include_str!(
-            "../../../../tests/golden/e8d04ec/backup/backup-nightly/shop/token_-401640761872953512/manifest/manifest.json"
+            "../../../../tests/golden/e8d04ec/backup/backup-nightly/shop/\
+             token_-401640761872953512/manifest/manifest.json"
         );
         let new = BackupManifest::parse(old).unwrap().to_json().unwrap();
         let mut written = new.lines().map(|line| line.trim_end_matches(','));

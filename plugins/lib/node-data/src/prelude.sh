@@ -20,7 +20,7 @@ cassandra_owner() (
 
 # Another account could neither link Cassandra's files nor make files that Cassandra owns.
 need_owner() {
-    [ -d "$1" ] || fail "the data directory $1 isn't there, or this account can't see it"
+    [ -d "$1" ] || fail "the data directory $1 does not exist, or this account cannot access it"
     [ "$(id -u)" = 0 ] || [ "$(id -u)" = "$(cassandra_owner "$1" %u)" ] ||
         fail "the data in $1 belongs to $(cassandra_owner "$1" %U): use --sudo"
 }
@@ -62,9 +62,9 @@ check_list() (
     word='[A-Za-z0-9_]+'
     form="[0-9a-f]{64} [0-9]{1,15} $word/$word/(\\.$word/)?${word}[A-Za-z0-9_.+-]*"
     odd=$(grep -anvxE -m 1 "$form" "$1") || [ $? = 1 ]
-    [ -z "$odd" ] || fail "line ${odd%%:*} of $1 names no file of a table"
+    [ -z "$odd" ] || fail "line ${odd%%:*} of $1 is not a valid table file entry"
     twice=$(cut -d ' ' -f 3 "$1" | sort | uniq -d | sed -n 1p)
-    [ -z "$twice" ] || fail "$1 names $twice twice"
+    [ -z "$twice" ] || fail "$1 lists $twice twice"
 )
 
 # Prints a list's SHA-256, and the count and the bytes of its files.

@@ -83,7 +83,7 @@ impl Machine {
             .args(args)
             .current_dir(&self.root)
             .envs([("CASSANDRA_CONF", &self.root), ("CASSANDRA_HOME", &self.root)])
-            .env("QUORATE_TEST_PROC", &self.root)
+            .envs([("QUORATE_TEST_PROC", &self.root), ("HOME", &self.root)])
             .env_remove("LD_LIBRARY_PATH")
             .env("PATH", format!("{}/bin:{}", self.root, env::var("PATH").unwrap()))
             .envs(&request.options.env)

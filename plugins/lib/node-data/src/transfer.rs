@@ -22,10 +22,14 @@ impl Transfer {
             |name, help| Argument { repeated: true, ..argument(name, ArgumentKind::Text, help) };
         vec![
             list("keyspace-name", keyspace_help),
-            list("table", "Only this table of the one keyspace"),
+            list("table", "Only this table (needs exactly one --keyspace-name)"),
             Argument {
                 default: Some(NODES.to_string()),
-                ..argument("transfers", ArgumentKind::Integer, "Most nodes that transfer at a time")
+                ..argument(
+                    "transfers",
+                    ArgumentKind::Integer,
+                    "Maximum number of nodes that transfer at the same time",
+                )
             },
             Paths::argument(),
         ]
@@ -40,8 +44,8 @@ impl Transfer {
         let lacking = ["LOCAL_DIR", "REMOTE_DIR"].into_iter().find(|it| !command.contains(it));
         match lacking.filter(|_| command.contains(char::is_whitespace)) {
             Some(variable) => Err(Failure::usage(format!(
-                "--{name} lacks ${variable}: put the command between single quotes, so that your \
-                 own shell leaves the variable alone"
+                "--{name} does not contain ${variable}: put the command in single quotes, so that \
+                 your shell does not expand the variable"
             ))),
             None => Ok(()),
         }
