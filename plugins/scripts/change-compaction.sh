@@ -1,15 +1,15 @@
 #!/bin/sh
-# C* description: Change a table's compaction strategy node by node through JMX, and compact the table
+# C* description: Change a table's compaction strategy node by node
 # C* strategy: topology
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "The keyspace", "required": true}
-# C* argument: {"option": "--table", "name": "TABLE", "description": "The table", "required": true}
-# C* argument: {"option": "--compaction-parameters-json", "name": "PARAMETERS", "description": "The new options, every value in quotes: {\"class\":\"LeveledCompactionStrategy\"}", "required": true}
-# C* argument: {"option": "--jmxterm-jar-location", "name": "JMXTERM_JAR", "description": "The path of jmxterm's jar on the nodes", "required": true}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace of the table", "required": true}
+# C* argument: {"option": "--table", "name": "TABLE", "description": "Table to change", "required": true}
+# C* argument: {"option": "--compaction-parameters-json", "name": "PARAMETERS", "description": "Options, such as {\"class\":\"LeveledCompactionStrategy\"}", "required": true}
+# C* argument: {"option": "--jmxterm-jar-location", "name": "JMXTERM_JAR", "description": "Path of the jmxterm jar on the nodes", "required": true}
 # C* argument: {"option": "--major-compaction-flags", "name": "FLAGS", "description": "Flags for nodetool compact, such as -s"}
-# C* argument: {"option": "--stop-compactions", "name": "STOP", "description": "no: let the running compactions go on; yes stops those of every table", "default": "yes"}
+# C* argument: {"option": "--stop-compactions", "name": "STOP", "description": "Stop running compactions of all tables first: yes or no", "default": "yes"}
 
 . ./shared/common.sh
 
@@ -24,8 +24,8 @@ opening() {
   if [ -n "$file" ]; then
     password=$(awk -v user="$user" '$1 == user { print $2; exit }' "$file" | sed 's/[\\#]/\\&/g')
     case $password in
-    '') fail "$file has no password of $user" ;;
-    -* | *'&&'*) fail "jmxterm can't take the password of $user" ;;
+    '') fail "$file has no password for $user" ;;
+    -* | *'&&'*) fail "jmxterm cannot use the password of $user: it starts with - or contains &&" ;;
     esac
   fi
   printf '%s\n' "open $host:$port${file:+ -u $user -p $password}"
@@ -53,15 +53,15 @@ open=$(opening "$@")
 bean="org.apache.cassandra.db:columnfamily=$TABLE,keyspace=$KEYSPACE,type=ColumnFamilies"
 
 before=$(jmx "get -s -b $bean CompactionParametersJson")
-[ -n "$(class_of "$before")" ] || fail "jmxterm shows no options of $KEYSPACE.$TABLE; nothing was changed"
+[ -n "$(class_of "$before")" ] || fail "jmxterm shows no compaction options for $KEYSPACE.$TABLE; nothing was changed"
 printf 'before: %s\n' "$before"
 [ "$STOP" = no ] || tool stop COMPACTION
 jmx "set -b $bean CompactionParametersJson $wanted"
 now=$(jmx "get -s -b $bean CompactionParametersJson")
-[ "$(class_of "$now")" = "$class" ] || fail "$KEYSPACE.$TABLE didn't take the new options, and has $now"
+[ "$(class_of "$now")" = "$class" ] || fail "$KEYSPACE.$TABLE did not accept the new options; it has $now"
 printf 'now: %s\n' "$now"
 
 set -f
 compact $FLAGS
-echo "A restart or an ALTER of the table takes the change back. Once all nodes are done, run:"
+echo "A restart or an ALTER of the table undoes this change. When all nodes are done, run:"
 echo "ALTER TABLE \"$KEYSPACE\".\"$TABLE\" WITH compaction = $(echo "$wanted" | tr '"' "'");"

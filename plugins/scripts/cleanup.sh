@@ -1,12 +1,12 @@
 #!/bin/sh
-# C* description: Remove the data that nodes no longer own, one node per data center at a time
+# C* description: Remove data that nodes no longer own
 # C* strategy: one
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
 # C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
-# C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables that a node rewrites at once; 0 uses all compaction threads", "default": "2"}
+# C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
 
 . ./shared/common.sh
 
@@ -31,7 +31,7 @@ wait_for_tasks ' Cleanup '
 # Before 4.1.1 a cleanup deletes what is being streamed to the node (CASSANDRA-16418). A node that
 # is shown as down may be in the middle of its replacement.
 other=$(first_in '[^UN]')
-[ -z "$other" ] || fail "$other, and cleanup needs every node up and normal; nothing was removed"
+[ -z "$other" ] || fail "$other, but cleanup needs every node up and normal; nothing was removed"
 
 watch_ring >/dev/null 2>&1 &
 watcher=$!
@@ -39,5 +39,5 @@ trap 'kill "$watcher"' EXIT
 ended=0
 (rewrite ' Cleanup ' cleanup -j "$JOBS") || ended=$?
 other=$(first_in '[JLM]')
-[ -z "$other" ] || fail "the ring changed during the cleanup ($other); repair this node once the change is over"
+[ -z "$other" ] || fail "the ring changed during the cleanup ($other); repair this node when the change has finished"
 exit "$ended"

@@ -1,13 +1,13 @@
 #!/bin/sh
-# C* description: Clear the snapshots that are older than so many days
+# C* description: Delete old snapshots
 # C* strategy: all
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--days", "name": "DAYS", "description": "The age from which a snapshot is cleared, in days of 24 hours", "default": "7"}
-# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Patterns of names that stay, with commas between them: 'pre-*,yearly'"}
-# C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "yes: only print what would be cleared", "default": "no"}
-# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "The directory of cassandra.yaml on the nodes, where it isn't found"}
+# C* argument: {"option": "--days", "name": "DAYS", "description": "Delete snapshots older than this many days", "default": "7"}
+# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Keep snapshots that match, such as 'pre-*,yearly'"}
+# C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no"}
+# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)"}
 
 . ./shared/common.sh
 . ./shared/data.sh
@@ -52,7 +52,7 @@ printf '%s\n' "$tags" | while IFS= read -r tag; do
   if is_kept "$tag"; then
     printf 'keeping %s\n' "$tag"
   elif ! is_plain_tag "$tag"; then
-    printf "leaving '%s': nodetool could take this name for another\n" "$tag"
+    printf "skipping '%s': nodetool cannot handle this name safely\n" "$tag"
   elif [ "$DRY_RUN" = yes ]; then
     echo "would clear $tag"
   else
@@ -66,7 +66,7 @@ done
 left=$(old_tags)
 printf '%s\n' "$tags" | while IFS= read -r tag; do
   case $newline$left$newline in *"$newline$tag$newline"*)
-    is_kept "$tag" || fail "the snapshot '$tag' is still there; remove its directories, or see --keep-tags"
+    is_kept "$tag" || fail "the snapshot '$tag' is still there; remove its directories by hand, or add it to --keep-tags"
     ;;
   esac
 done

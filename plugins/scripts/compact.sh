@@ -1,14 +1,14 @@
 #!/bin/sh
-# C* description: Run a major compaction, which tables with LCS, TWCS or UCS seldom need
+# C* description: Run a major compaction
 # C* strategy: topology
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "The keyspace", "required": true}
+# C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace to compact", "required": true}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
-# C* argument: {"option": "--split-output", "name": "SPLIT_OUTPUT", "description": "yes: STCS writes several files, and not one that is hardly ever compacted again", "default": "no"}
-# C* argument: {"option": "--check-space", "name": "CHECK_SPACE", "description": "no: compact also where a table is larger than the free space", "default": "yes"}
-# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "The directory of cassandra.yaml on the nodes, where it isn't found"}
+# C* argument: {"option": "--split-output", "name": "SPLIT_OUTPUT", "description": "Write several SSTables instead of one large one (STCS)", "default": "no"}
+# C* argument: {"option": "--check-space", "name": "CHECK_SPACE", "description": "Check the free disk space first: yes or no", "default": "yes"}
+# C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)"}
 
 . ./shared/common.sh
 . ./shared/data.sh
@@ -28,7 +28,7 @@ measure() {
   name=${name%-*}
   [ "${parent##*/}" = "$KEYSPACE" ] && [ "$name" = "${TABLE:-$name}" ] || return 0
   free=$(look free "$1") || exit
-  [ -n "$free" ] || fail "df doesn't tell the free space of $1; see --check-space"
+  [ -n "$free" ] || fail "cannot read the free space of $1; skip this check with --check-space no"
   # A compaction may remove a file while ls looks.
   used=$(LC_ALL=C ls -ln "$1" 2>/dev/null | awk '/^-/ { sum += $5 } END { printf "%.0f", sum / 1024 }')
   device=$(device_of "$1") || exit
@@ -41,9 +41,9 @@ check_choice --split-output "$SPLIT_OUTPUT"
 check_choice --check-space "$CHECK_SPACE"
 if [ "$CHECK_SPACE" = yes ]; then
   sizes=$(each_table measure)
-  [ -n "$sizes" ] || fail "the data directories hold no $KEYSPACE${TABLE:+.$TABLE}"
+  [ -n "$sizes" ] || fail "the data directories do not contain $KEYSPACE${TABLE:+.$TABLE}"
   short=$(printf '%s\n' "$sizes" | awk '(sum[$1, $4] += $2) > $3 && !told++ {
-    printf "%s may need %.0f MiB, and %.0f MiB are free", $1, sum[$1, $4] / 1024, $3 / 1024 }')
-  [ -z "$short" ] || fail "the compaction of $KEYSPACE.$short; see --check-space"
+    printf "%s may need %.0f MiB, but only %.0f MiB are free", $1, sum[$1, $4] / 1024, $3 / 1024 }')
+  [ -z "$short" ] || fail "the compaction of $KEYSPACE.$short; skip this check with --check-space no"
 fi
 if [ "$SPLIT_OUTPUT" = yes ]; then compact -s; else compact; fi

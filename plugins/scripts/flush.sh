@@ -1,5 +1,5 @@
 #!/bin/sh
-# C* description: Write memtables to disk
+# C* description: Flush memtables to disk
 # C* strategy: all
 # C* cluster-parallel: true
 # C* dc-parallel: true

@@ -4,15 +4,15 @@
 # C* cluster-parallel: true
 # C* dc-parallel: true
 # C* nodetool: true
-# C* argument: {"option": "--tag", "name": "TAG", "description": "The name of the snapshot", "required": true}
-# C* argument: {"option": "--ttl", "name": "TTL", "description": "Have Cassandra clear the snapshot after this time, such as 3d; needs 4.1"}
+# C* argument: {"option": "--tag", "name": "TAG", "description": "Name of the snapshot", "required": true}
+# C* argument: {"option": "--ttl", "name": "TTL", "description": "Delete the snapshot after this time, such as 3d (needs 4.1)"}
 # C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
 
 . ./shared/common.sh
 
 check_tables
-is_plain_tag "$TAG" || fail "--tag takes letters, digits and _.:+=@-, with no . or - first, not '$TAG'"
+is_plain_tag "$TAG" || fail "--tag '$TAG' is invalid: use letters, digits and _.:+=@-, and do not start with . or -"
 if [ -n "$TTL" ]; then
   case ${TTL%[smhd]} in '' | "$TTL" | *[!0-9]*) fail "--ttl takes a time such as 12h or 3d, not '$TTL'" ;; esac
   release_is_from 4 1 || fail "--ttl needs Cassandra 4.1 or later; no snapshot was taken"

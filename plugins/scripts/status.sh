@@ -1,5 +1,5 @@
 #!/bin/sh
-# C* description: Ask every node for its own view of the ring
+# C* description: Show nodetool status from every node
 # C* strategy: all
 # C* cluster-parallel: true
 # C* dc-parallel: true

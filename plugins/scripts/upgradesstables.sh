@@ -1,13 +1,13 @@
 #!/bin/sh
-# C* description: Rewrite SSTables in the current format; older releases can't read them afterwards
+# C* description: Rewrite SSTables in the current format (irreversible)
 # C* strategy: topology
 # C* impact: load
 # C* dc-parallel: true
 # C* nodetool: true
 # C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
-# C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables that a node rewrites at once; 0 uses all compaction threads", "default": "2"}
-# C* argument: {"option": "--include-all", "name": "INCLUDE_ALL", "description": "yes: also rewrite the SSTables that have the current format", "default": "no"}
+# C* argument: {"option": "--jobs", "name": "JOBS", "description": "SSTables to rewrite at once per node; 0 uses all threads", "default": "2"}
+# C* argument: {"option": "--include-all", "name": "INCLUDE_ALL", "description": "Also rewrite SSTables that have the current format", "default": "no"}
 
 . ./shared/common.sh
 
@@ -32,7 +32,7 @@ check_choice --include-all "$INCLUDE_ALL"
 wait_for_tasks ' Upgrade sstables '
 running=$(releases)
 case $running in
-'' | unknown | *' '*) fail "the nodes must all run one release, and gossip shows: $running; nothing was rewritten" ;;
+'' | unknown | *' '*) fail "all nodes must run the same version, but gossip shows: $running; nothing was rewritten" ;;
 esac
 set -- upgradesstables -j "$JOBS"
 [ "$INCLUDE_ALL" = no ] || set -- "$@" -a

@@ -9,7 +9,7 @@ use quorate_sdk::{Args, Failure, Host, Manifest, Node, Outcome, Script};
 pub(crate) fn manifest(name: &str, text: &[u8]) -> Manifest {
     match Head::parse(name, text) {
         Ok(head) => head.manifest,
-        Err(problem) => panic!("no script can be run: {problem}"),
+        Err(problem) => panic!("invalid script: {problem}"),
     }
 }
 

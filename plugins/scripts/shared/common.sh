@@ -84,7 +84,7 @@ is_plain_tag() {
 release_is_from() {
   told=$(tool version) || exit
   line=$(printf '%s\n' "$told" | awk -F '[ .-]' '/^ReleaseVersion: /{ print $2 * 100 + $3 }')
-  [ -n "$line" ] || fail "nodetool version names no release"
+  [ -n "$line" ] || fail "nodetool version shows no version"
   [ "$line" -ge $(($1 * 100 + $2)) ]
 }
 
@@ -102,7 +102,7 @@ has_task() {
 
 wait_for_tasks() {
   has_task "$1" || return 0
-  printf 'waiting for what Cassandra still works on:\n%s\n' "$tasks"
+  printf 'waiting for these Cassandra tasks to finish:\n%s\n' "$tasks"
   while has_task "$1"; do sleep 10; done
 }
 

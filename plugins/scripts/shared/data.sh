@@ -25,7 +25,7 @@ paths_under() {
 }
 
 check_readable() {
-  [ -d "$1" ] && [ -r "$1" ] && [ -x "$1" ] || fail "$(id -un) can't read the directory $1; see --sudo"
+  [ -d "$1" ] && [ -r "$1" ] && [ -x "$1" ] || fail "$(id -un) can't read the directory $1; use --sudo"
 }
 
 # Prints the paths on standard input as the kernel resolves them, and each directory once. A
@@ -36,7 +36,7 @@ distinct_directories() (
     /*) ;;
     *)
       base=$(look working-directory "$conf") || exit
-      [ -n "$base" ] || fail "$yaml has the relative path $directory, and Cassandra's working directory isn't known; see --sudo"
+      [ -n "$base" ] || fail "$yaml has the relative path $directory, and Cassandra's working directory isn't known; use --sudo"
       directory=$base/$directory
       ;;
     esac
@@ -60,7 +60,7 @@ each_table() {
   yaml=$(printf '%s\n' "$found" | sed -n 's/^yaml //p')
   storage=$(printf '%s\n' "$found" | sed -n 's/^storage //p')
   data=$(paths_under data_file_directories) || exit
-  [ -n "$data$storage" ] || fail "$yaml names no data_file_directories, and their default isn't known"
+  [ -n "$data$storage" ] || fail "$yaml does not set data_file_directories, and the default is unknown"
   data=$({
     printf '%s\n' "${data:-$storage/data}"
     paths_under local_system_data_file_directory

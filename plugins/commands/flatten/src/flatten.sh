@@ -10,7 +10,7 @@ read_identity() {
         [ ! -d "$old/.quorate-flatten" ] || fail "a flatten with --into $old is unfinished"
     done
     [ ! -f "$work/linking" ] || [ "$LOCKED" = true ] ||
-        fail "a move is half done: put 'quorate_flatten_unfinished: true' back into cassandra.yaml"
+        fail "a data move is unfinished: put 'quorate_flatten_unfinished: true' back into cassandra.yaml"
     [ ! -f "$work/identity" ] || cat "$work/identity"
 }
 
@@ -82,11 +82,11 @@ check_shape() (
             fi
         done
         odd=$(search "$data" \( ! -type f ! -type d -o -name '*[[:cntrl:]]*' \) -print -quit)
-        [ -z "$odd" ] || fail "$data/$odd is a link, a special file or oddly named: move it by hand"
+        [ -z "$odd" ] || fail "$data/$odd is a link or a special file, or has a control character in its name: move it by hand"
         # A mount point can be neither linked from nor renamed.
         device=$(stat -c %d "$data/.")
         odd=$(search "$data" -type d -printf '%D %p\n' | sed "/^$device /d" | sed -n 1p)
-        [ -z "$odd" ] || fail "$data/${odd#* } is a file system of its own: move it by hand"
+        [ -z "$odd" ] || fail "$data/${odd#* } is a separate file system: move it by hand"
         odd=$(find_mount "$data")
         [ -z "$odd" ] || fail "$odd is a mount point: move it by hand"
     done
@@ -98,7 +98,7 @@ check_others() (
         for name in $(keyspaces "$old"); do
             printf '%s\n' "$OTHERS" | while IFS= read -r other; do
                 [ -n "$other" ] || continue
-                ! is_within "$other" "$old/$name" || fail "$other would be moved like a keyspace"
+                ! is_within "$other" "$old/$name" || fail "$other is inside a data directory and would be moved like a keyspace"
             done
         done
     done
@@ -138,7 +138,7 @@ list_files() {
     # A transaction log names SSTables by their absolute paths, so only Cassandra can settle it.
     for data; do
         log=$(search "$data" -name '*_txn_*.log' -print -quit)
-        [ -z "$log" ] || fail "the stop interrupted a compaction, try again: $data/$log"
+        [ -z "$log" ] || fail "stopping Cassandra interrupted a compaction; try again: $data/$log"
     done
     check_directories "$@"
     inventory "$@" >"$work/files"
@@ -157,7 +157,7 @@ check_downtime() {
 compare_with_list() {
     inventory "$@" >"$work/found"
     other=$(sort -u "$work/found" | comm -3 - "$work/files" | sed -n 1p)
-    [ -z "$other" ] || fail "the files aren't those that the node was stopped with: ${other#* }"
+    [ -z "$other" ] || fail "the data files changed after Cassandra was stopped: ${other#* }"
 }
 
 # copy_tables OLD COPIES. A table's copy gets its name once it is whole. One cp takes the table with

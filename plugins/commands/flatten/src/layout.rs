@@ -29,7 +29,10 @@ impl DataLayout {
         let mut directories = settings.data()?;
         if let Some(into) = args.text("into")? {
             let index = Paths::position(node, into, &directories)?.ok_or_else(|| {
-                Failure::usage(format!("--into {into} is none of {}", directories.join(", ")))
+                Failure::usage(format!(
+                    "--into {into} is not one of the data directories: {}",
+                    directories.join(", ")
+                ))
             })?;
             directories[..=index].rotate_right(1);
         }
@@ -68,7 +71,9 @@ fn other_directories<H: Host>(node: &Node<H>, settings: &DirectorySettings) -> V
     let all = [settings.commitlog(), settings.hints(), settings.saved_caches()];
     let all = all.into_iter().chain(settings.local_system_data().transpose());
     let warn = |failure: &Failure| {
-        node.warn(&format!("make sure that this directory is in no data directory: {failure}"));
+        node.warn(&format!(
+            "check by hand that this directory is outside the data directories: {failure}"
+        ));
     };
     all.filter_map(|directory| directory.inspect_err(warn).ok()).collect()
 }

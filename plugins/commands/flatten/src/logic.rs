@@ -7,7 +7,7 @@ use quorate_sdk::{
 };
 use quorate_service::{Service, drain};
 
-const STOPPED_MESSAGE: &str = "Cassandra stays stopped until flatten has run again";
+const STOPPED_MESSAGE: &str = "Cassandra stays stopped until you run flatten again";
 
 /// Runs one stage on one node, and recovers from what an earlier attempt or job left there.
 ///
@@ -29,7 +29,9 @@ pub fn run<H: Host + Nodetool + Script + Shell + Files>(
         "check" if flatten.has_started() => {
             flatten.service.check(node).map(|()| Outcome::done("an earlier flatten is unfinished"))
         }
-        "check" => flatten.check().map(|_| Outcome::done("there is room, and no names collide")),
+        "check" => {
+            flatten.check().map(|_| Outcome::done("enough free space, and no file name conflicts"))
+        }
         "flatten" if flatten.has_started() => {
             let finish = |()| flatten.finish(&flatten.recorded_identity, &flatten.layout.file);
             let stopped = flatten.service.check(node).and_then(|()| flatten.stop());
@@ -67,8 +69,9 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> NodeFlatten<'a, H> {
         };
         flatten.recorded_identity = answer(flatten.step("read_identity"))?;
         if flatten.layout.is_locked && flatten.recorded_identity.is_empty() {
-            let message =
-                format!("cassandra.yaml has {LOCK_KEY}, and the record of that move is gone");
+            let message = format!(
+                "cassandra.yaml has {LOCK_KEY}, but the record of that data move is missing"
+            );
             return Err(Failure::new("refused", message));
         }
         Ok(flatten)
@@ -141,7 +144,7 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> NodeFlatten<'a, H> {
         };
         self.start().map_err(|start| start.because(&failure))?;
         self.step("clean_up").check()?;
-        Err(failure.because("nothing was moved, and the node serves again"))
+        Err(failure.because("nothing was moved, and the node is serving again"))
     }
 
     fn finish(&self, identity: &str, yaml: &FileFacts) -> Result<Outcome, Failure> {
@@ -150,7 +153,7 @@ impl<'a, H: Host + Nodetool + Script + Shell + Files> NodeFlatten<'a, H> {
         }
         self.start()?;
         if self.identity()? != identity {
-            let what = "the node came back with another host id or other tokens";
+            let what = "the node came back with a different host ID or different tokens";
             self.service.halt(self.node).map_err(|failure| failure.because(what))?;
             return Err(Failure::new(STAYS_OUT, format!("{what}, and was stopped again")));
         }

@@ -10,15 +10,11 @@ use quorate_service::Service;
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
-            argument(
-                "into",
-                ArgumentKind::Text,
-                "The one of data_file_directories that stays; the first without it",
-            ),
+            argument("into", ArgumentKind::Text, "Data directory to keep (default: the first)"),
             argument(
                 "wait-timeout",
                 ArgumentKind::Duration,
-                "Fail where the node isn't healthy so long after its start command has ended",
+                "Fail if a node is not healthy this long after startup",
             ),
             Service::argument(),
             Paths::argument(),
@@ -29,7 +25,7 @@ pub fn manifest() -> Manifest {
         ..quorate_sdk::manifest(
             "flatten",
             env!("CARGO_PKG_VERSION"),
-            "Move each node's data from several data directories into one",
+            "Merge each node's data directories into one",
             Impact::Down,
         )
     }
@@ -47,11 +43,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         return Err(Failure::usage("--into takes an absolute path"));
     }
     let stages = vec![
-        Stage::at_once("check", "look for room, and for names that collide"),
+        Stage::at_once("check", "Check free space and file name conflicts"),
         Stage {
             select: Select { done_of: Some("check".into()), ..Select::default() },
             risks_data: true,
-            ..Stage::new("flatten", "drain, stop, move the data, edit cassandra.yaml, start")
+            ..Stage::new("flatten", "Drain, stop, move the data, edit cassandra.yaml, start")
         },
     ];
     Ok(PlanDocument { stages })

@@ -86,10 +86,7 @@ fn failed_preconditions_refuse_before_the_stop() {
         (r#"echo "  - $PWD/d2" >>cassandra.yaml"#, "overlap"),
         (r#"mkdir -p d2/a/b; echo "hints_directory: $PWD/d2/a/b" >>cassandra.yaml"#, "be moved"),
         ("mkdir d2/.quorate-flatten", "is unfinished"),
-        (
-            &SEPARATE_FILE_SYSTEMS.replace("%d %m", "%d").replace("$3", "0"),
-            "file system of its own",
-        ),
+        (&SEPARATE_FILE_SYSTEMS.replace("%d %m", "%d").replace("$3", "0"), "separate file system"),
         (&full, "MiB free"),
     ] {
         let machine = machine();
@@ -145,7 +142,7 @@ fn into_chooses_among_the_data_directories() {
 fn concurrent_yaml_edit_restarts_node_unchanged() {
     let machine = machine();
     machine.sh("echo 'echo >>cassandra.yaml' >before-stop");
-    assert!(stage(&machine, "flatten").unwrap_err().message.contains("serves again"));
+    assert!(stage(&machine, "flatten").unwrap_err().message.contains("serving again"));
     machine.sh("test -f up; test -d d2/system");
 }
 
@@ -160,7 +157,7 @@ fn retry_refuses_lost_lock_and_long_downtime() {
     let retry = Node::new(&machine, first.facts().clone(), context);
     for (harm, why) in [
         ("touch -d '11 days ago' d1/.quorate-flatten/backups/files", "deleted rows"),
-        ("sed -i /^quorate/d cassandra.yaml", "half done"),
+        ("sed -i /^quorate/d cassandra.yaml", "move is unfinished"),
     ] {
         machine.sh(harm);
         let failure = run(&retry, &args([])).unwrap_err();

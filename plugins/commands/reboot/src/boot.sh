@@ -8,7 +8,7 @@ fail() {
 }
 since() { boot=$boot:${20:-}; }
 { read -r boot <"$proc/sys/kernel/random/boot_id"; } 2>/dev/null ||
-  fail "$proc/sys/kernel/random/boot_id can't be read, and nothing else tells one boot from another"
+  fail "cannot read $proc/sys/kernel/random/boot_id, which is needed to detect the reboot"
 first=
 { read -r first </proc/1/stat; } 2>/dev/null
 since ${first##*) }

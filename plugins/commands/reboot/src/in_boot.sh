@@ -1,4 +1,4 @@
 # Runs a command in this boot of the machine, and in no other.
-[ "$boot" = "$1" ] || fail "the machine is in another boot"
+[ "$boot" = "$1" ] || fail "the machine has rebooted in the meantime"
 shift
 exec "$@"

@@ -22,26 +22,21 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
             Service::argument(),
-            argument("no-drain", ArgumentKind::Flag, "Stop the node without any nodetool command"),
+            argument("no-drain", ArgumentKind::Flag, "Stop Cassandra without draining it first"),
             Argument {
                 default: Some(DEFAULT_REBOOT_COMMAND.into()),
                 program: true,
-                ..argument(
-                    "reboot-command",
-                    ArgumentKind::Text,
-                    "What reboots the machine. Quotes hold words together, nothing is expanded",
-                )
+                ..argument("reboot-command", ArgumentKind::Text, "Command that reboots the machine")
             },
             argument(
                 "ignore-mounts",
                 ArgumentKind::Flag,
-                "Start Cassandra although file systems are missing that were mounted before the \
-                 reboot",
+                "Start Cassandra even if mounts are missing after the reboot",
             ),
             argument(
                 "await-mounts",
                 ArgumentKind::Flag,
-                "Wait for those as well that neither /etc/fstab nor systemd mounts",
+                "Also wait for mounts that are not in fstab or systemd",
             ),
         ],
         gates: vec!["new-process".into()],
@@ -49,8 +44,7 @@ pub fn manifest() -> Manifest {
         ..quorate_sdk::manifest(
             "reboot",
             env!("CARGO_PKG_VERSION"),
-            "Reboot every machine: drain and stop Cassandra, reboot, wait for the file systems, \
-             start, wait until healthy",
+            "Reboot the machine of every node",
             Impact::Down,
         )
     }
@@ -62,7 +56,7 @@ fn reboot_command(args: &Args) -> Result<Vec<String>, Failure> {
     let wrong = |what: &str| Failure::usage(format!("--reboot-command '{line}': {what}"));
     let words = split(line).map_err(|what| wrong(&what))?;
     if words.first().is_none_or(String::is_empty) {
-        return Err(wrong("it names no program"));
+        return Err(wrong("the command is empty"));
     }
     Ok(words)
 }
@@ -89,14 +83,14 @@ pub fn run<H: Host + Nodetool + Shell + Script>(
     let service = Service::read(args)?;
     let reboot = reboot_command(args)?;
     let is_up = node.facts().is_up();
-    node.progress("looking whether it can be rebooted");
+    node.progress("checking that the machine can be rebooted");
     let mut before = MachineState::probe(node, &reboot)?;
     before.set_expected_mounts(args, is_up)?;
     service.take_down(node, !args.flag("no-drain")?)?;
     let synced =
         node.shell(["sync"]).timeout_ms(Some(SYNC_TIMEOUT_MS)).on_lost(OnLost::Again).check();
     if let Err(failure) = synced {
-        node.warn(&format!("what is written may not be on the disks yet: {failure}"));
+        node.warn(&format!("recent writes may not be on disk yet: {failure}"));
     }
 
     node.progress("rebooting");
@@ -114,7 +108,7 @@ pub fn run<H: Host + Nodetool + Shell + Script>(
         let same_boot = machine.boot_id == before.boot_id;
         let refused = || match &reboot_result {
             Err(failure) => failure.clone(),
-            Ok(_) => Failure::new("transport", "it couldn't be reached when it was to be rebooted"),
+            Ok(_) => Failure::new("transport", "cannot reach the machine to reboot it"),
         };
         if same_boot && !is_up {
             return Err(refused());
@@ -136,7 +130,7 @@ pub fn run<H: Host + Nodetool + Shell + Script>(
             let (seconds, version) = (downtime_ms.div_ceil(1000), version.unwrap_or_default());
             return Ok(Outcome::done(format!("rebooted, back after {seconds} s{version}")));
         }
-        node.warn("the machine is away, or was rebooted once more");
+        node.warn("the machine is unreachable, or has rebooted again");
     }
 }
 
@@ -160,11 +154,11 @@ fn wait_for_mounts<H: Host + Script>(
                     return Ok((now, was_late));
                 }
                 late = now.boot_id;
-                format!("waiting until {missing} is mounted; Cassandra starts then")
+                format!("waiting until {missing} is mounted, to start Cassandra")
             }
             // Nobody else would start its Cassandra.
             Err(failure) if is_unreachable(&failure) => {
-                format!("waiting for its machine: {failure}")
+                format!("waiting for the machine: {failure}")
             }
             Err(failure) => return Err(failure.because(STOPPED_MESSAGE)),
         };
@@ -217,7 +211,7 @@ fn wait_until_healthy<H: Host + Nodetool + Script>(
             return Ok(None);
         }
         if !stop_first && nothing_listens(node) {
-            node.warn("no Cassandra runs: its service is stopped and started once more");
+            node.warn("Cassandra is not running: stopping and starting its service again");
             stop_first = true;
             if !start(node, service, machine, stop_first)? {
                 return Ok(None);

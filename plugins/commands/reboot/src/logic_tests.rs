@@ -25,7 +25,7 @@ fn machine(boot: &str, data: bool) -> Reply {
 
 /// What a script says that is for another boot than the machine's.
 fn another_boot() -> Reply {
-    exit(1, "the machine is in another boot")
+    exit(1, "the machine has rebooted in the meantime")
 }
 
 /// The machine can't be reached.
@@ -76,7 +76,7 @@ fn reboots_between_drain_and_start() {
 fn failed_precheck_leaves_cassandra_running() {
     let host = Scripted::new([(CHECKS, exit(1, "systemctl isn't there"))]);
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
-    assert_eq!(failure.message, "looking at the machine: exit status 1: systemctl isn't there");
+    assert_eq!(failure.message, "checking the machine: exit status 1: systemctl isn't there");
     host.assert_finished();
 }
 
@@ -153,7 +153,7 @@ fn undelivered_reboot_restarts_cassandra() {
         ("script [] b1 service cassandra start", ok()),
     ]);
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
-    assert!(failure.message.contains("Cassandra was started again: it couldn't be reached"));
+    assert!(failure.message.contains("Cassandra was started again: cannot reach the machine"));
     host.assert_finished();
 }
 
@@ -190,7 +190,7 @@ fn restarts_cassandra_after_late_mounts() {
     let host = up([(REBOOTS, ok())].into_iter().chain(looks).chain(rest));
     run(&host.node("UN"), &args([])).unwrap();
     let told = host.lines();
-    let waits = "> waiting until /data is mounted; Cassandra starts then";
+    let waits = "> waiting until /data is mounted, to start Cassandra";
     assert_eq!(told.iter().filter(|line| **line == waits).count(), 1, "{told:?}");
     host.assert_finished();
 }
@@ -217,7 +217,7 @@ fn manual_mount_is_reported_before_the_stop() {
     };
     let host = Scripted::new([(CHECKS, seen("b1"))]);
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
-    assert!(failure.message.starts_with("/media/ephemeral0 is mounted, and not by /etc/fstab"));
+    assert!(failure.message.starts_with("/media/ephemeral0 would not be mounted after a reboot"));
     assert!(failure.message.contains("--ignore-mounts"));
     host.assert_finished();
 

@@ -1,7 +1,7 @@
 # Says which boot this is, and which file systems of devices are mounted. With a command's words it
 # says first whether that command can reboot the machine, as far as that can be told.
 if [ $# -gt 0 ]; then
-  command -v "$1" >/dev/null 2>&1 || fail "$1 isn't there (PATH is $PATH); --reboot-command names another command"
+  command -v "$1" >/dev/null 2>&1 || fail "$1 not found (PATH is $PATH); set another command with --reboot-command"
   case ${1##*/} in
   sudo)
     sudo=$1
@@ -11,7 +11,7 @@ if [ $# -gt 0 ]; then
   systemctl | reboot | shutdown)
     [ "$(id -u)" = 0 ] ||
       pkcheck --action-id org.freedesktop.login1.reboot --process $$ >/dev/null 2>&1 ||
-      fail "$(id -un) may not reboot this machine; --sudo, or --reboot-command 'sudo -n $*'"
+      fail "$(id -un) may not reboot this machine; use --sudo, or --reboot-command 'sudo -n $*'"
     ;;
   esac
 fi

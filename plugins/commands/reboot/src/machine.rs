@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 const PROBE_SCRIPT: &str = concat!(include_str!("boot.sh"), include_str!("look.sh"));
 const IN_BOOT_SCRIPT: &str = concat!(include_str!("boot.sh"), include_str!("in_boot.sh"));
 /// The last message of `in_boot.sh` if it runs nothing.
-const OTHER_BOOT_MESSAGE: &str = "the machine is in another boot";
+const OTHER_BOOT_MESSAGE: &str = "the machine has rebooted in the meantime";
 
 /// File systems that come and go with what is plugged in, or that are mounted when they are used.
 const TRANSIENT_FILE_SYSTEMS: [&str; 4] = ["iso9660", "squashfs", "udf", "vfat"];
@@ -42,9 +42,9 @@ impl MachineState {
         command: &[String],
     ) -> Result<Self, Failure> {
         let look = node.script(PROBE_SCRIPT, command.iter().cloned()).on_lost(OnLost::Again);
-        let output = look.titled("looking at the machine").internal().check()?.stdout;
+        let output = look.titled("checking the machine").internal().check()?.stdout;
         if output.is_truncated() {
-            let what = "it has more file systems than can be compared after the reboot";
+            let what = "the machine has too many file systems to check after the reboot";
             return Err(Failure::new("mounts", what));
         }
         Ok(Self::parse(&String::from_utf8_lossy(&output.head)))
@@ -91,9 +91,9 @@ impl MachineState {
         // A container has no such list, and its mounts before it starts.
         if !by_hand.is_empty() && !self.fstab_mounts.is_empty() && !args.flag("await-mounts")? {
             let what = format!(
-                "{} is mounted, and not by /etc/fstab or a unit of systemd: a reboot wouldn't \
-                 bring it back. Add it there; --await-mounts where something else mounts it at \
-                 each start; --ignore-mounts where Cassandra doesn't need it",
+                "{} would not be mounted after a reboot: it is not in /etc/fstab or a systemd \
+                 unit. Add it there, or use --await-mounts if something else mounts it at boot, \
+                 or --ignore-mounts if Cassandra does not need it",
                 by_hand.join(", ")
             );
             return Err(Failure::new("mounts", what));
@@ -142,8 +142,9 @@ mod tests {
     #[test]
     fn compares_only_boot_time_mounts() {
         let before = MachineState::parse(
-            "boot 467e1aa8\nmount ext4 /\nmount xfs /var/lib/cassandra\nmount zfs /tank/a\\040b\n\
-             mount vfat /boot/efi\nmount squashfs /snap/core/1\nmount ext4 /var/lib/kubelet/pods/1\n",
+            "boot 467e1aa8\nmount ext4 /\nmount xfs /var/lib/cassandra\nmount zfs \
+             /tank/a\\040b\nmount vfat /boot/efi\nmount squashfs /snap/core/1\nmount ext4 \
+             /var/lib/kubelet/pods/1\n",
         );
         assert_eq!(before.boot_id, "467e1aa8");
         let after = MachineState::parse("boot 8b1ff2b5\nmount ext4 /\nmount ext4 /new\n");
@@ -160,16 +161,14 @@ mod tests {
         let random = proc.join("sys/kernel/random");
         std::fs::create_dir_all(&random).unwrap();
         std::fs::write(random.join("boot_id"), "b1\n").unwrap();
-        let mounts = "proc /proc proc rw 0 0\n/dev/vda1 / ext4 rw 0 0\n/dev/vdb /a\\040b xfs rw 0 0\n\
-                      tank/a /tank zfs rw 0 0\n/dev/vdb /bound xfs rw 0 0\n\
-                      /dev/vdd /data/1 xfs rw 0 0\n/dev/vde /data2 xfs rw 0 0\n\
-                      /dev/vdf /a\\0111 xfs rw 0 0\n";
+        let mounts = "proc /proc proc rw 0 0\n/dev/vda1 / ext4 rw 0 0\n/dev/vdb /a\\040b xfs rw 0 \
+                      0\ntank/a /tank zfs rw 0 0\n/dev/vdb /bound xfs rw 0 0\n/dev/vdd /data/1 \
+                      xfs rw 0 0\n/dev/vde /data2 xfs rw 0 0\n/dev/vdf /a\\0111 xfs rw 0 0\n";
         std::fs::write(proc.join("mounts"), mounts).unwrap();
-        let fstab = "# a comment\n\nUUID=1 / ext4 defaults 0 1\n/dev/vdc /spare xfs noauto 0 0\n\
-                     UUID=2 none swap sw 0 0\n/a /bound none bind 0 0\n\
-                     UUID=3 /data//1/ xfs rw\nUUID=4 /dev/fd/../../../data2 xfs rw\n\
-                     UUID=5 /a\\0111/ xfs rw\n\
-                     LABEL=x /lazy ext4 noauto,x-systemd.automount 0 0\n/dev/vdb /a\\040b xfs";
+        let fstab = "# a comment\n\nUUID=1 / ext4 defaults 0 1\n/dev/vdc /spare xfs noauto 0 \
+                     0\nUUID=2 none swap sw 0 0\n/a /bound none bind 0 0\nUUID=3 /data//1/ xfs \
+                     rw\nUUID=4 /dev/fd/../../../data2 xfs rw\nUUID=5 /a\\0111/ xfs rw\nLABEL=x \
+                     /lazy ext4 noauto,x-systemd.automount 0 0\n/dev/vdb /a\\040b xfs";
         std::fs::write(proc.join("fstab"), fstab).unwrap();
         let mut sh = std::process::Command::new("sh");
         let ended = sh.args(["-c", text, "sh"]).args(args).env("QUORATE_TEST_PROC", &proc).output();

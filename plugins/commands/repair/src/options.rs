@@ -6,23 +6,23 @@ use std::time::Duration;
 /// What is repaired; the same for the whole job.
 #[derive(Arguments)]
 pub(crate) struct RepairScope {
-    /// Repair this keyspace; without it, all that have several replicas, except system_traces.
+    /// Keyspace to repair (default: all replicated keyspaces).
     pub(crate) keyspace_name: Vec<String>,
-    /// Repair only this table of the one keyspace.
+    /// Only this table (needs exactly one --keyspace-name).
     pub(crate) table: Vec<String>,
-    /// About so many segments for each node and keyspace, and at least one for each range.
+    /// Approximate number of segments per node and keyspace.
     #[argument(default = "64")]
     pub(crate) segments: u32,
-    /// One full repair for each node and keyspace, in place of segments.
+    /// Run one full repair per node and keyspace, without segments.
     pub(crate) whole: bool,
-    /// One incremental repair for each node and keyspace; from Cassandra 4.0 on.
+    /// Run incremental repairs (needs Cassandra 4.0).
     #[argument(conflicts = "whole")]
     pub(crate) incremental: bool,
-    /// Go on although Cassandra's auto repair is switched on.
+    /// Continue even if Cassandra's auto repair is enabled.
     pub(crate) beside_auto_repair: bool,
-    /// Fail where pending compactions outlast --max-wait, in place of repairing anyway.
+    /// Fail if compactions are still pending after --max-wait.
     pub(crate) fail_when_busy: bool,
-    /// Refuse a node with more segments; a higher number needs --plugin-limit too.
+    /// Maximum number of segments per node.
     #[argument(default = "9000")]
     pub(crate) max_segments: u32,
 }
@@ -36,7 +36,7 @@ impl RepairScope {
             return Err(Failure::usage("--table needs exactly one --keyspace-name"));
         }
         if !(1..=10_000).contains(&scope.segments) {
-            return Err(Failure::usage("--segments is a number from 1 to 10000"));
+            return Err(Failure::usage("--segments must be a number from 1 to 10000"));
         }
         Ok(scope)
     }
@@ -45,25 +45,25 @@ impl RepairScope {
 /// How hard the cluster is pressed; `quorate set` changes each of these.
 #[derive(Arguments)]
 pub(crate) struct RepairPace {
-    /// The share of its time that a replica spends repairing, from 0.01 to 1.
+    /// Share of time spent repairing, 0.01 to 1.
     #[argument(default = "0.9", tunable)]
     intensity: String,
-    /// A segment waits while one of its replicas has more pending compactions.
+    /// Wait while a replica has more than this.
     #[argument(default = "20", tunable)]
     max_pending_compactions: u32,
-    /// How long a segment waits for compactions, and for repairs of others.
+    /// Longest wait for compactions or other repairs.
     #[argument(default = "30m", tunable)]
     max_wait: Duration,
-    /// A segment that takes longer gets twice the time, and is then cut in halves.
+    /// Retry, then split, a segment that takes longer.
     #[argument(default = "30m", tunable)]
     segment_timeout: Duration,
-    /// Fail a node that has waited so long for a repair to end, its own or another.
+    /// Fail after waiting this long for a repair to end.
     #[argument(default = "3h", tunable)]
     hung_after: Duration,
-    /// Which replicas read their data together: parallel, dc (one in each) or sequential.
+    /// One of parallel, dc and sequential.
     #[argument(default = "parallel", tunable)]
     parallelism: String,
-    /// Tables that are repaired at the same time, from 1 to 4.
+    /// Tables to repair at once, 1 to 4.
     #[argument(default = "1", tunable)]
     job_threads: u32,
 }
@@ -89,7 +89,7 @@ impl RepairPace {
     pub(crate) fn rest_ms(&self, took_ms: u64) -> Result<u64, Failure> {
         let share = self.intensity.parse().ok().filter(|it: &f64| (0.01..=1.0).contains(it));
         let share =
-            share.ok_or_else(|| Failure::usage("--intensity is a number from 0.01 to 1"))?;
+            share.ok_or_else(|| Failure::usage("--intensity must be a number from 0.01 to 1"))?;
         Ok((took_ms as f64 / share - took_ms as f64).round() as u64)
     }
 
@@ -99,12 +99,12 @@ impl RepairPace {
             "parallel" => vec![],
             "dc" => vec!["-dcpar".into()],
             "sequential" => vec!["-seq".into()],
-            _ => return Err(Failure::usage("--parallelism is parallel, dc or sequential")),
+            _ => return Err(Failure::usage("--parallelism must be parallel, dc or sequential")),
         };
         match self.job_threads {
             1 => {}
             2..=4 => words.extend(["-j".into(), self.job_threads.to_string()]),
-            _ => return Err(Failure::usage("--job-threads is a number from 1 to 4")),
+            _ => return Err(Failure::usage("--job-threads must be a number from 1 to 4")),
         }
         Ok(words)
     }

@@ -82,7 +82,7 @@ pub(crate) fn repair_all<H: Host + Nodetool + Replicas + Tunables>(
     segments: &[Segment],
 ) -> Result<Outcome, Failure> {
     if segments.is_empty() {
-        return Ok(Outcome::skipped("the node has no primary range with several replicas"));
+        return Ok(Outcome::skipped("the node has no primary range with more than one replica"));
     }
     let total = segments.len();
     let mut turns = SegmentRepairer {
@@ -110,7 +110,7 @@ pub(crate) fn repair_all<H: Host + Nodetool + Replicas + Tunables>(
         return Err(Failure::new("incomplete", left.join("; ")));
     }
     let (total, keyspaces) = (counted(total, "segment"), counted(keyspaces.len(), "keyspace"));
-    Ok(Outcome::done(format!("repaired {total} of {keyspaces}")))
+    Ok(Outcome::done(format!("repaired {total} in {keyspaces}")))
 }
 
 /// Returns why another repair is in the claim's way, if one is.
@@ -118,7 +118,7 @@ fn other_repair(claimed: &Claimed) -> Option<String> {
     let unmet = claimed.unmet.iter().find(|unmet| unmet.gate == NO_REPAIR)?;
     Some(match unmet.value {
         Some(_) => format!("another repair runs on {}", unmet.node),
-        None => format!("another repair may run on {}, which cannot be asked", unmet.node),
+        None => format!("another repair may run on {}, which is not responding", unmet.node),
     })
 }
 
@@ -273,7 +273,7 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
     /// wait.
     fn claim(&self, segment: &Segment) -> Result<(Claimed, RepairPace), Failure> {
         if self.total <= MAX_SEGMENTS_WITH_WAIT_PROGRESS || self.done == 0 {
-            self.progress("waiting for its turn");
+            self.progress("waiting for free replicas");
         }
         loop {
             let claim = self.pace()?.claim(&segment.replicas);
@@ -301,7 +301,7 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
             if self.scope.fail_when_busy {
                 return Err(Failure::new("busy", what));
             }
-            self.warn_once(&unmet.node, &format!("{what}: its segments run anyway"));
+            self.warn_once(&unmet.node, &format!("{what}: repairing anyway"));
         }
         Ok(None)
     }
@@ -317,8 +317,8 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
             return Err(failure.because("Cassandra has stopped on this node"));
         }
         self.node.warn(&failure.message);
-        self.progress("waiting until Cassandra's repair is over");
-        let hung = "a repair seems to hang on this node, and a restart of the node would end it";
+        self.progress("waiting for Cassandra to finish the repair");
+        let hung = "a repair seems to hang on this node; restart the node to end it";
         self.node
             .wait(Condition::NoRepair {}, Some(self.pace()?.hung_after_ms()))
             .map_err(|error| if error.code == "timed-out" { error.because(hung) } else { error })?;

@@ -77,8 +77,8 @@ pub(crate) fn for_node(
         // A good try is one action; a bad one is three, and as many lines.
         let limit = 10_000 + count * 4;
         let message = format!(
-            "the node has {count} segments, and would reach the limits of a run half-way: \
-             name fewer keyspaces, or add --max-segments {count} --plugin-limit actions={limit} \
+            "the node has {count} segments, more than --max-segments allows: repair fewer \
+             keyspaces, or add --max-segments {count} --plugin-limit actions={limit} \
              --plugin-limit log-lines={limit}"
         );
         return Err(Failure::new("refused", message));
@@ -97,7 +97,7 @@ fn select_keyspaces<'a>(
     let replicated: Vec<_> = replicated.collect();
     match named.iter().find(|name| !replicated.contains(&name.as_str())) {
         Some(name) => Err(Failure::usage(format!(
-            "{name} isn't among the keyspaces that have several replicas ({})",
+            "{name} is not a keyspace with more than one replica; choose from: {}",
             replicated.join(", ")
         ))),
         None => Ok(named.iter().map(String::as_str).collect()),

@@ -11,7 +11,7 @@ use quorate_sdk::{
 
 /// Returns the manifest of `repair`. Its runs are kept apart by claims, not by the guard.
 pub fn manifest() -> Manifest {
-    let summary = "Repair every range in segments, never two on one replica at the same time";
+    let summary = "Repair all data in segments, one at a time per replica";
     Manifest {
         arguments: [RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,
@@ -32,14 +32,14 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     known.try_for_each(|node| check_release(node, &scope))?;
     let summary = match (context.targets.len(), context.nodes.len()) {
         (some, all) if some < all => format!(
-            "repair the primary ranges of only {some} of {all} nodes: the other ranges stay \
+            "Repair the primary ranges of only {some} of {all} nodes: the other ranges stay \
              unrepaired, on these nodes too"
         ),
-        _ => "repair each node's primary ranges, taking turns on their replicas".into(),
+        _ => "Repair each node's primary ranges, one segment at a time per replica".into(),
     };
     let repair = Stage::at_once("repair", &summary);
     let stages = vec![
-        Stage::at_once("check", "see that nobody else repairs"),
+        Stage::at_once("check", "Check that no other repair is running"),
         Stage { claims: true, after_failure: AfterFailure::GoOn, ..repair },
     ];
     Ok(PlanDocument { stages })
@@ -60,22 +60,23 @@ pub fn run<H: Host + Nodetool + Replicas + Tunables>(
         return repairer::repair_all(node, &scope, &segments);
     }
     check_release(node.facts(), &scope)?;
-    node.wait(Condition::NoRepair {}, Some(0))
-        .map_err(|failure| failure.because("another repair runs, or the node doesn't tell"))?;
+    node.wait(Condition::NoRepair {}, Some(0)).map_err(|failure| {
+        failure.because("another repair is running, or the node is not responding")
+    })?;
     if !scope.beside_auto_repair && repairs_by_itself(node)? {
-        let message = "auto repair is switched on: switch it off, or add --beside-auto-repair";
+        let message = "auto repair is enabled: disable it, or add --beside-auto-repair";
         return Err(Failure::new("refused", message));
     }
     if keyspaces.iter().any(|keyspace| keyspace.name == "reaper_db") {
-        node.warn("the keyspace reaper_db is there: pause Reaper's schedules while this job runs");
+        node.warn("found the keyspace reaper_db: pause Reaper's schedules while this job runs");
     }
-    Ok(Outcome::done("no other repair runs"))
+    Ok(Outcome::done("no other repair is running"))
 }
 
 fn check_release(node: &NodeFacts, scope: &RepairScope) -> Result<(), Failure> {
     if scope.incremental && !Release::of(node)?.has_safe_incremental_repair() {
-        let message = "--incremental needs Cassandra 4.0: before it, a failed repair leaves \
-                       replicas disagreeing on what is repaired (CASSANDRA-9143)";
+        let message = "--incremental needs Cassandra 4.0 or later: in older versions, replicas \
+                       disagree on what is repaired after a failed repair (CASSANDRA-9143)";
         return Err(Failure::new("refused", message));
     }
     Ok(())

@@ -123,7 +123,7 @@ fn unmet(gate: &str) -> Calls {
 #[test]
 fn each_mode_builds_its_nodetool_arguments() {
     let (end, host) = run_stage("repair", json!({"segments": 2}), &[good(FIRST), good(SECOND)]);
-    assert_eq!(end, Ok(Outcome::done("repaired 2 segments of 1 keyspace")));
+    assert_eq!(end, Ok(Outcome::done("repaired 2 segments in 1 keyspace")));
     assert_eq!(host.lines().last().unwrap(), "> repairing shop 1/2");
     let whole = json!({"whole": true, "keyspace-name": ["shop"], "table": ["a", "b"]});
     let (_, host) = run_stage("repair", whole, &[good("nodetool repair -full -pr shop a b")]);
@@ -164,7 +164,7 @@ fn segment_with_down_replica_is_retried_at_the_end() {
     let skipped = [claimed(json!({"down": ["n2"]})), released("release 0")].concat();
     let first = [skipped.clone(), good(SECOND), retry_delay()].concat();
     let end = run_stage("repair", json!({"segments": 2}), &[first.clone(), good(FIRST)]).0;
-    assert_eq!(end, Ok(Outcome::done("repaired 2 segments of 1 keyspace")));
+    assert_eq!(end, Ok(Outcome::done("repaired 2 segments in 1 keyspace")));
     let message =
         run_stage("repair", json!({"segments": 2}), &[first, skipped]).0.unwrap_err().message;
     assert!(message.starts_with("1 of 2 segments") && message.contains("n2"), "{message}");
@@ -187,7 +187,7 @@ fn blocked_segments_wait_while_other_segments_run() {
         run_stage_on(facts("UN"), two_ranges(), "repair", json!({"segments": 2}), &calls)
     };
     let (end, host) = ran(&[probed("claim n1 n2", false), good(FIRST), good(SECOND)]);
-    assert_eq!(end, Ok(Outcome::done("repaired 3 segments of 1 keyspace")));
+    assert_eq!(end, Ok(Outcome::done("repaired 3 segments in 1 keyspace")));
     let reason = "> waiting up to --hung-after: another repair runs on n2 1/3";
     assert!(host.lines().contains(&reason.into()), "{:?}", host.lines());
     let message = ran(&[probed("claim n1 n2", true)]).0.unwrap_err().message;

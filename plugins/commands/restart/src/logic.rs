@@ -10,12 +10,11 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
             Service::argument(),
-            argument("no-drain", ArgumentKind::Flag, "Stop the node without any nodetool command"),
+            argument("no-drain", ArgumentKind::Flag, "Stop Cassandra without draining it first"),
             argument(
                 "wait-timeout",
                 ArgumentKind::Duration,
-                "Fail where the node isn't healthy so long after its start command has ended; \
-                 without it --timeout is the only limit",
+                "Fail if a node is not healthy this long after startup",
             ),
         ],
         gates: vec!["new-process".into()],
@@ -23,8 +22,7 @@ pub fn manifest() -> Manifest {
         ..quorate_sdk::manifest(
             "restart",
             env!("CARGO_PKG_VERSION"),
-            "Restart Cassandra on every node: close clients' connections, drain, stop, start, \
-             wait until healthy",
+            "Restart Cassandra on every node",
             Impact::Down,
         )
     }

@@ -53,7 +53,7 @@ fn drains_stops_starts_and_waits() {
     assert_eq!(
         host.lines(),
         [
-            "> closing clients' connections",
+            "> closing client connections",
             "> draining",
             "> stopping",
             "> starting",
@@ -76,7 +76,8 @@ fn down_node_skips_drain_and_tolerates_failed_stop() {
     run(&host.node("DN"), &args([])).unwrap();
     assert_eq!(
         host.lines()[1],
-        "warn: the node was down already; its service wasn't stopped: exit status 1: not running"
+        "warn: the node was already down, and stopping its service failed: exit status 1: not \
+         running"
     );
     host.assert_finished();
 }
@@ -122,7 +123,7 @@ fn a_failing_drain_leaves_the_node_running() {
     ]);
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
     assert_eq!(failure, Failure::new("exit", drain));
-    assert_eq!(host.lines().last().unwrap(), "> letting clients in again");
+    assert_eq!(host.lines().last().unwrap(), "> accepting client connections again");
     host.assert_finished();
 }
 
@@ -138,7 +139,7 @@ fn reports_failed_enablebinary() {
         failure,
         Failure::new(
             "exit",
-            "clients may be shut out \
+            "clients may be unable to connect \
              (nodetool enablebinary: exit status 2: the node is draining): \
              nodetool drain: exit status 1: Connection refused"
         )
@@ -159,7 +160,7 @@ fn failed_disablebinary_only_warns() {
     run(&host.node("UN"), &args([])).unwrap();
     assert_eq!(
         host.lines()[1],
-        "warn: the drain closes clients' connections itself: \
+        "warn: cannot close client connections before the drain: \
          nodetool disablebinary --force: exit status 1: unexpected"
     );
     host.assert_finished();
@@ -176,7 +177,7 @@ fn failed_stop_reports_drained_node() {
     let failure = run(&host.node("UN"), &args([])).unwrap_err();
     assert_eq!(
         failure.message,
-        "Cassandra is drained on this node and serves nobody until it is restarted: \
+        "Cassandra is drained on this node and serves no requests until it is restarted: \
          service cassandra stop: exit status 5: timeout"
     );
     host.assert_finished();
@@ -290,6 +291,6 @@ fn denied_stop_shows_its_reason_and_names_sudo() {
     assert_eq!(
         failure.message,
         "service cassandra stop: exit status 4: Failed to stop cassandra.service: Access \
-         denied (this login may not control the service: try --sudo)"
+         denied (this account may not control the service: try --sudo)"
     );
 }

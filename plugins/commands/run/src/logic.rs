@@ -10,17 +10,17 @@ pub fn manifest() -> Manifest {
         arguments: vec![
             Argument {
                 conflicts: vec!["script".into()],
-                ..argument("command", ArgumentKind::Text, "A command line for sh -c")
+                ..argument("command", ArgumentKind::Text, "Shell command to run (with sh -c)")
             },
             argument(
                 "script",
                 ArgumentKind::File,
-                "A local script; its text is sent to every node, the words after -- are its arguments",
+                "Local script to run; its arguments go after --",
             ),
             argument(
                 "interpreter",
                 ArgumentKind::Text,
-                "What runs the script, where its own first line shouldn't decide",
+                "Interpreter for --script (default: its #! line)",
             ),
             Argument {
                 repeated: true,
@@ -29,7 +29,7 @@ pub fn manifest() -> Manifest {
                 ..argument(
                     "argv",
                     ArgumentKind::Text,
-                    "A program and its arguments, run as they are",
+                    "Program and arguments to run without a shell",
                 )
             },
         ],

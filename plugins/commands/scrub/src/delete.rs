@@ -19,7 +19,7 @@ pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
     let name = &options.keyspace_name;
     if !node.host().keyspaces()?.iter().any(|it| it.name == *name && it.replicas > 1) {
         let message =
-            format!("{name} isn't a keyspace with several replicas: its data would be lost");
+            format!("{name} is not a keyspace with more than one replica: its data would be lost");
         return Err(Failure::new("refused", message));
     }
     let nodes = node.host().topology()?.nodes;
@@ -29,7 +29,7 @@ pub(crate) fn check_sources<H: Host + Nodetool + Replicas>(
         None => None,
     };
     if let Some(out) = out {
-        let message = format!("{out}, and the repair needs every replica");
+        let message = format!("{out}, but the repair needs every replica");
         return Err(Failure::new("refused", message));
     }
     check_repairable(&nodes)
@@ -41,7 +41,7 @@ fn find_unavailable_node<H: Host + Nodetool>(node: &Node<H>) -> Result<Option<St
     let status = node.nodetool(["status"]).on_lost(OnLost::Again).internal().check()?.stdout;
     if status.is_truncated() {
         node.warn(
-            "nodetool status is too long to read whole: some states are those of the job's map",
+            "nodetool status is too long to read completely: some node states may be outdated",
         );
     }
     Ok(String::from_utf8_lossy(&[status.head, status.tail].concat()).lines().find_map(|row| {
@@ -64,8 +64,8 @@ pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
             return failure;
         }
         let what = format!(
-            "the node may lack data of {}, and stays out until `quorate continue --retry-failed` \
-             has repaired it",
+            "the node may be missing data of {}, and counts as unavailable until `quorate \
+             continue --retry-failed` has repaired it",
             options.qualified_table()
         );
         Failure { code: STAYS_OUT.into(), ..failure.because(what) }
@@ -109,7 +109,7 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
     // A node that isn't healthy may serve clients all the same.
     let started = start(node, &service, options);
     if let Err(failure) = node.nodetool(["disablebinary"]).on_lost(OnLost::Again).check() {
-        node.warn(&format!("clients weren't shut out: {failure}"));
+        node.warn(&format!("cannot disable client connections: {failure}"));
     }
     started?;
     node.progress("repairing");
@@ -118,9 +118,11 @@ fn quarantine_and_repair<H: Host + Nodetool + Shell + Script + Files + Replicas>
     repair(node, &words, None)?;
     let quarantine = table.query("repaired")?;
     *may_lack_data = false;
-    node.progress("letting clients in again");
+    node.progress("accepting client connections again");
     let opened = node.nodetool(["enablebinary"]).on_lost(OnLost::Again).check();
-    opened.map_err(|failure| failure.because("the table is repaired, but clients are shut out"))?;
+    opened.map_err(|failure| {
+        failure.because("the table is repaired, but client connections are still disabled")
+    })?;
     Ok(repaired_outcome(options, &quarantine))
 }
 

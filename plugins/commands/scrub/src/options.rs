@@ -12,28 +12,27 @@ pub(crate) enum ScrubMode {
 
 #[derive(Arguments)]
 pub(crate) struct ScrubOptions {
-    /// online (nodetool scrub), offline (sstablescrub on the stopped node) or delete (put SSTables
-    /// aside, then repair).
+    /// online, offline, or delete (quarantine and repair).
     #[argument(default = "online")]
     mode: String,
-    /// The table's keyspace.
+    /// Keyspace of the table.
     pub(crate) keyspace_name: String,
-    /// The table.
+    /// Table to scrub.
     pub(crate) table: String,
-    /// online, offline: drop damaged partitions of a counter table too.
+    /// online, offline: also drop damaged counter partitions.
     pub(crate) skip_corrupted: bool,
-    /// online: SSTables that are scrubbed at the same time; 1 where nothing is said.
+    /// online: SSTables to scrub at once (default: 1).
     pub(crate) jobs: Option<u32>,
-    /// offline: check each value against its type, which takes many times as long.
+    /// offline: check each value against its type (slow).
     pub(crate) validate: bool,
-    /// offline: the heap of sstablescrub, such as 4G; its own default is 256M.
+    /// offline: heap of sstablescrub, such as 4G (default: 256M).
     pub(crate) heap: Option<String>,
-    /// delete: a file of the damaged SSTable, as Cassandra's log names it.
+    /// delete: file name of a damaged SSTable.
     pub(crate) sstable: Vec<String>,
     /// delete: all SSTables of the table.
     #[argument(conflicts = "sstable")]
     pub(crate) all_sstables: bool,
-    /// offline, delete: fail where the node isn't healthy so long after its start.
+    /// Fail if a node is not healthy this long after startup.
     wait_timeout: Option<Duration>,
 }
 
@@ -54,7 +53,10 @@ impl ScrubOptions {
             ("wait-timeout", options.wait_timeout.is_some(), mode != ScrubMode::Online),
         ] {
             if is_given && !fits {
-                return Err(Failure::usage(format!("--mode {} has no --{flag}", options.mode)));
+                return Err(Failure::usage(format!(
+                    "--{flag} cannot be used with --mode {}",
+                    options.mode
+                )));
             }
         }
         if let Some(heap) = options.heap.as_ref().filter(|heap| !is_heap_size(heap)) {
@@ -72,10 +74,10 @@ impl ScrubOptions {
             "offline" => Ok(ScrubMode::Offline),
             "delete" => Ok(ScrubMode::Delete),
             "replace" => Err(Failure::usage(
-                "--mode replace isn't there yet, since quorate can't replace nodes; \
-                 --mode delete --all-sstables fetches one table anew",
+                "--mode replace is not supported; use --mode delete --all-sstables to rebuild one \
+                 table from its replicas",
             )),
-            _ => Err(Failure::usage("--mode is online, offline or delete")),
+            _ => Err(Failure::usage("--mode must be online, offline or delete")),
         }
     }
 
@@ -93,7 +95,7 @@ impl ScrubOptions {
         let wrong = |path| {
             let table = self.qualified_table();
             Failure::usage(format!(
-                "--sstable {path} isn't a file like nb-12-big-Data.db of {table}"
+                "--sstable {path} is not an SSTable file of {table}, such as nb-12-big-Data.db"
             ))
         };
         self.sstable.iter().map(|path| self.stem(path).ok_or_else(|| wrong(path))).collect()

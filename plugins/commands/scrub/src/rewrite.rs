@@ -27,7 +27,7 @@ pub(crate) fn online<H: Host + Nodetool>(
     // The server's scrub outlives its nodetool, and the node stays busy for that long.
     Err(match wait_for_scrubs(node) {
         Ok(()) => failure,
-        Err(unknown) => failure.because(format_args!("Cassandra may still scrub ({unknown})")),
+        Err(unknown) => failure.because(format_args!("the scrub may still be running ({unknown})")),
     })
 }
 
@@ -37,7 +37,7 @@ fn wait_for_scrubs<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
         if !stats.stdout.text()?.lines().any(|row| row.split_whitespace().nth(1) == Some("Scrub")) {
             return Ok(());
         }
-        node.progress("waiting until Cassandra's scrub is over");
+        node.progress("waiting for Cassandra to finish the scrub");
         node.sleep_ms(POLL_MS);
     }
 }
@@ -57,7 +57,8 @@ pub(crate) fn offline<H: Host + Nodetool + Shell + Script + Files>(
     if let Err(failure) = scrub.check().and_then(require_no_skipped_sstable) {
         return Err(match table.query("idle") {
             Ok(_) => start_after_failure(node, &service, options, failure),
-            Err(_) => failure.because("Cassandra stays stopped, since sstablescrub may still run"),
+            Err(_) => failure
+                .because("Cassandra stays stopped, because sstablescrub may still be running"),
         });
     }
     start(node, &service, options)?;

@@ -14,7 +14,7 @@ use quorate_service::Service;
 
 /// Returns the manifest of `scrub`.
 pub fn manifest() -> Manifest {
-    let summary = "Rewrite a table's damaged SSTables, or put them aside and repair the table";
+    let summary = "Fix a table's damaged SSTables";
     Manifest {
         arguments: [ScrubOptions::describe(), vec![Service::argument(), Paths::argument()]]
             .concat(),
@@ -35,21 +35,21 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Paths::check(&args)?;
     if !options.sstable.is_empty() && context.targets.len() > 1 {
         return Err(Failure::usage(
-            "--sstable needs exactly one --host: on other nodes the same name is another file",
+            "--sstable needs exactly one --host: the same name means a different file on each node",
         ));
     }
-    let check = Stage::at_once("check", "find the table's files, and all that the work needs");
+    let check = Stage::at_once("check", "Check the table's files and the required tools");
     let stages = match options.mode()? {
         ScrubMode::Online => {
-            vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "nodetool scrub") }]
+            vec![Stage { impact: Some(Impact::Load), ..Stage::new("online", "Run nodetool scrub") }]
         }
         ScrubMode::Offline => {
-            vec![check, Stage::new("offline", "drain, stop, sstablescrub, start")]
+            vec![check, Stage::new("offline", "Drain, stop, sstablescrub, start")]
         }
         ScrubMode::Delete => {
             let revived = match options.all_sstables {
                 true => "",
-                false => "; deleted rows come back where only these files still had the tombstones",
+                false => "; deleted rows come back if their tombstones were only in these files",
             };
             let delete = Stage {
                 strategy: Some("one".into()),
@@ -57,11 +57,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
                 refresh: true,
                 risks_data: true,
                 no_way_back: Some(format!(
-                    "writes to {} that reached no other replica leave the table, and reads may \
+                    "writes to {} that reached no other replica are lost, and reads may \
                      miss rows until the node is repaired{revived}",
                     options.qualified_table()
                 )),
-                ..Stage::new("delete", "drain, stop, move SSTables into quarantine, start, repair")
+                ..Stage::new("delete", "Drain, stop, move SSTables into quarantine, start, repair")
             };
             vec![check, delete]
         }
@@ -83,14 +83,14 @@ pub fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
         (ScrubMode::Offline, "check") => {
             TableFiles::find(node, args, &options)?.query("tool")?;
             Service::read(args)?.check(node)?;
-            Ok(Outcome::done("the table and sstablescrub are there"))
+            Ok(Outcome::done("found the table and sstablescrub"))
         }
         (ScrubMode::Offline, _) => rewrite::offline(node, args, &options),
         (ScrubMode::Delete, "check") => {
             delete::check_sources(node, &options)?;
             TableFiles::find(node, args, &options)?.query("names")?;
             Service::read(args)?.check(node)?;
-            Ok(Outcome::done("the files are there, and all other nodes are up"))
+            Ok(Outcome::done("found the files, and all other nodes are up"))
         }
         (ScrubMode::Delete, _) => delete::run(node, args, &options),
     }

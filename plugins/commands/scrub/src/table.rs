@@ -82,7 +82,7 @@ pub(crate) fn start_after_failure<H: Host + Shell>(
     failure: Failure,
 ) -> Failure {
     match start(node, service, options) {
-        Ok(()) => failure.because("the node serves again, but the table isn't mended"),
-        Err(down) => failure.because(format_args!("{down}; before that")),
+        Ok(()) => failure.because("the node is serving again, but the table is not fixed"),
+        Err(down) => failure.because(format_args!("{down}; the first error was")),
     }
 }

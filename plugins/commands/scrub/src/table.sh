@@ -18,10 +18,10 @@ fail() {
 # From here on the arguments are the table's directories.
 for data; do
     shift
-    [ -r "$data" ] && [ -x "$data" ] || fail "$data can't be read: is --sudo missing?"
+    [ -r "$data" ] && [ -x "$data" ] || fail "cannot read $data: use --sudo"
     for dir in "$data/$KEYSPACE/$TABLE" "$data/$KEYSPACE/$TABLE"-*; do
         [ -d "$dir" ] || continue
-        [ -r "$dir" ] && [ -w "$dir" ] || fail "$dir can't be changed: is --sudo missing?"
+        [ -r "$dir" ] && [ -w "$dir" ] || fail "cannot write to $dir: use --sudo"
         set -- "$@" "$dir"
     done
 done
@@ -63,7 +63,7 @@ check_names() {
             done
         done
         [ $found -le 1 ] || fail "several directories of the table have $stem-Data.db"
-        [ $found = 1 ] || [ -n "$moved" ] || fail "the table has no $stem-Data.db (any more)"
+        [ $found = 1 ] || [ -n "$moved" ] || fail "the table has no $stem-Data.db; it may have been compacted"
     done
 }
 
@@ -71,7 +71,7 @@ check_names() {
 check_logs() {
     name=${file##*/}
     if grep -qsF -- "${name%-Data.db}" "$dir"/*_txn_*.log; then
-        fail "$name is part of an unfinished compaction, which Cassandra's next start clears"
+        fail "$name is part of an unfinished compaction, which Cassandra cleans up when it starts"
     fi
 }
 
@@ -93,7 +93,7 @@ find_tool() {
     owner=
     [ "$(stat -Lc %u "$1")" != "$(id -u)" ] || return 0
     owner=$(stat -Lc %U "$1")
-    [ "$(id -u)" = 0 ] || fail "the table's files belong to $owner: is --sudo missing?"
+    [ "$(id -u)" = 0 ] || fail "the table's files belong to $owner: use --sudo"
     runuser -u "$owner" -- test -x "$tool" || fail "runuser can't run $tool as $owner"
 }
 
@@ -130,7 +130,7 @@ scrub)
     find_tool "$1"
     # The tool inherits the lock, and holds it even where quorate has lost sight of the tool.
     exec 9<"$1"
-    flock -n 9 || fail "an earlier sstablescrub still runs"
+    flock -n 9 || fail "an earlier sstablescrub is still running"
     set -- CASSANDRA_CONF="$CONF_DIR" "$tool" $FLAGS "$KEYSPACE" "$TABLE"
     [ -z "${SCRUB_HEAP:-}" ] || set -- MAX_HEAP_SIZE="$SCRUB_HEAP" "$@"
     set -- env "$@"
@@ -141,6 +141,6 @@ scrub)
     fi
     exec "$@"
     ;;
-idle) flock -n 9 9<"$1" || fail "sstablescrub still runs" ;;
-*) fail "there is no verb $verb" ;;
+idle) flock -n 9 9<"$1" || fail "sstablescrub is still running" ;;
+*) fail "unknown step $verb" ;;
 esac

@@ -95,7 +95,7 @@ fn sstablescrub_never_runs_concurrently() {
     let held = fs::File::open(disk.at("a */shop/orders-1")).unwrap();
     held.lock().unwrap();
     for verb in ["scrub", "idle"] {
-        assert!(disk.run(verb, "").unwrap_err().contains("still runs"));
+        assert!(disk.run(verb, "").unwrap_err().contains("still running"));
     }
 }
 

@@ -24,7 +24,7 @@ pub(crate) fn describe_unreadable(
     let formats: Vec<_> =
         output.lines().filter(|format| !matrix::can_read(release, format)).collect();
     Ok((!formats.is_empty())
-        .then(|| format!("{release} can't read SSTables of the format {}", formats.join(", "))))
+        .then(|| format!("{release} cannot read SSTables in format {}", formats.join(", "))))
 }
 
 /// Fails where SSTables have UUIDs in their names, and the old yaml doesn't ask for such names:
@@ -37,8 +37,8 @@ pub(crate) fn require_old_names(
         return Ok(());
     }
     let what = format!(
-        "SSTables have UUIDs in their names: first add `uuid_sstable_identifiers_enabled: true` to \
-         the old yaml, ~/.quorate-upgrade/HOST_ID/{}/yaml",
+        "SSTables have UUIDs in their names: first add `uuid_sstable_identifiers_enabled: true` \
+         to the old cassandra.yaml, ~/.quorate-upgrade/HOST_ID/{}/yaml",
         record.tag
     );
     Err(Failure::new("not-ready", what))
@@ -57,8 +57,8 @@ pub(crate) fn require_old_mode(
         return Ok(());
     }
     let what = format!(
-        "{} doesn't start on SSTables of the format oa in the old yaml's mode {}: first set \
-         {STORAGE_MODE} in {path} to the node's present mode",
+        "Cassandra {} cannot read SSTables in format oa in mode {}, which the old cassandra.yaml \
+         sets: first set {STORAGE_MODE} in {path} to the node's current mode",
         record.from, STORAGE_MODES[0]
     );
     Err(Failure::new("not-ready", what))
@@ -91,7 +91,7 @@ pub(crate) fn describe_date_tiered(
     if !record.crosses_lines() || record.to.line() < Line(5, 0) {
         return Ok(None);
     }
-    let title = "reading the tables' definitions";
+    let title = "reading the table definitions";
     let tables = script(node, title, "date-tiered", record, &record.layout.data)?;
     let (to, tables) = (&record.to, tables.lines().collect::<Vec<_>>().join(", "));
     Ok((!tables.is_empty()).then(|| {
@@ -107,7 +107,7 @@ fn formats(node: &Node<impl UpgradeHost>, record: &UpgradeRecord) -> Result<Stri
     let output = script(node, "listing SSTables", "formats", record, &record.layout.data)?;
     // Every node has SSTables of `system.local`: without any, the directories are the wrong ones.
     if output.is_empty() {
-        let what = format!("no SSTable is to be seen in {}", record.layout.data.join(", "));
+        let what = format!("no SSTables found in {}", record.layout.data.join(", "));
         return Err(Failure::new("sstables", what));
     }
     Ok(output)
@@ -121,7 +121,10 @@ pub(crate) fn describe_legacy_auth(
     let output = script(node, "listing system_auth", "legacy-auth", record, &record.layout.data)?;
     let (to, tables) = (&record.to, output.lines().collect::<Vec<_>>().join(", "));
     Ok((!tables.is_empty()).then(|| {
-        format!("{to} doesn't start with {tables}: see that roles have every login, then drop them")
+        format!(
+            "{to} doesn't start with {tables}: check that every user exists as a role, then drop \
+             these tables"
+        )
     }))
 }
 
@@ -139,7 +142,7 @@ pub(crate) fn restore(
     record: &UpgradeRecord,
 ) -> Result<(), Failure> {
     node.progress("restoring the snapshot");
-    script(node, "setting the commit log aside", "empty", record, &record.layout.others)?;
+    script(node, "moving the commit log aside", "empty", record, &record.layout.others)?;
     script(node, "restoring the snapshot", "restore", record, &record.layout.data).map(drop)
 }
 

@@ -19,7 +19,7 @@ set_aside() {
 
 case $verb in
 formats)
-  for dir; do [ -r "$dir/." ] || fail "$(id -un) can't read $dir; see --sudo"; done
+  for dir; do [ -r "$dir/." ] || fail "$(id -un) can't read $dir; use --sudo"; done
   for dir; do printf '%s\n' "$dir"/*/*/*-Data.db "$dir"/*/*/.[!.]*/*-Data.db; done | sed -E '
     s|.*/||
     /^[*]/d
@@ -53,7 +53,7 @@ has-snapshot)
   for dir; do
     for file in "$dir"/system/local*/snapshots/"$tag"/*-Data.db; do [ ! -f "$file" ] || exit 0; done
   done
-  fail "the snapshot $tag is gone"
+  fail "the snapshot $tag no longer exists"
   ;;
 restore)
   for dir; do

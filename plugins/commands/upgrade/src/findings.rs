@@ -40,5 +40,5 @@ pub(crate) fn obstacle(
     }
     let what = certain.join("; ");
     (!certain.is_empty())
-        .then(|| format!("{what} (correct that, or start a new job with --{IGNORE_FLAG})"))
+        .then(|| format!("{what} (fix this, or start a new job with --{IGNORE_FLAG})"))
 }

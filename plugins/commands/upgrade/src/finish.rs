@@ -22,16 +22,17 @@ pub(crate) fn settle(
     if let Some(absent) = nodes.iter().find(|one| options.is_irreversible() && one.state.0 != "UN")
     {
         let (address, state) = (&absent.address, &absent.state.0);
-        let what =
-            format!("{address} is {state}, and what can't be taken back needs every node UN");
+        let what = format!(
+            "{address} is {state}, but irreversible stages need every node up and normal (UN)"
+        );
         return Err(Failure::new("not-ready", what));
     }
     let mut others = nodes.iter().filter(|one| Release::of(one).as_ref() != Ok(to));
     let Some(first) = others.next() else {
-        return Ok(Outcome::done(format!("every node runs {to}, with one schema")));
+        return Ok(Outcome::done(format!("every node runs {to}, and the schema agrees")));
     };
     let (count, all) = (others.count() + 1, nodes.len());
-    let what = format!("{to} isn't on {count} of {all} nodes, such as {}", first.address);
+    let what = format!("{count} of {all} nodes do not run {to}, for example {}", first.address);
     if options.is_irreversible() {
         Err(Failure::new("mixed", what))
     } else {
@@ -57,21 +58,21 @@ pub(crate) fn set_storage_mode(
     };
     match STORAGE_MODES.iter().position(|known| *known == now) {
         Some(at) if at >= index && node.facts().is_up() && runs_with_file()? => {
-            return Ok(Outcome::skipped(format!("is in the mode {now} already")));
+            return Ok(Outcome::skipped(format!("already in mode {now}")));
         }
         Some(at) if at > index => {
             let why = format!(
-                "the node isn't known to run in the mode {now}: restart it if it does, else write \
-                 {mode} there"
+                "cannot verify that Cassandra runs in mode {now}: if it does, restart it; \
+                 otherwise set {mode} in this file"
             );
             return Err(refused(&paths, why));
         }
         Some(at) if at + 1 >= index => {}
-        _ => return Err(refused(&paths, format!("{mode} can't follow the mode {now}"))),
+        _ => return Err(refused(&paths, format!("cannot change the mode from {now} to {mode}"))),
     }
     yaml.set(STORAGE_MODE, mode).map_err(|why| refused(&paths, why))?;
     if !file.replaceable {
-        return Err(refused(&paths, "this account can't replace the file; see --sudo"));
+        return Err(refused(&paths, "this account can't replace the file; use --sudo"));
     }
     // The file changes while the node is stopped, so that it never tells more than what runs.
     options.service.take_down(node, true)?;
@@ -79,13 +80,12 @@ pub(crate) fn set_storage_mode(
     if let Err(error) = node.host().write_atomic(&paths.yaml, yaml.text().as_bytes(), &write) {
         let failure = Failure::from(error);
         options.service.bring_up(node).map_err(|start| start.because(&failure))?;
-        return Err(failure.because("Cassandra was started again, since the mode wasn't written"));
+        return Err(failure
+            .because("cannot write the new mode; Cassandra was started again in the old one"));
     }
     match try_start(node, &options.service, &paths, options.limit_ms)? {
-        Started::Healthy(_) => Ok(Outcome::done(format!("restarted in the mode {mode}"))),
-        Started::Not(failure) => {
-            Err(failure.because(format!("the node is left in the mode {mode}")))
-        }
+        Started::Healthy(_) => Ok(Outcome::done(format!("restarted in mode {mode}"))),
+        Started::Not(failure) => Err(failure.because(format!("the node stays in mode {mode}"))),
     }
 }
 
@@ -106,12 +106,12 @@ pub(crate) fn upgrade_sstables(
     if let Some(line) = output.lines().find(|line| line.starts_with("Aborted")) {
         return Err(Failure::new("exit", line));
     }
-    Ok(Outcome::done("SSTables have the format that the node writes"))
+    Ok(Outcome::done("all SSTables are in the current format"))
 }
 
 /// A node that was skipped may have the old release, or the mode before the last.
 fn require_every_target(node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
-    let what = "this stage needs every node, and the job has left some out: start a new job";
+    let what = "this stage needs every node, but the job has skipped some: start a new job";
     if node.context().left_out == 0 { Ok(()) } else { Err(Failure::new("not-ready", what)) }
 }
 

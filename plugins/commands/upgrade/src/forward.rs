@@ -60,7 +60,7 @@ pub(crate) fn upgrade(
                     node.warn(&change);
                     text = format!("{text}; {change}");
                 }
-                Err(failure) => node.warn(&format!("the heap wasn't compared: {failure}")),
+                Err(failure) => node.warn(&format!("cannot compare the heap sizes: {failure}")),
             }
             Ok(Outcome::done(text))
         }
@@ -80,13 +80,13 @@ fn install_and_start(
             Err(bad) if FAILED_INSTALL_CODES.contains(&bad.code.as_str()) => {
                 return Ok(Started::Not(bad));
             }
-            Err(failure) => return Err(failure.because("the node is left between the releases")),
+            Err(failure) => return Err(failure.because("the node is only partly upgraded")),
         }
     }
     match try_start(node, &options.service, &record.paths, options.limit_ms)? {
         Started::Not(failure) => match failure.extra.gate.as_deref() {
             Some(gate) if !NOT_UP_GATES.contains(&gate) => {
-                Err(failure.because(format!("the node is left on {}", record.to)))
+                Err(failure.because(format!("the node stays on {}", record.to)))
             }
             _ => Ok(Started::Not(failure)),
         },
@@ -130,7 +130,7 @@ fn roll_back(
     let mut failure = end.err().unwrap_or_else(|| {
         Failure::new("rolled-back", format!("rolled back to {}, healthy", record.from))
     });
-    failure.message += &format!("; the upgrade had failed: {cause}");
+    failure.message += &format!("; the upgrade failed: {cause}");
     failure
 }
 
@@ -146,18 +146,18 @@ fn stop_for_roll_back(
     let may_be_slow = was_started && cause.code == "timed-out";
     if was_started {
         let state = match may_be_slow {
-            true => format!("the node is left on {to} and wasn't stopped, so it may still come up"),
-            false => "the node wasn't taken back".into(),
+            true => format!("the node stays on {to} and wasn't stopped, so it may still come up"),
+            false => "the node was not rolled back".into(),
         };
         rollback::require_possible(node, options, record)
             .map_err(|failure| failure.because(state))?;
     }
-    node.warn(&format!("taking the node back to {}: {cause}", record.from));
+    node.warn(&format!("rolling back to {}: {cause}", record.from));
     server::stop_with_optional_drain(node, &options.service)?;
     // The process may have written its first files since the look above, or in its drain.
     if may_be_slow && let Err(failure) = rollback::require_possible(node, options, record) {
         options.service.bring_up(node).map_err(|start| start.because(&failure))?;
-        return Err(failure.because(format!("the node is left on {to} and was started again")));
+        return Err(failure.because(format!("the node stays on {to} and was started again")));
     }
     Ok(())
 }

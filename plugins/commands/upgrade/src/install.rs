@@ -6,7 +6,8 @@ use quorate_sdk::{Args, Argument, ArgumentKind, Failure, Node, Upload, WriteOpti
 const PACKAGE: &str = concat!(include_str!("strict.sh"), include_str!("package.sh"));
 const TARBALL: &str = concat!(include_str!("strict.sh"), include_str!("tarball.sh"));
 const DEFAULT_LINK: &str = "/opt/cassandra";
-const METHOD_USAGE: &str = "give one of --install-script, --install, --tarball and --tarball-url";
+const METHOD_USAGE: &str =
+    "use exactly one of --install-script, --install, --tarball and --tarball-url";
 /// Words of an install script that edits the yaml, brings another `conf`, or has a tool do so.
 const CONFIGURING_WORDS: [&str; 8] =
     ["yaml", "tar", "ln", "rsync", "ansible", "puppet", "chef", "salt"];
@@ -30,21 +31,24 @@ impl<'a> Installer<'a> {
     /// Returns the declarations of the install arguments.
     pub(crate) fn arguments() -> [Argument; 8] {
         use ArgumentKind::{File, Text};
-        let link = argument("link", Text, "The symbolic link to the tarball that is in use");
+        let link = argument("link", Text, "Symlink to the tarball install");
         [
             argument(
                 "install-script",
                 File,
-                "Installs $VERSION on a stopped node, also the old one to take the node back; \
-                 may run twice",
+                "Script that installs $VERSION; also used to roll back",
             ),
-            argument("install", Text, "Install the package cassandra with apt or with dnf"),
-            argument("tarball", ArgumentKind::Upload, "Send this .tar.gz to the nodes"),
-            argument("tarball-url", Text, "Let the nodes download this .tar.gz; needs --sha256"),
-            argument("sha256", Text, "The digest of the tarball"),
+            argument("install", Text, "Install the cassandra package with apt or dnf"),
+            argument("tarball", ArgumentKind::Upload, "Upload and install this .tar.gz"),
+            argument("tarball-url", Text, "Download this .tar.gz on the nodes (needs --sha256)"),
+            argument("sha256", Text, "SHA-256 checksum of the tarball"),
             Argument { default: Some(DEFAULT_LINK.into()), ..link },
-            argument("fetch-script", File, "Downloads $VERSION before any node is stopped"),
-            argument("config-script", File, "Adapts $CONF_DIR between the install and the start"),
+            argument(
+                "fetch-script",
+                File,
+                "Script that downloads $VERSION before any node is stopped",
+            ),
+            argument("config-script", File, "Script that edits $CONF_DIR after the install"),
         ]
     }
 
@@ -71,19 +75,19 @@ impl<'a> Installer<'a> {
                 "--install takes apt or dnf"
             }
             Some(InstallMethod::Upload(file)) if file.rest.is_some() => {
-                "--tarball takes only a file's name"
+                "--tarball takes a file name without a colon"
             }
             Some(InstallMethod::Upload(file))
                 if sha256.is_some_and(|given| given != file.sha256) =>
             {
-                "the file of --tarball doesn't have the digest of --sha256"
+                "the checksum of --tarball does not match --sha256"
             }
             Some(InstallMethod::Url { sha256, .. }) if !is_digest(sha256) => {
                 "--tarball-url needs --sha256 with 64 hexadecimal digits in lower case"
             }
             Some(InstallMethod::Url { url, .. }) if url.contains(['@', '?']) => {
-                "the journal would keep a login or a query in --tarball-url; use ~/.netrc on the \
-                 nodes, or --tarball"
+                "--tarball-url must not contain a login or a query, because the journal stores it; \
+                 use ~/.netrc on the nodes, or --tarball"
             }
             None | Some(InstallMethod::Script(_) | InstallMethod::Package(_))
                 if sha256.is_some() =>

@@ -38,7 +38,7 @@ TMPDIR=$work/tmp "$@" ${interpreter:-sh} "$work/script" </dev/null >/dev/null 2>
   status=$?
 # A script without `set -e` goes on after a write that was refused.
 if [ "$status" != 0 ] || [ -s "$work/said" ]; then
-  echo "doubt on the copy it ended with $status ($(tail -n 1 "$work/said" | cut -c 1-200))"
+  echo "doubt on a copy of the configuration, it exited with status $status ($(tail -n 1 "$work/said" | cut -c 1-200))"
 fi
 sh "$work/launch" "$work" "$CONF_DIR" "$installed" "$installed"
 cat "$yaml" >"$work/yaml.part"

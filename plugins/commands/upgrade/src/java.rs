@@ -24,7 +24,7 @@ impl JavaFacts {
         node: &Node<impl UpgradeHost>,
         record: &UpgradeRecord,
     ) -> Result<Self, Failure> {
-        let report = script(node, record, "looking at Java", "look", None)?;
+        let report = script(node, record, "checking Java", "look", None)?;
         let variable = |name| Some((name, report.last_value(name)?.to_owned()));
         let names = ["MAX_HEAP_SIZE", "HEAP_NEWSIZE"];
         Ok(Self {
@@ -48,8 +48,8 @@ impl JavaFacts {
             None => "no Java".into(),
         };
         Ok(Some(format!(
-            "{} needs Java {}, and the login has {found}: give --any-java if the service or the \
-             install has another",
+            "{} needs Java {}, but the SSH user has {found}: use --any-java if the service or the \
+             install provides another Java",
             options.to,
             list_versions(javas)
         )))
@@ -130,7 +130,7 @@ fn default_java(
     }
     let found = default.map_or("missing".into(), |major| major.to_string());
     let why = format!(
-        "{} needs Java {}, the default Java is {found}, and this login can choose no other",
+        "{} needs Java {}, the default Java is {found}, and this account cannot select another",
         record.from,
         list_versions(&wanted)
     );
@@ -145,7 +145,8 @@ pub(crate) fn require_old(
 ) -> Result<(), Failure> {
     match default_java(node, options, record)? {
         DefaultJava::Unfit { why, is_certain: true } if !options.any_java => {
-            let hint = "install it, or give --any-java if the service or the install has another";
+            let hint =
+                "install it, or use --any-java if the service or the install provides another Java";
             return Err(Failure::new("not-ready", format!("{why}: {hint}")));
         }
         DefaultJava::Unfit { why, .. } => node.warn(&why),

@@ -23,7 +23,7 @@ sed -n 's/^[^#]*lib\/jamm-\([0-9.]*\)[.]jar.*/jamm \1/p' "$env_file" 2>/dev/null
 if [ ! -f "$trial_work/options" ]; then
   # The journal keeps this line, and a shell's error may quote a setting.
   why=$(tail -n 1 "$trial_work/env" | sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../')
-  printf 'env-fails %.200s\n' "${why:-it gives no reason}"
+  printf 'env-fails %.200s\n' "${why:-no error message}"
   exit 0
 fi
 

@@ -24,7 +24,9 @@ pub(crate) fn line_info(release: &Release) -> Result<ReleaseLineInfo, Failure> {
         Line(4, 1) => (&[Line(5, 0)], &[8, 11], "mn", "0.3.2"),
         Line(5, 0) => (&[], &[11, 17], "mnod", "0.4.0"),
         _ => {
-            let what = format!("upgrade knows 3.0, 3.11, 4.0, 4.1 and 5.0, and not {release}");
+            let what = format!(
+                "Cassandra {release} is not supported; upgrade supports 3.0, 3.11, 4.0, 4.1 and 5.0"
+            );
             return Err(Failure::usage(what));
         }
     };
@@ -33,9 +35,10 @@ pub(crate) fn line_info(release: &Release) -> Result<ReleaseLineInfo, Failure> {
 
 /// Fails unless one upgrade leads from one release to the other.
 pub(crate) fn check(from: &Release, to: &Release) -> Result<(), Failure> {
-    let refuse = |why: &str| Err(Failure::usage(format!("{from} can't become {to}: {why}")));
+    let refuse =
+        |why: &str| Err(Failure::usage(format!("cannot upgrade from {from} to {to}: {why}")));
     if from > to {
-        return refuse("that release is older; --back takes an upgrade back");
+        return refuse("that version is older; use --back to roll back an upgrade");
     }
     if from.line() != to.line() && !line_info(from)?.next.contains(&to.line()) {
         return refuse("upgrade to 4.0 or 4.1 first");

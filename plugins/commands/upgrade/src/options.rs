@@ -38,7 +38,7 @@ impl<'a> UpgradeOptions<'a> {
             default: Some(default.into()),
             ..argument(name, kind, help)
         };
-        let to = argument("to", Text, "The release that the nodes are to run: 5.0.4");
+        let to = argument("to", Text, "Cassandra version to install, such as 5.0.4");
         let mut all = vec![Argument { required: true, ..to }];
         all.extend(Installer::arguments());
         all.extend([
@@ -46,35 +46,24 @@ impl<'a> UpgradeOptions<'a> {
                 "roll-back-after",
                 Duration,
                 &format!("{ROLL_BACK_MINUTES}m"),
-                "Take a node back that isn't up by then",
+                "Roll back a node not up after this time",
             ),
-            argument("back", Flag, "Take the last upgrade back; --to names the release before it"),
+            argument("back", Flag, "Roll back the last upgrade; --to is the old version"),
             argument(
                 "from-snapshot",
                 Flag,
-                "Where the old release can't read a node's files, take the node back to its \
-                 snapshot; the node then lacks the writes since, until it is repaired",
+                "Allow rollback to the snapshot; needs a repair afterwards",
             ),
-            argument("any-java", Flag, "Don't check that the new release runs on the nodes' Java"),
-            argument(
-                IGNORE_FLAG,
-                Flag,
-                "Only warn if the new release is not expected to start with a node's \
-                 configuration or tables",
-            ),
+            argument("any-java", Flag, "Skip the check of the nodes' Java version"),
+            argument(IGNORE_FLAG, Flag, "Only warn if the new version is not expected to start"),
             argument(
                 "storage-mode",
                 Text,
-                "Afterwards take storage_compatibility_mode of 5.0 to UPGRADING, or on to NONE",
+                "Then set storage_compatibility_mode: UPGRADING or NONE",
             ),
-            argument("sstables", Flag, "Afterwards rewrite SSTables in the newest format"),
-            preset("sstable-jobs", Integer, "2", "SSTables that a node rewrites at a time"),
-            preset(
-                "soak-time",
-                Duration,
-                "24h",
-                "How long the new release runs before --storage-mode or --sstables begins",
-            ),
+            argument("sstables", Flag, "Then rewrite SSTables in the new format"),
+            preset("sstable-jobs", Integer, "2", "SSTables to rewrite at once per node"),
+            preset("soak-time", Duration, "24h", "Wait before --storage-mode or --sstables"),
             Service::argument(),
             Paths::argument(),
         ]);
@@ -107,13 +96,13 @@ impl<'a> UpgradeOptions<'a> {
             sstables: args.flag("sstables")?,
         };
         Err(Failure::usage(if storage_mode > 0 && !options.to.has_storage_mode() {
-            "--storage-mode needs 5.0"
+            "--storage-mode needs Cassandra 5.0"
         } else if options.back && options.is_irreversible() {
-            "--back can't be given with --storage-mode or --sstables"
+            "--back cannot be used with --storage-mode or --sstables"
         } else if options.limit_ms == 0 {
-            "--roll-back-after has to be more than 0"
+            "--roll-back-after must be more than 0"
         } else if args.integer("sstable-jobs")?.is_some_and(|jobs| jobs < 1) {
-            "--sstable-jobs has to be 1 or more"
+            "--sstable-jobs must be 1 or more"
         } else {
             return Ok(options);
         }))

@@ -46,12 +46,16 @@ impl UpgradeState {
         };
         if let Some(record) = UpgradeRecord::read(node)?.filter(counts) {
             if record.phase.lacks_data() && record.tag != tag {
-                let what = format!("the node lacks data: end `--back --to {}` first", record.from);
+                let what = format!(
+                    "the node is missing data: finish `upgrade --back --to {}` first",
+                    record.from
+                );
                 return Err(Failure::new("not-ready", what));
             }
             return Ok(Self::InProgress(record));
         }
-        let what = "no Cassandra answers nodetool; start it, since a node is drained first";
+        let what =
+            "Cassandra does not answer nodetool: start it, because the upgrade must drain it first";
         let from = running.ok_or(Failure::new("down", what))?;
         if from == to {
             return Ok(Self::Upgraded);
@@ -87,7 +91,7 @@ impl UpgradeState {
 
 /// The outcome of a node that runs the wanted release.
 pub(crate) fn already_on_release(options: &UpgradeOptions) -> Outcome {
-    Outcome::skipped(format!("runs {} already", options.to))
+    Outcome::skipped(format!("already runs {}", options.to))
 }
 
 /// Names everything that stands in the way of a node's upgrade.
@@ -103,7 +107,7 @@ pub(crate) fn check(
             return Ok(already_on_release(options));
         }
         UpgradeState::InProgress(_) => {
-            return Ok(Outcome::done("goes on with an unfinished upgrade"));
+            return Ok(Outcome::done("will continue an unfinished upgrade"));
         }
         UpgradeState::NotStarted(record) => record,
     };
@@ -138,7 +142,9 @@ pub(crate) fn check(
         }
     }
     match obstacles.is_empty() {
-        true => Ok(Outcome::done(format!("{} can become {}", record.from, record.to))),
+        true => {
+            Ok(Outcome::done(format!("ready to upgrade from {} to {}", record.from, record.to)))
+        }
         false => Err(Failure::new("not-ready", obstacles.join("; "))),
     }
 }
@@ -147,10 +153,10 @@ pub(crate) fn check(
 /// which no upgrade leads to another line.
 fn warn_of_repairs(node: &Node<impl UpgradeHost>) -> Result<(), Failure> {
     if node.host().keyspaces()?.iter().any(|keyspace| keyspace.name == "reaper_db") {
-        node.warn("the keyspace reaper_db is there: pause Reaper until every node is upgraded");
+        node.warn("found the keyspace reaper_db: pause Reaper until every node is upgraded");
     }
     if repairs_by_itself(node)? {
-        node.warn("auto repair is on: each restart breaks the repairs that the node takes part in");
+        node.warn("auto repair is on: each restart interrupts the node's running repairs");
     }
     Ok(())
 }
@@ -180,7 +186,7 @@ pub(crate) fn snapshot(
     let record = match UpgradeState::detect_from_topology(node, options)? {
         UpgradeState::Upgraded => return Ok(already_on_release(options)),
         UpgradeState::InProgress(record) => {
-            return Ok(Outcome::skipped(format!("keeps {}", record.tag)));
+            return Ok(Outcome::skipped(format!("keeping the snapshot {}", record.tag)));
         }
         UpgradeState::NotStarted(record) => record,
     };
@@ -206,7 +212,7 @@ pub(crate) fn ensure_snapshot(
 ) -> Result<(), Failure> {
     match data::require_snapshot(node, record) {
         Err(failure) if failure.code == "exit" => {
-            node.warn(&format!("the snapshot {} isn't there, and is taken now", record.tag));
+            node.warn(&format!("the snapshot {} is missing; taking it now", record.tag));
             take_snapshot(node, &record.tag, true)
         }
         end => end,

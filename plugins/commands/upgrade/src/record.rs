@@ -147,7 +147,8 @@ impl UpgradeRecord {
 
     /// Returns the path of the copy of the old cassandra.yaml.
     pub(crate) fn old_yaml(&self, node: &Node<impl UpgradeHost>) -> Result<String, Failure> {
-        let path = script(node, "finding the old yaml", "old-yaml", &self.configuration())?;
+        let path =
+            script(node, "finding the old cassandra.yaml", "old-yaml", &self.configuration())?;
         Ok(path.trim_end_matches('\n').into())
     }
 
@@ -159,7 +160,7 @@ impl UpgradeRecord {
 
     /// Whether the yaml names SSTables by UUIDs, and its copy doesn't.
     pub(crate) fn has_new_uuids(&self, node: &Node<impl UpgradeHost>) -> Result<bool, Failure> {
-        let output = script(node, "comparing SSTables' names", "new-uuids", &self.configuration())?;
+        let output = script(node, "comparing SSTable names", "new-uuids", &self.configuration())?;
         Ok(!output.is_empty())
     }
 

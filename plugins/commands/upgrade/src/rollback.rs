@@ -23,11 +23,9 @@ pub(crate) fn check(
     }
     let changed = record.changed_since(node)?;
     if !changed.is_empty() {
-        node.warn(&format!(
-            "going back also undoes what has changed since the upgrade in {changed}"
-        ));
+        node.warn(&format!("the rollback also undoes later changes to {changed}"));
     }
-    Ok(Outcome::done(format!("{} can become {} again", record.to, record.from)))
+    Ok(Outcome::done(format!("ready to roll back from {} to {}", record.to, record.from)))
 }
 
 /// The stage `back`.
@@ -45,7 +43,7 @@ pub(crate) fn run(
         server::stop_in_any_state(node, &options.service, running.is_some())?;
         revert(node, options, &mut record)?;
     }
-    Ok(Outcome::done(format!("taken back from {} to {}", record.to, record.from)))
+    Ok(Outcome::done(format!("rolled back from {} to {}", record.to, record.from)))
 }
 
 /// Returns the record from which the node is rolled back, or `None` if it is back already. Changes
@@ -68,7 +66,10 @@ fn rollback_record(
         }
         None | Some(UpgradeRecord { phase: UpgradePhase::Old, .. }) => Err(Failure::new(
             "record",
-            format!("~/.quorate-upgrade tells of no upgrade from {} to take back", options.to),
+            format!(
+                "cannot roll back: ~/.quorate-upgrade has no record of an upgrade from {}",
+                options.to
+            ),
         )),
         Some(record) => {
             options.installer.require()?;
@@ -109,8 +110,9 @@ fn require_old_directories(
     match pairs.find(|(_, identity)| !old.contains(identity)) {
         None => Ok(()),
         Some((dir, _)) => {
-            let what =
-                format!("the old yaml doesn't name {dir}: the node would lack what is there");
+            let what = format!(
+                "the old cassandra.yaml does not list {dir}: the node would lose the data in it"
+            );
             Err(Failure::new("not-ready", what))
         }
     }
@@ -128,7 +130,8 @@ fn needs_snapshot(
             return data::require_old_mode(node, record).map(|()| false);
         };
         if !options.from_snapshot {
-            let way = "--back --from-snapshot goes back without the writes since the snapshot";
+            let way =
+                "use --back --from-snapshot to roll back without the writes since the snapshot";
             return Err(Failure::new("no-way-back", format!("{why}; {way}")));
         }
     }
@@ -143,12 +146,12 @@ pub(crate) fn revert(
     record: &mut UpgradeRecord,
 ) -> Result<(), Failure> {
     let end = reinstall(node, options, record)
-        .map_err(|failure| failure.because("the node is stopped and wasn't taken back"))
+        .map_err(|failure| failure.because("the node is stopped and was not rolled back"))
         .and_then(|()| start(node, options, record));
     if !record.phase.lacks_data() {
         return end.and_then(|()| record.save_phase(node, UpgradePhase::Old));
     }
-    let next = format!("it runs {}, and `continue --retry-failed` repairs it", record.from);
+    let next = format!("it runs {}; repair it with `quorate continue --retry-failed`", record.from);
     Err(stays_out(record, &end.map_or_else(|failure| failure.message, |()| next)))
 }
 
@@ -186,7 +189,7 @@ fn start(
         Started::Healthy(_) => server::require_release(node, &record.from),
         Started::Not(failure) => {
             Err(failure
-                .because(format!("the node isn't healthy on the old release {}", record.from)))
+                .because(format!("the node isn't healthy on the old version {}", record.from)))
         }
     }
 }
@@ -213,7 +216,7 @@ fn repair(
     let line = record.from.line();
     for other in node.host().topology()?.nodes {
         if other.key != node.facts().key && Release::of(&other)?.line() != line {
-            let what = format!("no repair works until {} runs {line} too", other.address);
+            let what = format!("cannot repair until {} runs {line} too", other.address);
             return Err(Failure::new("mixed", what));
         }
     }
@@ -227,5 +230,8 @@ fn repair(
 
 fn stays_out(record: &UpgradeRecord, what: &str) -> Failure {
     let tag = &record.tag;
-    Failure::new(STAYS_OUT, format!("the node lacks the writes since the snapshot {tag}: {what}"))
+    Failure::new(
+        STAYS_OUT,
+        format!("the node is missing the writes since the snapshot {tag}: {what}"),
+    )
 }

@@ -17,7 +17,7 @@ pub(crate) fn release(node: &Node<impl UpgradeHost>) -> Result<Release, Failure>
     let output = node.nodetool(["version"]).on_lost(OnLost::Again).internal().check()?;
     let output = output.stdout.text()?;
     let release = output.lines().find_map(|line| line.strip_prefix("ReleaseVersion:"));
-    let release = release.ok_or(Failure::new("release", "nodetool version tells no release"))?;
+    let release = release.ok_or(Failure::new("release", "nodetool version shows no version"))?;
     Release::parse(release.trim())
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn require_release(
 /// Stops a Cassandra that is well. A drain that fails leaves it running.
 pub(crate) fn stop(node: &Node<impl UpgradeHost>, service: &Service) -> Result<(), Failure> {
     quorate_service::drain(node)?;
-    let what = "Cassandra is drained on this node and serves nobody until it is restarted";
+    let what = "Cassandra is drained on this node and serves no requests until it is restarted";
     service.halt(node).map_err(|failure| failure.because(what))
 }
 
@@ -56,7 +56,7 @@ pub(crate) fn stop_with_optional_drain(
     if let Err(failure) =
         node.nodetool(["drain"]).timeout_ms(Some(DRAIN_TIMEOUT_MS)).internal().check()
     {
-        node.info(&format!("the node is stopped without a drain: {failure}"));
+        node.info(&format!("stopping Cassandra without a drain: {failure}"));
     }
     service.halt(node)
 }

@@ -20,8 +20,7 @@ pub fn manifest() -> Manifest {
         ..quorate_sdk::manifest(
             "upgrade",
             env!("CARGO_PKG_VERSION"),
-            "Upgrade Cassandra: check, snapshot, one node, a pause, then the others; a node that \
-             doesn't come up is taken back",
+            "Upgrade Cassandra, with a canary and automatic rollback",
             Impact::Down,
         )
     }
@@ -34,16 +33,16 @@ pub fn manifest() -> Manifest {
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let args = Args::new(context.arguments.clone());
     let options = UpgradeOptions::read(&args)?;
-    let mut stages = vec![Stage::at_once("check", "Look for what stands in the way")];
+    let mut stages = vec![Stage::at_once("check", "Check that every node is ready")];
     if options.back {
         options.installer.require()?;
-        let summary = format!("Take the nodes back to {}", options.to);
+        let summary = format!("Roll the nodes back to {}", options.to);
         stages.push(Stage { select: checked_nodes(), ..replace_stage(&options, "back", &summary) });
     } else {
         check_cluster(context, &options)?;
         stages.extend(install_stages(&options));
     }
-    let settle = Stage::at_once("settle", "Wait for one schema, and count the releases");
+    let settle = Stage::at_once("settle", "Wait for schema agreement and check the versions");
     // To skip the node on which `settle` has refused only hands the stage to another node.
     stages.push(Stage {
         once: true,
@@ -91,15 +90,17 @@ fn check_cluster(context: &PlanContext, options: &UpgradeOptions) -> Result<(), 
         let refuse = |why: &str| Err(Failure::usage(format!("{} {why}", node.address)));
         let is_target = targets.contains(&node.key);
         if node.state.0.ends_with(['J', 'L', 'M']) {
-            return refuse("joins, leaves or moves: let that end before an upgrade");
+            return refuse("is joining, leaving or moving: wait until that has finished");
         }
         if !is_target && options.storage_mode > 0 {
-            return refuse("is no target, and --storage-mode has to reach every node");
+            return refuse("is not a target, but --storage-mode must run on every node");
         }
         // The stage `check` asks a target whose release the map lacks.
         if node.version.is_none() {
             if !is_target && options.sstables {
-                return refuse("is no target and tells no release, which --sstables has to know");
+                return refuse(
+                    "is not a target and its version is unknown, but --sstables needs it",
+                );
             }
             continue;
         }
@@ -111,11 +112,14 @@ fn check_cluster(context: &PlanContext, options: &UpgradeOptions) -> Result<(), 
         if from != *to && is_target {
             options.installer.require()?;
         } else if from != *to && options.sstables {
-            return refuse(&format!("stays on {from}, and --sstables needs {to} everywhere"));
+            return refuse(&format!("stays on {from}, but --sstables needs {to} on every node"));
         }
     }
     if lines.len() > 2 {
-        let what = format!("with {to} the cluster would run three lines: end its last upgrade");
+        let what = format!(
+            "with {to} the cluster would run three major versions: finish the previous upgrade \
+             first"
+        );
         return Err(Failure::usage(what));
     }
     Ok(())
@@ -150,8 +154,8 @@ fn install_stages(options: &UpgradeOptions) -> impl Iterator<Item = Stage> {
             select: Select { rest_of: Some("canary".into()), ..checked_nodes() },
             refresh: true,
             pause: Some(format!(
-                "Look at the canary's log and at its clients. Change no schema, and repair, add \
-                 or remove no node, until every node runs {to}"
+                "Check the canary's log and its clients. Until every node runs {to}, do not \
+                 change the schema, run repairs, or add or remove nodes"
             )),
             ..replace_stage(options, "roll", &format!("Upgrade the other nodes to {to}"))
         },
@@ -171,8 +175,8 @@ fn irreversible_stages(options: &UpgradeOptions) -> Vec<Stage> {
         impact: Some(Impact::Load),
         gates: vec!["pending-compactions<20".into()],
         refresh: true,
-        no_way_back: Some("only the snapshot keeps SSTables in the old format".into()),
-        ..Stage::new("sstables", "Rewrite SSTables in the newest format")
+        no_way_back: Some("afterwards only the snapshot has SSTables in the old format".into()),
+        ..Stage::new("sstables", "Rewrite SSTables in the new format")
     });
     modes.chain(sstables).collect()
 }

@@ -5,7 +5,7 @@
 verb=$1 link=$2
 new=$link-$VERSION old=$link-$FROM_VERSION
 umask 022
-[ -L "$link" ] || fail "$link isn't a symbolic link to the installation; see --link"
+[ -L "$link" ] || fail "$link isn't a symbolic link to the installation; set --link"
 real=$(cd -P "$link" && pwd)
 # Links in the old installation that the new one gets too.
 carried='conf data logs'
@@ -46,11 +46,11 @@ needs_installation() {
 check() {
   for dir; do
     needs_installation "$dir" || continue
-    fail "$dir lies in the installation, where $VERSION wouldn't find it; name a place outside of $real" \
+    fail "$dir is inside the installation, so $VERSION would not find it; set a directory outside $real" \
       "in cassandra.yaml, or make $link/data a link to one"
   done
   if needs_installation "$CONF_DIR" && ! steps "$CONF_DIR" | grep -qx /; then
-    fail "$CONF_DIR stays with $FROM_VERSION; name it through $link with --conf-dir"
+    fail "$CONF_DIR belongs to the installation of $FROM_VERSION; set --conf-dir to a path below $link"
   fi
 }
 
@@ -62,16 +62,16 @@ fetch() {
   [ -e "$old" ] || ln -s "$real" "$old"
   [ "$link" -ef "$old" ] || [ "$link" -ef "$new" ] || fail "$old isn't the installation that $link points to"
   if [ -e "$new" ]; then
-    grep -qsx "$sha256" "$new/.sha256" || fail "$new is there already, and wasn't unpacked from this tarball"
+    grep -qsx "$sha256" "$new/.sha256" || fail "$new already exists, and was not unpacked from this tarball"
     return
   fi
   [ -z "$url" ] || curl -fsSL --netrc-optional --retry 3 --speed-time 60 -o "$file" --url "$url"
   found=$(sha256sum <"$file")
-  [ "${found%% *}" = "$sha256" ] || fail "the tarball has the digest ${found%% *}, not $sha256"
+  [ "${found%% *}" = "$sha256" ] || fail "the tarball has the checksum ${found%% *}, not $sha256"
   rm -rf "$new.part"
   mkdir "$new.part"
   tar -xzf "$file" -C "$new.part" --strip-components 1
-  [ -f "$new.part/lib/apache-cassandra-$VERSION.jar" ] || fail "the tarball doesn't hold Cassandra $VERSION"
+  [ -f "$new.part/lib/apache-cassandra-$VERSION.jar" ] || fail "the tarball does not contain Cassandra $VERSION"
   cp -Rp "$new.part/conf" "$new.part/conf.dist"
   printf '%s\n' "$sha256" >"$new.part/.sha256"
   chown -R "$(stat -c %u:%g "$real")" "$new.part"
@@ -89,7 +89,7 @@ fetch)
   exit
   ;;
 esac
-[ -d "$new" ] || fail "$new isn't there"
+[ -d "$new" ] || fail "$new does not exist"
 if [ "$verb" = install ]; then
   # What the old installation keeps elsewhere stays there.
   for name in $carried; do

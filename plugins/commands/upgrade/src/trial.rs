@@ -51,7 +51,7 @@ pub(crate) fn run(
             report
         }
         Err(failure) if ["exit", "timed-out"].contains(&&*failure.code) => {
-            node.warn(&format!("the start-up of {} couldn't be tried: {failure}", record.to));
+            node.warn(&format!("cannot test the startup of {}: {failure}", record.to));
             ScriptReport(String::new())
         }
         Err(failure) => return Err(failure),
@@ -65,7 +65,9 @@ pub(crate) fn run(
     }
     let doubt = report.last_value("doubt");
     if let Some(why) = doubt {
-        node.warn(&format!("--config-script couldn't be tried, so findings only warn: {why}"));
+        node.warn(&format!(
+            "cannot test --config-script, so startup problems are only warnings: {why}"
+        ));
     }
     let is_faithful = doubt.is_none() && !installer.may_change_configuration();
     Ok(found.into_iter().map(|finding| finding.certain_if(is_faithful)).collect())
@@ -96,7 +98,7 @@ fn launch(
     let fitting = java.login.filter(|major| javas.contains(major));
     let major = fitting.or(javas.last().copied()).unwrap_or_default();
     let (way, link) = options.installer.source();
-    let title = format!("trying the start-up of {}", record.to);
+    let title = format!("testing the startup of {}", record.to);
     node.progress(&title);
     let words = ["try", record::id(node), &record.paths.yaml, way, link];
     let mut call = record
@@ -131,17 +133,19 @@ fn launch_findings(
     let is_services_java =
         !options.any_java && java.service_uses_it.unwrap_or(record.crosses_lines());
     for jar in report.values("missing") {
-        let text = format!("the JVM's options name {jar}, which isn't there with {to}");
+        let text = format!("the JVM options refer to {jar}, which does not exist in {to}");
         found.push(StartupFinding::certain(text));
     }
-    let stops =
-        report.last_value("env-fails").map(|why| format!("cassandra-env.sh stops {to}: {why}"));
+    let stops = report
+        .last_value("env-fails")
+        .map(|why| format!("cassandra-env.sh fails with {to}: {why}"));
     let jamm = matrix::line_info(to)?.jamm;
     if let Some(named) = report.last_value("jamm").filter(|named| *named != jamm)
         && record.crosses_lines()
         && (!is_at_hand || stops.is_some())
     {
-        let text = format!("cassandra-env.sh names jamm-{named}.jar, and {to} has jamm-{jamm}.jar");
+        let text =
+            format!("cassandra-env.sh refers to jamm-{named}.jar, but {to} has jamm-{jamm}.jar");
         found.push(StartupFinding::possible(text));
     }
     let before = java.heap.as_deref().or(report.last_value("old-heap"));
@@ -171,6 +175,6 @@ fn heap_change(record: &UpgradeRecord, before: &str, after: Option<&str>) -> Opt
     let change = format!("the heap would change from {before} to {}", after.unwrap_or("a default"));
     Some(match old == new {
         true => change,
-        false => format!("{change}: {} reads {new}, and not {old}", record.to),
+        false => format!("{change}: {} reads {new}, not {old}", record.to),
     })
 }

@@ -87,6 +87,6 @@ if [ -s "$work/script" ]; then
     echo "yaml $state/trial.yaml"
     exit
   fi
-  echo "doubt it can't be isolated from the running node ($(tail -n 1 "$work/errors"))"
+  echo "doubt the script cannot be isolated from the running node ($(tail -n 1 "$work/errors"))"
 fi
 sh "$work/launch" "$work" "$conf" "$home" "$installed"

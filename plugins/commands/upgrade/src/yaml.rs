@@ -59,7 +59,7 @@ pub(crate) fn findings(
         && data::has_formats_of_5(node, record)?
     {
         found.push(StartupFinding::certain(format!(
-            "{} doesn't start on SSTables of the format oa with {STORAGE_MODE}: {}, the default",
+            "{} doesn't start on SSTables in format oa with {STORAGE_MODE}: {}, the default",
             record.to, STORAGE_MODES[0]
         )));
     }
@@ -79,14 +79,14 @@ fn key_findings(record: &UpgradeRecord, old: &Yaml, new: &Yaml) -> Vec<StartupFi
                 let twin = settings::other_names(key).into_iter().find(is_twin);
                 twin.map(|twin| {
                     StartupFinding::possible(format!(
-                        "{to} may refuse {key} beside {twin}: keep one"
+                        "{to} may refuse {key} together with {twin}: remove one"
                     ))
                 })
             }
             Support::Doubtful if !is_removed => (record.crosses_lines() || !old.has(key))
                 .then(|| StartupFinding::possible(format!("{to} may not know {key}{}", advice()))),
             Support::Rejected | Support::Doubtful => Some(StartupFinding::certain(format!(
-                "{to} doesn't start with {key} in the yaml{}",
+                "{to} doesn't start with {key} in cassandra.yaml{}",
                 advice()
             ))),
             Support::NoTable => None,
@@ -113,12 +113,15 @@ pub(crate) fn describe_harm(
         if sorted(identify(&now.data)?) != sorted(identify(&old.data)?)
             || identify(&now.others)? != identify(&old.others)?
         {
-            return Ok(Some("the directories have changed: the node would lack its data".into()));
+            return Ok(Some(
+                "the directories have changed: the node would not find its data".into(),
+            ));
         }
     }
     let is_first_start = record.to.has_storage_mode() && record.crosses_lines();
     let is_too_early = is_first_start && storage_mode(new, &record.paths)? != STORAGE_MODES[0];
-    Ok(is_too_early.then(|| format!("{STORAGE_MODE} has to be {} at first", STORAGE_MODES[0])))
+    Ok(is_too_early
+        .then(|| format!("{STORAGE_MODE} must be {} for the first start of 5.0", STORAGE_MODES[0])))
 }
 
 /// Says why the nodes that still run 3.x couldn't reach this one, if they couldn't. They send

@@ -10,7 +10,9 @@ const START: &str = "JVM_OPTS=\"$JVM_OPTS ";
 pub fn mark(text: &str, job: &str, options: &str) -> Result<String, Refusal> {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || " -_.,:=/+@%[]".contains(c);
     if !options.starts_with('-') || !options.chars().chain(job.chars()).all(is_safe) {
-        return Err(Refusal::of_request("JVM options begin with - and have no signs of the shell"));
+        return Err(Refusal::of_request(
+            "JVM options must begin with - and contain no shell special characters",
+        ));
     }
     Lines::checked(text)?;
     if let Some((at, last)) = text.lines().enumerate().filter(|(_, l)| !is_marked(l, job)).last()

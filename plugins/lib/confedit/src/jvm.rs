@@ -50,7 +50,7 @@ pub fn near_misses(text: &str) -> Vec<Refusal> {
         } else if line.contains(|c: char| c.is_whitespace() && !c.is_ascii()) {
             Some("the line has a non-ASCII space, which the JVM gets as part of the option")
         } else if line.split_ascii_whitespace().any(has_wrong_case) {
-            Some("the JVM doesn't know the option in this case: write -X, -XX: or -D")
+            Some("the option has the wrong upper or lower case: write -X, -XX: or -D")
         } else {
             None
         }
@@ -121,13 +121,15 @@ fn sets(line: &str, option: &str) -> bool {
 fn find(lines: &Lines, option: &str) -> Result<Option<usize>, Refusal> {
     if option.len() < 2 || !option.starts_with('-') || !option.chars().all(|c| c.is_ascii_graphic())
     {
-        return Err(Refusal::of_request("a JVM option is one word of ASCII that begins with -"));
+        return Err(Refusal::of_request(
+            "a JVM option must begin with - and be ASCII without spaces",
+        ));
     }
     let mut found = (0..lines.len()).filter(|at| sets(lines.get(*at), option));
     match (found.next(), found.next()) {
         (Some(first), Some(second)) => Err(Refusal::twice("the option", first, second)),
         (Some(at), _) if lines.get(at).split_ascii_whitespace().count() > 1 => {
-            Err(Refusal::at(at, "the option shares its line with other words"))
+            Err(Refusal::at(at, "the option is not alone on its line"))
         }
         (at, _) => Ok(at),
     }

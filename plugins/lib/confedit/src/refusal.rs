@@ -21,7 +21,7 @@ impl Refusal {
     }
 
     pub(crate) fn twice(name: &str, first: usize, second: usize) -> Self {
-        Self::at(second, format!("{name} is set in line {} too", first + 1))
+        Self::at(second, format!("{name} is also set in line {}", first + 1))
     }
 }
 

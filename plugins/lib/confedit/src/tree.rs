@@ -67,7 +67,9 @@ impl Value {
         match (starts.next(), starts.next()) {
             (None, _) => Ok(Self::Null),
             (Some(at), None) => Reader(&events[at + 1..]).value(0),
-            (_, Some(at)) => Err(Refusal::at(line_of(&events[at].1), "a second document begins")),
+            (_, Some(at)) => {
+                Err(Refusal::at(line_of(&events[at].1), "the file has a second YAML document"))
+            }
         }
     }
 

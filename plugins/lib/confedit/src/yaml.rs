@@ -129,7 +129,7 @@ impl Yaml {
     pub fn set_seeds(&mut self, seeds: &[impl AsRef<str>]) -> Result<(), Refusal> {
         let seeds: Vec<&str> = seeds.iter().map(AsRef::as_ref).collect();
         if seeds.is_empty() || !seeds.iter().all(|seed| is_word(seed, "._-:[]%")) {
-            return Err(Refusal::of_request("seeds are one or more addresses or host names"));
+            return Err(Refusal::of_request("seeds must be one or more addresses or host names"));
         }
         self.lines()?;
         self.seeds_entry()?;
@@ -266,7 +266,7 @@ fn path(key: &str) -> Result<Vec<&str>, Refusal> {
     let path: Vec<&str> = key.split('.').collect();
     if path.len() > 2 || !path.iter().all(|name| is_word(name, "_-")) {
         return Err(Refusal::of_request(
-            "a key is NAME or NAME.CHILD, of letters, digits, _ and -",
+            "a key must be NAME or NAME.CHILD, made of letters, digits, _ and -",
         ));
     }
     Ok(path)

@@ -43,14 +43,14 @@ from_process() {
       if [ -d "$its_conf" ]; then other=$its_conf; else is_hidden=yes; fi
       continue
     fi
-    [ -n "$wanted$its_conf" ] || fail "the running Cassandra doesn't show its configuration; name it with --conf-dir"
+    [ -n "$wanted$its_conf" ] || fail "cannot find the configuration of the running Cassandra; set --conf-dir"
     # A yaml in a container is known here by the name that the operator gave.
     if [ -n "$wanted" ] && [ "$wanted/${its_yaml##*/}" -ef "$process/root$its_yaml" ]; then
       [ -z "$its_yaml" ] || its_yaml=$wanted/${its_yaml##*/}
     fi
     its_file=${its_yaml:-${wanted:-$its_conf}/cassandra.yaml}
     [ -z "$found" ] || [ "$found" = "$its_file" ] || [ "$found" -ef "$its_file" ] ||
-      fail "several Cassandras run on this machine; name the configuration of this node with --conf-dir"
+      fail "several Cassandra processes run on this node's machine; choose one with --conf-dir"
     found=$its_file conf=${wanted:-$its_conf} yaml=$its_yaml
     logs=$(directory "$(property logdir)")
     storage=$(directory "$(property storagedir)")
@@ -73,13 +73,13 @@ paths() {
   for usual in ${home:+"$home/conf"} /etc/cassandra/conf /etc/cassandra /opt/cassandra/conf "$HOME/conf"; do
     [ -n "$conf" ] || [ ! -f "$usual/cassandra.yaml" ] || conf=$usual
   done
-  [ -n "$conf" ] || fail "cassandra.yaml is in none of the usual places; name its directory with --conf-dir"
+  [ -n "$conf" ] || fail "cannot find cassandra.yaml in the usual places; set --conf-dir"
   conf=${conf%/}
   : "${yaml:=$conf/cassandra.yaml}" "${logs:=${CASSANDRA_LOG_DIR:-}}"
-  [ -f "$yaml" ] || fail "$(id -un) finds no file $yaml; see --conf-dir and --sudo"
+  [ -f "$yaml" ] || fail "$(id -un) cannot find $yaml; check --conf-dir, or use --sudo"
   if [ -n "$other" ] && [ -z "$found$is_hidden${2:-}" ]; then
     if [ -n "$1" ]; then source=--conf-dir; else source=CASSANDRA_CONF; fi
-    printf '%s\n' "no running Cassandra uses the configuration in $conf (from $source); the one that runs uses $other" >&2
+    printf '%s\n' "no running Cassandra uses the configuration in $conf (from $source); the running one uses $other" >&2
     exit 3
   fi
   if [ -z "$home" ]; then
@@ -135,5 +135,5 @@ last-error)
     END { print last }' | sed -E 's/([Pp]ass(word|wd|phrase)|PASSWORD|[Ss]ecret|SECRET).*/\1 .../' |
     cut -c 1-400
   ;;
-*) fail "$1 is nothing to look at" ;;
+*) fail "unknown step $1" ;;
 esac

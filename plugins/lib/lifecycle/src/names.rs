@@ -35,9 +35,9 @@ fn check(what: &str, name: &str, inner: &str) -> Result<(), Failure> {
     if fits && name.len() <= LONGEST {
         return Ok(());
     }
-    let more = if inner.is_empty() { "" } else { ", and - and . after the first" };
+    let more = if inner.is_empty() { "" } else { " (also - and . after the first character)" };
     Err(Failure::usage(format!(
-        "{name:?} isn't the name of a {what}: use 1 to {LONGEST} letters, digits and _{more}"
+        "{name:?} is not a valid {what} name: use 1 to {LONGEST} letters, digits and _{more}"
     )))
 }
 

@@ -31,12 +31,7 @@ pub struct Paths {
 impl Paths {
     /// The argument `--conf-dir`.
     pub fn argument() -> Argument {
-        argument(
-            "conf-dir",
-            ArgumentKind::Text,
-            "The directory of cassandra.yaml on the nodes; without it $CASSANDRA_CONF, else that \
-             of the running Cassandra, else the usual places",
-        )
+        argument("conf-dir", ArgumentKind::Text, "Directory of cassandra.yaml (default: detected)")
     }
 
     /// Checks `--conf-dir`, for a command's `plan`.
@@ -65,7 +60,10 @@ impl Paths {
             path.filter(|path| path.starts_with('/')).map(str::to_owned)
         };
         let (conf_dir, yaml) = path("conf").zip(path("yaml")).ok_or_else(|| {
-            Failure::new("paths", "the configuration has no absolute path; give --conf-dir")
+            Failure::new(
+                "paths",
+                "cannot find the absolute path of the configuration; set --conf-dir",
+            )
         })?;
         let storage_dir = path("storage");
         Ok(Self { conf_dir, yaml, home: path("home"), log: path("log"), storage_dir })
@@ -151,9 +149,11 @@ fn look_for_paths<H: Host + Script>(
     let mismatch = stderr.lines().last().unwrap_or_default();
     // An earlier attempt may have stopped the node since its facts were read.
     if node.facts().is_up() && node.context().attempt == 1 || node.refresh().is_ok() {
-        return Err(Failure::new("paths", format!("{mismatch}: name that with --conf-dir")));
+        return Err(Failure::new("paths", format!("{mismatch}: set --conf-dir to that directory")));
     }
-    node.warn(&format!("{mismatch}; this node is stopped, so that is taken for another node"));
+    node.warn(&format!(
+        "{mismatch}; this node is stopped, so that process is assumed to be another node"
+    ));
     look(node, TITLE, ["paths", conf_dir.unwrap_or_default(), "stopped"])
 }
 
@@ -162,9 +162,9 @@ fn look_for_paths<H: Host + Script>(
 /// # Errors
 /// The directory isn't there, or `df` tells no number.
 pub fn free_bytes<H: Host + Script>(node: &Node<H>, dir: &str) -> Result<u64, Failure> {
-    match look(node, "measuring free disk", ["free", dir])?.trim().parse::<u64>() {
+    match look(node, "checking free disk space", ["free", dir])?.trim().parse::<u64>() {
         Ok(kibibytes) => Ok(kibibytes.saturating_mul(1024)),
-        Err(_) => Err(Failure::new("disk", format!("df doesn't tell what is free in {dir}"))),
+        Err(_) => Err(Failure::new("disk", format!("cannot read the free space of {dir} from df"))),
     }
 }
 

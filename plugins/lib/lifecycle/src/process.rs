@@ -33,7 +33,7 @@ impl Process {
         let (Ok(now), Ok(uptime)) =
             (now.stdout.text()?.trim().parse::<u64>(), field("Uptime (seconds)").parse())
         else {
-            let why = "nodetool info and date don't tell when Cassandra started";
+            let why = "cannot read Cassandra's start time from nodetool info and date";
             return Err(Failure::new("nodetool", why));
         };
         Ok(Some(Self {

@@ -43,7 +43,7 @@ impl Release {
             })
         };
         read().ok_or_else(|| {
-            Failure::new("release", format!("{text:?} isn't a release such as 4.1.9"))
+            Failure::new("release", format!("{text:?} is not a version such as 4.1.9"))
         })
     }
 
@@ -55,7 +55,10 @@ impl Release {
         let address = &node.address;
         match &node.version {
             Some(text) => Self::parse(text).map_err(|failure| failure.because(address)),
-            None => Err(Failure::new("release", format!("the release of {address} is unknown"))),
+            None => Err(Failure::new(
+                "release",
+                format!("the Cassandra version of {address} is unknown"),
+            )),
         }
     }
 

@@ -42,8 +42,9 @@ pub fn full_repair_options<H: Host>(
     // The start script splits words at white space, and the server splits names at commas.
     match centers.iter().find(|name| name.contains(|c: char| c.is_whitespace() || c == ',')) {
         Some(name) => node.warn(&format!(
-            "nodetool cannot name the data center '{name}', so before Cassandra 4.0 this repair \
-             marks the data as repaired; sstablerepairedset --is-unrepaired removes the mark"
+            "cannot pass the data center '{name}' to nodetool, so before Cassandra 4.0 this \
+             repair marks the data as repaired; remove the mark with sstablerepairedset \
+             --is-unrepaired"
         )),
         None => options.extend(centers.into_iter().flat_map(|name| ["-dc".to_owned(), name])),
     }
@@ -84,7 +85,8 @@ fn fault(finished: &Finished) -> Option<String> {
             || is_complete && line.contains("Repair command #") && line.contains(" finished")
     };
     let last = finished.stdout.last_line().unwrap_or_else(|| "nothing".into());
-    (!text.lines().any(is_end)).then(|| format!("no end was told; nodetool last said: {last}"))
+    (!text.lines().any(is_end))
+        .then(|| format!("the repair did not report completion; last output: {last}"))
 }
 
 /// Finds the first line of an error of nodetool itself, which is known by the line that follows it.
@@ -214,7 +216,7 @@ mod tests {
             (&format!("[12:00] Some repair failed\n{finished}"), "", "Some repair failed"),
             (&format!("Repair session 1 failed with error x\n{finished}"), "", "session 1"),
             (&format!("{finished}\nThere were some lost notification(s)."), "", "lost"),
-            ("", "", "no end"),
+            ("", "", "did not report completion"),
         ] {
             let fault = fault_at_status_0(stdout, &(NOISE.concat() + stderr)).unwrap();
             assert!(fault.contains(expected), "{fault}");

@@ -107,14 +107,14 @@ pub fn advice(key: &str, line: Line) -> String {
         return closest(key, line).map(|it| format!("; did you mean {it}?")).unwrap_or_default();
     };
     if row.first_patch(line).is_some() {
-        return format!("; it needs a later patch release of {line}");
+        return format!("; it needs a later patch version of {line}");
     }
     if let Some(name) = name_in(key, line) {
         return format!("; {line} calls it {name}");
     }
     let lines = NEWEST.iter().map(|(line, _)| *line).filter(|it| row.first_patch(*it).is_some());
     match (lines.clone().find(|it| *it > line), lines.max()) {
-        (Some(later), _) => format!("; it came with {later}"),
+        (Some(later), _) => format!("; it was added in {later}"),
         (None, Some(last)) => format!("; it was removed after {last}"),
         (None, None) => String::new(),
     }
@@ -158,8 +158,8 @@ mod tests {
             ("Concurrent-Reads", Line(4, 1), "; did you mean concurrent_reads?"),
             ("read_request_timeout", Line(3, 11), "; 3.11 calls it read_request_timeout_in_ms"),
             ("start_rpc", Line(4, 1), "; it was removed after 3.11"),
-            ("storage_compatibility_mode", Line(4, 0), "; it came with 5.0"),
-            ("auto_repair", Line(5, 0), "; it needs a later patch release of 5.0"),
+            ("storage_compatibility_mode", Line(4, 0), "; it was added in 5.0"),
+            ("auto_repair", Line(5, 0), "; it needs a later patch version of 5.0"),
             ("nonsense", Line(4, 1), ""),
         ] {
             assert_eq!(advice(key, line), expected);

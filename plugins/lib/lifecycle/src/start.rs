@@ -84,7 +84,7 @@ impl<H: Host + Script> Watch<'_, H> {
             let gave_up = is_silent && self.new_error().is_some_and(|line| line.contains(GAVE_UP));
             let is_gone = is_silent && !gave_up && self.has_no_process();
             if gave_up || (is_gone && was_gone && waited_ms >= LAUNCH_MS) {
-                return Err(Failure::new("exit", "Cassandra ended after its start"));
+                return Err(Failure::new("exit", "Cassandra exited during startup"));
             }
             was_gone = is_gone;
         }
@@ -152,7 +152,7 @@ mod tests {
     fn a_jvm_that_ends_without_a_word_is_noticed_and_no_old_error_is_told() {
         let calls = silent("old", "none none none none");
         let end = start(printed("old"), calls, (LOG, printed("old")));
-        assert_eq!(end, ("Cassandra ended after its start".into(), 67_500));
+        assert_eq!(end, ("Cassandra exited during startup".into(), 67_500));
     }
 
     #[test]

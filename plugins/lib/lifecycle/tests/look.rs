@@ -61,9 +61,11 @@ fn of_two_processes_one_has_to_be_named() {
     let machine = Machine::new();
     machine.start(7, "a");
     machine.start(8, "b");
-    assert!(machine.look(&["paths"]).unwrap_err().contains("several Cassandras"));
+    assert!(machine.look(&["paths"]).unwrap_err().contains("several Cassandra processes"));
     assert!(machine.look(&["paths", "@/a/conf/"]).unwrap().contains("log /log7/system.log"));
-    assert!(machine.look(&["paths", "@/c"]).unwrap_err().contains("no file @/c/cassandra.yaml"));
+    assert!(
+        machine.look(&["paths", "@/c"]).unwrap_err().contains("cannot find @/c/cassandra.yaml")
+    );
 }
 
 #[test]
@@ -106,8 +108,7 @@ fn configuration_that_no_process_uses_is_refused() {
     machine.start(7, "a");
     assert_eq!(
         machine.look(&["paths", "@/default.conf"]).unwrap_err(),
-        "no running Cassandra uses the configuration in @/default.conf (from --conf-dir); the one \
-         that runs uses @/a/conf\n"
+        "no running Cassandra uses the configuration in @/default.conf (from --conf-dir); the running one uses @/a/conf\n"
     );
     assert!(machine.look(&["paths", "@/default.conf", "stopped"]).is_ok());
     // This process may be the node's own.

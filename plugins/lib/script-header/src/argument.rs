@@ -71,25 +71,25 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
     let wrong = |what: String| Problem::at(line, what);
     let members: Map<String, Value> = serde_json::from_str(value).map_err(|error| {
         wrong(match error.is_eof() {
-            true => "the argument isn't whole: all of it stands on one line".to_string(),
-            false => format!("the argument is no JSON object: {error}"),
+            true => "the argument is incomplete: write it on one line".to_string(),
+            false => format!("the argument is not a JSON object: {error}"),
         })
     })?;
     if let Some(other) = members.keys().find(|member| !MEMBERS.contains(&member.as_str())) {
         let known = MEMBERS.join(", ");
-        return Err(wrong(format!("an argument has no `{other}`: it has {known}")));
+        return Err(wrong(format!("unknown key `{other}` in the argument; expected {known}")));
     }
     let text = |member: &str| match members.get(member) {
         Some(Value::String(text)) => Ok(text.as_str()),
-        Some(_) => Err(wrong(format!("the argument's `{member}` isn't a text"))),
-        None => Err(wrong(format!("the argument lacks `{member}`"))),
+        Some(_) => Err(wrong(format!("the argument's `{member}` is not a string"))),
+        None => Err(wrong(format!("the argument is missing `{member}`"))),
     };
     let option = text("option")?;
     let name = option_name(option).map_err(wrong)?;
     let variable = text("name")?;
     if !is_variable(variable) {
-        let what = "can't be the name of a variable: letters, digits and underscores, not \
-                    beginning with a digit";
+        let what = "is not a valid variable name: use letters, digits and underscores, and do not \
+                    start with a digit";
         return Err(wrong(format!("{option}: `{variable}` {what}")));
     }
     let default = default(members.get("default"))
@@ -126,10 +126,10 @@ fn option_name(option: &str) -> Result<&str, String> {
         && !name.ends_with('-')
         && name.len() <= 64;
     if !is_name {
-        return Err(format!("`{option}` can't be an option: letters, digits, - and _"));
+        return Err(format!("`{option}` is not a valid option name: use letters, digits, - and _"));
     }
     if TAKEN.contains(&name) {
-        return Err(format!("{option} is an option of every command: call the script's otherwise"));
+        return Err(format!("{option} is an option of every command: choose another name"));
     }
     Ok(name)
 }
@@ -157,13 +157,13 @@ fn is_variable(name: &str) -> bool {
 fn default(value: Option<&Value>) -> Result<Option<String>, &'static str> {
     match value {
         None | Some(Value::Null) => Ok(None),
-        Some(Value::String(text)) if text.contains('\0') => Err("holds a character without a sign"),
+        Some(Value::String(text)) if text.contains('\0') => Err("contains a NUL character"),
         Some(Value::String(text)) => Ok(Some(text.clone())),
         Some(Value::Bool(truth)) => Ok(Some(truth.to_string())),
         // The text of 3.10 would be 3.1.
-        Some(Value::Number(number)) if number.is_f64() => Err("is a number with a point: quote it"),
+        Some(Value::Number(number)) if number.is_f64() => Err("is a decimal number: quote it"),
         Some(Value::Number(number)) => Ok(Some(number.to_string())),
-        Some(Value::Array(_) | Value::Object(_)) => Err("isn't a text"),
+        Some(Value::Array(_) | Value::Object(_)) => Err("is not a string"),
     }
 }
 

@@ -50,7 +50,7 @@ impl Head {
             name: name.into(),
             // A script has none: its digest tells it from others.
             version: "0.0.0".into(),
-            summary: "A script that doesn't describe itself".into(),
+            summary: "Run a script (no description)".into(),
             arguments: Vec::new(),
             strategy: None,
             cluster_parallel: false,
@@ -77,7 +77,7 @@ impl Head {
                 "description" => manifest.summary = one_line(&property.value),
                 "argument" => arguments.push(argument::parse(property.line, &property.value)?),
                 other => {
-                    let what = format!("there is no key `{other}`: {} are known", KEYS.join(", "));
+                    let what = format!("unknown key `{other}`; expected {}", KEYS.join(", "));
                     return Err(Problem::at(property.line, what));
                 }
             }
@@ -97,27 +97,25 @@ impl Head {
 /// Refuses what no interpreter would read as it is meant.
 fn is_script(text: &[u8]) -> Result<(), Problem> {
     if text.iter().all(u8::is_ascii_whitespace) {
-        return Err(Problem::of_file("it is empty"));
+        return Err(Problem::of_file("the file is empty"));
     }
     if text.starts_with(BYTE_ORDER_MARK) {
-        let what = "a byte order mark stands before the first character, so that neither the \
-                    interpreter nor the head would be found: sed -i '1s/^\\xef\\xbb\\xbf//' FILE \
-                    removes it";
+        let what = "the file starts with a byte order mark; remove it with: sed -i \
+                    '1s/^\\xef\\xbb\\xbf//' FILE";
         return Err(Problem::at(1, what));
     }
     let first = text.split(|byte| *byte == b'\n').next().unwrap_or_default();
     if first.contains(&0) {
-        return Err(Problem::of_file("it is a program, and no script"));
+        return Err(Problem::of_file("the file is a binary, not a script"));
     }
     if let Some(place) = text.iter().position(|byte| *byte == 0) {
         let line = text[..place].iter().filter(|byte| **byte == b'\n').count() + 1;
-        let what = "a NUL stands here, which no shell can take: scripts that carry a program \
-                    can't be sent to nodes";
+        let what = "found a NUL byte; scripts with embedded binary data are not supported";
         return Err(Problem::at(line, what));
     }
     if first.ends_with(b"\r") && is_for_shell(first) {
-        let what = "its lines end as on Windows, which a shell takes for a part of their last \
-                    word: sed -i 's/\\r$//' FILE mends them";
+        let what =
+            "the file has Windows line endings (CRLF); fix them with: sed -i 's/\\r$//' FILE";
         return Err(Problem::at(1, what));
     }
     Ok(())
@@ -136,7 +134,7 @@ fn truth(property: &Property) -> Result<bool, Problem> {
         "true" => Ok(true),
         "false" => Ok(false),
         _ => {
-            let what = format!("{} is true or false, not `{}`", property.key, property.value);
+            let what = format!("{} must be true or false, not `{}`", property.key, property.value);
             Err(Problem::at(property.line, what))
         }
     }
@@ -144,7 +142,7 @@ fn truth(property: &Property) -> Result<bool, Problem> {
 
 fn impact(property: &Property) -> Result<Impact, Problem> {
     serde_json::from_value(property.value.as_str().into()).map_err(|_| {
-        let what = format!("impact is none, load or down, not `{}`", property.value);
+        let what = format!("impact must be none, load or down, not `{}`", property.value);
         Problem::at(property.line, what)
     })
 }
@@ -156,6 +154,6 @@ fn strategy(property: &Property) -> Result<String, Problem> {
     if !name.is_empty() && name.chars().all(is_name) {
         return Ok(name.clone());
     }
-    let what = format!("there is no strategy `{name}`: one, topology and all are those of cstar");
+    let what = format!("invalid strategy `{name}`: use a name such as one, topology or all");
     Err(Problem::at(property.line, what.to_string()))
 }

@@ -74,19 +74,22 @@ pub fn wrap(component: &[u8], name: &str, text: &[u8]) -> Result<Vec<u8>, Proble
     }
     if text.len() > TEXT_BYTES {
         let what = format!(
-            "it has {} bytes, and a script may have {TEXT_BYTES}: have it fetch what it needs",
+            "the script has {} bytes, but the limit is {TEXT_BYTES}: let it download large data \
+             instead",
             text.len()
         );
         return Err(Problem::of_file(what));
     }
     let Some(at) = find(component) else {
         return Err(Problem::of_file(
-            "the component that runs scripts hasn't room for exactly one",
+            "the script runner is damaged: cannot find the space for the script",
         ));
     };
     let mut filled = component.to_vec();
     let Some(room) = filled.get_mut(at..at + BYTES - MARK.len()) else {
-        return Err(Problem::of_file("the component that runs scripts has too little room"));
+        return Err(Problem::of_file(
+            "the script runner is damaged: the space for the script is too small",
+        ));
     };
     let lengths = [name.len(), text.len()].map(|length| (length as u32).to_le_bytes());
     let parts = [lengths.as_flattened(), name.as_bytes(), text];

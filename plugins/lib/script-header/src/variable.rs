@@ -41,7 +41,7 @@ pub(crate) fn of(arguments: &mut [Given]) -> Result<Vec<Variable>, Problem> {
         let argument = &mut rest[0];
         let name = argument.shown.name.clone();
         if let Some(other) = before.iter().find(|other| other.shown.name == name) {
-            let what = format!("--{name} is an option of line {} already", other.line);
+            let what = format!("--{name} is already defined in line {}", other.line);
             return Err(Problem::at(argument.line, what));
         }
         let same = |variable: &&mut Variable| variable.name == argument.variable;
@@ -53,7 +53,7 @@ pub(crate) fn of(arguments: &mut [Given]) -> Result<Vec<Variable>, Problem> {
         for other in before.iter_mut().filter(|other| other.variable == argument.variable) {
             if other.shown.required || argument.shown.required {
                 let what = format!(
-                    "{} is set by --{} of line {} as well: neither can be required then",
+                    "{} is also set by --{} in line {}, so neither option can be required",
                     argument.variable, other.shown.name, other.line
                 );
                 return Err(Problem::at(argument.line, what));

@@ -19,18 +19,21 @@ fn a_mistake_is_told_with_its_line() {
     for (text, told) in [
         (
             "#!/bin/sh\n# C* strategi: all\n",
-            "line 2: there is no key `strategi`: cluster-parallel,",
+            "line 2: unknown key `strategi`; expected cluster-parallel,",
         ),
-        ("# C* dc-parallel: yes\n", "line 1: dc-parallel is true or false, not `yes`"),
-        ("#\n#\n# C* strategy: All\n", "line 3: there is no strategy `All`: one, topology"),
-        ("# C* strategy:\n", "line 1: there is no strategy ``"),
-        (" \n\n", "it is empty"),
-        ("\u{feff}#!/bin/sh\n", "line 1: a byte order mark stands before"),
-        ("#!/bin/bash\r\nid\r\n", "line 1: its lines end as on Windows"),
-        ("#!/usr/bin/env -S bash -e\r\n", "line 1: its lines end as on Windows"),
-        ("id\r\n", "line 1: its lines end as on Windows"),
-        ("\u{7f}ELF\0\n", "it is a program, and no script"),
-        ("tail -c 9 $0\nexit\n\0", "line 3: a NUL stands here"),
+        ("# C* dc-parallel: yes\n", "line 1: dc-parallel must be true or false, not `yes`"),
+        (
+            "#\n#\n# C* strategy: All\n",
+            "line 3: invalid strategy `All`: use a name such as one, topology",
+        ),
+        ("# C* strategy:\n", "line 1: invalid strategy ``"),
+        (" \n\n", "the file is empty"),
+        ("\u{feff}#!/bin/sh\n", "line 1: the file starts with a byte order mark"),
+        ("#!/bin/bash\r\nid\r\n", "line 1: the file has Windows line endings"),
+        ("#!/usr/bin/env -S bash -e\r\n", "line 1: the file has Windows line endings"),
+        ("id\r\n", "line 1: the file has Windows line endings"),
+        ("\u{7f}ELF\0\n", "the file is a binary, not a script"),
+        ("tail -c 9 $0\nexit\n\0", "line 3: found a NUL byte"),
     ] {
         assert!(error(text.as_bytes()).starts_with(told), "{text:?}: {}", error(text.as_bytes()));
     }
@@ -44,26 +47,26 @@ fn a_mistake_in_an_argument_is_told_with_what_it_has_to_be() {
         of_argument(&format!(r#"{{"option": "{option}", "name": "{name}", {members}{more}}}"#))
     };
     for (told, wanted) in [
-        (of_argument("--days"), "the argument is no JSON object"),
-        (of_argument("[]"), "the argument is no JSON object"),
+        (of_argument("--days"), "the argument is not a JSON object"),
+        (of_argument("[]"), "the argument is not a JSON object"),
+        (of_argument(r#"{"option": "--days","#), "the argument is incomplete: write it on one"),
+        (of_argument(r#"{"option": "--days"}"#), "the argument is missing `name`"),
+        (of_argument(r#"{"option": 7, "name": "A"}"#), "the argument's `option` is not a string"),
         (
-            of_argument(r#"{"option": "--days","#),
-            "the argument isn't whole: all of it stands on one",
+            of("--a", "A", r#", "type": "int""#),
+            "unknown key `type` in the argument; expected option, name,",
         ),
-        (of_argument(r#"{"option": "--days"}"#), "the argument lacks `name`"),
-        (of_argument(r#"{"option": 7, "name": "A"}"#), "the argument's `option` isn't a text"),
-        (of("--a", "A", r#", "type": "int""#), "an argument has no `type`: it has option, name,"),
         (of("days", "A", ""), "the option `days` doesn't begin with --"),
-        (of("--a b", "A", ""), "`--a b` can't be an option"),
-        (of("--", "A", ""), "`--` can't be an option"),
+        (of("--a b", "A", ""), "`--a b` is not a valid option name"),
+        (of("--", "A", ""), "`--` is not a valid option name"),
         (of("--host", "A", ""), "--host is an option of every command"),
         (of("-j", "A", ""), "-j is an option of every command"),
-        (of("--a", "A-B", ""), "--a: `A-B` can't be the name of a variable"),
-        (of("--a", "2A", ""), "--a: `2A` can't be the name of a variable"),
-        (of("--a", "", ""), "--a: `` can't be the name of a variable"),
-        (of("--a", "A", r#", "default": 3.10"#), "--a: its default is a number with a point"),
-        (of("--a", "A", r#", "default": ["b"]"#), "--a: its default isn't a text"),
-        (of("--a", "A", r#", "default": "\u0000""#), "--a: its default holds a character"),
+        (of("--a", "A-B", ""), "--a: `A-B` is not a valid variable name"),
+        (of("--a", "2A", ""), "--a: `2A` is not a valid variable name"),
+        (of("--a", "", ""), "--a: `` is not a valid variable name"),
+        (of("--a", "A", r#", "default": 3.10"#), "--a: its default is a decimal number"),
+        (of("--a", "A", r#", "default": ["b"]"#), "--a: its default is not a string"),
+        (of("--a", "A", r#", "default": "\u0000""#), "--a: its default contains a NUL"),
     ] {
         assert!(told.starts_with(wanted), "{told}");
     }
@@ -78,10 +81,10 @@ fn two(first: &str, second: &str) -> Result<Head, String> {
 #[test]
 fn two_arguments_may_have_one_variable_but_not_one_option() {
     let again = two(r#""option": "--a", "name": "A""#, r#""option": "--a", "name": "B""#);
-    assert_eq!(again.unwrap_err(), "line 2: --a is an option of line 1 already");
+    assert_eq!(again.unwrap_err(), "line 2: --a is already defined in line 1");
     let needed = r#""option": "--b", "name": "A", "required": true"#;
     let error = two(r#""option": "--a", "name": "A""#, needed).unwrap_err();
-    assert_eq!(error, "line 2: A is set by --a of line 1 as well: neither can be required then");
+    assert_eq!(error, "line 2: A is also set by --a in line 1, so neither option can be required");
     let both = two(r#""option": "--a", "name": "A""#, r#""option": "-b", "name": "A""#).unwrap();
     assert_eq!(both.manifest.arguments[0].conflicts, ["b"]);
     assert_eq!(both.manifest.arguments[1].conflicts, ["a"]);
@@ -144,10 +147,10 @@ fn what_cant_be_wrapped_is_refused() {
         wrap(component, name, text).unwrap_err().to_string()
     };
     let (one, long) = (component(), vec![b'#'; TEXT_BYTES + 1]);
-    assert!(error(&one, "a", &long).starts_with("it has 262145 bytes, and a script may have"));
+    assert!(error(&one, "a", &long).starts_with("the script has 262145 bytes, but the limit is"));
     assert!(error(&one, &"a".repeat(65), b"id").starts_with("its name is longer"));
-    assert!(error(&one, "a", b"# C* a: b\n").starts_with("line 1: there is no key"));
-    assert!(error(b"", "a", b"id").contains("exactly one"));
-    assert!(error(&one.repeat(2), "a", b"id").contains("exactly one"));
-    assert!(error(&one[..100], "a", b"id").contains("too little room"));
+    assert!(error(&one, "a", b"# C* a: b\n").starts_with("line 1: unknown key"));
+    assert!(error(b"", "a", b"id").contains("cannot find the space"));
+    assert!(error(&one.repeat(2), "a", b"id").contains("cannot find the space"));
+    assert!(error(&one[..100], "a", b"id").contains("is too small"));
 }

@@ -47,8 +47,7 @@ impl Service {
             ..argument(
                 "service",
                 ArgumentKind::Text,
-                "How the service is told to stop and to start; {verb} becomes either word. \
-                 Quotes hold words together, nothing is expanded",
+                "Command to control Cassandra; {verb} is stop or start",
             )
         }
     }
@@ -63,7 +62,7 @@ impl Service {
             .map_err(|what| Failure::usage(format!("--service '{template}': {what}")))?;
         if !words.iter().any(|word| word.contains(VERB)) {
             return Err(Failure::usage(format!(
-                "--service '{template}' lacks {VERB}, which becomes stop and start"
+                "--service '{template}' must contain {VERB}, which is replaced by stop or start"
             )));
         }
         Ok(Self(words))
@@ -109,7 +108,7 @@ impl Service {
             return self.stop(node, false);
         }
         drain(node)?;
-        let what = "Cassandra is drained on this node and serves nobody until it is restarted";
+        let what = "Cassandra is drained on this node and serves no requests until it is restarted";
         self.stop(node, true).map_err(|failure| failure.because(what))
     }
 
@@ -128,7 +127,7 @@ impl Service {
             let mode = node.refresh().ok().and_then(|facts| facts.live?.mode);
             if mode.as_deref() != Some("DRAINED") {
                 node.warn(&format!(
-                    "the node was down already; its service wasn't stopped: {what}"
+                    "the node was already down, and stopping its service failed: {what}"
                 ));
                 return Ok(());
             }
@@ -163,7 +162,7 @@ impl Service {
         node.progress("stopping");
         let stopped = node.shell(self.argv("stop")).on_lost(OnLost::Again).finish()?;
         if !stopped.succeeded() {
-            node.warn(&format!("the service's stop failed: {}", stopped.describe()));
+            node.warn(&format!("stopping the service failed: {}", stopped.describe()));
         }
         match node.wait(Condition::Stopped {}, Some(STOP_MS)) {
             Err(failure) if !stopped.succeeded() => {
@@ -205,7 +204,7 @@ fn failed(line: &str, finished: &Finished) -> Failure {
     let what = finished.describe();
     let lower = what.to_lowercase();
     if DENIALS.iter().any(|denial| lower.contains(denial)) {
-        let hint = "this login may not control the service: try --sudo";
+        let hint = "this account may not control the service: try --sudo";
         return Failure::new(REFUSED, format!("{line}: {what} ({hint})"));
     }
     Failure::new("exit", format!("{line}: {what}"))
@@ -224,9 +223,9 @@ fn refuses_while_draining(facts: &NodeFacts) -> bool {
 pub fn drain<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
     let close = refuses_while_draining(node.facts());
     if close {
-        node.progress("closing clients' connections");
+        node.progress("closing client connections");
         if let Err(failure) = node.nodetool(CLOSE).check() {
-            node.warn(&format!("the drain closes clients' connections itself: {failure}"));
+            node.warn(&format!("cannot close client connections before the drain: {failure}"));
         }
     }
     node.progress("draining");
@@ -237,9 +236,9 @@ pub fn drain<H: Host + Nodetool>(node: &Node<H>) -> Result<(), Failure> {
         return Err(failure);
     }
     // Also where closing failed: it may have come about all the same.
-    node.progress("letting clients in again");
+    node.progress("accepting client connections again");
     Err(match node.nodetool(["enablebinary"]).check() {
         Ok(_) => failure,
-        Err(closed) => failure.because(format!("clients may be shut out ({closed})")),
+        Err(closed) => failure.because(format!("clients may be unable to connect ({closed})")),
     })
 }

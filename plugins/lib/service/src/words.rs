@@ -15,7 +15,7 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
             c if c.is_whitespace() => words.extend(word.take()),
             '\'' | '"' => quoted(c, &mut chars, word.get_or_insert_default())?,
             '\\' => {
-                let next = chars.next().ok_or("a \\ at the end takes no character")?;
+                let next = chars.next().ok_or("it ends with a backslash")?;
                 word.get_or_insert_default().push(next);
             }
             c => word.get_or_insert_default().push(c),

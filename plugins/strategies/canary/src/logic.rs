@@ -11,14 +11,14 @@ pub fn manifest() -> StrategyManifest {
             argument(
                 "first",
                 ArgumentKind::Text,
-                "The node that runs alone and first; where it isn't given, the first that waits",
+                "Node to use as the canary (default: the first node)",
             ),
-            argument("pause", ArgumentKind::Flag, "Stop after that node; continue goes on"),
+            argument("pause", ArgumentKind::Flag, "Wait for `quorate continue` after the canary"),
         ],
         ..quorate_sdk::strategy_manifest(
             "canary",
             env!("CARGO_PKG_VERSION"),
-            "One node, then the rest of its rack, then all others",
+            "Run on one node, then its rack, then all other nodes",
         )
     }
 }

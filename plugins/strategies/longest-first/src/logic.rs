@@ -7,7 +7,7 @@ pub fn manifest() -> StrategyManifest {
     quorate_sdk::strategy_manifest(
         "longest-first",
         env!("CARGO_PKG_VERSION"),
-        "Nodes that took longest the last time begin first",
+        "Begin with the nodes that took longest last time",
     )
 }
 

@@ -7,7 +7,7 @@ pub fn manifest() -> StrategyManifest {
     quorate_sdk::strategy_manifest(
         "rack",
         env!("CARGO_PKG_VERSION"),
-        "One rack at a time, data center after data center",
+        "Run on one rack at a time, one data center after another",
     )
 }
 

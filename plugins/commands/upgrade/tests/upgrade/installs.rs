@@ -55,7 +55,7 @@ fn tarball_is_verified_unpacked_and_rolled_back() {
     let link = machine.path("c d");
     machine.program("curl", "while [ $1 != -o ]; do shift; done; echo other >\"$2\"");
     let url = json!({"to": "4.1.9", "link": link, "tarball-url": "file:///a", "sha256": sha256});
-    assert!(machine.run("fetch", &url).unwrap_err().message.contains("has the digest"));
+    assert!(machine.run("fetch", &url).unwrap_err().message.contains("has the checksum"));
 
     let upload = json!({"name": "upload", "sha256": sha256, "size": 1});
     let args = json!({"to": "4.1.9", "link": link, "tarball": upload});
@@ -69,12 +69,14 @@ fn tarball_is_verified_unpacked_and_rolled_back() {
 
     let mut pinned = args.clone();
     pinned["conf-dir"] = json!(machine.path("first/conf"));
-    assert!(machine.run("fetch", &pinned).unwrap_err().message.contains("stays with 4.0.17"));
+    assert!(machine.run("fetch", &pinned).unwrap_err().message.contains("installation of 4.0.17"));
     machine.sh("mv first/conf etc; ln -s ../etc first/conf; ln -s ../logs first/logs");
     machine.run("canary", &args).unwrap();
     machine.sh("[ 'c d/conf' -ef etc ]; [ 'c d/logs' -ef logs ]");
     machine.run("back", &back).unwrap();
 
     machine.sh("echo \"hints_directory: $HOME/c d/hints\" >conf/cassandra.yaml");
-    assert!(machine.run("fetch", &args).unwrap_err().message.contains("lies in the installation"));
+    assert!(
+        machine.run("fetch", &args).unwrap_err().message.contains("is inside the installation")
+    );
 }

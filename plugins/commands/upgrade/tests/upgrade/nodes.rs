@@ -20,7 +20,7 @@ pub(crate) fn rollback_args(release: &str, from_snapshot: bool) -> Value {
 fn stops_before_install_and_upgrades_once() {
     let (machine, args) = (MockNode::on("4.0.17"), upgrade_args("4.1.9", ""));
     machine.run("canary", &args).unwrap();
-    assert_eq!(machine.run("canary", &args), Ok(Outcome::skipped("runs 4.1.9 already")));
+    assert_eq!(machine.run("canary", &args), Ok(Outcome::skipped("already runs 4.1.9")));
     assert_eq!(machine.calls(), "drain, stop, install 4.1.9, stop, start");
 }
 
@@ -50,7 +50,10 @@ fn rollback_restores_configuration() {
         (BREAK, "ERROR Invalid yaml"),
         ("echo 5.0.3 >installed", "runs 5.0.3, not 5.0.4"),
         ("echo 'hints_directory: /h' >conf/cassandra.yaml", "directories have changed"),
-        ("echo 'storage_compatibility_mode: NONE' >conf/cassandra.yaml", "CASSANDRA_4 at first"),
+        (
+            "echo 'storage_compatibility_mode: NONE' >conf/cassandra.yaml",
+            "CASSANDRA_4 for the first start",
+        ),
     ] {
         let machine = MockNode::on("4.1.9");
         let failure = machine.run("canary", &upgrade_args("5.0.4", fault)).unwrap_err();
@@ -107,7 +110,7 @@ fn impossible_rollback_leaves_node_running() {
             .run("back", &rollback_args("4.0.17", true))
             .unwrap_err()
             .message
-            .contains("is gone")
+            .contains("no longer exists")
     );
     assert_eq!(machine.calls(), "");
 }
@@ -117,7 +120,7 @@ fn unsafe_rollback_leaves_node_running() {
     let uuids = "echo 'uuid_sstable_identifiers_enabled: true' >>conf/cassandra.yaml; \
                  touch data/data/shop/t-1/nb-3fw2_0tj4_2w3ma2cpyegc8l3wdd-big-Data.db";
     let disk = "echo \"data_file_directories: [$PWD/data/data, /new]\" >>conf/cassandra.yaml";
-    for (change, why) in [(uuids, "UUIDs in their names"), (disk, "doesn't name /new")] {
+    for (change, why) in [(uuids, "UUIDs in their names"), (disk, "does not list /new")] {
         let machine = MockNode::on("4.1.8");
         machine.run("canary", &upgrade_args("4.1.9", "")).unwrap();
         machine.sh(&format!("{change}; rm calls"));
@@ -198,7 +201,7 @@ fn the_check_names_every_obstacle() {
 #[test]
 fn storage_modes_need_order_and_one_release() {
     let (machine, args) = (MockNode::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
-    assert!(machine.run("scm-2", &args).unwrap_err().message.contains("can't follow"));
+    assert!(machine.run("scm-2", &args).unwrap_err().message.contains("cannot change the mode"));
     for stage in ["settle", "scm-1", "scm-1", "scm-2", "scm-1"] {
         machine.run(stage, &args).unwrap();
     }
@@ -238,7 +241,7 @@ fn rollback_reports_later_changes_and_omits_markers() {
     for stage in ["check", "back"] {
         machine.run(stage, &rollback_args("4.0.17", false)).unwrap();
     }
-    assert!(machine.sh("cat said").ends_with("since the upgrade in keys"));
+    assert!(machine.sh("cat said").ends_with("later changes to keys"));
     assert_eq!(machine.sh("ls conf"), "cassandra.yaml, keys");
 }
 
@@ -246,7 +249,7 @@ fn rollback_reports_later_changes_and_omits_markers() {
 fn storage_mode_counts_only_after_restart() {
     let (machine, args) = (MockNode::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
     machine.sh("echo 'storage_compatibility_mode: NONE' | tee conf/*.yaml >edited-since-start");
-    assert!(machine.run("scm-1", &args).unwrap_err().message.contains("isn't known to run"));
+    assert!(machine.run("scm-1", &args).unwrap_err().message.contains("cannot verify"));
     machine.sh("sed -i s/NONE/UPGRADING/ conf/cassandra.yaml");
     machine.run("scm-1", &args).unwrap();
     assert!(machine.calls().ends_with("drain, stop, start"));
@@ -266,7 +269,7 @@ fn skipped_node_blocks_irreversible_stages() {
     machine.sh("touch skipped");
     for stage in ["scm-1", "scm-2", "sstables"] {
         let failure = machine.run(stage, &json!({"to": "5.0.4"})).unwrap_err();
-        assert!(failure.message.contains("left some out"), "{failure}");
+        assert!(failure.message.contains("skipped some"), "{failure}");
     }
     assert_eq!(machine.calls(), "");
 }

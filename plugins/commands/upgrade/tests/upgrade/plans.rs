@@ -39,17 +39,17 @@ fn pauses_after_canary_and_before_irreversible_stages() {
 #[test]
 fn rejects_impossible_upgrades() {
     for (releases, arguments, told) in [
-        ("", json!({"to": "5.0"}), "isn't a release"),
-        ("", json!({"to": "6.0.0"}), "and not 6.0.0"),
-        ("", json!({"to": "4.1.9", "storage-mode": "NONE"}), "needs 5.0"),
+        ("", json!({"to": "5.0"}), "is not a version"),
+        ("", json!({"to": "6.0.0"}), "6.0.0 is not supported"),
+        ("", json!({"to": "4.1.9", "storage-mode": "NONE"}), "needs Cassandra 5.0"),
         ("", json!({"to": "5.0.4", "tarball-url": "a"}), "needs --sha256"),
-        ("", json!({"to": "5.0.4", "install": "apt", "install-script": ""}), "give one of"),
-        ("4.1.9", json!({"to": "5.0.4"}), "give one of"),
+        ("", json!({"to": "5.0.4", "install": "apt", "install-script": ""}), "use exactly one of"),
+        ("4.1.9", json!({"to": "5.0.4"}), "use exactly one of"),
         ("4.1.9", json!({"to": "4.1.8"}), "--back"),
         ("4.1.9 3.11.17", json!({"to": "5.0.4", "install": "apt"}), "4.0 or 4.1 first"),
-        ("4.1.9 4.0.17", json!({"to": "5.0.4", "install": "apt"}), "three lines"),
+        ("4.1.9 4.0.17", json!({"to": "5.0.4", "install": "apt"}), "three major versions"),
         ("5.0.4 4.1.9", json!({"to": "5.0.4", "sstables": true}), "stays on 4.1.9"),
-        ("5.0.4 ?", json!({"to": "5.0.4", "sstables": true}), "tells no release"),
+        ("5.0.4 ?", json!({"to": "5.0.4", "sstables": true}), "version is unknown"),
         ("", json!({"to": "5.0.4", "tarball-url": "a?sig=1", "sha256": "0".repeat(64)}), "journal"),
         ("5.0.4 5.0.4", json!({"to": "5.0.4", "storage-mode": "NONE"}), "every node"),
     ] {

@@ -68,7 +68,7 @@ fn config_script_is_tried_and_changes_nothing_live() {
     machine.write(YAML, &yaml);
     let script = |text: &str| with(upgrade_args("5.0.4", ""), "config-script", text);
     let careless = script("touch ~/touched; echo 'a: 1' >~/conf/cassandra.yaml");
-    assert!(warnings(&machine, "check", &careless).contains("couldn't be tried"));
+    assert!(warnings(&machine, "check", &careless).contains("cannot test"));
     if can_isolate(&machine) {
         let by_its_path = script("#!/bin/sh -e\nsed -i /window/d ~/conf/cassandra.yaml");
         assert_eq!(warnings(&machine, "check", &by_its_path), "");
@@ -87,7 +87,7 @@ fn config_script_cannot_make_live_files_writable() {
     let machine = MockNode::ready("4.1.9", "11");
     let remounts = "mount -o remount,bind,rw $(findmnt -nT ~ -o TARGET | tail -n 1); touch ~/new";
     let args = with(upgrade_args("5.0.4", ""), "config-script", remounts);
-    assert!(warnings(&machine, "check", &args).contains("couldn't be tried"));
+    assert!(warnings(&machine, "check", &args).contains("cannot test"));
     machine.sh("[ ! -e new ]");
 }
 
@@ -258,7 +258,7 @@ fn check_resolves_paths_into_the_installation() {
     ] {
         machine.write(YAML, &format!("hints_directory: {}", machine.path(path)));
         let message = machine.run("check", &args).err().map(|failure| failure.message);
-        let lies_inside = message.map(|text| text.contains("lies in the installation"));
+        let lies_inside = message.map(|text| text.contains("is inside the installation"));
         assert_eq!(lies_inside, is_refused.then_some(true), "{path}");
     }
 }

@@ -129,15 +129,14 @@ impl DirectorySettings {
             _ if is_usable && trimmed.starts_with('/') => Ok(trimmed.to_owned()),
             Some(base) if is_usable => Ok(format!("{base}/{trimmed}")),
             _ => {
-                let why = format!("{key}: {path:?} isn't an absolute path below the root");
+                let why = format!("{key}: {path:?} must be an absolute path other than /");
                 Err(invalid(&self.paths, why))
             }
         }
     }
 
     fn default(&self, key: &str, name: &str) -> Result<String, Failure> {
-        let unknown =
-            || invalid(&self.paths, format!("{key} isn't set, and $CASSANDRA_HOME isn't either"));
+        let unknown = || invalid(&self.paths, format!("neither {key} nor $CASSANDRA_HOME is set"));
         Ok(format!("{}/{name}", self.paths.storage_dir.as_ref().ok_or_else(unknown)?))
     }
 }
