@@ -179,7 +179,7 @@ impl PreflightContext<'_> {
             return Ok(Vec::new());
         }
         if nodes.len() > 1 {
-            self.caller.report(&format!("looking at {} nodes", nodes.len()));
+            self.caller.report(&format!("running preflight checks on {} nodes", nodes.len()));
         }
         let mut report = PreflightReport {
             job: Some(created.job.0.clone()),
@@ -220,8 +220,8 @@ fn preflight_error(
 ) -> EngineError {
     let nodes: BTreeSet<NodeId> = blocking.iter().flat_map(|issue| &issue.nodes).copied().collect();
     let what = match node_count {
-        1 => "the node can't take the job".to_owned(),
-        _ => format!("{} of {node_count} nodes can't take the job", nodes.len()),
+        1 => "the node failed the preflight checks".to_owned(),
+        _ => format!("{} of {node_count} nodes failed the preflight checks", nodes.len()),
     };
     let causes = blocking.iter().map(|issue| issue_line(issue, keys));
     let mut hints: Vec<&str> = Vec::new();
@@ -230,7 +230,9 @@ fn preflight_error(
             hints.push(&issue.hint);
         }
     }
-    hints.push("quorate doctor looks at everything; a new job with --host leaves nodes out");
+    hints.push(
+        "run `quorate doctor` for a full report, or run a new job on the other nodes with --host",
+    );
     EngineError::not_started(what).causes(causes).hints(hints)
 }
 

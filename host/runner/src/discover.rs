@@ -127,9 +127,9 @@ pub async fn cross_check(
     let differences: Vec<_> = one.into_iter().chain(other).collect();
     discovery.notes.extend(differences.iter().filter_map(|differences| differences.ghosts.clone()));
     let why = match differences.iter().find_map(|differences| differences.tokens.as_ref()) {
-        Some(differ) => format!("{differ}, as {} tells it", discovery.seed.host),
+        Some(differ) => format!("{differ}, according to {}", discovery.seed.host),
         None if differences.is_empty() => {
-            format!("no other node confirmed the tables of {}", discovery.seed.host)
+            format!("no other node confirmed the system tables of {}", discovery.seed.host)
         }
         None => return Ok(()),
     };

@@ -75,7 +75,7 @@ const HURRY_AFTER_MS: u64 = 10_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunnerError {
     /// The journal can't be written: nothing further may be done.
-    #[error("the journal can't be written: {0}")]
+    #[error("cannot write the journal: {0}")]
     Store(#[from] StoreError),
 }
 
@@ -559,7 +559,7 @@ fn earlier(deadline: Option<u64>, at: u64) -> u64 {
 async fn round_result(round: &mut Option<ActiveRound>) -> RoundResult {
     match round {
         Some(ActiveRound { result, .. }) => {
-            result.await.unwrap_or_else(|_| Err("the round was given up".into()))
+            result.await.unwrap_or_else(|_| Err("the status poll was aborted".into()))
         }
         None => std::future::pending().await,
     }

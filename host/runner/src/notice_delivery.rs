@@ -320,8 +320,10 @@ impl Notifier {
                 state.retry_at = self.clock.now().saturating_add(state.pause_ms);
                 state.pause_ms = MAX_PAUSE_MS.min(state.pause_ms * 2);
                 let is_first = std::mem::replace(&mut state.last_error, why.clone()).is_empty();
-                let text =
-                    format!("{} wasn't told, and is told again: {why}", state.receiver.name());
+                let text = format!(
+                    "cannot deliver a notification to {}: {why}; retrying",
+                    state.receiver.name()
+                );
                 if is_first { self.append(Record::Warning { text }).await } else { Ok(()) }
             }
         }

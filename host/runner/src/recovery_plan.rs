@@ -32,14 +32,14 @@ pub struct RetryOptions {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryError {
     /// The command's effect on this node is unknown, and the operator has not allowed a retry.
-    #[error("it isn't known what the command did on node {}", .0.0)]
+    #[error("the result on node {} is unknown", .0.0)]
     Lost(NodeId),
     /// Lost nodes were to be retried, but there are none.
-    #[error("nothing was lost")]
+    #[error("no node has an unknown result")]
     NothingLost,
     /// This node's run cannot be replayed: the version that started it journalled too little, or
     /// gave components other stubs.
-    #[error("what is written down of node {} can't be repeated by this version", .0.0)]
+    #[error("this version cannot replay the journal of node {}", .0.0)]
     OtherVersion(NodeId),
     /// The journal is inconsistent.
     #[error(transparent)]

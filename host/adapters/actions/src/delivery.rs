@@ -31,7 +31,8 @@ const IDLE_SHELL_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_STDERR_BYTES: usize = 2048;
 
 /// Warning, reported once per action, for a program that truncates its own output.
-const OUTPUT_TRUNCATED_WARNING: &str = "the program emptied its own output, as `>/dev/stderr` does, and some of it may be lost or repeated: let it write >&2, or >>/dev/stderr";
+const OUTPUT_TRUNCATED_WARNING: &str = "the program truncated its own output, as `>/dev/stderr` does, so some of it may be missing \
+     or repeated: use >&2 or >>/dev/stderr instead";
 
 /// State of one action's delivery across attachments.
 #[derive(Debug, Default)]
@@ -135,7 +136,7 @@ async fn await_greeting(
             None => {}
             Some(Frame::Boot(boot)) => return Ok(ReadyShell { shell, boot: BootId(boot) }),
             Some(_) => {
-                let what = "the node's shell printed what another script says";
+                let what = "unexpected reply from the node's shell";
                 return Err(TransportFault::new(TransportErrorKind::Node, what));
             }
         }
@@ -152,7 +153,7 @@ fn early_close_fault(shell: &Shell, exit: Option<Exit>) -> TransportFault {
 }
 
 fn silence_fault(site: ScriptSite<'_>) -> TransportFault {
-    let message = format!("nothing came from {} for {} s", site.label(), SILENCE_TIMEOUT.as_secs());
+    let message = format!("no response from {} for {} s", site.label(), SILENCE_TIMEOUT.as_secs());
     TransportFault::new(TransportErrorKind::Disconnected, message)
 }
 
@@ -256,16 +257,18 @@ impl Delivery<'_> {
         let span = tracing::info_span!("action", %job, %node, %stage, attempt, seq);
         let started = Instant::now();
         match self.bundle {
-            Some(_) => tracing::info!(parent: &span, "sending the action"),
-            None => tracing::info!(parent: &span, "recovering the action"),
+            Some(_) => tracing::info!(parent: &span, "sending the remote command"),
+            None => tracing::info!(parent: &span, "recovering the remote command"),
         }
         let end = self.follow_to_end(waiting, progress, watch).instrument(span.clone()).await;
         let ms = started.elapsed().as_millis();
         span.in_scope(|| match &end {
-            Ok(ActionEnd::Exited(exit)) => tracing::info!(?exit, ms, "action ended"),
-            Ok(ActionEnd::TimedOut { limit_ms }) => tracing::warn!(limit_ms, "action timed out"),
-            Ok(ActionEnd::Lost(_)) => tracing::warn!(ms, "action lost"),
-            Err(fault) => tracing::warn!(fault = ?fault.kind, ms, "action not started"),
+            Ok(ActionEnd::Exited(exit)) => tracing::info!(?exit, ms, "remote command ended"),
+            Ok(ActionEnd::TimedOut { limit_ms }) => {
+                tracing::warn!(limit_ms, "remote command timed out")
+            }
+            Ok(ActionEnd::Lost(_)) => tracing::warn!(ms, "result of the remote command unknown"),
+            Err(fault) => tracing::warn!(fault = ?fault.kind, ms, "remote command not started"),
         });
         end
     }
@@ -314,13 +317,15 @@ fn backoff() -> Backoff {
 impl DeliveryProgress {
     /// Reports that there is no attachment, once for each reason.
     fn report_disconnected(&mut self, watch: &dyn ActionListener, fault: &TransportFault) {
-        tracing::debug!(fault = ?fault.kind, claimed = self.claimed, "not attached; retrying");
+        tracing::debug!(fault = ?fault.kind, claimed = self.claimed, "not connected; retrying");
         let is_local = fault.kind == TransportErrorKind::Local;
         let state = match (self.claimed, self.settling) {
-            _ if watch.expects_disconnect() => "the node was to go down, and is waited for",
-            (true, _) => "the action goes on there; attaching again",
-            (false, true) => "asking whether it was started",
-            (false, false) => "delivering again, which can't start it twice",
+            _ if watch.expects_disconnect() => {
+                "expected, because the node is going down; waiting for it"
+            }
+            (true, _) => "the command is still running there; reconnecting",
+            (false, true) => "checking if the command was started",
+            (false, false) => "sending the command again (it cannot run twice)",
         };
         match &mut self.disconnection {
             None => {
@@ -332,7 +337,7 @@ impl DeliveryProgress {
             Some(broken) => {
                 broken.is_local = is_local;
                 if broken.last_reason != fault.message {
-                    watch.on_disconnected(&format!("still not attached: {}", fault.message));
+                    watch.on_disconnected(&format!("still not connected: {}", fault.message));
                     broken.last_reason.clone_from(&fault.message);
                 }
             }
@@ -343,7 +348,7 @@ impl DeliveryProgress {
     fn report_reattached(&mut self, watch: &dyn ActionListener) {
         if let Some(broken) = self.disconnection.take() {
             let seconds = broken.since.elapsed().as_secs_f64();
-            watch.on_attached(&format!("attached again after {seconds:.1} s"));
+            watch.on_attached(&format!("reconnected after {seconds:.1} s"));
         }
     }
 
@@ -413,7 +418,7 @@ impl Delivery<'_> {
         // The connection may have been down for long, so the permission to start may have expired.
         if starts && progress.sent && !watch.may_deliver() {
             progress.settling = true;
-            let message = "the action is no longer allowed to start";
+            let message = "the remote command is no longer allowed to start";
             return Err(AttachError::Retry(TransportFault::new(
                 TransportErrorKind::Disconnected,
                 message,
@@ -480,9 +485,10 @@ fn on_early_exit(
     if !shell.has_started() {
         return progress.on_shell_fault(early_close_fault(shell, exit));
     }
-    let how = exit.map_or_else(|| "without a status".to_owned(), |exit| exit.to_string());
+    let how = exit.map_or_else(|| "no exit status".to_owned(), |exit| exit.to_string());
     let stderr_line = one_line(&String::from_utf8_lossy(stderr));
-    let message = format!("the attachment ended by itself ({how}) {stderr_line}");
+    let message =
+        format!("the session that follows the command ended unexpectedly ({how}) {stderr_line}");
     let fault = TransportFault::new(TransportErrorKind::Node, message.trim_end());
     match progress.claimed || exit.is_none() {
         true => AttachError::Retry(fault),
@@ -511,7 +517,7 @@ fn handle_frame(
             let delivered = progress.delivered.for_stream(stream);
             if offset != *delivered {
                 let message =
-                    format!("output from byte {offset} came where byte {delivered} was due");
+                    format!("output out of order: expected byte {delivered}, got byte {offset}");
                 return Err(
                     progress.count_failure(TransportFault::new(TransportErrorKind::Node, message))
                 );
@@ -539,14 +545,14 @@ fn handle_frame(
             return Err(unstarted_error(progress, foreign_action_fault(site, claim, &other)));
         }
         Frame::IncompleteBundle => {
-            let message = "the action did not arrive whole; nothing was started";
+            let message = "the remote command arrived incomplete, and was not started";
             return Err(progress
                 .count_failure(TransportFault::new(TransportErrorKind::Disconnected, message)));
         }
         Frame::Boot(_) | Frame::Done => {
             return Err(AttachError::Permanent(TransportFault::new(
                 TransportErrorKind::Node,
-                "the attachment printed the end of another script",
+                "unexpected reply from the session that follows the command",
             )));
         }
     }
@@ -569,20 +575,21 @@ fn refusal_fault(site: ScriptSite<'_>, why: &str) -> TransportFault {
     let (why, hint) = site.with_hint(why);
     TransportFault::new(
         TransportErrorKind::Node,
-        format!("{} can't take the action: {why}", site.label()),
+        format!("cannot run the command on {}: {why}", site.label()),
     )
     .hint(hint)
 }
 
 fn foreign_action_fault(site: ScriptSite<'_>, claim: ClaimRef<'_>, other: &str) -> TransportFault {
     let message = format!(
-        "the directory of {} on {} belongs to another action: {other} was asked for there, {} is now",
+        "the directory of {} on {} belongs to another remote command: it has digest {other}, \
+         expected {}",
         claim.id,
         site.label(),
         claim.digest
     );
     TransportFault::new(TransportErrorKind::Foreign, message)
-        .hint("nothing was started; a new job has directories of its own")
+        .hint("nothing was run; run a new job, which gets its own directories")
 }
 
 /// Returns the fault for output that cannot be stored locally. The action continues, and its output
@@ -590,7 +597,7 @@ fn foreign_action_fault(site: ScriptSite<'_>, claim: ClaimRef<'_>, other: &str) 
 fn output_write_fault(message: &str) -> TransportFault {
     TransportFault::new(
         TransportErrorKind::Local,
-        format!("what it prints can't be kept here: {message}"),
+        format!("cannot save the command's output on this machine: {message}"),
     )
 }
 

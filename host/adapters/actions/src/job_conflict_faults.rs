@@ -8,8 +8,8 @@ pub(crate) fn fence_fault(reason: &str) -> Option<TransportFault> {
     let (_, entry) = reason.split_once("fenced ")?;
     let by = remote::parse_entry(entry)?.holder;
     let message = format!(
-        "{by} is at work there: that counts while its action runs, and for ten minutes from its beginning \
-         (`quorate skip` leaves the node out)"
+        "{by} has locked the node; the lock lasts while its command runs, and for ten minutes \
+         after it began (to leave the node out, run `quorate skip JOB NODE`)"
     );
     Some(TransportFault::new(TransportErrorKind::Fenced, message))
 }
@@ -18,7 +18,7 @@ pub(crate) fn fence_fault(reason: &str) -> Option<TransportFault> {
 pub(crate) fn other_copy_fault(reason: &str) -> Option<TransportFault> {
     let (_, name) = reason.split_once(": preceded by ")?;
     let attempt = name.rsplit(',').nth(1)?;
-    let message = format!("the command has run there in attempt {attempt} of that copy");
+    let message = format!("that copy ran the command there in attempt {attempt}");
     Some(TransportFault::new(TransportErrorKind::Foreign, message))
 }
 

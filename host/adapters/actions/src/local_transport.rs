@@ -35,9 +35,9 @@ impl LocalTransport {
         ssh: Option<Arc<dyn Transport>>,
     ) -> Result<Self, TransportError> {
         let state_dir = state_dir.into_os_string().into_string().map_err(|path| {
-            let message = format!("{} can't keep the state of actions", path.display());
+            let message = format!("cannot keep the state of commands in {}", path.display());
             TransportFault::new(quorate_ports::TransportErrorKind::Local, message)
-                .hint("QUORATE_HOME names a directory whose name is UTF-8")
+                .hint("set QUORATE_HOME to a directory whose path is valid UTF-8")
                 .at_host("this machine")
         })?;
         Ok(Self {

@@ -68,8 +68,9 @@ async fn run_removal(
             Err(_) => {
                 let seconds = SILENCE_TIMEOUT.as_secs();
                 let message = format!("the files of {subject} were not removed within {seconds} s");
-                return Err(TransportFault::new(TransportErrorKind::TimedOut, message)
-                    .hint("is the node overloaded? Run quorate cleanup-jobs again"));
+                return Err(TransportFault::new(TransportErrorKind::TimedOut, message).hint(
+                    "check if the node is overloaded, then run `quorate cleanup-jobs` again",
+                ));
             }
         }
     }
@@ -93,9 +94,9 @@ async fn await_removal(shell: &mut Shell, subject: &str) -> Result<(), Transport
             None => continue,
             Some(Frame::Done) => return Ok(()),
             Some(Frame::Fault(reason)) => {
-                format!("the files of {subject} can't be removed: {reason}")
+                format!("cannot remove the files of {subject}: {reason}")
             }
-            Some(_) => format!("removing the files of {subject} printed what another script says"),
+            Some(_) => format!("unexpected reply while removing the files of {subject}"),
         };
         return Err(TransportFault::new(TransportErrorKind::Node, message));
     }

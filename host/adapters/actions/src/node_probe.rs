@@ -73,7 +73,7 @@ pub(crate) async fn run_script(
             TransportErrorKind::TimedOut,
             format!("its shell did not answer within {} s", limit.as_secs()),
         )
-        .hint("is the machine overloaded, or does a directory hang (NFS)?")),
+        .hint("check if the machine is overloaded, or if a directory hangs (NFS)")),
     }
 }
 
@@ -88,7 +88,7 @@ async fn collect_output(mut shell: Shell, script: Script) -> Result<ScriptOutput
                 bytes.extend_from_slice(&more);
                 if bytes.len() > MAX_OUTPUT_BYTES {
                     let message =
-                        format!("the look at the node printed more than {MAX_OUTPUT_BYTES} bytes");
+                        format!("the preflight check printed more than {MAX_OUTPUT_BYTES} bytes");
                     return Err(TransportFault::new(TransportErrorKind::TooMuchOutput, message));
                 }
                 if bytes.contains(&b'\n') {
@@ -161,8 +161,8 @@ fn parse_probe(output: &ScriptOutput) -> Result<Probe, TransportFault> {
             // From the prelude: there is no directory.
             "fault" => {
                 probe.write_error = Some(value());
-                "the directory of actions".clone_into(&mut probe.directory);
-                "the login".clone_into(&mut probe.user);
+                "quorate's state directory".clone_into(&mut probe.directory);
+                "the SSH user".clone_into(&mut probe.user);
                 // Nothing else was checked.
                 probe.detach_method = DetachMethod::Setsid;
                 ended = true;
@@ -175,7 +175,7 @@ fn parse_probe(output: &ScriptOutput) -> Result<Probe, TransportFault> {
         true => Ok(probe),
         false => Err(TransportFault::new(
             TransportErrorKind::Disconnected,
-            "the look at the node broke off",
+            "the preflight check was interrupted",
         )),
     }
 }
@@ -209,9 +209,9 @@ fn protocol_fault(line: &str) -> TransportFault {
     let excerpt = one_line(line);
     TransportFault::new(
         TransportErrorKind::Node,
-        format!("the look at the node printed what it never should: {excerpt:?}"),
+        format!("unexpected output from the preflight check: {excerpt:?}"),
     )
-    .hint("does something on the node print into every session?")
+    .hint("check if something on the node prints into every SSH session")
 }
 
 #[cfg(test)]

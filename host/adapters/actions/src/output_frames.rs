@@ -230,9 +230,11 @@ fn protocol_fault(bytes: &[u8]) -> TransportFault {
     let excerpt = one_line(&String::from_utf8_lossy(&bytes[..bytes.len().min(80)]));
     TransportFault::new(
         TransportErrorKind::Node,
-        format!("the attachment to the action printed what it never should: {excerpt:?}"),
+        format!("unexpected output while following the remote command: {excerpt:?}"),
     )
-    .hint("does something on the node print into every session, or change the files of actions?")
+    .hint(
+        "check if something on the node prints into every SSH session, or changes quorate's files",
+    )
 }
 
 #[cfg(test)]

@@ -78,7 +78,8 @@ async fn run_once(
         && let Some(reason) = answer.stderr.strip_prefix(format!("{mark} ").as_bytes())
     {
         let (reason, hint) = site.with_hint(&one_line(&String::from_utf8_lossy(reason)));
-        let message = format!("a private file can't be laid down on {}: {reason}", site.label());
+        let message =
+            format!("cannot write a temporary file for secrets on {}: {reason}", site.label());
         return Err(TransportFault::new(TransportErrorKind::Node, message).hint(hint));
     }
     match exit {

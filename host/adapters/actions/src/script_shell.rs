@@ -212,11 +212,11 @@ impl Shell {
         }
         let (mut message, hint) = match &self.link {
             ShellLink::Remote(channel, _) => (
-                format!("the node did not run our sh for {}", channel.user()),
-                "the account needs a login shell that runs commands, and a POSIX sh in its PATH",
+                format!("cannot run sh on the node as {}", channel.user()),
+                "give the user a login shell that runs commands, and a POSIX sh in its PATH",
             ),
             ShellLink::Local(_) => (
-                "sh on this machine did not run our script".to_owned(),
+                "sh on this machine did not run quorate's script".to_owned(),
                 "the sh in your PATH must be a POSIX shell",
             ),
         };

@@ -152,17 +152,16 @@ impl<'a> ScriptSite<'a> {
         let (setting, hint) = match self {
             Self::Remote { .. } => (
                 "--remote-dir",
-                "is its disk full, or closed to the login? --remote-dir moves what is kept there to another directory",
+                "check that the disk is not full and that the SSH user may write there, or choose \
+                 another directory with --remote-dir",
             ),
-            Self::Local(_) => {
-                ("QUORATE_HOME", "QUORATE_HOME moves what is kept here to another directory")
-            }
+            Self::Local(_) => ("QUORATE_HOME", "set QUORATE_HOME to use another directory"),
         };
         // These reasons include their own hint, or another directory would not help.
         let phrase = ["--remote-dir", "chmod ", "see each other", "the job is over"];
         let hint = match reason {
             reason if phrase.iter().any(|phrase| reason.contains(phrase)) => "",
-            reason if reason.contains("neither setsid") => "install util-linux there",
+            reason if reason.contains("neither setsid") => "install util-linux on the node",
             _ => hint,
         };
         (reason.replace("--remote-dir", setting), hint)

@@ -11,7 +11,7 @@ pub(crate) fn word(what: &str, text: &str) -> Result<String, TransportFault> {
     if text.contains('\0') {
         return Err(TransportFault::new(
             TransportErrorKind::Configuration,
-            format!("{what} holds a NUL byte, which can't be passed to a program"),
+            format!("{what} contains a NUL byte, which cannot be passed to a program"),
         ));
     }
     let mut quoted = String::with_capacity(text.len() + 2);

@@ -89,7 +89,7 @@ async fn run_lease_script(
         None if output.lines().last() == Some("looked") => Ok(output),
         None => Err(TransportFault::new(
             TransportErrorKind::Disconnected,
-            "the look for other jobs broke off",
+            "the check for other jobs was interrupted",
         )),
     }
 }
@@ -106,7 +106,7 @@ fn parse_lease_answer(output: &str) -> Result<LeaseResponse, TransportFault> {
         _ => None,
     };
     answer.ok_or_else(|| {
-        let what = format!("asked for the lease, it printed {:?}", one_line(line));
+        let what = format!("unexpected reply to the cluster lock request: {:?}", one_line(line));
         TransportFault::new(TransportErrorKind::Node, what)
     })
 }

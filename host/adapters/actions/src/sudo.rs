@@ -30,14 +30,15 @@ impl SudoOptions {
         let mut line = "exec sudo -n -H".to_owned();
         if let Some(user) = &self.user {
             if user.is_empty() || user.starts_with('-') {
-                return Err(config_fault(format!("--sudo={user}: that can't be a user's name")));
+                return Err(config_fault(format!("--sudo={user}: not a valid user name")));
             }
             line.push_str(&format!(" -u {}", quote_portable("--sudo", user)?));
         }
         for arg in &self.args {
             if FORBIDDEN_FLAGS.contains(&arg.as_str()) {
                 return Err(config_fault(format!(
-                    "--sudo-args {arg}: nobody is there to answer, and the input is taken"
+                    "--sudo-args {arg} is not supported: sudo must run in the foreground, without \
+                     prompting or reading standard input"
                 )));
             }
             line.push_str(&format!(" {}", quote_portable("--sudo-args", arg)?));
@@ -67,23 +68,25 @@ impl SudoOptions {
         let what = match cause {
             DenialCause::NotInstalled => format!("there is no sudo in the PATH of {login}"),
             DenialCause::PasswordRequired => {
-                format!("it wants a password of {login} to become {user}")
+                format!("{login} needs a password to become {user}")
             }
             DenialCause::NoRule => format!("no rule lets {login} become {user}"),
-            DenialCause::TtyRequired => format!("it wants a terminal of {login} (requiretty)"),
-            DenialCause::UnknownUser => format!("it knows no user {user}"),
-            DenialCause::NotSetuid => "it has no rights there itself".to_owned(),
-            DenialCause::Other => format!("it does not let {login} become {user}"),
+            DenialCause::TtyRequired => format!("{login} needs a terminal (requiretty)"),
+            DenialCause::UnknownUser => format!("unknown user {user}"),
+            DenialCause::NotSetuid => "sudo itself has no root privileges".to_owned(),
+            DenialCause::Other => format!("{login} may not become {user}"),
         };
         let rule = |line: &str| {
-            format!("on the node: visudo -f /etc/sudoers.d/quorate, with the line: {line}")
+            format!("on the node, run `visudo -f /etc/sudoers.d/quorate` and add the line: {line}")
         };
         let hint = match cause {
             DenialCause::NotInstalled => {
-                format!("install it, or leave --sudo out and log in as {user} (--ssh-username)")
+                format!("install sudo, or remove --sudo and log in with --ssh-username {user}")
             }
             DenialCause::TtyRequired => rule(&format!("Defaults:{login} !requiretty")),
-            DenialCause::UnknownUser => "--sudo=USER names one that the node has".to_owned(),
+            DenialCause::UnknownUser => {
+                "pass a user that exists on the node: --sudo=USER".to_owned()
+            }
             DenialCause::NotSetuid => {
                 "sudo must be setuid root, and its container or service must allow that".to_owned()
             }
@@ -112,9 +115,9 @@ pub(crate) fn loader(sudo: Option<&SudoOptions>) -> Result<String, TransportFaul
 /// single quotes.
 fn quote_portable(flag: &str, text: &str) -> Result<String, TransportFault> {
     match text.contains(['\'', '\\', '!']) || text.contains(char::is_control) {
-        true => {
-            Err(config_fault(format!("{flag}: {text:?} can't be passed through every login shell")))
-        }
+        true => Err(config_fault(format!(
+            "{flag}: {text:?} contains characters that some login shells cannot pass on"
+        ))),
         false => Ok(format!("'{text}'")),
     }
 }

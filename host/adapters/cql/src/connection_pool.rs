@@ -179,7 +179,7 @@ impl Cql for ConnectionPool {
         if self.state().reported_faults.insert(error.kind) {
             let hint =
                 if error.hint.is_empty() { String::new() } else { format!(" ({})", error.hint) };
-            (self.options.on_fallback)(&format!("nodetool answers instead of CQL: {error}{hint}"));
+            (self.options.on_fallback)(&format!("using nodetool instead of CQL: {error}{hint}"));
         }
         Ok(())
     }

@@ -48,14 +48,18 @@ impl Dialer for TcpDialer {
                 Ok(stream) => Ok(Box::new(stream) as Box<dyn ByteStream>),
                 Err(cause) if cause.kind() == ErrorKind::ConnectionRefused => {
                     let message = format!("the CQL port {name}:{port} is closed");
-                    Err(cql_error(CqlErrorKind::Closed, message, "--cql-port names another port"))
+                    Err(cql_error(
+                        CqlErrorKind::Closed,
+                        message,
+                        "if Cassandra uses another port, set --cql-port",
+                    ))
                 }
                 Err(cause) => {
-                    let message = format!("the CQL port {name}:{port} isn't reached: {cause}");
+                    let message = format!("cannot reach the CQL port {name}:{port}: {cause}");
                     Err(cql_error(
                         CqlErrorKind::Unreachable,
                         message,
-                        "without --cql-direct SSH leads there",
+                        "remove --cql-direct to connect through SSH",
                     ))
                 }
             }

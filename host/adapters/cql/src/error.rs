@@ -9,8 +9,8 @@ pub(crate) fn cql_error(kind: CqlErrorKind, message: impl Into<String>, hint: &s
 
 /// Returns the error for a response that violates the protocol or the table's schema.
 pub(crate) fn unreadable(what: impl Display) -> CqlError {
-    let message = format!("the answer over CQL can't be read: {}", sanitize(&what.to_string()));
-    cql_error(CqlErrorKind::Refused, message, "is that Cassandra's port (--cql-port)?")
+    let message = format!("invalid CQL response: {}", sanitize(&what.to_string()));
+    cql_error(CqlErrorKind::Refused, message, "check that --cql-port is Cassandra's CQL port")
 }
 
 /// Prefixes the error's message with the host.

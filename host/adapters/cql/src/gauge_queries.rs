@@ -14,7 +14,7 @@ async fn thread_pools(session: &CqlSession) -> Result<ThreadPools, CqlError> {
     let pool = |[name, active, pending]: &[Cell; 3]| {
         Some((name.text()?.to_owned(), active.count()? + pending.count()?))
     };
-    required(rows.iter().map(pool).collect(), "count of tasks").map(ThreadPools)
+    required(rows.iter().map(pool).collect(), "task count").map(ThreadPools)
 }
 
 /// Counts unfinished streams: all, or those of one operation.

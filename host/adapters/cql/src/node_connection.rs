@@ -92,9 +92,9 @@ impl NodeConnection {
             Err(cause) if cause.kind == CqlErrorKind::Closed => {
                 let hint = match route.options.tls {
                     None => TLS_HINT,
-                    Some(_) => "a node with require_client_auth needs --cql-cert and --cql-key",
+                    Some(_) => "if the node sets require_client_auth, add --cql-cert and --cql-key",
                 };
-                Err(cql_error(cause.kind, "the CQL port closed the connection at once", hint))
+                Err(cql_error(cause.kind, "the CQL port closed the connection immediately", hint))
             }
             ping_wire => ping_wire.map(|ping_wire| Self {
                 route,
@@ -139,8 +139,13 @@ impl NodeConnection {
             let (name, port) = &self.route.endpoint;
             let message =
                 format!("another node answers at {name}:{port}, with host id {reported_id}");
-            let wrong_node =
-                || cql_error(CqlErrorKind::Refused, message, "--cql-port names another port");
+            let wrong_node = || {
+                cql_error(
+                    CqlErrorKind::Refused,
+                    message,
+                    "if this node uses another port, set --cql-port",
+                )
+            };
             return Err(self.wrong_node.get_or_init(wrong_node).clone());
         }
         Ok(session)
@@ -207,7 +212,7 @@ impl CqlConnection for NodeConnection {
             Gauge::Compactions => Box::pin(async {
                 Err(self.add_host(cql_error(
                     CqlErrorKind::Unsupported,
-                    "no table has the pending compactions",
+                    "no system table reports the pending compactions",
                     "",
                 )))
             }),

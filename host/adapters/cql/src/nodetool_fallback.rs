@@ -65,7 +65,7 @@ impl CqlFirstCluster {
                     |error| ClusterError {
                         kind: ClusterErrorKind::Unusable,
                         message: format!("{}: {error}", seed.host),
-                        hint: "correct --rf, or leave it out".into(),
+                        hint: "correct or remove --rf".into(),
                     },
                 )?;
                 Ok(DiscoveredTopology { topology, notes, from_tables: true })
@@ -98,7 +98,7 @@ impl CqlFirstCluster {
             match self.read_tables(&CqlNode::new(seed, node)).await {
                 Err(again) => error = again,
                 Ok(_) => {
-                    let reason = format!("{} takes clients at {} only", seed.host, node.address);
+                    let reason = format!("{} accepts clients only at {}", seed.host, node.address);
                     map.notes.push(format!("nodetool read the ring instead of CQL: {reason}"));
                     return Ok(map);
                 }

@@ -82,13 +82,15 @@ impl Authenticator {
 
     async fn authenticate(&self, wire: &CqlWire, class: &str) -> Result<(), CqlError> {
         if !PLAIN_AUTHENTICATORS.iter().any(|known| class.contains(known)) {
-            let message =
-                format!("quorate can't log in to {}, only with passwords", sanitize(class));
+            let message = format!(
+                "unsupported authenticator {}: quorate supports only password logins",
+                sanitize(class)
+            );
             return Err(cql_error(CqlErrorKind::Unauthorised, message, ""));
         }
         let Some(credentials) = &self.credentials else {
-            let hint = "--cql-username NAME, or --cqlshrc FILE";
-            return Err(cql_error(CqlErrorKind::Unauthorised, "the CQL port wants a login", hint));
+            let hint = "add --cql-username NAME or --cqlshrc FILE";
+            return Err(cql_error(CqlErrorKind::Unauthorised, "CQL requires a login", hint));
         };
         let mut verdict = self.verdict.lock().await;
         match verdict.clone() {
@@ -98,7 +100,7 @@ impl Authenticator {
                 Err(error) if error.kind != CqlErrorKind::Refused => {
                     if self.unanswered.fetch_add(1, Ordering::Relaxed) + 1 == UNANSWERED {
                         let message =
-                            format!("{UNANSWERED} CQL logins got no answer, and no more are tried");
+                            format!("{UNANSWERED} CQL logins got no answer; not trying again");
                         let kind = CqlErrorKind::Unauthorised;
                         *verdict = Some(Err(CqlError { kind, message, ..error.clone() }));
                     }
@@ -137,11 +139,19 @@ async fn try_password(
         None if answer.opcode == ResponseOpcode::AuthSuccess => Ok(Ok(())),
         Some((code, text)) if code != BAD_CREDENTIALS || is_role_unreadable(text) => {
             let message = format!("the node can't check a CQL login now (error {code:#06x})");
-            Err(cql_error(CqlErrorKind::Refused, message, "are the replicas of system_auth up?"))
+            Err(cql_error(
+                CqlErrorKind::Refused,
+                message,
+                "check that the replicas of system_auth are up",
+            ))
         }
         _ => {
-            let message = format!("the CQL login of {user} was refused, and isn't tried again");
-            Ok(Err(cql_error(CqlErrorKind::Unauthorised, message, "are role and password right?")))
+            let message = format!("the CQL login of {user} was refused; not trying again");
+            Ok(Err(cql_error(
+                CqlErrorKind::Unauthorised,
+                message,
+                "check the role name and the password",
+            )))
         }
     }
 }

@@ -57,7 +57,7 @@ impl CqlSession {
                 }
             }
         }
-        Err(unreadable(format!("the rows of {from} don't end")))
+        Err(unreadable(format!("{from} returns too many pages")))
     }
 
     /// Selects these columns of the node's row in `system.local`.

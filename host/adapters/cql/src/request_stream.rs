@@ -107,7 +107,7 @@ impl CqlWire {
 }
 
 fn closed_locally() -> CqlError {
-    cql_error(CqlErrorKind::Closed, "the CQL connection was closed here", "")
+    cql_error(CqlErrorKind::Closed, "quorate closed the CQL connection", "")
 }
 
 async fn read_frames(
@@ -130,7 +130,7 @@ async fn read_frames(
         }
         events += 1;
         if events > FLOOD {
-            return Err(unreadable(format!("more than {FLOOD} events came in a second")));
+            return Err(unreadable(format!("more than {FLOOD} events in one second")));
         }
         let event = ServerEvent::decode(&frame.expect_body(ResponseOpcode::Event)?);
         if let (Some(event), Some(readers)) = (event, &*readers.borrow()) {
@@ -150,7 +150,7 @@ async fn send_requests(
     loop {
         let (mut request, answer) = tokio::select! {
             biased;
-            _ = answers.recv() => return Err(unreadable("an answer came to no request")),
+            _ = answers.recv() => return Err(unreadable("a response without a request")),
             request = timeout(IDLE_TIMEOUT, requests.recv()) => request.ok().flatten().ok_or_else(closed_locally)?,
         };
         request.set_stream(stream);
@@ -162,7 +162,7 @@ async fn send_requests(
         };
         let frame = timeout(limit, exchange).await.map_err(|_| timeout_error(limit))??;
         if frame.stream != stream {
-            return Err(unreadable("an answer came to another request"));
+            return Err(unreadable("a response to a different request"));
         }
         // The caller may have given up.
         let _ = answer.send((frame, sent.elapsed()));
@@ -171,6 +171,6 @@ async fn send_requests(
 }
 
 pub(crate) fn timeout_error(limit: Duration) -> CqlError {
-    let message = format!("the CQL port gives no answer within {} ms", limit.as_millis());
-    cql_error(CqlErrorKind::Unresponsive, message, "--cql-timeout gives it longer")
+    let message = format!("the CQL port did not respond within {} ms", limit.as_millis());
+    cql_error(CqlErrorKind::Unresponsive, message, "raise --cql-timeout to wait longer")
 }

@@ -37,7 +37,11 @@ impl Frame {
         match from.read_u8().await.map_err(stream_error)? {
             RESPONSE_V4 => {}
             TLS_ALERT => {
-                return Err(cql_error(CqlErrorKind::Refused, "the CQL port wants TLS", TLS_HINT));
+                return Err(cql_error(
+                    CqlErrorKind::Refused,
+                    "the CQL port requires TLS",
+                    TLS_HINT,
+                ));
             }
             0x81..=0x86 => return Err(unsupported_version()),
             other => return Err(unreadable(format!("a frame begins with {other:#04x}"))),
@@ -69,38 +73,42 @@ impl Frame {
         const INVALID: i32 = 0x2200;
         Err(match self.as_error() {
             None if self.opcode == opcode => return Ok(self.body),
-            None => unreadable(format!("{:?} came instead of {opcode:?}", self.opcode)),
+            None => unreadable(format!("expected {opcode:?}, got {:?}", self.opcode)),
             Some((PROTOCOL_ERROR, text)) if text.contains("version") => unsupported_version(),
             Some((UNAUTHORIZED, text)) => {
                 cql_error(CqlErrorKind::Unsupported, sanitize(text), GRANT_HINT)
             }
             Some((INVALID, text)) => cql_error(CqlErrorKind::Unsupported, sanitize(text), ""),
             Some((code, text)) => {
-                let message =
-                    format!("the CQL port answers with error {code:#06x}: {}", sanitize(text));
+                let message = format!("CQL error {code:#06x}: {}", sanitize(text));
                 cql_error(CqlErrorKind::Refused, message, "")
             }
         })
     }
 }
 
-pub(crate) const TLS_HINT: &str = "a port with client encryption needs --cql-tls or --cql-ca FILE";
+pub(crate) const TLS_HINT: &str =
+    "if the node uses client encryption, add --cql-tls or --cql-ca FILE";
 
-const GRANT_HINT: &str = "GRANT SELECT on the tables of system_views that docs/cql.md lists";
+const GRANT_HINT: &str = "GRANT SELECT on the system_views tables listed in docs/reference/cql.md";
 
 fn check_length(length: u32) -> Result<usize, CqlError> {
     match length <= MAX_BODY_BYTES {
         true => Ok(length as usize),
-        false => {
-            Err(unreadable(format!("a frame has {length} bytes, {MAX_BODY_BYTES} are the most")))
-        }
+        false => Err(unreadable(format!(
+            "a frame has {length} bytes, and the maximum is {MAX_BODY_BYTES}"
+        ))),
     }
 }
 
 fn unsupported_version() -> CqlError {
     let message =
-        "the CQL port doesn't speak version 4 of the protocol, and quorate speaks no other";
-    cql_error(CqlErrorKind::Refused, message, "set native_transport_allow_older_protocols: true")
+        "the node does not accept CQL protocol version 4, the only one that quorate supports";
+    cql_error(
+        CqlErrorKind::Refused,
+        message,
+        "set native_transport_allow_older_protocols: true in cassandra.yaml",
+    )
 }
 
 /// Converts an I/O error of the stream. Under TLS 1.3 a node refuses a client's certificate only
@@ -109,8 +117,9 @@ pub(crate) fn stream_error(cause: io::Error) -> CqlError {
     match cause.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(refusal) => cql_error(
             CqlErrorKind::Refused,
-            format!("the CQL port ended TLS: {refusal}"),
-            "a node with require_client_auth needs --cql-cert and --cql-key that it trusts",
+            format!("the CQL port closed the TLS session: {refusal}"),
+            "if the node sets require_client_auth, add --cql-cert and --cql-key with a \
+             certificate that it trusts",
         ),
         None => cql_error(CqlErrorKind::Closed, "the CQL connection ended", ""),
     }

@@ -38,7 +38,7 @@ pub(crate) struct ResultPage<const N: usize> {
 
 impl<const N: usize> ResultPage<N> {
     pub(crate) fn read(body: &Bytes) -> Result<Self, CqlError> {
-        Self::decode(body).ok_or_else(|| unreadable("the rows aren't those that were asked for"))
+        Self::decode(body).ok_or_else(|| unreadable("the rows do not match the query"))
     }
 
     fn decode(body: &Bytes) -> Option<Self> {

@@ -54,7 +54,7 @@ impl ClientTls {
             None => config.with_no_client_auth(),
             Some((certificate, path)) => config
                 .with_client_auth_cert(read_certificates(certificate)?, read_key(path)?)
-                .map_err(|error| format!("--cql-key doesn't fit --cql-cert: {error}"))?,
+                .map_err(|error| format!("--cql-key does not match --cql-cert: {error}"))?,
         };
         Ok(Self { connector: Arc::new(config).into(), checks_names })
     }
@@ -68,8 +68,12 @@ impl ClientTls {
         let valid = names.iter().filter_map(|name| ServerName::try_from(name.clone()).ok());
         let valid: Vec<ServerName<'static>> = valid.collect();
         let unnamed = || {
-            let message = format!("the node's certificate doesn't name {}", names.join(" or "));
-            cql_error(CqlErrorKind::Refused, message, "--cql-verify ca checks only who signed it")
+            let message = format!("the node's certificate is not valid for {}", names.join(" or "));
+            cql_error(
+                CqlErrorKind::Refused,
+                message,
+                "use --cql-verify ca to check only who signed it",
+            )
         };
         let first = valid.first().ok_or_else(unnamed)?.clone();
         let stream = self.connector.connect(first, stream).await.map_err(handshake_error)?;
@@ -85,29 +89,28 @@ impl ClientTls {
 
 fn handshake_error(cause: io::Error) -> CqlError {
     use CertificateError::{BadSignature, ExpiredContext, NotValidYetContext, UnknownIssuer};
-    let plain = "a port without client encryption needs no --cql-tls and no --cql-ca";
+    let plain = "if the node does not use client encryption, remove --cql-tls and --cql-ca";
     let (what, hint) = match cause.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(rustls::Error::InvalidCertificate(why)) => match why {
             ExpiredContext { .. } => ("has expired".into(), "renew the certificate"),
-            NotValidYetContext { .. } => {
-                ("isn't valid yet".into(), "is this machine's clock right?")
-            }
-            UnknownIssuer | BadSignature => {
-                ("is signed by nobody who is trusted".into(), "--cql-ca names the authority")
-            }
+            NotValidYetContext { .. } => ("isn't valid yet".into(), "check this machine's clock"),
+            UnknownIssuer | BadSignature => (
+                "is not signed by a trusted CA".into(),
+                "pass the CA certificate with --cql-ca FILE",
+            ),
             other => (
-                format!("is refused: {}", sanitize(&other.to_string())),
-                "it has to be of X.509 version 3, and no authority's own",
+                format!("is invalid: {}", sanitize(&other.to_string())),
+                "use an X.509 version 3 certificate that is not a CA certificate",
             ),
         },
         Some(rustls::Error::InvalidMessage(_)) => {
-            return cql_error(CqlErrorKind::Refused, "the CQL port speaks no TLS", plain);
+            return cql_error(CqlErrorKind::Refused, "the CQL port does not use TLS", plain);
         }
         Some(_) => return crate::response_frame::stream_error(cause),
         None => {
             return cql_error(
                 CqlErrorKind::Closed,
-                "the CQL port closed in the TLS handshake",
+                "the CQL port closed the connection during the TLS handshake",
                 plain,
             );
         }
@@ -117,12 +120,12 @@ fn handshake_error(cause: io::Error) -> CqlError {
 
 fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let name = path.display();
-    let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
+    let bytes = std::fs::read(path).map_err(|error| format!("cannot read {name}: {error}"))?;
     let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&bytes).collect();
     read.ok().filter(|read| !read.is_empty()).ok_or_else(|| {
         format!(
-            "{name} holds no certificate in PEM; `keytool -list -rfc -keystore {name}` prints \
-             those of a Java keystore"
+            "{name} contains no PEM certificate; if it is a Java keystore, export it with \
+             `keytool -list -rfc -keystore {name}`"
         )
     })
 }
@@ -130,9 +133,9 @@ fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String
 /// Reads a private key. The parser's error is dropped, because it may quote the key.
 fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, String> {
     let name = path.display();
-    let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
+    let bytes = std::fs::read(path).map_err(|error| format!("cannot read {name}: {error}"))?;
     PrivateKeyDer::from_pem_slice(&zeroize::Zeroizing::new(bytes)).map_err(|_| {
-        format!("{name} holds no unencrypted key in PEM; `openssl pkey -in {name}` decrypts one")
+        format!("{name} contains no unencrypted PEM key; decrypt it with `openssl pkey -in {name}`")
     })
 }
 

@@ -29,10 +29,12 @@ impl ClusterTables {
         let [name, partitioner, release] = session.select_local(columns).await?;
         let release = required(release.text(), "release_version")?;
         if session.is_scylla {
-            return Ok(Err("Scylla may place replicas by tablets".into()));
+            return Ok(Err("ScyllaDB may place replicas by tablets".into()));
         }
         if is_release_before(release, (3, 0)) || !is_release_before(release, (5, 1)) {
-            return Ok(Err(format!("quorate doesn't know the tables of release {release}")));
+            return Ok(Err(format!(
+                "quorate does not know the system tables of Cassandra {release}"
+            )));
         }
         Ok(Ok(Self {
             name: ClusterName::new(required(name.text(), "cluster_name")?),
@@ -60,7 +62,7 @@ impl ClusterTables {
         let up: BTreeSet<Address> = up.map(|row| row.address).collect();
         let schema_versions = restrict_to(&self.schema.versions, &up);
         if !schema_versions.values().any(|nodes| nodes.len() == up.len()) {
-            return Err("the tables show no schema version that all nodes have".into());
+            return Err("the system tables show no schema version that all nodes share".into());
         }
         let description = ClusterDescription {
             name: self.name.clone(),
@@ -82,7 +84,7 @@ impl ClusterTables {
         let (address, mode) = (row.address, row.status.mode);
         if mode != NodeMode::Normal {
             return Err(format!(
-                "{address} is {}, and CQL doesn't tell which ranges move",
+                "{address} is {}, and CQL does not report which ranges are moving",
                 row.status
             ));
         }
@@ -91,7 +93,9 @@ impl ClusterTables {
         let tokens = known
             .and_then(|(_, cell)| sorted_tokens(cell, partitioner))
             .filter(|tokens| only.is_none_or(|only| only == *tokens))
-            .ok_or_else(|| format!("the tables don't show {address} as nodetool status does"))?;
+            .ok_or_else(|| {
+                format!("the system tables and nodetool status disagree about {address}")
+            })?;
         Ok(tokens.into_iter().map(|token| OwnedToken { address, mode, token }).collect())
     }
 }
@@ -133,10 +137,11 @@ pub(crate) fn differences(host: &str, owners: &TokenOwners, map: &Topology) -> T
         ghosts().filter(|ghost| table_tokens(*ghost).is_some_and(|tokens| !tokens.is_empty()));
     TopologyDifferences {
         ghosts: summarize(ghosts()).map(|all| {
-            format!("system.peers of {host} has ghosts, which drivers may try to reach: {all}")
+            format!("system.peers of {host} has stale peers, which drivers may try to reach: {all}")
         }),
-        tokens: summarize(other.map(|(node, _)| node.address).chain(owning))
-            .map(|all| format!("the tables of {host} differ from the ring in the tokens of {all}")),
+        tokens: summarize(other.map(|(node, _)| node.address).chain(owning)).map(|all| {
+            format!("the system tables of {host} disagree with the ring about the tokens of {all}")
+        }),
     }
 }
 

@@ -32,7 +32,7 @@ pub enum NodetoolError {
         cause: Option<FailureCause>,
     },
     /// Unknown output precedes the answer.
-    #[error("{}: the node prints `{line}` before the answer of {}", invocation.host, invocation.command)]
+    #[error("{}: unexpected line `{line}` before the output of {}", invocation.host, invocation.command)]
     Noise {
         /// The failed call.
         invocation: Box<Invocation>,
@@ -87,19 +87,19 @@ impl NodetoolError {
                 error_hints::for_cause(invocation, *cause)
             }
             Self::Failed { invocation, .. } => {
-                format!("see what it says: {}", invocation.manual_command)
+                format!("to see the full error, run: {}", invocation.manual_command)
             }
             Self::Noise { invocation, .. } => format!(
-                "nothing but the answer may come on standard output: quiet what prints it there (the login's \
-                 profile, a wrapper, JVM options), or --nodetool names the program behind it; see it: {}",
+                "silence whatever prints this to standard output (the login profile, a wrapper, \
+                 JVM options), or point --nodetool at the real program; to reproduce: {}",
                 invocation.manual_command
             ),
             Self::Unreadable { invocation, unread, .. } => {
                 error_hints::for_unreadable(invocation, *unread)
             }
             Self::NotText { invocation, .. } => format!(
-                "it must print UTF-8: --jmx-args '-Dfile.encoding=UTF-8 -Dstdout.encoding=UTF-8', or a UTF-8 locale \
-                 there; see it: {}",
+                "make nodetool print UTF-8: add --jmx-args '-Dfile.encoding=UTF-8 \
+                 -Dstdout.encoding=UTF-8', or set a UTF-8 locale on the node; to reproduce: {}",
                 invocation.manual_command
             ),
         }

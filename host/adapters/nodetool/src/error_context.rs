@@ -62,7 +62,7 @@ impl Invocation {
 
     /// Returns the hint for a call that timed out.
     pub(crate) fn timeout_hint(&self) -> String {
-        format!("see what keeps it: {}; --nodetool-timeout gives it longer", self.manual_command)
+        format!("raise --nodetool-timeout, or find out why this is slow: {}", self.manual_command)
     }
 
     /// Returns the subcommand, such as `status`, or `cqlsh`.

@@ -7,16 +7,17 @@ pub(crate) fn for_missing_program(invocation: &Invocation, word: &str) -> String
     let version = &invocation.version_command;
     let must = match version.strip_prefix("ssh ") {
         Some(_) => {
-            format!("make it findable for a login that isn't interactive: `{version}` must work")
+            format!("add it to the PATH of non-interactive logins: `{version}` must work")
         }
-        None => format!("make it findable here: `{version}` must work"),
+        None => format!("add it to the PATH on this machine: `{version}` must work"),
     };
     match invocation.program.as_slice() {
         _ if invocation.command == "cqlsh" => must,
-        [first, ..] if first == word => format!("name it with --nodetool PATH, or {must}"),
+        [first, ..] if first == word => format!("pass its path with --nodetool PATH, or {must}"),
         [first, ..] if invocation.program.iter().any(|known| known == word) => {
             format!(
-                "is {word} there, and executable, where {first} looks for it? `{version}` must work"
+                "check that {word} exists and is executable where {first} looks for it: \
+                 `{version}` must work"
             )
         }
         _ => format!("`{version}` must work"),
@@ -28,35 +29,44 @@ pub(crate) fn for_unreadable(invocation: &Invocation, kind: UnreadableKind) -> S
     let Invocation { command, manual_command, version_command, .. } = invocation;
     match kind {
         UnreadableKind::Empty => format!(
-            "it printed nothing, and no error: does a wrapper keep its output back? see it: {manual_command}"
+            "nodetool printed no output and no error: check if a wrapper hides its output; to \
+             reproduce: {manual_command}"
         ),
         UnreadableKind::Truncated => {
             format!(
-                "the answer ends too early: try again, and see whether it is whole: {manual_command}"
+                "the output is truncated: try again, and check that it is complete: \
+                 {manual_command}"
             )
         }
         UnreadableKind::WebPage => format!(
-            "that is a page of a web server or a proxy, not nodetool's answer: what does --nodetool run there? {manual_command}"
+            "this is a page from a web server or proxy, not nodetool output: check what \
+             --nodetool runs: {manual_command}"
         ),
         UnreadableKind::Unrelated => {
-            format!("that is no answer of {command}: what runs there? see it: {manual_command}")
+            format!(
+                "this is not the output of {command}: check what runs on the node: \
+                 {manual_command}"
+            )
         }
         UnreadableKind::UnknownFormat => {
-            format!("this version reads Cassandra 3.0 to 5.0; which one is it? {version_command}")
+            format!(
+                "quorate supports Cassandra 3.0 to 5.0; check the node's version: \
+                 {version_command}"
+            )
         }
     }
 }
 
 /// Returns the hint for a failure with a known cause.
 pub(crate) fn for_cause(invocation: &Invocation, cause: FailureCause) -> String {
-    let see = |text: &str| format!("{text}; see it: {}", invocation.manual_command);
+    let see = |text: &str| format!("{text}; to reproduce: {}", invocation.manual_command);
     match (cause, &invocation.user) {
         (FailureCause::Login, Some(user)) => format!(
-            "is {user} right, and its password? --jmx-username, --jmx-password-file (a file here), \
-             --jmx-passwordfile (one on the nodes)"
+            "check the JMX user {user} and its password: --jmx-username, --jmx-password-file (a \
+             local file), --jmx-passwordfile (a file on the nodes)"
         ),
         (FailureCause::UnreadableFile, None) => {
-            format!("see what it says: {}", invocation.manual_command)
+            format!("to see the full error, run: {}", invocation.manual_command)
         }
         (
             FailureCause::ConnectionBroken
@@ -73,36 +83,43 @@ pub(crate) fn for_cause(invocation: &Invocation, cause: FailureCause) -> String 
 fn jmx_hint(cause: FailureCause) -> &'static str {
     match cause {
         FailureCause::Login => {
-            "its JMX wants a login: --jmx-username NAME asks for the password, --jmx-password-file FILE reads it"
+            "JMX requires a login: add --jmx-username NAME, then type the password or pass \
+             --jmx-password-file FILE"
         }
         FailureCause::AccessDenied => {
-            "give the role readwrite in the node's jmxremote.access, or another one in --jmx-username"
+            "give the role readwrite in the node's jmxremote.access, or use another role with \
+             --jmx-username"
         }
         FailureCause::ConnectionRefused => {
-            "Cassandra isn't running there, or its JMX listens elsewhere: --jmx-port PORT, --jmx-args '-h ADDRESS'"
+            "check that Cassandra is running on the node; if JMX listens elsewhere, set \
+             --jmx-port PORT or --jmx-args '-h ADDRESS'"
         }
-        FailureCause::Starting => "Cassandra is still starting there: try again in a moment",
+        FailureCause::Starting => "Cassandra is still starting on the node: try again in a moment",
         FailureCause::RmiUrl => {
-            "newer Javas read such addresses strictly: --jmx-args '-Dcom.sun.jndi.rmiURLParsing=legacy' \
-             (Cassandra 3.0.27, 3.11.13, 4.0.4 and 4.1 are the first that need no flag: CASSANDRA-17581)"
+            "newer Java versions reject this address: add --jmx-args \
+             '-Dcom.sun.jndi.rmiURLParsing=legacy' (fixed in Cassandra 3.0.27, 3.11.13, 4.0.4 and \
+             4.1: CASSANDRA-17581)"
         }
         FailureCause::ConnectionBroken => {
-            "something lets it wait or cuts it off: a firewall, another program on that port (--jmx-port), a \
-             Cassandra that hangs"
+            "the JMX connection hangs or is dropped: check for a firewall, another program on \
+             that port (--jmx-port), or a hung Cassandra"
         }
         FailureCause::Tls => {
-            "its JMX speaks TLS: --jmx-args --ssl, with the stores in ~/.cassandra/nodetool-ssl.properties of \
-             whoever runs nodetool"
+            "JMX requires TLS: add --jmx-args --ssl, and list the stores in \
+             ~/.cassandra/nodetool-ssl.properties of the user who runs nodetool"
         }
         FailureCause::UnknownHost => {
-            "a name isn't known where nodetool runs: add it to /etc/hosts there, or give an address: \
-             --jmx-args '-h ADDRESS'"
+            "nodetool cannot resolve a host name: add it to /etc/hosts where nodetool runs, or \
+             pass an address with --jmx-args '-h ADDRESS'"
         }
         FailureCause::UnreadableFile => {
-            "the password's file must be there for nodetool, and readable: --jmx-passwordfile names one where \
-             nodetool runs (inside the container, for its user), --jmx-password-file one here"
+            "make sure that nodetool can read the password file: --jmx-passwordfile is a path \
+             where nodetool runs (inside the container, readable by its user), \
+             --jmx-password-file is a local path"
         }
-        FailureCause::Usage => "does its nodetool know every word of --jmx-args?",
+        FailureCause::Usage => {
+            "check that the node's nodetool accepts every argument in --jmx-args"
+        }
         FailureCause::NoJava
         | FailureCause::WrongJava
         | FailureCause::JvmOption
@@ -123,42 +140,49 @@ fn jmx_hint(cause: FailureCause) -> &'static str {
 fn launcher_hint(cause: FailureCause) -> &'static str {
     match cause {
         FailureCause::NoJava => {
-            "a login that isn't interactive finds no Java: --nodetool 'env JAVA_HOME=PATH nodetool', or JAVA_HOME \
-             in the node's cassandra.in.sh"
+            "non-interactive logins cannot find Java: use --nodetool 'env JAVA_HOME=PATH \
+             nodetool', or set JAVA_HOME in the node's cassandra.in.sh"
         }
         FailureCause::WrongJava => {
-            "it runs under a Java that its Cassandra isn't made for: --nodetool 'env JAVA_HOME=PATH nodetool' \
-             names another"
+            "this Cassandra does not support this Java version: choose another with --nodetool \
+             'env JAVA_HOME=PATH nodetool'"
         }
         FailureCause::JvmOption => {
-            "its Java can't take an option: look at JAVA_TOOL_OPTIONS, jvm-clients.options and cassandra-env.sh \
-             there, and at --jmx-args"
+            "Java rejects an option: check --jmx-args, and JAVA_TOOL_OPTIONS, jvm-clients.options \
+             and cassandra-env.sh on the node"
         }
-        FailureCause::NoMemory => "there is no memory left for another JVM: make some free there",
+        FailureCause::NoMemory => "not enough memory for another JVM: free some memory on the node",
         FailureCause::SmallHeap => {
-            "its heap is too small: --nodetool 'env MAX_HEAP_SIZE=512M nodetool' gives it more"
+            "nodetool's heap is too small: raise it with --nodetool 'env MAX_HEAP_SIZE=512M \
+             nodetool'"
         }
         FailureCause::NoClasses => {
-            "is that a whole Cassandra? CASSANDRA_HOME and CASSANDRA_CONF say where (--nodetool 'env \
-             CASSANDRA_HOME=PATH nodetool')"
+            "check that the Cassandra installation is complete, and that CASSANDRA_HOME and \
+             CASSANDRA_CONF point to it (--nodetool 'env CASSANDRA_HOME=PATH nodetool')"
         }
         FailureCause::NeedsRoot => {
-            "--sudo runs everything on the nodes as root, --nodetool 'sudo nodetool' nodetool alone"
+            "add --sudo to run everything on the nodes as root, or --nodetool 'sudo nodetool' for \
+             nodetool only"
         }
         FailureCause::Sudo => {
-            "let the login do that without a password: NOPASSWD in sudoers (visudo on the node)"
+            "allow the SSH user to run it without a password: add NOPASSWD to sudoers (run visudo \
+             on the node)"
         }
-        FailureCause::NeedsTerminal => "leave -t out of --nodetool: nodetool has no terminal",
+        FailureCause::NeedsTerminal => {
+            "remove -t from --nodetool: nodetool runs without a terminal"
+        }
         FailureCause::NoContainer => {
-            "is it called so on every node? --nodetool names the container; `docker ps` lists them there"
+            "check that the container in --nodetool has this name on every node: run `docker ps` \
+             there"
         }
-        FailureCause::ContainerStopped => "the container of --nodetool doesn't run: start it",
+        FailureCause::ContainerStopped => "the container in --nodetool is not running: start it",
         FailureCause::DaemonDenied => {
-            "the login may not do that: --nodetool 'sudo docker exec …', --sudo, or make it a member of the group \
-             docker"
+            "the SSH user lacks permission: use --nodetool 'sudo docker exec …' or --sudo, or add \
+             the user to the docker group"
         }
         FailureCause::NoDaemon => {
-            "does it run there, and listen where the login looks for it (DOCKER_HOST)?"
+            "check that the Docker daemon is running on the node, and that DOCKER_HOST points to \
+             it"
         }
         // [`jmx_hint`] handles these.
         FailureCause::Login
@@ -170,6 +194,6 @@ fn launcher_hint(cause: FailureCause) -> &'static str {
         | FailureCause::Tls
         | FailureCause::UnknownHost
         | FailureCause::UnreadableFile
-        | FailureCause::Usage => "see what it says",
+        | FailureCause::Usage => "read nodetool's full error",
     }
 }

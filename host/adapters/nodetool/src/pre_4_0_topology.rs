@@ -55,8 +55,8 @@ pub(crate) async fn describe_legacy(
                 legacy.unknown_keyspaces.clear();
             }
             Err(why) => legacy.notes.push(format!(
-                "{release} doesn't tell how keyspaces are replicated, and cqlsh doesn't either ({why}): it is \
-                 read off their ranges, one keyspace after the other"
+                "Cassandra {release} does not report the replication of keyspaces, and cqlsh \
+                 failed too ({why}); inferring it from each keyspace's ranges"
             )),
         }
     }
@@ -88,7 +88,9 @@ pub(crate) fn require_legacy_release(
         command: "nodetool describecluster".into(),
         line_number: 0,
         line: None,
-        expected: format!("the keyspaces, which {release} prints (is the output cut?)"),
+        expected: format!(
+            "the keyspaces, which Cassandra {release} prints (is the output truncated?)"
+        ),
     };
     Err(nodetool.truncated_error(target, &["describecluster"], error))
 }
@@ -151,10 +153,10 @@ async fn keyspaces_from_cqlsh(
     let known: BTreeSet<&HostId> =
         members.iter().filter_map(|member| member.host_id.as_ref()).collect();
     if !known.contains(&response.host_id) {
-        return Err(format!("it asked {}, a node of another cluster", response.host_id));
+        return Err(format!("it connected to {}, a node of another cluster", response.host_id));
     }
     if !cluster.schema_versions.contains_key(&response.schema_version) {
-        return Err("it tells of another schema version".into());
+        return Err("it reported a different schema version".into());
     }
     Ok(response.keyspaces)
 }

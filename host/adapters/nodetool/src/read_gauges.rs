@@ -28,8 +28,8 @@ pub(crate) async fn measure(
         Gauge::Latency => {
             return Err(ClusterError {
                 kind: ClusterErrorKind::Failed,
-                message: format!("{}: only CQL tells a node's latency", node.host),
-                hint: "`quorate health --via cql` shows what keeps CQL from answering".into(),
+                message: format!("{}: latency can only be measured over CQL", node.host),
+                hint: "run `quorate health --via cql` to see why CQL does not work".into(),
             });
         }
     })

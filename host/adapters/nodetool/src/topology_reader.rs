@@ -44,16 +44,16 @@ impl From<TopologyReadError> for ClusterError {
                 error: TopologyError::UnknownReplication(keyspace),
                 ..
             } => {
-                format!("say it: --rf {keyspace}:DC=N,DC=N")
+                format!("give the replication with --rf {keyspace}:DC=N,DC=N")
             }
             TopologyReadError::Topology {
                 error:
                     TopologyError::GivenFactorMismatch { .. }
                     | TopologyError::GivenReplicationMismatch { .. },
                 ..
-            } => "correct --rf, or leave it out".into(),
+            } => "correct or remove --rf".into(),
             TopologyReadError::Topology { manual_command, .. } => {
-                format!("look at it: {manual_command}")
+                format!("check the output of: {manual_command}")
             }
         };
         Self { kind: ClusterErrorKind::Unusable, message, hint }

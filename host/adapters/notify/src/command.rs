@@ -61,7 +61,10 @@ impl CommandReceiver {
         self.run_in(directory, message).await.map_err(|why| match missing {
             None => why,
             Some(missing) => {
-                format!("{why} (it ran in /, since there is no {} here)", missing.display())
+                format!(
+                    "{why} (it ran in /, because {} does not exist on this machine)",
+                    missing.display()
+                )
             }
         })
     }
@@ -80,7 +83,7 @@ impl CommandReceiver {
             // killed.
             .process_group(0)
             .spawn()
-            .map_err(|error| format!("sh can't be started: {error}"))?;
+            .map_err(|error| format!("cannot start sh: {error}"))?;
         let (stdin, stderr) = (child.stdin.take(), child.stderr.take());
         let mut group = ProcessGroup(child);
         let (json, mut stderr_tail) = (format!("{}\n", message.json), Vec::new());
@@ -110,7 +113,7 @@ impl CommandReceiver {
             Err(_) => {
                 group.terminate().await;
                 let limit = self.timeout.as_secs();
-                Err(format!("it was ended after {limit} s{}", last_line(&stderr_tail)))
+                Err(format!("it timed out after {limit} s{}", last_line(&stderr_tail)))
             }
         }
     }

@@ -51,7 +51,8 @@ impl WebhookReceiver {
                     // over.
                     if !fs::metadata(path)?.is_file() {
                         return Err(io::Error::other(
-                            "it is no regular file, and is read whenever there is something to tell",
+                            "it must be a regular file, because it is read again for each \
+                             notification",
                         ));
                     }
                     let mut text = String::new();
@@ -77,9 +78,9 @@ impl WebhookReceiver {
         match response.status().as_u16() {
             200..=299 => Ok(()),
             status @ 300..=399 => {
-                Err(format!("status {status}: it leads to another address, which has to be named"))
+                Err(format!("HTTP status {status}: redirects are not followed; use the final URL"))
             }
-            status => Err(format!("status {status}")),
+            status => Err(format!("HTTP status {status}")),
         }
     }
 }
@@ -118,13 +119,13 @@ fn describe_error(error: &Error, limit: Duration) -> String {
         Error::Timeout(_) => format!("no answer within {} s", limit.as_secs()),
         Error::Io(error) => error.to_string(),
         Error::Rustls(error) => error.to_string(),
-        Error::HostNotFound => "its host's name has no address".into(),
-        Error::ConnectionFailed => "no connection".into(),
-        Error::Protocol(_) => "its answer isn't HTTP".into(),
+        Error::HostNotFound => "cannot resolve the host name".into(),
+        Error::ConnectionFailed => "cannot connect".into(),
+        Error::Protocol(_) => "the response is not HTTP".into(),
         Error::InvalidProxyUrl | Error::ConnectProxyFailed(_) => {
-            "the proxy that the environment names can't be used".into()
+            "cannot use the proxy that is set in the environment".into()
         }
-        _ => "the address, or its answer, can't be used".into(),
+        _ => "the URL or the response is invalid".into(),
     }
 }
 

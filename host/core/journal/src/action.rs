@@ -28,7 +28,8 @@ impl TryFrom<String> for Nonce {
     fn try_from(text: String) -> Result<Self, String> {
         let digits = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let bits = u64::from_str_radix(&text, 16).ok().filter(|_| digits);
-        bits.map(Self).ok_or_else(|| format!("{text:?} isn't a nonce: 16 hexadecimal digits"))
+        bits.map(Self)
+            .ok_or_else(|| format!("invalid nonce {text:?}: expected 16 hexadecimal digits"))
     }
 }
 

@@ -224,7 +224,7 @@ pub enum CallError {
         why: String,
     },
     /// It is unknown whether the action ran.
-    #[error("lost: {0}")]
+    #[error("result unknown: {0}")]
     Lost(String),
     /// Anything else.
     #[error("{message}")]
@@ -294,7 +294,7 @@ impl fmt::Display for CallRequest {
             Self::Job(JobCall::Claim(claim)) => {
                 write!(f, "claim {}", claim.nodes.join(" ").escape_debug())
             }
-            Self::Job(JobCall::Release(ms)) => write!(f, "release, with a rest of {ms} ms"),
+            Self::Job(JobCall::Release(ms)) => write!(f, "release, then rest for {ms} ms"),
             Self::Job(JobCall::Tunables) => f.write_str("tunables"),
             Self::Refresh(node) => write!(f, "refresh {node}"),
             Self::Topology => f.write_str("topology"),
@@ -310,7 +310,7 @@ impl fmt::Display for CallAnswer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Act(Ok(outcome)) => write!(f, "{}", outcome.exit),
-            Self::Wait(Ok(result)) => write!(f, "so after {} ms", result.waited_ms),
+            Self::Wait(Ok(result)) => write!(f, "met after {} ms", result.waited_ms),
             Self::Refresh(Ok(facts)) => {
                 let version = facts.version.as_deref().unwrap_or("an unknown version");
                 write!(f, "{}, {version}, at {}", facts.state.0, facts.address)

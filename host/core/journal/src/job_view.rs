@@ -90,14 +90,15 @@ pub struct JobMessage {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FoldError {
     /// The first record isn't `created`.
-    #[error("the journal doesn't begin with the job's creation")]
+    #[error("invalid journal: the first record is not the job's creation")]
     NotCreated,
     /// A second `created`.
-    #[error("the journal holds a second creation")]
+    #[error("invalid journal: the job is created twice")]
     CreatedTwice,
     /// Written by another version.
     #[error(
-        "the journal has format {0}, this version reads {OLDEST} to {FORMAT}: {whose} quorate wrote it",
+        "the journal has format {0}, but this version reads formats {OLDEST} to {FORMAT}: {whose} \
+         quorate wrote it",
         whose = age_of(*.0)
     )]
     Format(u32),
@@ -105,7 +106,7 @@ pub enum FoldError {
     #[error(transparent)]
     Job(#[from] JobError),
     /// The journal holds an illegal transition.
-    #[error("the journal tells what can't be: {0}")]
+    #[error("inconsistent journal: {0}")]
     Illegal(#[from] IllegalTransition),
 }
 
@@ -209,7 +210,7 @@ impl JobView {
                 self.roster.moved_addresses.insert(*node, *address);
                 self.roster.set_located(*node, host);
                 let text = format!(
-                    "is reached at {host} now: its host id was told there, or a person named that host for it"
+                    "is now reached at {host}, found by its host id or given by the operator"
                 );
                 self.push_message(entry.at, Some(*node), LogLevel::Info, &text);
             }
@@ -233,8 +234,10 @@ impl JobView {
             }
             Record::Diverged { node, call, before: former_nonce, now } => {
                 self.diverged.insert(*node);
-                let text =
-                    format!("call {call} of its command was `{former_nonce}`, and is `{now}` now");
+                let text = format!(
+                    "cannot replay the plugin: call {call} was `{former_nonce}`, and is \
+                         `{now}` now"
+                );
                 self.push_message(entry.at, Some(*node), LogLevel::Error, &text);
             }
             Record::Run { .. }
@@ -257,7 +260,7 @@ impl JobView {
         self.notices.set_halted(self.job.paused().is_some() || self.job.stopping().is_some(), at);
         if let Transition::Proposed(proposed) = transition {
             for dropped in &proposed.dropped {
-                let text = format!("the strategy's answer: {dropped}");
+                let text = format!("ignored in the strategy's answer: {dropped}");
                 self.push_message(at, None, LogLevel::Warn, &text);
             }
         }
@@ -275,10 +278,13 @@ impl JobView {
             let changes = now.describe_changes(&self.roster.topology).join(", ");
             self.roster.update_topology(now);
             match changes.is_empty() {
-                true => self.push_message(at, None, LogLevel::Debug, "the cluster was read anew"),
-                false => {
-                    self.push_message(at, None, LogLevel::Warn, &format!("a new map: {changes}"))
-                }
+                true => self.push_message(at, None, LogLevel::Debug, "read the topology again"),
+                false => self.push_message(
+                    at,
+                    None,
+                    LogLevel::Warn,
+                    &format!("topology changed: {changes}"),
+                ),
             }
         }
         Ok(())

@@ -67,7 +67,7 @@ impl<T: DeserializeOwned + Clone> RecordValue<T> {
             Self::Blob(digest) => {
                 let text = blobs.get(digest.as_str()).ok_or_else(|| {
                     RecordError::unreadable(&format!(
-                        "the blob {digest}, which it names, is missing"
+                        "it refers to blob {digest}, which is missing"
                     ))
                 })?;
                 serde_json::from_str(text).map_err(|e| RecordError::unreadable(&e))

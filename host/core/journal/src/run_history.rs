@@ -61,7 +61,7 @@ pub enum HistoryError {
     #[error(transparent)]
     Record(#[from] RecordError),
     /// A call is out of sequence.
-    #[error("call {found} of node {} is told of where call {due} was due", node.0)]
+    #[error("invalid journal: node {} has call {found}, expected call {due}", node.0)]
     Gap {
         /// The node.
         node: NodeId,
@@ -220,7 +220,7 @@ impl RunHistory {
         let call = self.open_call(node, ordinal, resolve_request)?;
         let answer = answer.resolve(blobs)?;
         if !answer.matches_request(&call.request) {
-            let what = format!("`{answer}` is told as the answer to `{}`", call.request);
+            let what = format!("`{answer}` is not a valid answer to `{}`", call.request);
             return Err(RecordError::unreadable(&what).into());
         }
         call.answer = Some(answer);

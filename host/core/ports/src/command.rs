@@ -76,7 +76,7 @@ pub trait HostCalls: Send + Sync {
     fn run_action(&self, work: ActionRequest) -> BoxFuture<'_, Result<ActionOutcome, CallError>>;
     /// Reads or changes a file on the current node. A host that serves no files denies the call.
     fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
-        let reason = format!("{}: this host serves no files", call.path);
+        let reason = format!("cannot access {}: file calls are not available", call.path);
         Box::pin(std::future::ready(Err(CallError::Denied(reason))))
     }
     /// Waits for a condition of the current node.

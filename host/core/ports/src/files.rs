@@ -108,19 +108,19 @@ impl FileCall {
 
 fn check_path(text: &str) -> Result<(), CallError> {
     let is_valid = text.starts_with('/') && !text.contains(char::is_control);
-    require(is_valid, text, "path from the root without control characters")
+    require(is_valid, text, "an absolute path without control characters")
 }
 
 fn check_digest(text: &str) -> Result<(), CallError> {
     let is_valid = text.len() == 64 && text.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'));
-    require(is_valid, text, "SHA-256 in lower-case hexadecimal")
+    require(is_valid, text, "a SHA-256 in lower-case hexadecimal")
 }
 
 fn check_mode(text: &str) -> Result<(), CallError> {
     let is_valid = matches!(text.len(), 3 | 4) && text.bytes().all(|c| matches!(c, b'0'..=b'7'));
-    require(is_valid, text, "mode in octal, such as 644")
+    require(is_valid, text, "an octal mode, such as 644")
 }
 
 fn require(is_valid: bool, text: &str, what: &str) -> Result<(), CallError> {
-    if is_valid { Ok(()) } else { Err(CallError::Invalid(format!("{text:?} is no {what}"))) }
+    if is_valid { Ok(()) } else { Err(CallError::Invalid(format!("{text:?} is not {what}"))) }
 }

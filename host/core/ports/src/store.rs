@@ -19,7 +19,7 @@ pub enum StoreError {
     #[error("there is no job {0}")]
     NoSuchJob(String),
     /// More than one job id has this prefix.
-    #[error("{prefix} could be any of {}", list_newest_jobs(jobs))]
+    #[error("the job id {prefix} is ambiguous: it matches {}", list_newest_jobs(jobs))]
     Ambiguous {
         /// The requested prefix.
         prefix: String,
@@ -35,10 +35,10 @@ pub enum StoreError {
         pid: String,
     },
     /// A job with this id exists already.
-    #[error("there is a job {0} already")]
+    #[error("job {0} already exists")]
     Exists(JobId),
     /// Another process has taken over or removed the job. This process may write nothing more.
-    #[error("job {0} belongs to another process now")]
+    #[error("job {0} was taken over by another process")]
     OwnershipLost(JobId),
     /// The job's removal has started. Nothing of it runs any more.
     #[error("job {0} is being removed")]
@@ -53,7 +53,7 @@ pub enum StoreError {
         message: String,
     },
     /// A directory for a node's outputs isn't this job's.
-    #[error("{path}: it holds outputs of another job already")]
+    #[error("{path}: already contains the output of another job")]
     OutputsTaken {
         /// The directory.
         path: String,

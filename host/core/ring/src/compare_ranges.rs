@@ -23,8 +23,8 @@ impl ReplicaMismatch {
             count => format!(" (and {} more ranges)", count - 1),
         };
         format!(
-            "{keyspace}: describering shows the range ({}, {}] on {}, its tokens put it on {}{more}; \
-             both are guarded",
+            "{keyspace}: nodetool describering puts the range ({}, {}] on {}, but the tokens put \
+             it on {}{more}; the quorum check protects both",
             token(first.range.0),
             token(first.range.1),
             names(&first.described),

@@ -60,15 +60,15 @@ impl RingDispute {
     /// Returns advice for the operator.
     pub fn hint(&self) -> String {
         if self.is_ring_change {
-            return "the ring changes: wait until all show the same".into();
+            return "the ring is changing: wait until all nodes agree".into();
         }
         let whom = match self.outlier() {
             Some(outlier) => list_observers(&outlier.observers),
             None => "one of them".into(),
         };
         format!(
-            "gossip isn't complete on {whom}: wait a minute; where it stays so, run `nodetool disablegossip` and \
-             `nodetool enablegossip` on {}, which then tells everybody anew, or restart Cassandra on {whom}",
+            "gossip is incomplete on {whom}: wait a minute. If that does not help, run `nodetool \
+             disablegossip` and `nodetool enablegossip` on {}, or restart Cassandra on {whom}",
             self.member
         )
     }
@@ -146,7 +146,7 @@ fn member_dispute(observed: &[(Address, Option<&ShapeMember>)]) -> Option<RingDi
     let mut accounts: Vec<MemberAccount> = Vec::new();
     for (observer, member) in observed {
         let description =
-            member.map_or_else(|| "not at all".to_owned(), |member| facets.describe(member));
+            member.map_or_else(|| "as absent".to_owned(), |member| facets.describe(member));
         match accounts.iter_mut().find(|account| account.description == description) {
             Some(account) => account.observers.push(*observer),
             None => accounts.push(MemberAccount {

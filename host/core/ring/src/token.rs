@@ -105,7 +105,7 @@ impl<'de> Deserialize<'de> for Token {
         } else {
             Partitioner::Murmur3.parse_token(&text)
         };
-        token.ok_or_else(|| D::Error::custom(format!("`{text}` is no token")))
+        token.ok_or_else(|| D::Error::custom(format!("`{text}` is not a token")))
     }
 }
 

@@ -66,11 +66,12 @@ pub enum TopologyError {
     DuplicateHostId(HostId),
     /// Dead nodes are being replaced, and which node replaces which can't be told.
     #[error(
-        "{0} is being replaced, and which joining node takes its place isn't shown: wait until it is over"
+        "{0} is being replaced, and it is not known by which joining node: wait until the \
+         replacement has finished"
     )]
     AmbiguousReplacement(Address),
     /// `describecluster` names a node twice in one section.
-    #[error("describecluster names {address} twice among its {section}")]
+    #[error("nodetool describecluster lists {address} twice in its {section}")]
     ListedTwice {
         /// `schema versions`, `unreachable nodes` or `database versions`.
         section: &'static str,
@@ -79,8 +80,8 @@ pub enum TopologyError {
     },
     /// `status` and `describecluster` count different numbers of nodes.
     #[error(
-        "nodetool status lists {rows} nodes in data center {data_center}, describecluster counts \
-         {counted}: nodes come or go, or an output was cut"
+        "nodetool status lists {rows} nodes in data center {data_center}, but describecluster \
+         counts {counted}: nodes are joining or leaving, or the output was truncated"
     )]
     NodeCount {
         /// The data center.
@@ -92,14 +93,14 @@ pub enum TopologyError {
     },
     /// Ranges were given for a keyspace that `describecluster` shows otherwise, or not at all.
     #[error(
-        "the ranges of keyspace {0} were read, but describecluster doesn't show it so: the schema changes"
+        "the ranges of keyspace {0} do not match nodetool describecluster: the schema is changing"
     )]
     KeyspaceMismatch(KeyspaceName),
     /// The ranges of a keyspace aren't placed as a strategy whose placement is known would place
     /// them.
     #[error(
-        "how keyspace {0} is replicated can't be told from its ranges: neither NetworkTopologyStrategy nor \
-         SimpleStrategy places them so, or the ring changes"
+        "cannot infer the replication of keyspace {0}: its ranges fit neither \
+         NetworkTopologyStrategy nor SimpleStrategy, or the ring is changing"
     )]
     UnknownReplication(KeyspaceName),
     /// The operator gave a replication factor that does not match the keyspace's ranges.
@@ -117,7 +118,7 @@ pub enum TopologyError {
         shown: u32,
     },
     /// The operator gave a replication that differs from the one that the cluster reports.
-    #[error("--rf {keyspace}: the cluster says that it is replicated otherwise ({reported})")]
+    #[error("--rf {keyspace}: the cluster reports a different replication ({reported})")]
     GivenReplicationMismatch {
         /// The keyspace.
         keyspace: KeyspaceName,
@@ -126,17 +127,17 @@ pub enum TopologyError {
     },
     /// The partitioner isn't one of those whose tokens are understood.
     #[error(
-        "the partitioner {0} isn't known: Murmur3Partitioner, RandomPartitioner and \
-         ByteOrderedPartitioner are"
+        "unsupported partitioner {0}: quorate supports Murmur3Partitioner, RandomPartitioner and \
+         ByteOrderedPartitioner"
     )]
     UnknownPartitioner(String),
     /// `ring` names a node that `status` doesn't list.
-    #[error("nodetool ring names {0}, which nodetool status doesn't list: the ring changes")]
+    #[error("nodetool ring lists {0}, but nodetool status does not: the ring is changing")]
     UnknownOwner(Address),
     /// `ring` and `status` count different numbers of tokens of a node.
     #[error(
-        "nodetool status counts {counted} token{} of {address}, nodetool ring lists {listed}: the \
-         ring changes, or an output was cut",
+        "nodetool status counts {counted} token{} of {address}, but nodetool ring lists {listed}: \
+         the ring is changing, or the output was truncated",
         if *.counted == 1 { "" } else { "s" }
     )]
     TokenCount {
@@ -151,7 +152,7 @@ pub enum TopologyError {
     #[error("nodetool ring lists the token {0} twice")]
     DuplicateToken(Token),
     /// `describering` names a node that `status` doesn't list.
-    #[error("describering {keyspace} names {endpoint}, which nodetool status doesn't list")]
+    #[error("nodetool describering {keyspace} lists {endpoint}, but nodetool status does not")]
     UnknownEndpoint {
         /// The keyspace asked for.
         keyspace: KeyspaceName,
@@ -160,8 +161,8 @@ pub enum TopologyError {
     },
     /// `describering` shows a range whose end is no node's token.
     #[error(
-        "describering {keyspace} shows a range that ends at {end}, which is no token of the ring: \
-         the ring changes"
+        "nodetool describering {keyspace} shows a range that ends at {end}, which is not a token \
+         of the ring: the ring is changing"
     )]
     UnknownRange {
         /// The keyspace asked for.

@@ -11,9 +11,9 @@ impl Topology {
             let before = earlier.nodes.get(index).filter(|_| !earlier.gone.contains(&id));
             let name = node.address;
             let doing = match node.status.mode {
-                NodeMode::Joining => "joins",
-                NodeMode::Leaving => "leaves",
-                NodeMode::Moving => "moves",
+                NodeMode::Joining => "is joining",
+                NodeMode::Leaving => "is leaving",
+                NodeMode::Moving => "is moving",
                 NodeMode::Normal => "is a normal node",
                 NodeMode::Stopped | NodeMode::Unknown => "is in an unknown state",
             };
@@ -23,27 +23,27 @@ impl Topology {
                         changes.push(format!("{name} left the cluster"));
                     }
                 }
-                None => changes.push(format!("{name} is new, it {doing}")),
+                None => changes.push(format!("{name} is new and {doing}")),
                 Some(before) => {
                     if before.address != name {
-                        changes.push(format!("{} has the address {name} now", before.address));
+                        changes.push(format!("{} changed its address to {name}", before.address));
                     }
                     if before.status.mode != node.status.mode {
                         changes.push(format!("{name} {doing}"));
                     }
                     if (&before.data_center, &before.rack) != (&node.data_center, &node.rack) {
                         let (dc, rack) = (&node.data_center, &node.rack);
-                        changes.push(format!("{name} is in rack {rack} of {dc} now"));
+                        changes.push(format!("{name} is now in rack {rack} of {dc}"));
                     }
                 }
             }
         }
         changes.extend(self.keyspace_changes(earlier));
         if changes.is_empty() && self.ring != earlier.ring {
-            changes.push("tokens have other owners".into());
+            changes.push("token ownership changed".into());
         }
         if changes.is_empty() {
-            changes.push("the schema has another version, its keyspaces are the same".into());
+            changes.push("the schema version changed, but the keyspaces did not".into());
         }
         changes
     }
@@ -58,7 +58,7 @@ impl Topology {
             match before.get(name) {
                 None => changes.push(format!("keyspace {name} is new")),
                 Some(known) if known.replication != keyspace.replication => {
-                    changes.push(format!("keyspace {name} has another replication"));
+                    changes.push(format!("the replication of keyspace {name} changed"));
                 }
                 Some(_) => {}
             }

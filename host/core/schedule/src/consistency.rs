@@ -54,7 +54,7 @@ impl fmt::Display for Consistency {
 
 /// The error for a name that is not a supported level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a level is ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM")]
+#[error("expected ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM")]
 pub struct UnknownConsistency;
 
 impl FromStr for Consistency {

@@ -88,14 +88,14 @@ impl GateFailure {
         let name = |id: NodeId| topology.node(id).address;
         let shows = |status: &Option<NodeStatus>| match status {
             Some(status) => format!("as {status}"),
-            None => String::from("not at all"),
+            None => String::from("as absent"),
         };
         match self {
             Self::NotUp { observer, status } => {
                 format!("{} shows it {}", name(*observer), shows(status))
             }
-            Self::NoAnswer(why) => format!("it doesn't answer: {why}"),
-            Self::NotQueried => String::from("it hasn't been asked yet"),
+            Self::NoAnswer(why) => format!("it is not responding: {why}"),
+            Self::NotQueried => String::from("it has not been polled yet"),
             Self::PeerNotSeen { other, status } => {
                 format!("it shows {} {}", name(*other), shows(status))
             }
@@ -104,18 +104,20 @@ impl GateFailure {
                 format!("the cluster has {versions} schema versions")
             }
             Self::SchemaVersions { release, versions } => {
-                format!("nodes of {release} have {versions} schema versions")
+                format!("the nodes on Cassandra {release} have {versions} schema versions")
             }
-            Self::NoSchema => String::from("nobody could tell the schema versions"),
-            Self::Streaming(stream) => format!("it streams: {stream}"),
-            Self::SameProcess => String::from("its Cassandra is the same process as before"),
+            Self::NoSchema => String::from("no node reported the schema versions"),
+            Self::Streaming(stream) => format!("it is streaming: {stream}"),
+            Self::SameProcess => {
+                String::from("Cassandra has not restarted: it is still the same process")
+            }
             Self::GaugeExceeded(excess) => format!("it {}", excess.text()),
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
-            Self::NoRound(why) => format!("the cluster can't be observed: {why}"),
+            Self::NoRound(why) => format!("cannot poll the cluster: {why}"),
             Self::HostIdChanged { old, new } => format!(
-                "it came back as another node (host id {new}, it was {old}): was its data directory \
-                 empty or not mounted? Where another node was meant to take its address, \
-                 `quorate skip` it"
+                "it came back with host id {new} instead of {old}: check if its data directory \
+                 was empty or not mounted. If you replaced the node on purpose, run `quorate skip \
+                 JOB NODE`"
             ),
         }
     }

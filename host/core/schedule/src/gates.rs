@@ -53,8 +53,8 @@ pub enum RoundQuery {
 /// The error for an unknown gate name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "there is no gate {name}; there are: new-process, schema-agreed, no-repair, no-streams, \
-     pending-compactions<N, hints<N, latency<Nms, with N above 0"
+    "unknown health check {name}; use new-process, schema-agreed, no-repair, no-streams, \
+     pending-compactions<N, hints<N or latency<Nms, with N above 0"
 )]
 pub struct UnknownGate {
     /// The requested name.
@@ -278,7 +278,7 @@ impl GateContext<'_> {
     fn check_sees_others(&self) -> Result<(), GateFailure> {
         let (round, node, own) = (self.round, self.node, self.round.subject_state(self.node)?);
         if own.statuses.len() > 1 && round.views.iter().all(|view| view.observer == node) {
-            return Err(GateFailure::NoRound("no other node could be asked".into()));
+            return Err(GateFailure::NoRound("no other node could be polled".into()));
         }
         let itself = own.statuses.get(&node).copied();
         if !itself.is_some_and(NodeStatus::is_up_normal) {

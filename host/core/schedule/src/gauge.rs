@@ -77,15 +77,15 @@ impl GaugeExcess {
         let gate = self.gauge.gate_text(self.limit);
         let value = match &self.value {
             Ok(value) => *value,
-            Err(error) => return format!("can't be measured for {gate}: {error}"),
+            Err(error) => return format!("cannot be checked for {gate}: {error}"),
         };
         let s = if value == 1 { "" } else { "s" };
         match self.gauge {
             Gauge::Compactions => format!("has {value} pending compaction{s} ({gate})"),
-            Gauge::Hints => format!("has {value} file{s} of hints to deliver ({gate})"),
-            Gauge::Repairs => format!("takes part in a repair ({gate})"),
+            Gauge::Hints => format!("has {value} hint file{s} to deliver ({gate})"),
+            Gauge::Repairs => format!("is taking part in a repair ({gate})"),
             Gauge::Streams => format!("has {value} stream{s} ({gate})"),
-            Gauge::Latency => format!("answers after {value} ms ({gate})"),
+            Gauge::Latency => format!("takes {value} ms to respond ({gate})"),
         }
     }
 }

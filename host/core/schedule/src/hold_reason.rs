@@ -188,12 +188,12 @@ impl OutCause {
     /// Describes the cause, as a phrase that follows the node's name.
     pub fn text(&self) -> String {
         match self {
-            Self::Job(NodePhase::Running) => "is running".into(),
+            Self::Job(NodePhase::Running) => "is in progress".into(),
             // One that waits and is out has failed before.
             Self::Job(NodePhase::Failed | NodePhase::Waiting) => "failed and isn't back".into(),
-            Self::Job(_) => "isn't confirmed yet".into(),
+            Self::Job(_) => "is being verified".into(),
             Self::Suspected(suspicion) => suspicion.text().into(),
-            Self::Observed(None) => "isn't shown".into(),
+            Self::Observed(None) => "is missing from the ring".into(),
             Self::Observed(Some(status)) if status.liveness == Liveness::Down => "is down".into(),
             Self::Observed(Some(status)) => format!("is {status}"),
         }
@@ -207,30 +207,30 @@ impl ReplicaSetHold {
         !self.pending.is_empty() || self.out.iter().any(|(_, cause)| cause.is_observed())
     }
 
-    /// Describes the hold for the operator.
+    /// Describes the hold for the operator. The token range is left out, so that the text fits a
+    /// line of the board.
     pub fn text(&self, topology: &Topology) -> String {
         let name = |id: NodeId| topology.node(id).address.to_string();
-        let mut text = match &self.range {
-            Some((start, end)) => {
-                format!("range ({start}, {end}] of {}", self.keyspace)
-            }
-            None => self.keyspace.to_string(),
+        let keyspaces = match self.more_keyspaces {
+            0 => self.keyspace.to_string(),
+            1 => format!("{} (+1 keyspace)", self.keyspace),
+            more => format!("{} (+{more} keyspaces)", self.keyspace),
         };
-        if self.more_keyspaces > 0 {
-            let keyspaces = if self.more_keyspaces == 1 { "keyspace" } else { "keyspaces" };
-            text.push_str(&format!(" and {} more {keyspaces}", self.more_keyspaces));
-        }
-        let all = self.members + self.pending.len() as u32;
+        let (required, all) = (self.required, self.members + self.pending.len() as u32);
         let location = self.data_center.as_ref().map(|dc| format!(" in {dc}"));
         let location = location.unwrap_or_default();
-        text.push_str(&match (self.tolerates_no_outage, self.full_only) {
-            (true, _) => format!(" bears none of its {all}{location} out: one at a time"),
-            (_, true) => format!(" needs {} full replica of {all}{location}", self.required),
-            _ => format!(" needs {} of {all}{location}", self.required),
-        });
+        let mut text = match (self.tolerates_no_outage, self.full_only) {
+            (true, _) => format!(
+                "one at a time: {keyspaces} tolerates 0 of {all} replicas unavailable{location}"
+            ),
+            (_, true) => {
+                format!("needs {required} full of {all} replicas of {keyspaces}{location}")
+            }
+            _ => format!("needs {required} of {all} replicas of {keyspaces}{location}"),
+        };
         if !self.pending.is_empty() {
             let pending: Vec<_> = self.pending.iter().map(|id| name(*id)).collect();
-            text.push_str(&format!(" ({} to come)", pending.join(", ")));
+            text.push_str(&format!(" ({} pending)", pending.join(", ")));
         }
         let out = |(id, cause): &(NodeId, OutCause)| format!("{} {}", name(*id), cause.text());
         let out: Vec<_> = self.out.iter().map(out).collect();
@@ -285,63 +285,67 @@ impl HoldReason {
         match self {
             Self::ReplicaSet(set) => set.text(topology),
             Self::TopologyChange(UnknownPendingCause::Moving(node)) => format!(
-                "{} moves, and its new ranges aren't shown (--allow-topology-change goes on)",
+                "{} is moving, and its new ranges are unknown (override: --allow-topology-change)",
                 name(*node)
             ),
             Self::TopologyChange(UnknownPendingCause::Tokenless(node)) => format!(
-                "{} has no tokens yet, or is being replaced: which ranges move isn't shown \
-                 (--allow-topology-change goes on)",
+                "{} has no tokens yet or is being replaced, so the moving ranges are unknown \
+                 (override: --allow-topology-change)",
                 name(*node)
             ),
             Self::MaxOut { data_center, cap, .. } => {
-                format!("{cap} of {data_center} out is the most (--max-out)")
+                format!("at most {cap} unavailable in {data_center} (--max-out)")
             }
             Self::NeighbourRuns { other, keyspace } => {
-                format!("shares a range of {keyspace} with {}, which runs", name(*other))
+                format!("shares {keyspace} data with {}, which is in progress", name(*other))
             }
             Self::Unsettled(Some(status)) => {
-                format!("it is {status} in the view of an observer")
+                format!("a polled node shows it as {status}")
             }
-            Self::Unsettled(None) => String::from("an observer doesn't show it"),
-            Self::NoBaseline(error) => format!("its nodetool info can't be read: {error}"),
+            Self::Unsettled(None) => String::from("a polled node does not list it"),
+            Self::NoBaseline(error) => format!("cannot read its nodetool info: {error}"),
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
-            Self::Alarm(what) => format!("looking at the cluster again: {what}"),
+            Self::Alarm(what) => format!("checking the cluster again: {what}"),
             Self::Busy { node, excess } => format!("{} {}", name(*node), excess.text()),
             Self::DownFirst(node) => {
                 format!("{} was down and goes first, alone", name(*node))
             }
-            Self::OneAtATime(node) => format!("{} runs, one at a time", name(*node)),
+            Self::OneAtATime(node) => format!("one at a time: {} is in progress", name(*node)),
             Self::DataCenterFirst(dc) => format!("{dc} goes first"),
             Self::LaterGroup { turn: 0, .. } => {
-                String::from("nodes of the strategy's earlier answer end first")
+                String::from("the strategy's earlier nodes must finish first")
             }
             Self::LaterGroup { turn, group } => {
-                format!("it is in group {group}, group {turn} goes first")
+                format!("it is in group {group}, and group {turn} goes first")
             }
             Self::GroupFull(n) => {
-                format!("{n} of its group at a time, as the strategy has it")
+                format!("the strategy allows {n} of its group at a time")
             }
-            Self::NotProposed => String::from("the strategy hasn't named it"),
-            Self::Proposing => String::from("the strategy is being asked"),
+            Self::NotProposed => String::from("the strategy has not selected it"),
+            Self::Proposing => String::from("asking the strategy"),
             Self::Concurrency(n) => format!("{n} at a time (--max-concurrency)"),
             Self::Pause { after, .. } => format!("pause after {}", name(*after)),
-            Self::NoFreshRound => String::from("looking at the cluster"),
-            Self::RoundFailed(error) => format!("the cluster can't be observed: {error}"),
-            Self::TopologyOutdated(error) => format!("reading the ring anew: {error}"),
+            Self::NoFreshRound => String::from("checking the cluster"),
+            Self::RoundFailed(error) => format!("cannot poll the cluster: {error}"),
+            Self::TopologyOutdated(error) => format!("reading the topology again: {error}"),
             Self::ViewsDiffer { dispute, more } => {
                 let more = match more {
                     0 => String::new(),
-                    1 => String::from("; so it is with one more node"),
-                    more => format!("; so it is with {more} more nodes"),
+                    1 => String::from("; likewise for 1 more node"),
+                    more => format!("; likewise for {more} more nodes"),
                 };
-                format!("views differ: {}{more}; {}", dispute.describe(), dispute.hint())
+                format!(
+                    "nodes disagree about the ring: {}{more}; {}",
+                    dispute.describe(),
+                    dispute.hint()
+                )
             }
             Self::Paused(by) => format!("paused by {by}, until `quorate resume`"),
             Self::Window(Some(opens)) => format!("the next window opens {}", opens.text),
             Self::Window(None) => StopCause::NoWindow.to_string(),
-            Self::NoLease(error) => format!("no lease: {error}"),
+            Self::NoLease(error) => format!("no cluster lock: {error}"),
             Self::Fenced { by, .. } => by.clone(),
-            Self::Stopping(cause) => format!("no further node is started: {cause}"),
+            Self::Stopping(cause) => format!("the job is stopping: {cause}"),
         }
     }
 

@@ -98,15 +98,15 @@ pub enum MissingLease {
 impl fmt::Display for MissingLease {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Requesting => f.write_str("asking for it"),
+            Self::Requesting => f.write_str("requesting it"),
             Self::Held(holder) => write!(f, "{holder} has it"),
             Self::TooFewVotes { granted, required, total, reason } => write!(
                 f,
-                "{granted} of the {total} nodes that it lies on gave it, and {required} have to: {reason} \
-                 (`continue` with --accept-missing-leases leaves out those that don't answer)"
+                "granted by {granted} of {total} lock nodes, needs {required}: {reason} (to \
+                 ignore unreachable ones, run `quorate continue JOB --accept-missing-leases`)"
             ),
             Self::NoticePeriod(_) => {
-                f.write_str("it was taken from another job, which is given half a minute to notice")
+                f.write_str("it was taken from another job, which gets 30 s to notice")
             }
         }
     }

@@ -41,10 +41,10 @@ impl Suspicion {
     pub fn text(self) -> &'static str {
         match self {
             Self::Closed => "lost its CQL connection",
-            Self::Unresponsive => "doesn't answer on its CQL port",
-            Self::HeartbeatStalled => "has a gossip heartbeat that stands still",
-            Self::ReportedDown => "was reported down by an event",
-            Self::OtherJob => "still runs an action of another job",
+            Self::Unresponsive => "is not responding on its CQL port",
+            Self::HeartbeatStalled => "has a stalled gossip heartbeat",
+            Self::ReportedDown => "was reported down by a CQL event",
+            Self::OtherJob => "still runs a command of another job",
         }
     }
 }
@@ -155,7 +155,7 @@ impl LivenessState {
     /// Records that the subscription to this host broke, so events may have been missed.
     pub fn record_lost_events(&mut self, node: NodeId, host: &str, now: u64) {
         self.record_subscription(node, None);
-        self.alarm(format!("the events of {host} stopped coming"), now);
+        self.alarm(format!("{host} stopped sending CQL events"), now);
     }
 
     /// Records an event that invalidates all earlier rounds.

@@ -139,28 +139,31 @@ impl fmt::Display for StopCause {
             Self::Failures { failed, allowed } => {
                 write!(f, "{failed} failed, --max-failures allows {allowed}")
             }
-            Self::StopAfter(0) => f.write_str("only what was begun goes on"),
+            Self::StopAfter(0) => f.write_str("only finishing the nodes already begun"),
             Self::StopAfter(n) => write!(f, "--stop-after {n}"),
             Self::Requested => f.write_str("on request"),
             Self::Cancelled(by) => write!(f, "cancelled by {by}"),
-            Self::Stuck => f.write_str("what is left is held by nodes that didn't come back"),
+            Self::Stuck => {
+                f.write_str("the remaining nodes are blocked by nodes that did not come back")
+            }
             Self::KeyspaceExposed(keyspace) => write!(
                 f,
-                "since a change of ring or schema, {keyspace} bears no node out; `continue` goes on all the same"
+                "after a ring or schema change, {keyspace} tolerates no unavailable node; run \
+                 `quorate continue JOB` to accept that"
             ),
             Self::GroupDone(group) => write!(f, "the strategy pauses after group {group}"),
-            Self::NotProposed => f.write_str("the strategy names no further node"),
+            Self::NotProposed => f.write_str("the strategy selects no more nodes"),
             Self::NoWindow => f.write_str(
-                "the last window has passed; `quorate set JOB` takes --between or --any-time",
+                "the last window has passed; run `quorate set JOB` with --between or --any-time",
             ),
             Self::BeforeStage { stage, .. } => write!(f, "the plan pauses before stage {stage}"),
             Self::NoWayBack { stage, .. } => write!(f, "stage {stage} needs --yes-through"),
             Self::TopologyUnreadable(error) => {
-                write!(f, "the cluster can't be read for the next stage: {error}")
+                write!(f, "cannot read the topology for the next stage: {error}")
             }
             Self::Strategy(error) => write!(f, "the strategy failed: {error}"),
             Self::LeaseStolen(by) => {
-                write!(f, "no lease: stolen by {}@{} for job {}", by.owner, by.host, by.job)
+                write!(f, "{}@{} took the cluster lock for job {}", by.owner, by.host, by.job)
             }
         }
     }

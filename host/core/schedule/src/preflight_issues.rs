@@ -205,8 +205,9 @@ fn probe_failure_issue(
     match dead {
         true => fatal(
             kind,
-            format!("is down in gossip as well, and not to be reached: {}", failure.message),
-            "bring the machine back, or start a new job without it: --ignore-down-nodes, or --dc-filter for the others",
+            format!("is unreachable, and down in gossip: {}", failure.message),
+            "bring the machine back, or run a new job without it: use --ignore-down-nodes, or \
+             select other data centers with --dc-filter",
         ),
         false => fatal(kind, &*failure.message, &*failure.hint),
     }
@@ -215,31 +216,34 @@ fn probe_failure_issue(
 fn probe_issues(report: &PreflightReport, probe: &Probe) -> Vec<NodeIssue> {
     let mut found = Vec::new();
     let directory = &probe.directory;
-    let elsewhere = "--remote-dir names another directory";
+    let elsewhere = "choose another directory with --remote-dir";
     if let Some(error) = &probe.write_error {
         let full = is_out_of_space(probe);
-        let text = format!("{directory} can't be written to by {}: {error}", probe.user);
+        let text = format!("{} cannot write to {directory}: {error}", probe.user);
         found.push(match full {
-            true => fatal(PreflightIssueKind::Space, text, format!("make room there; {elsewhere}")),
+            true => fatal(
+                PreflightIssueKind::Space,
+                text,
+                format!("free some disk space, or {elsewhere}"),
+            ),
             false => fatal(PreflightIssueKind::Directory, text, elsewhere),
         });
     } else {
         found.extend(space_issue(probe));
     }
     if let Some(error) = &probe.shared_dir_error {
-        let hint =
-            "--lease-dir names another directory, which has to be the same for all operators";
+        let hint = "choose another directory with --lease-dir; all operators must use the same one";
         found.push(fatal(PreflightIssueKind::Directory, error, hint));
     }
     if !probe.missing_tools.is_empty() {
-        let text = format!("lacks what every action needs: {}", probe.missing_tools.join(", "));
-        found.push(fatal(PreflightIssueKind::Tools, text, "install coreutils, or BusyBox"));
+        let text = format!("lacks tools that quorate needs: {}", probe.missing_tools.join(", "));
+        found.push(fatal(PreflightIssueKind::Tools, text, "install coreutils or BusyBox"));
     }
     for program in &probe.missing_programs {
         found.push(fatal(
             PreflightIssueKind::Program,
             format!("{program} isn't in the PATH of {}", probe.user),
-            "make it findable for a login that isn't interactive (with --sudo: secure_path in sudoers)",
+            "add it to the PATH of non-interactive logins (with --sudo: to secure_path in sudoers)",
         ));
     }
     for issue in &probe.service_issues {
@@ -249,23 +253,26 @@ fn probe_issues(report: &PreflightReport, probe: &Probe) -> Vec<NodeIssue> {
     if report.local_boot_id.is_some() && report.local_boot_id == probe.boot_id {
         found.push(fatal(
             PreflightIssueKind::OwnMachine,
-            "is the machine that quorate runs on: its reboot would end quorate in the middle of it",
-            "start the job on a machine that isn't to be rebooted, as a bastion is",
+            "is the machine that quorate runs on: rebooting it would interrupt the job",
+            "run quorate on a machine that the job does not reboot, such as a bastion",
         ));
     }
     if probe.detach_method == DetachMethod::Impossible {
         found.push(fatal(
             PreflightIssueKind::Detachment,
-            "has neither setsid nor an sh with job control: nothing can outlive the connection",
-            "install util-linux, or BusyBox",
+            "has neither setsid nor an sh with job control, so commands would not survive a lost \
+             connection",
+            "install util-linux or BusyBox",
         ));
     }
     if probe.survives_disconnect == Some(false) {
         found.push(fatal(
             PreflightIssueKind::Detachment,
-            "ends what was started when its connection ends: no action would survive a broken one",
+            "kills a login's processes when its connection ends, so commands would not survive a \
+             lost connection",
             format!(
-                "loginctl enable-linger {} and KillUserProcesses=no in /etc/systemd/logind.conf, then systemctl restart systemd-logind",
+                "on the node, run `loginctl enable-linger {}`, set KillUserProcesses=no in \
+                 /etc/systemd/logind.conf, and run `systemctl restart systemd-logind`",
                 probe.user
             ),
         ));
@@ -282,12 +289,12 @@ fn is_out_of_space(probe: &Probe) -> bool {
 }
 
 fn space_issue(probe: &Probe) -> Option<NodeIssue> {
-    let hint = "make room there; --remote-dir names another directory";
+    let hint = "free some disk space, or choose another directory with --remote-dir";
     let directory = &probe.directory;
     let text = match (probe.free_kib, probe.free_files) {
-        (Some(kib), _) if kib < LOW_FREE_KIB => format!("{kib} KiB are free for {directory}"),
+        (Some(kib), _) if kib < LOW_FREE_KIB => format!("only {kib} KiB free for {directory}"),
         (_, Some(files)) if files < LOW_FREE_FILES => {
-            format!("no more than {files} files can be made for {directory} (inodes)")
+            format!("only {files} inodes free for {directory}")
         }
         _ => return None,
     };
@@ -300,12 +307,13 @@ fn space_issue(probe: &Probe) -> Option<NodeIssue> {
 fn sessions_issue(probe: &Probe) -> Option<NodeIssue> {
     let sessions = probe.max_sessions.filter(|sessions| *sessions < WANTED_SESSIONS)?;
     let text = format!(
-        "its sshd lets a connection have {sessions} of the {WANTED_SESSIONS} sessions that are used at a time"
+        "its sshd limits sessions per connection to {sessions}, and quorate uses up to \
+         {WANTED_SESSIONS}"
     );
     let issue = warning(
         PreflightIssueKind::Sessions,
         text,
-        "MaxSessions 10 in its sshd_config (the default)",
+        "set MaxSessions 10 (the default) in its sshd_config",
     );
     Some(NodeIssue { is_fatal: sessions < MIN_SESSIONS, ..issue })
 }
@@ -316,17 +324,15 @@ fn file_system_issue(probe: &Probe) -> Option<NodeIssue> {
     if VOLATILE_FILE_SYSTEMS.contains(&kind) {
         return Some(warning(
             PreflightIssueKind::Volatile,
-            format!(
-                "{directory} is on {kind}: after a restart of the machine nobody knows what ran"
-            ),
-            "--remote-dir names a directory on a disk",
+            format!("{directory} is on {kind}: a reboot erases the record of which commands ran"),
+            "choose a directory on a disk with --remote-dir",
         ));
     }
     REMOTE_FILE_SYSTEMS.contains(&kind).then(|| {
         warning(
             PreflightIssueKind::Remote,
-            format!("{directory} is on {kind}: where its server hangs, so do the actions"),
-            "--remote-dir names a directory on a disk of the node",
+            format!("{directory} is on {kind}: if the file server hangs, commands hang too"),
+            "choose a directory on the node's own disk with --remote-dir",
         )
     })
 }
@@ -341,9 +347,9 @@ fn live_actions_issue(report: &PreflightReport, live: &[LiveAction]) -> Option<N
     };
     Some(warning(
         PreflightIssueKind::Live,
-        format!("runs the action {} of job {}{more}", first.action, first.job),
+        format!("is running remote command {} of job {}{more}", first.action, first.job),
         format!(
-            "wait for it, or look at it: quorate show {} where that job was started",
+            "wait for it to end, or run `quorate show {}` on the machine that runs that job",
             first.job
         ),
     ))
@@ -380,11 +386,8 @@ fn add_shared_directory_issues(report: &PreflightReport, found: &mut IssueList) 
             checked.node,
             warning(
                 PreflightIssueKind::Shared,
-                format!(
-                    "{} is the directory of {first}{more} too (a home for several machines?)",
-                    probe.directory
-                ),
-                "--remote-dir names a directory on a disk of the node",
+                format!("shares {} with {first}{more} (a shared home directory?)", probe.directory),
+                "choose a directory on the node's own disk with --remote-dir",
             ),
         );
     }
@@ -409,7 +412,8 @@ fn add_clock_issues(report: &PreflightReport, found: &mut IssueList) {
         if exceeds_max_skew(skew.min_ms, skew.max_ms, zero) {
             let off = describe_skew(skew.midpoint_ms() - zero);
             let than = if is_ours { "most nodes'" } else { "this machine's" };
-            let hint = "set it right (chrony or another NTP client): Cassandra orders writes by it";
+            let hint = "synchronize the clock (chrony or another NTP client): Cassandra orders writes by \
+                 time";
             found.add(
                 *node,
                 warning(PreflightIssueKind::Clock, format!("its clock is {off} {than}"), hint),
@@ -419,7 +423,7 @@ fn add_clock_issues(report: &PreflightReport, found: &mut IssueList) {
             let text = format!("this machine's clock is {off} that of most nodes");
             found.add(
                 *node,
-                warning(PreflightIssueKind::Clock, text, "set this machine's clock right"),
+                warning(PreflightIssueKind::Clock, text, "synchronize this machine's clock"),
             );
         }
     }

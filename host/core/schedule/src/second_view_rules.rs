@@ -44,7 +44,11 @@ impl SecondView {
             Self::NoOtherNode | Self::Same => Vec::new(),
             Self::Differs(disputes) => {
                 let text = |dispute: &RingDispute| {
-                    alloc::format!("views differ: {}; {}", dispute.describe(), dispute.hint())
+                    alloc::format!(
+                        "nodes disagree about the ring: {}; {}",
+                        dispute.describe(),
+                        dispute.hint()
+                    )
                 };
                 disputes.iter().map(text).collect()
             }
@@ -52,18 +56,19 @@ impl SecondView {
                 let what = observer.map_or_else(
                     || {
                         alloc::format!(
-                            "it isn't known which node of it described it: {error}; give --seed-host with an address \
-                             that nodetool status shows"
+                            "cannot tell which node answered: {error}; pass --seed-host with an \
+                             address that nodetool status shows"
                         )
                     },
                     |other| {
                         alloc::format!(
-                            "{other} was asked in vain: {error}; look at that node, or give another --seed-host"
+                            "cannot query {other}: {error}; check that node, or use another \
+                             --seed-host"
                         )
                     },
                 );
                 Vec::from([alloc::format!(
-                    "what one node shows of the ring was compared with no other: {what}"
+                    "the ring was read from one node only, and not cross-checked: {what}"
                 )])
             }
         }

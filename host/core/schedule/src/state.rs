@@ -484,13 +484,15 @@ impl JobState {
                 }
                 if run.phase == NodePhase::Waiting {
                     run.phase = NodePhase::Skipped;
-                    run.outcome = Some(Outcome::Skipped(format!("{by} had it skipped")));
+                    run.outcome = Some(Outcome::Skipped(format!("skipped by {by}")));
                     // It may come back by itself, and nobody waits for that.
                     run.stays_out = run.out;
                     return;
                 }
-                let message =
-                    format!("{by} had it waited for no more while it was {}", run.phase.as_str());
+                let message = format!(
+                    "{by} told the job to stop waiting for it while it was {}",
+                    run.phase.as_str()
+                );
                 run.lacks_data |= risks_data && run.out && run.phase == NodePhase::Running;
                 run.phase = NodePhase::Failed;
                 run.ended_at.get_or_insert(at);

@@ -39,9 +39,9 @@ impl CheckedProposal {
         let mut usable = |id: &NodeId| {
             let reason = match phase(*id) {
                 Some(NodePhase::Waiting) if named.insert(*id) => return true,
-                Some(NodePhase::Waiting) => "is named twice",
-                Some(_) => "doesn't wait any more",
-                None => "is no target",
+                Some(NodePhase::Waiting) => "is listed twice",
+                Some(_) => "is no longer waiting",
+                None => "is not a target",
             };
             let name = topology.nodes.get(id.index()).map(|node| node.address);
             let name =

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 /// A transition that is illegal in the job's present state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{transition}` is told of node {}, which {}", node.0, describe_phase(*phase))]
+#[error("record `{transition}` is invalid for node {}, which {}", node.0, describe_phase(*phase))]
 pub struct IllegalTransition {
     /// The transition's name in the journal.
     pub transition: &'static str,
@@ -26,7 +26,7 @@ pub struct IllegalTransition {
 }
 
 fn describe_phase(phase: Option<NodePhase>) -> String {
-    phase.map_or("is no target".into(), |phase| format!("was {} then", phase.as_str()))
+    phase.map_or("is not a target".into(), |phase| format!("was {} then", phase.as_str()))
 }
 
 /// One change of a job.

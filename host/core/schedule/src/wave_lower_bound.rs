@@ -67,23 +67,24 @@ impl Bottleneck {
         match self {
             Self::Nothing => String::from("nothing"),
             Self::Clique { nodes, data_center, keyspace } => format!(
-                "{nodes} nodes of {data_center}, any two of which hold a range of {keyspace} together"
+                "{nodes} nodes of {data_center} all share data of {keyspace} with each other"
             ),
             Self::Replicas { keyspace, data_center, targets, tolerated } => {
                 let place = data_center.as_ref().map(|dc| format!(" in {dc}")).unwrap_or_default();
                 format!(
-                    "{keyspace}: ranges on {targets} nodes{place} that bear {tolerated} out at a time"
+                    "{keyspace}: of {targets} replicas{place}, {tolerated} may be unavailable at \
+                     a time"
                 )
             }
             Self::MaxOut { data_center, targets, cap } => {
                 format!("--max-out: {cap} of the {targets} nodes of {data_center} at a time")
             }
             Self::Concurrency(n) => format!("--max-concurrency {n}"),
-            Self::OneAtATime(dc) => format!("strategy one: the nodes of {dc} one after the other"),
-            Self::Groups(1) => String::from("the one group of the strategy"),
-            Self::Groups(n) => format!("the {n} groups of the strategy"),
-            Self::DownFirst(1) => String::from("1 node that is down, which goes first"),
-            Self::DownFirst(n) => format!("{n} nodes that are down, which go first, each alone"),
+            Self::OneAtATime(dc) => format!("strategy one: one node of {dc} at a time"),
+            Self::Groups(1) => String::from("the strategy has 1 group"),
+            Self::Groups(n) => format!("the strategy has {n} groups"),
+            Self::DownFirst(1) => String::from("1 node is down and goes first"),
+            Self::DownFirst(n) => format!("{n} nodes are down and go first, one at a time"),
         }
     }
 }

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 /// A day without a change of the clocks, in milliseconds.
 pub(crate) const DAY_MS: u64 = 86_400_000;
 
-const SYNTAX_HINT: &str = "a window is days, times or both, and then a time zone: \
-                    'Mon-Fri 08:00-18:00 Europe/Berlin', '2031-12-24..2031-12-26 UTC'";
+const SYNTAX_HINT: &str = "expected days, times or both, then a time zone: 'Mon-Fri 08:00-18:00 Europe/Berlin', \
+     '2031-12-24..2031-12-26 UTC'";
 
 /// Days and times in a zone, such as `Mon-Fri 08:00-18:00 Europe/Berlin`. The window covers a
 /// moment if the zone's local time matches. An hour that occurs twice counts twice, and a skipped
@@ -104,7 +104,9 @@ fn parse_window(text: &str) -> Result<Window, String> {
     };
     let known = TimeZoneDatabase::bundled().get(zone).ok().filter(|zone| !zone.is_unknown());
     let zone = known.ok_or_else(|| {
-        format!("{zone:?} is no time zone: a window ends with one, such as Europe/Berlin or UTC")
+        format!(
+            "{zone:?} is not a time zone: end the window with one, such as Europe/Berlin or UTC"
+        )
     })?;
     let days = days.into_iter().flat_map(|days| days.split(','));
     let days = days.map(DayRange::parse).collect::<Result<_, _>>()?;
@@ -115,11 +117,15 @@ fn parse_window(text: &str) -> Result<Window, String> {
 fn parse_time_span(text: &str) -> Result<(u64, u64), String> {
     let both = text.split_once('-').and_then(|(from, to)| parse_time(from).zip(parse_time(to)));
     match both {
-        None => Err(format!("{text:?} aren't two times from 00:00 to 24:00, such as 08:00-18:00")),
-        Some((DAY_MS, _)) => Err("24:00 only ends a window: begin at 00:00 of the next day".into()),
-        Some((from, to)) if from == to => {
-            Err(format!("{text} ends when it begins: a whole day is 00:00-24:00"))
+        None => Err(format!(
+            "invalid times {text:?}: expected two times from 00:00 to 24:00, such as 08:00-18:00"
+        )),
+        Some((DAY_MS, _)) => {
+            Err("a window cannot begin at 24:00: use 00:00 of the next day".into())
         }
+        Some((from, to)) if from == to => Err(format!(
+            "{text} begins and ends at the same time: for a whole day, write 00:00-24:00"
+        )),
         Some(both) => Ok(both),
     }
 }

@@ -40,7 +40,10 @@ pub(crate) fn check_receivers(notify: &NotifySettings) -> Result<(), EngineError
 /// The working directory or a file has no absolute UTF-8 path.
 pub(crate) fn with_absolute_paths(notify: &NotifySettings) -> Result<NotifySettings, EngineError> {
     let unnamed = |path: &Path| {
-        EngineError::usage(format!("{}: its name isn't UTF-8, and a job keeps it", path.display()))
+        EngineError::usage(format!(
+            "cannot save the path {} with the job: it is not valid UTF-8",
+            path.display()
+        ))
     };
     let mut stored = notify.clone();
     for path in &mut stored.url_files {
@@ -50,7 +53,7 @@ pub(crate) fn with_absolute_paths(notify: &NotifySettings) -> Result<NotifySetti
     }
     if !stored.commands.is_empty() && stored.directory.is_none() {
         let directory = std::env::current_dir().map_err(|error| {
-            let what = "the directory that --notify would run its command in can't be named";
+            let what = "cannot determine the working directory for --notify";
             EngineError::usage(format!("{what}: {error}"))
         })?;
         stored.directory = Some(directory.to_str().ok_or_else(|| unnamed(&directory))?.to_owned());
@@ -134,7 +137,8 @@ impl Session {
             Err(_) => {
                 if !is_detached {
                     self.caller.report(&format!(
-                        "somebody is still being told of the end: that is waited for, {} s at most; Ctrl-C ends it",
+                        "waiting up to {} s for the last notifications to be delivered; press \
+                         Ctrl-C to stop waiting",
                         DELIVERY_TIMEOUT.as_secs()
                     ));
                     tokio::select! {
@@ -160,9 +164,10 @@ impl Session {
             for Undelivered { receiver, notices, last_error } in undelivered {
                 let last_error =
                     if last_error.is_empty() { last_error } else { format!(": {last_error}") };
-                let what = quorate_views::counted(notices, "notice");
+                let what = quorate_views::counted(notices, "notification");
                 self.caller.report(&format!(
-                    "{receiver} doesn't have {what} of job {job}{last_error}; `quorate continue {job}` tries again"
+                    "could not deliver {what} of job {job} to {receiver}{last_error}; run \
+                     `quorate continue {job}` to try again"
                 ));
             }
         }

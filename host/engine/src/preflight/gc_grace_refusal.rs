@@ -34,8 +34,8 @@ impl PreflightContext<'_> {
                 DowntimeVerdict::Harmless => {}
                 DowntimeVerdict::Warn(text) => warnings.push(format!("{key}: {text}")),
                 DowntimeVerdict::TooLong(text) if allowed => warnings.push(format!(
-                    "{key}: {text}. --allow-long-down lets it start: deleted rows may come back, \
-                     and it needs a repair"
+                    "{key}: {text}. --allow-long-down lets Cassandra start there: deleted rows \
+                     may come back, and the node needs a repair"
                 )),
                 DowntimeVerdict::TooLong(text) => refused.push(format!("{key}: {text}")),
             }
@@ -43,12 +43,15 @@ impl PreflightContext<'_> {
         if refused.is_empty() {
             return Ok(warnings);
         }
-        let what = "the job could start a node that would bring deleted rows back";
+        let what = "the job could start Cassandra on a node that would bring deleted rows back";
         Err(EngineError::not_started(what)
             .causes(refused)
             .hint("replace the node, or leave it out of the job")
-            .hint("for a new job: --ignore-down-nodes; before `continue`: quorate skip JOB NODE")
-            .hint("--allow-long-down starts it all the same"))
+            .hint(
+                "to leave it out, add --ignore-down-nodes to a new job, or run `quorate skip JOB \
+                 NODE` before `continue`",
+            )
+            .hint("to start Cassandra there anyway, add --allow-long-down"))
     }
 
     /// Describes the downtime of those of `nodes` that are down, for `doctor`.
@@ -57,7 +60,8 @@ impl PreflightContext<'_> {
             DowntimeVerdict::Harmless => None,
             DowntimeVerdict::Warn(text) => Some(format!("{key}: {text}")),
             DowntimeVerdict::TooLong(text) => Some(format!(
-                "{key}: {text}. Replace the node. No job starts it without --allow-long-down"
+                "{key}: {text}. Replace the node. No job starts Cassandra there without \
+                 --allow-long-down"
             )),
         };
         self.verdicts(nodes, "", true).await.into_iter().filter_map(note).collect()
@@ -77,7 +81,7 @@ impl PreflightContext<'_> {
             reads.spawn(async move {
                 let downtime = match logs_in {
                     true => Downtime::read(&*transport, &host, &conf_dir).await,
-                    false => Downtime::unknown("--local-nodetool logs in to no node"),
+                    false => Downtime::unknown("--local-nodetool does not log in to nodes"),
                 };
                 (node, host.key.0, downtime)
             });

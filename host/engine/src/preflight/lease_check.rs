@@ -68,11 +68,12 @@ impl LeaseSettings {
                 {
                     session
                         .caller
-                        .report("warning: --steal-lease is ignored: the job needs no lease");
+                        .report("warning: --steal-lease is ignored: the job needs no cluster lock");
                     Ok(Vec::new())
                 }
                 Some(_) => Err(EngineError::usage(
-                    "--steal-lease: a job that leaves its nodes serving, or runs here, needs no lease",
+                    "--steal-lease: this job needs no cluster lock, because it takes no node down \
+                     or runs on this machine",
                 )),
             };
         }
@@ -180,12 +181,12 @@ fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
 fn interrupted_job_error(view: &JobView) -> Option<EngineError> {
     let job = &view.definition.job;
     let node = view.key(view.job.in_phase(NodePhase::Running).next()?);
-    let what = format!("job {job} was cut off in the middle of its command, which may go on there");
+    let what = format!("job {job} was interrupted, and its command may still be running on a node");
     Some(
         EngineError::not_started(what)
             .at(node)
-            .hint(format!("quorate continue {job} goes on with it"))
-            .hint(format!("--steal-lease {job} begins all the same")),
+            .hint(format!("run `quorate continue {job}` to finish that job"))
+            .hint(format!("to run this job anyway, add --steal-lease {job}")),
     )
 }
 
@@ -196,17 +197,21 @@ fn lease_held_error(
 ) -> EngineError {
     let job = &holder.job;
     let of_another = match victim {
-        Some(victim) => format!("--steal-lease {victim}: it isn't job {victim} that has it; "),
+        Some(victim) => {
+            format!("--steal-lease {victim}: job {victim} does not have the cluster lock; ")
+        }
         None => String::new(),
     };
     let since = date_time(holder.since * 1000);
     EngineError::not_started(format!(
-        "{of_another}{holder} has run on {} since {since} UTC, and one job at a time may take nodes down there",
+        "{of_another}cluster {} is locked by {holder} since {since} UTC: only one job at a time \
+         may take nodes down",
         topology.cluster
     ))
-    .hint("wait until it has ended")
+    .hint("wait until that job has ended")
     .hint(format!(
-        "--steal-lease {job} begins at once: that job starts no further node then, and those that run there now go on to their end"
+        "to take the lock now, add --steal-lease {job}: that job then finishes its current nodes \
+         and stops"
     ))
 }
 
@@ -223,11 +228,11 @@ pub(crate) async fn lease_notes(
     let held = found.into_iter().map(|LeaseIdentity { holder, .. }| {
         let since = date_time(holder.since * 1000);
         format!(
-            "{holder} has the lease on the cluster since {since} UTC: no other job may take nodes down there"
+            "the cluster is locked by {holder} since {since} UTC: no other job may take nodes down"
         )
     });
     // The preflight reports unreachable nodes itself.
     let unfit =
         faults.into_iter().filter(|fault| fault.kind == quorate_ports::TransportErrorKind::Node);
-    held.chain(unfit.map(|fault| format!("no lease can lie on {fault}"))).collect()
+    held.chain(unfit.map(|fault| format!("cannot store the cluster lock on {fault}"))).collect()
 }

@@ -90,8 +90,8 @@ impl Downtime {
         let grace = format!("gc_grace_seconds ({}, {source})", format_seconds(limit));
         let unknown = |why: &str| {
             DowntimeVerdict::Warn(format!(
-                "cannot tell how long it has been down: {why}. It must not start if that is \
-                 longer than {grace}"
+                "cannot tell how long it has been down: {why}. Do not start Cassandra there if \
+                 that is longer than {grace}"
             ))
         };
         let (seconds, at_least) = match &self.age {
@@ -109,7 +109,7 @@ impl Downtime {
             let window = format_seconds(self.hint_window_seconds);
             DowntimeVerdict::Warn(format!(
                 "{down}, longer than the hint window ({window}): it has missed writes, and needs \
-                 a repair once it is up. The limit for a start is {grace}"
+                 a repair once it is up. It must not be down longer than {grace}"
             ))
         } else {
             DowntimeVerdict::Harmless

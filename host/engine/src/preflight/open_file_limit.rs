@@ -55,9 +55,10 @@ fn check_file_limit(nodes: u64, limit: u64) -> Result<Option<String>, EngineErro
     let wanted = BASE_DESCRIPTORS + DESCRIPTORS_PER_NODE * nodes;
     let needs = if nodes == 1 { "1 node needs".to_owned() } else { format!("{nodes} nodes need") };
     let what =
-        format!("{needs} up to {wanted} open files, and `ulimit -Hn` allows this process {limit}");
+        format!("{needs} up to {wanted} open files, but the limit (`ulimit -Hn`) is {limit}");
     let hint = format!(
-        "raise it: `ulimit -n {wanted}` as root, nofile in /etc/security/limits.conf, or LimitNOFILE of the service"
+        "raise the limit: run `ulimit -n {wanted}` as root, or set nofile in \
+         /etc/security/limits.conf or LimitNOFILE in the systemd unit"
     );
     if limit < BASE_DESCRIPTORS + nodes {
         return Err(EngineError::not_started(what).hint(hint));

@@ -39,7 +39,7 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
             return Err(EngineError::usage(format!("`{command}` has no argument {name}")));
         };
         let invalid = match given {
-            _ if argument.trailing => Some("stands behind `--`"),
+            _ if argument.trailing => Some("must be given after `--`"),
             ArgumentValue::Flag(_) if argument.kind != ArgumentKind::Flag => Some("needs a value"),
             ArgumentValue::Texts(_) if argument.kind == ArgumentKind::Flag => {
                 Some("takes no value")
@@ -58,13 +58,13 @@ fn check_against_manifest(manifest: &Manifest, spec: &Spec) -> Result<(), Engine
             && let Some(other) = manifest.arguments.iter().find(conflicts)
         {
             return Err(EngineError::usage(format!(
-                "--{name} can't be given beside --{}",
+                "--{name} cannot be used with --{}",
                 other.name
             )));
         }
     }
     if !spec.words.is_empty() && !manifest.arguments.iter().any(|argument| argument.trailing) {
-        let what = format!("`{command}` takes nothing behind `--`: {}", spec.words.join(" "));
+        let what = format!("`{command}` takes no arguments after `--`: {}", spec.words.join(" "));
         return Err(EngineError::usage(what));
     }
     Ok(())
@@ -119,18 +119,19 @@ pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, Engi
     Ok(match argument.kind {
         ArgumentKind::Text | ArgumentKind::Flag => Value::String(text.to_owned()),
         ArgumentKind::Integer => {
-            let number =
-                text.parse::<i64>().map_err(|_| invalid(format!("{text:?} is no whole number")))?;
+            let number = text
+                .parse::<i64>()
+                .map_err(|_| invalid(format!("{text:?} is not a whole number")))?;
             if number.unsigned_abs() > MAX_SAFE_INTEGER {
-                return Err(invalid(format!("{MAX_SAFE_INTEGER} is the largest number")));
+                return Err(invalid(format!("the maximum is {MAX_SAFE_INTEGER}")));
             }
             Value::from(number)
         }
         ArgumentKind::Duration => Value::from(parse_duration(text).map_err(invalid)?),
         ArgumentKind::Upload => upload_arguments::argument_value(text).map_err(invalid)?,
-        ArgumentKind::File => {
-            Value::String(fs::read_to_string(text).map_err(|e| invalid(format!("{text}: {e}")))?)
-        }
+        ArgumentKind::File => Value::String(
+            fs::read_to_string(text).map_err(|e| invalid(format!("cannot read {text}: {e}")))?,
+        ),
     })
 }
 
@@ -144,7 +145,7 @@ pub(crate) fn check_defaults(arguments: &[Argument]) -> Result<(), EngineError> 
             parse_value(argument, default).map_err(|error| {
                 let what = error.message;
                 EngineError::unreadable(format!(
-                    "its manifest has a default that can't be used: {what}"
+                    "the plugin's manifest has an invalid default: {what}"
                 ))
             })?;
         }
@@ -172,7 +173,7 @@ pub(crate) fn parse_strategy_arguments(
                 let hint = match names.is_empty() {
                     true => "it takes no arguments".to_owned(),
                     false => {
-                        format!("it takes NAME=VALUE, where NAME is one of {}", names.join(", "))
+                        format!("use NAME=VALUE, where NAME is one of {}", names.join(", "))
                     }
                 };
                 EngineError::usage(format!("--strategy-arg: the strategy has no argument {name}"))
@@ -185,7 +186,7 @@ pub(crate) fn parse_strategy_arguments(
             }
             (_, None) => {
                 return Err(EngineError::usage(format!(
-                    "--strategy-arg {name}=VALUE: it has no value"
+                    "--strategy-arg {name} needs a value: use {name}=VALUE"
                 )));
             }
             (_, Some(given)) => parse_value(argument, given)?,
@@ -247,9 +248,8 @@ fn shortened_line(words: &[String]) -> String {
 
 /// Splits a command line that was given as a single word.
 fn split_command_line(line: &str) -> Result<Value, EngineError> {
-    let words = shlex::split(line).ok_or_else(|| {
-        EngineError::usage(format!("{}: a quote is opened and not closed", shell_quote(line)))
-    })?;
+    let words = shlex::split(line)
+        .ok_or_else(|| EngineError::usage(format!("unclosed quote in {}", shell_quote(line))))?;
     match words.is_empty() {
         true => Err(EngineError::usage("the command line is empty")),
         false => Ok(Value::Array(words.into_iter().map(Value::String).collect())),

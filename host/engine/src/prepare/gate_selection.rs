@@ -40,8 +40,8 @@ pub(crate) fn select_gates(
     impact: Impact,
 ) -> Result<GateSelection, EngineError> {
     if !spec.gates.is_empty() && impact == Impact::None {
-        let what = "--gate: with --impact none nodes aren't observed, no gate is looked at";
-        return Err(EngineError::usage(what).hint("leave one of the two out"));
+        let what = "--gate cannot be used with --impact none, which turns off health checks";
+        return Err(EngineError::usage(what).hint("remove one of the two flags"));
     }
     let declared = manifest.gates.iter().chain(stages.iter().flat_map(|stage| &stage.gates));
     let declared = declared.map(|name| name.parse());
@@ -53,17 +53,23 @@ pub(crate) fn select_gates(
         let refused = |why: &str| EngineError::usage(format!("--no-gate {name}: {why}"));
         let all = || Gate::ALWAYS.iter().chain(&gates.added);
         match all().find(|gate| gate.name() == name) {
-            _ if is_requested(name) => return Err(refused("--gate asks for it")),
+            _ if is_requested(name) => return Err(refused("it is also given with --gate")),
             None => {
                 let names: Vec<_> = all().map(|gate| gate.name()).collect();
-                return Err(refused(&format!("the job's gates are {}", names.join(", "))));
+                return Err(refused(&format!("the job's health checks are {}", names.join(", "))));
             }
-            Some(Gate::Up) => return Err(refused("a node that isn't up is never back")),
+            Some(Gate::Up) => {
+                return Err(refused(
+                    "this health check cannot be turned off: a node must be up to count as healthy",
+                ));
+            }
             Some(gate) if !Gate::ALWAYS.contains(gate) => {}
             Some(gate) if spec.force => drop(gates.removed.insert(*gate)),
             Some(_) => {
-                return Err(refused("without this gate the next node may go too early")
-                    .hint("add --force if that is what you want"));
+                return Err(refused(
+                    "without this health check, the next node may be taken down too early",
+                )
+                .hint("add --force to turn it off anyway"));
             }
         }
     }
@@ -81,13 +87,16 @@ pub(crate) async fn check_satisfiable(
     let JobDefinition { topology, policy, hosts, .. } = job;
     let mut gates = policy.gates.clone();
     gates.extend(policy.stages.iter().flat_map(|stage| &stage.gates));
-    let refused = |gate: Gate, why: &str| EngineError::not_started(format!("gate {gate}: {why}"));
+    let refused =
+        |gate: Gate, why: &str| EngineError::not_started(format!("health check {gate}: {why}"));
     let disagree = || {
         SchemaView::from_topology(topology).versions_per_release().values().any(|count| *count > 1)
     };
     if gates.contains(&Gate::SchemaAgreed) && disagree() {
-        return Err(refused(Gate::SchemaAgreed, "the nodes disagree on the schema already")
-            .hint("`quorate health` shows which; without the gate a restart may mend that"));
+        return Err(refused(Gate::SchemaAgreed, "the nodes already disagree on the schema").hint(
+            "run `quorate health` to see which nodes; a restart without this health check may \
+                 fix it",
+        ));
     }
     let releases = || topology.nodes.iter().filter_map(|node| node.version.as_deref());
     let is_up = |id: &NodeId| topology.node(*id).status.is_up_normal();
@@ -95,8 +104,8 @@ pub(crate) async fn check_satisfiable(
         let gate = Gate::Below(gauge, limit);
         if gauge == Gauge::Hints && limit > 1 && releases().any(|it| is_release_before(it, (4, 1)))
         {
-            return Err(refused(gate, "before 4.1 Cassandra doesn't count its hints")
-                .hint("--gate 'hints<1' waits until no hints are being delivered"));
+            return Err(refused(gate, "Cassandra before 4.1 does not report the number of hints")
+                .hint("use --gate 'hints<1' to wait until no hints are being delivered"));
         }
         // A backlog shrinks over time, but the latency from here does not.
         let may_pass = |value: &u64| gauge != Gauge::Latency || *value < limit;
@@ -111,8 +120,10 @@ pub(crate) async fn check_satisfiable(
         }
         let value = measured.map_err(|error| refused(gate, &error.message).hint(error.hint))?;
         if !may_pass(&value) {
-            return Err(refused(gate, &format!("nodes answer after {value} ms already"))
-                .hint("the way from here counts; `quorate health` shows each node's latency"));
+            return Err(refused(gate, &format!("nodes already take {value} ms to respond")).hint(
+                "run `quorate health` to see each node's latency, which includes the network \
+                     from this machine",
+            ));
         }
     }
     Ok(())

@@ -48,15 +48,12 @@ impl HostVariables {
         let wrong = |what: String| EngineError::usage(format!("--hosts-variables {file}: {what}"));
         let hosts: UniquePairs<OrderedJson> = serde_json::from_str(text).map_err(|error| {
             // The error's own text may quote a value.
-            wrong(format!(
-                "line {}: it isn't a JSON object of hosts, each there once",
-                error.line()
-            ))
+            wrong(format!("line {}: expected a JSON object with one entry per host", error.line()))
         })?;
         let mut by_host = BTreeMap::new();
         for (host, members) in hosts.0 {
             let OrderedJson::Object(members) = members else {
-                return Err(wrong(format!("{host}: an object of names and values is wanted")));
+                return Err(wrong(format!("{host}: expected an object of names and values")));
             };
             let mut variables: Vec<(String, String)> = Vec::new();
             for (name, value) in members {
@@ -67,19 +64,21 @@ impl HostVariables {
                     || !name.chars().all(plain)
                     || name.starts_with("QUORATE_")
                 {
-                    return Err(wrong(format!("{host}: {name:?} can't be the name of a variable")).hint(
-                        "letters, digits and underscores, not beginning with a digit; QUORATE_… are ours",
-                    ));
+                    return Err(wrong(format!("{host}: {name:?} is not a valid variable name"))
+                        .hint(
+                            "use letters, digits and underscores, and no digit first; names that \
+                         begin with QUORATE_ are reserved",
+                        ));
                 }
                 let text = match value {
                     OrderedJson::Scalar(Value::String(text)) if !text.contains('\0') => text,
                     OrderedJson::Scalar(Value::Number(number)) => number.to_string(),
                     OrderedJson::Scalar(Value::Bool(yes)) => yes.to_string(),
-                    _ => return Err(wrong(format!("{host}: the value of {name} is no text"))),
+                    _ => return Err(wrong(format!("{host}: the value of {name} is not text"))),
                 };
                 if variables.iter().any(|(earlier, _)| *earlier == name) {
                     return Err(
-                        wrong(format!("{host}: {name} is there twice")).hint("leave one of them")
+                        wrong(format!("{host}: {name} is given twice")).hint("remove one of them")
                     );
                 }
                 variables.push((name, text));
@@ -119,9 +118,11 @@ impl HostVariables {
             let Some(node) = node else { continue };
             used.insert(host.clone());
             if let Some((other, _)) = of_node.insert(node, (host.clone(), variables.clone())) {
-                let what =
-                    format!("--hosts-variables {}: {other} and {host} are one node", self.file);
-                return Err(EngineError::usage(what).hint("leave one of them"));
+                let what = format!(
+                    "--hosts-variables {}: {other} and {host} are the same node",
+                    self.file
+                );
+                return Err(EngineError::usage(what).hint("remove one of them"));
             }
         }
         self.used.lock().unwrap_or_else(PoisonError::into_inner).extend(used);
@@ -139,8 +140,10 @@ impl HostVariables {
             Some(host) => {
                 let what =
                     format!("--hosts-variables {}: {host} isn't a node of the cluster", self.file);
-                Err(EngineError::usage(what)
-                    .hint("hosts are named by address, host id, or a name of that address"))
+                Err(EngineError::usage(what).hint(
+                    "use the node's address, its host id, or a host name that resolves to its \
+                         address",
+                ))
             }
         }
     }

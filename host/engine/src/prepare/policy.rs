@@ -42,8 +42,11 @@ pub(crate) async fn draft_policy(
     };
     let impact = spec.impact.unwrap_or(to_schedule_impact(declared));
     if order.strategy.is_some() && stages.iter().all(|stage| stage.strategy.is_some()) {
-        let what = format!("--strategy: each stage of `{}` has its own", manifest.name);
-        return Err(EngineError::usage(what).hint("-j limits how many nodes run at a time"));
+        let what = format!(
+            "--strategy cannot be used: each stage of `{}` has its own strategy",
+            manifest.name
+        );
+        return Err(EngineError::usage(what).hint("use -j to limit how many nodes run at a time"));
     }
     let name = order.strategy.as_deref().or(manifest.strategy.as_deref());
     let name = name.unwrap_or_else(|| Policy::default().strategy.name());
@@ -51,10 +54,11 @@ pub(crate) async fn draft_policy(
     let lowered = impact == schedule::Impact::None && declared != Impact::None;
     let is_user_defined = components.is_user_defined(&manifest.name);
     if lowered && !spec.force && !is_user_defined {
-        let does = if declared == Impact::Down { "takes nodes down" } else { "loads its nodes" };
-        let what = format!("`{}` {does}, whatever --impact says", manifest.name);
-        return Err(EngineError::usage(what)
-            .hint("leave --impact out, or add --force if that is what you want"));
+        let does = if declared == Impact::Down { "takes nodes down" } else { "puts load on nodes" };
+        let what = format!("--impact none is unsafe: `{}` {does}", manifest.name);
+        return Err(
+            EngineError::usage(what).hint("remove --impact, or add --force to run it anyway")
+        );
     }
     let explicit_all = order.strategy.as_deref() == Some("all");
     let unguarded = explicit_all && (spec.force || is_user_defined);
@@ -63,7 +67,7 @@ pub(crate) async fn draft_policy(
             "strategy all would take every node down at once with `{}`",
             manifest.name
         ))
-        .hint("leave --strategy out, or add --force if that is what you want"));
+        .hint("remove --strategy, or add --force to run it anyway"));
     }
     let (component, host) = match strategy {
         Strategy::Component => {
@@ -71,7 +75,7 @@ pub(crate) async fn draft_policy(
                 components.load_strategy(name, &spec.limits.plugin).await.map_err(|error| {
                     match order.strategy {
                         Some(_) => error,
-                        None => error.at(format!("{}, which asks for it", manifest.name)),
+                        None => error.at(format!("{}, which uses this strategy", manifest.name)),
                     }
                 })?;
             let arguments = command_arguments::parse_strategy_arguments(
@@ -175,7 +179,10 @@ pub(crate) fn with_stages(
     };
     let all: Vec<StagePolicy> = stages.iter().map(stage_policy).collect();
     if all.iter().any(|stage| stage.planned.claims && stage.impact != schedule::Impact::None) {
-        let what = format!("--impact: `{}` claims replicas, and takes no node out", manifest.name);
+        let what = format!(
+            "--impact cannot be used: `{}` locks replicas and takes no node down",
+            manifest.name
+        );
         return Err(EngineError::usage(what));
     }
     let weight = |index: &usize| (all[*index].impact, stages[*index].strategy.is_none());
@@ -199,7 +206,9 @@ pub(crate) fn resolve_stage_names(
             let index = hosts.iter().position(|host| host.key.0 == *key);
             let name = &stage.planned.name;
             let unknown = || {
-                EngineError::not_started(format!("stage {name} selects {key}, which is no node"))
+                EngineError::not_started(format!(
+                    "stage {name} selects {key}, which is not a node of the cluster"
+                ))
             };
             index.map(|index| NodeId(index as u32)).ok_or_else(unknown)
         };
@@ -237,7 +246,7 @@ pub(crate) fn build_guarantee(
         let found = topology.keyspaces.iter().find(|keyspace| keyspace.name.as_str() == name);
         found.ok_or_else(|| {
             EngineError::usage(format!("{flag}: there is no keyspace {name}"))
-                .hint("`quorate topology` lists the keyspaces")
+                .hint("run `quorate topology` to list the keyspaces")
         })
     };
     let mut guarantee =
@@ -249,7 +258,7 @@ pub(crate) fn build_guarantee(
         };
         if known("--keep", name)?.replication == Replication::Local {
             return Err(EngineError::usage(format!(
-                "--keep: every node has a {name} of its own (LocalStrategy), it has no level"
+                "--keep: keyspace {name} uses LocalStrategy, so no consistency level applies to it"
             )));
         }
         guarantee.keyspaces.insert(KeyspaceName::new(name), keep.level);

@@ -19,13 +19,18 @@ const MAX_SOAK_MS: u64 = 365 * 86_400_000;
 pub(crate) fn validate_plan(manifest: &Manifest, plan: PlanDocument) -> Result<Vec<Stage>, String> {
     let stages = plan.stages;
     if stages.len() > MAX_STAGES {
-        return Err(format!("its plan has {} stages, {MAX_STAGES} are the most", stages.len()));
+        return Err(format!(
+            "its plan has {} stages, and the maximum is {MAX_STAGES}",
+            stages.len()
+        ));
     }
     for (index, stage) in stages.iter().enumerate() {
         let usable = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
         if !(1..=MAX_NAME_CHARS).contains(&stage.name.len()) || !stage.name.chars().all(usable) {
             let name: String = stage.name.chars().take(MAX_NAME_CHARS).collect();
-            return Err(format!("its stage is called {name:?}: letters, digits, - and _"));
+            return Err(format!(
+                "its stage name {name:?} is invalid: use letters, digits, - and _"
+            ));
         }
         if let Some(problem) = stage_problem(manifest, stage, &stages[..index]) {
             return Err(format!("its stage {} {problem}", stage.name));
@@ -47,42 +52,39 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
     let is_unfit = |text: &String| text.len() > MAX_TEXT_BYTES || text.chars().any(is_unprintable);
     let has_impact = impact != Impact::None;
     let checks = [
-        (is_before(&stage.name), "comes twice"),
+        (is_before(&stage.name), "is defined twice"),
         (
             (impact < manifest.impact || stage.keeps_serving)
                 && !manifest.lighter_stages.contains(&stage.name),
-            "makes less of what it does to nodes than its manifest, which is what was agreed to: \
-             the manifest's lighter-stages have to name it",
+            "declares a lower impact than the manifest that was approved: list the stage in the \
+             manifest's lighter-stages",
         ),
-        (!named.all(is_before), "selects by a stage that doesn't come before it"),
+        (!named.all(is_before), "selects nodes by a stage that does not come before it"),
         (
             texts.chain(&stage.gates).chain(select.keys.iter().flatten()).any(is_unfit),
-            "has a text that isn't one printable line of at most 1,000 bytes",
+            "has text that is not a single printable line of at most 1,000 bytes",
         ),
         (
             stage
                 .strategy
                 .as_deref()
                 .is_some_and(|name| Strategy::from_native_name(name).is_none()),
-            "names another strategy than one, topology, quorum and all",
+            "uses a strategy other than one, topology, quorum or all",
         ),
         ([stage.max_concurrency, select.first].contains(&Some(0)), "allows 0 nodes"),
         (
             stage.again_elsewhere && (has_impact || !stage.once),
-            "has again-elsewhere, which needs once and the impact none",
+            "has again-elsewhere, which needs once and impact none",
         ),
-        (stage.claims && has_impact, "has claims, which need the impact none"),
+        (stage.claims && has_impact, "has claims, which needs impact none"),
         (
             stage.keeps_serving && (impact != Impact::Load || stage.risks_data),
-            "has keeps-serving, which needs the impact load and excludes risks-data",
+            "has keeps-serving, which needs impact load and excludes risks-data",
         ),
         (stage.read_only && !stage.keeps_serving, "has read-only, which needs keeps-serving"),
-        (stage.risks_data && !has_impact, "has risks-data, and no impact: no node would stay out"),
-        (
-            !stage.gates.is_empty() && !has_impact,
-            "has gates, and no impact: nobody would look at them",
-        ),
-        (stage.soak_ms > 0 && before.is_empty(), "has a soak, and no stage before it"),
+        (stage.risks_data && !has_impact, "has risks-data, which needs impact load or down"),
+        (!stage.gates.is_empty() && !has_impact, "has gates, which needs impact load or down"),
+        (stage.soak_ms > 0 && before.is_empty(), "has a soak, but no stage before it"),
         (stage.soak_ms > MAX_SOAK_MS, "has a soak of more than a year"),
     ];
     checks.into_iter().find(|(fails, _)| *fails).map(|(_, problem)| problem)

@@ -39,7 +39,7 @@ impl OpenUpload {
             }
             Ok(Self { path: path.into(), file, size, sha256: format!("{:x}", hash.finalize()) })
         };
-        open().map_err(|error| format!("{path}: {error}"))
+        open().map_err(|error| format!("cannot read {path}: {error}"))
     }
 }
 
@@ -52,7 +52,9 @@ impl UploadFile for OpenUpload {
         let mut bytes = vec![0; length];
         match self.file.read_exact_at(&mut bytes, offset) {
             Ok(()) => Ok(bytes),
-            Err(error) => Err(format!("{} can't be read as it was: {error}", self.path)),
+            Err(error) => {
+                Err(format!("cannot read the original content of {}: {error}", self.path))
+            }
         }
     }
 }
@@ -110,7 +112,9 @@ pub(crate) fn make_absolute(manifest: &Manifest, spec: &mut Spec) -> Result<(), 
                 |why: &str| EngineError::usage(format!("--{}: {local}: {why}", argument.name));
             let whole = path::absolute(local).map_err(|error| wrong(&error.to_string()))?;
             let Some(whole) = whole.to_str().filter(|whole| !whole.contains(':')) else {
-                return Err(wrong("the working directory's path has a colon, or isn't UTF-8"));
+                return Err(wrong(
+                    "the path of the working directory contains a colon or is not valid UTF-8",
+                ));
             };
             *text = format!("{whole}{}", &text[local.len()..]);
         }
@@ -152,14 +156,14 @@ pub(crate) fn reopen(
                 (split_local_path(text).0, value["sha256"].as_str().unwrap_or_default());
             let file = OpenUpload::new(local).and_then(|file| match file.sha256 == sha256 {
                 true => Ok(file),
-                false => Err(format!("{local} has changed since the job was made")),
+                false => Err(format!("{local} has changed since the job was created")),
             });
             let file: Arc<dyn UploadFile> = match file {
                 Ok(file) => Arc::new(file),
                 Err(why) => {
                     first_error.get_or_insert(
                         EngineError::usage(format!("--{}: {why}", argument.name)).hint(format!(
-                            "the job needs the file of SHA-256 {sha256} at this path"
+                            "put the original file (SHA-256 {sha256}) back at this path"
                         )),
                     );
                     Arc::new(MissingUpload {

@@ -9,16 +9,15 @@ impl Session {
     pub(crate) fn check_windows(&self, windows: &Windows) -> Result<(), EngineError> {
         let wall = self.clock.wall_now();
         if windows.next_open(wall).is_none() {
-            let what = format!("no node would ever start: no window opens with {windows}");
+            let what = format!("the job would never run: no window opens with {windows}");
             return Err(EngineError::usage(what).hint(format!(
-                "it is {} UTC; a start needs a time to come that is within a --between, if any is \
-                 given, and within no --not-between",
+                "it is now {} UTC; allow a future time that is inside a --between window (if you \
+                 give any) and outside every --not-between window",
                 date_time(wall)
             )));
         }
         for window in windows.expired(wall) {
-            self.caller
-                .report(&format!("the window '{window}' has no time to come, and no effect"));
+            self.caller.report(&format!("the window '{window}' is in the past and has no effect"));
         }
         Ok(())
     }

@@ -46,14 +46,14 @@ impl ContinueRequest {
         let more = self.flags_needing_recovery();
         let error = match (self.reopen || !self.retry.is_empty()) && !more.is_empty() {
             true => error.hint(format!(
-                "while it runs, it hears of --retry and --reopen alone: leave {} out",
+                "a running job accepts only --retry and --reopen: remove {}",
                 more.join(", ")
             )),
             false => error,
         };
         error
-            .hint("look at that process first: where it runs, it goes on with the job by itself")
-            .hint(format!("where it hangs, or was stopped: quorate continue {job} --take-over"))
+            .hint("check that process first: if it is working, it continues the job by itself")
+            .hint(format!("if it hangs or is suspended, run `quorate continue {job} --take-over`"))
     }
 }
 
@@ -67,7 +67,7 @@ impl Session {
         let view = self.view(job)?;
         let mut asks = Vec::new();
         if request.reopen {
-            asks.push((Instruction::Reopen, format!("job {job} is open again")));
+            asks.push((Instruction::Reopen, format!("job {job} is reopened")));
         }
         for name in &request.retry {
             let node = Self::find_node(&view, name)?;

@@ -116,9 +116,9 @@ impl NodeSearch<'_> {
             Ok(observed) => Ok(Some(observed)),
             Err(LocateError::NoAnswer(why)) => {
                 self.session.caller.report(&format!(
-                    "no node of the job tells where the nodes are by now, {why}; nothing runs on one of \
-                     them before it has told its host id; where they have other addresses, or Cassandra is down \
-                     there: --host-map FILE with lines `HOST_ID HOST`"
+                    "cannot read the nodes' current addresses: {why}. Each node must confirm its \
+                     host id before anything runs on it. If addresses have changed or Cassandra \
+                     is down, add --host-map FILE with lines `HOST_ID HOST`"
                 ));
                 Ok(None)
             }
@@ -130,9 +130,9 @@ impl NodeSearch<'_> {
                 let lines = before.nodes.iter().filter_map(|node| node.host_id.as_ref());
                 let lines: Vec<String> = lines.map(|id| format!("{id} HOST")).collect();
                 Err(EngineError::not_started(format!(
-                    "{other}, and no node of the job's cluster does"
+                    "{other}, and no node of the job's cluster answers"
                 ))
-                .hints(host_map_hints("say where its nodes are reached", lines)))
+                .hints(host_map_hints("give the nodes' new addresses", lines)))
             }
         }
     }
@@ -184,11 +184,11 @@ impl NodeSearch<'_> {
         for (id, why) in &lost {
             let (node, key) = (now.node(*id), view.key(*id));
             let place = match observed {
-                _ if left(id) => "isn't shown by gossip any more,".into(),
-                Some(_) => format!("is at {} now, as gossip shows it,", node.address),
-                None => "must tell its host id before anything runs there,".to_owned(),
+                _ if left(id) => "is no longer in gossip,".into(),
+                Some(_) => format!("is at {} according to gossip,", node.address),
+                None => "must confirm its host id before anything runs on it,".to_owned(),
             };
-            let text = format!("{key} {place} and wasn't found: {why}");
+            let text = format!("{key} {place} and was not found: {why}");
             if !needed(id) {
                 self.session.caller.report(&text);
                 continue;
@@ -198,14 +198,14 @@ impl NodeSearch<'_> {
         }
         let blocks_starts = !missing.is_empty();
         if blocks_starts {
-            let hints = host_map_hints("say where it is reached", lines);
+            let hints = host_map_hints("give the node's new address", lines);
             let mut error =
                 EngineError::not_started(missing.remove(0)).causes(missing).hints(hints);
             // An interrupted node that was found does not wait for the others.
             if self.interrupted.keys().all(|id| lost.contains_key(id)) {
                 return Err(error);
             }
-            error.message.insert_str(0, "no other node is started: ");
+            error.message.insert_str(0, "work begins on no other node: ");
             self.session.caller.warn(&error);
         }
         for id in lost.into_keys() {
@@ -243,7 +243,7 @@ pub(crate) fn carry_over_locations(
 
 /// Formats a hint with the lines that the host map needs.
 fn host_map_hints(what: &str, lines: Vec<String>) -> impl Iterator<Item = String> {
-    [format!("{what}: --host-map FILE with the line")].into_iter().chain(lines)
+    [format!("{what}: add --host-map FILE, and put this in the file:")].into_iter().chain(lines)
 }
 
 /// Returns `true` if the operator mapped this node by its host id.

@@ -16,7 +16,8 @@ const CAPTURE_BYTES: usize = 32 << 10;
 const MAX_LIVE_BYTES: usize = 16 << 10;
 
 /// The status of a node from the start of its reboot action until it goes down.
-pub(crate) const REBOOT_REQUESTED_STATUS: &str = "told to reboot, waiting until it goes down";
+pub(crate) const REBOOT_REQUESTED_STATUS: &str =
+    "reboot requested, waiting for the node to go down";
 
 /// Receives the output and the connection events of one action from the transport.
 pub(crate) struct ActionObserver<'a> {

@@ -80,24 +80,27 @@ impl RunOutputs {
     /// because nothing was sent yet.
     pub(crate) async fn open(&self) -> &Arc<dyn NodeOutput> {
         let open = || self.outputs.open(&self.journal.job, &self.key);
-        let wait = async || self.with_retries("the outputs", ["opened", "are open"], open).await;
+        let wait =
+            async || self.with_retries("the output files", ["opened", "are open"], open).await;
         self.opened.get_or_init(wait).await
     }
 
     /// Returns the lengths of the outputs.
     pub(crate) async fn lengths(&self, output: &dyn NodeOutput) -> [u64; 2] {
-        self.with_retries("the outputs", ["read", "are read"], || output.lengths()).await
+        self.with_retries("the output files", ["read", "are read"], || output.lengths()).await
     }
 
     /// Removes the output of an action that is reattached, and will deliver it again.
     pub(crate) async fn truncate(&self, output: &dyn NodeOutput, lengths: [u64; 2]) {
-        self.with_retries("the outputs", ["written", "are written"], || output.truncate(lengths))
-            .await;
+        self.with_retries("the output files", ["written", "are written"], || {
+            output.truncate(lengths)
+        })
+        .await;
     }
 
     /// Stores the exit status next to the outputs. Retries until that succeeds.
     pub(crate) async fn write_status(&self, output: &dyn NodeOutput, exit: Exit) {
-        self.with_retries("the status", ["written", "is written"], || {
+        self.with_retries("the exit status", ["written", "is written"], || {
             self.track_write(output.set_status(exit))
         })
         .await;
@@ -165,7 +168,8 @@ impl RunOutputs {
                     return value;
                 }
                 Err(error) => {
-                    let text = format!("{what} can't be {done} here: {error}; trying again");
+                    let text =
+                        format!("{what} cannot be {done} on this machine: {error}; retrying");
                     if reported.as_ref() != Some(&text) {
                         self.report_stalled(text.clone());
                         reported = Some(text);

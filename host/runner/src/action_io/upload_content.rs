@@ -46,8 +46,11 @@ impl Uploads {
     /// # Errors
     /// [`CallError::Denied`]: the operator named no such file.
     pub fn by_digest(&self, sha256: &str) -> Result<Arc<dyn UploadFile>, CallError> {
-        let denied =
-            || CallError::Denied(format!("the operator named no file of SHA-256 {sha256}"));
+        let denied = || {
+            CallError::Denied(format!(
+                "no file with SHA-256 {sha256} was given on the command line"
+            ))
+        };
         self.files.get(sha256).cloned().ok_or_else(denied)
     }
 
@@ -86,7 +89,7 @@ impl Uploads {
         }
         let bytes = read(file, 0, size).await.map_err(|why| error("file", why))?;
         if sha256(&bytes) != digest {
-            return Err(error("file", "the template has changed since the job was made".into()));
+            return Err(error("file", "the template has changed since the job was created".into()));
         }
         render(&bytes, variables).map(Secret::new).map_err(CallError::Invalid)
     }
@@ -113,7 +116,7 @@ fn render(template: &[u8], variables: &[(String, String)]) -> Result<String, Str
             continue;
         };
         let (_, value) = variables.iter().rfind(|(known, _)| known == name).ok_or_else(|| {
-            format!("the template names {name}, which --hosts-variables doesn't give this node")
+            format!("the template uses {name}, which --hosts-variables does not set for this node")
         })?;
         text.extend([&rest[..at], value]);
         rest = after;

@@ -30,7 +30,9 @@ impl Driver {
                         }
                     }
                     Err(error) => {
-                        let text = format!("what people ask of the job can't be read: {error}");
+                        let text = format!(
+                            "cannot read the job's control requests (pause, stop, …): {error}"
+                        );
                         if text != last_warning {
                             journal.write_later(Record::Warning { text: text.clone() });
                             last_warning = text;

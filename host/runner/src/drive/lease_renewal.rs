@@ -193,9 +193,11 @@ impl LeaseKeeper {
 
     fn report(&self, state: LeaseState) {
         match &state {
-            LeaseState::Held { .. } => tracing::debug!(nodes = self.nodes.len(), "lease held"),
-            LeaseState::Missing(_) => tracing::debug!("lease not held"),
-            LeaseState::Stolen(_) => tracing::warn!("lease taken by another job"),
+            LeaseState::Held { .. } => {
+                tracing::debug!(nodes = self.nodes.len(), "cluster lock acquired")
+            }
+            LeaseState::Missing(_) => tracing::debug!("cluster lock not acquired"),
+            LeaseState::Stolen(_) => tracing::warn!("cluster lock taken by another job"),
         }
         // If the loop has ended, nobody needs the state.
         let _ = self.messages.send(DriverMessage::Event(JobEvent::Lease(state)));
@@ -223,7 +225,7 @@ async fn request_on_node(
 
 /// Releases the lease on those of these nodes that answer in time.
 async fn release_on(config: &LeaseConfig, targets: Vec<NodeHost>) {
-    tracing::debug!(nodes = targets.len(), "releasing the lease");
+    tracing::debug!(nodes = targets.len(), "releasing the cluster lock");
     let mut releases = JoinSet::new();
     for target in targets {
         let config = config.clone();

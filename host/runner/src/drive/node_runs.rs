@@ -55,8 +55,8 @@ impl Driver {
             let killed = calls.kill().await;
             let unknown = killed.is_err();
             let message = match killed {
-                Ok(state) => format!("it was ended in the middle of its command{state}"),
-                Err(error) => format!("its command was to be ended: {error}"),
+                Ok(state) => format!("its command was killed before it finished{state}"),
+                Err(error) => format!("cannot kill its command: {error}"),
             };
             let outcome = Outcome::Failed { code: "killed".into(), message };
             let _ = messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown });
@@ -252,7 +252,7 @@ pub(super) fn max_round_age_ms(policy: &Policy) -> Option<u64> {
 fn lost_outcome(outcome: Outcome) -> Outcome {
     let (Outcome::Done(summary) | Outcome::Skipped(summary)) = outcome else { return outcome };
     let message =
-        format!("it isn't known how one of its actions ended; the command says: {summary}");
+        format!("the result of a remote command is unknown; the plugin reported: {summary}");
     Outcome::Failed { code: "lost".into(), message }
 }
 

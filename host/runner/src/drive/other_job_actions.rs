@@ -151,7 +151,8 @@ impl OtherJobCheck {
         let of_job = actions.iter().filter(|action| action.identity.nonce == first.identity.nonce);
         let pids: Vec<String> = of_job.map(|action| action.pid.to_string()).collect();
         let text = format!(
-            "{} still runs an action on {} (pid {}): the node counts as out until that has ended",
+            "{} still runs a command on {} (pid {}): the node counts as unavailable until that \
+             ends",
             first.identity.holder,
             self.locator.target(node).key,
             pids.join(", ")
@@ -165,7 +166,7 @@ impl OtherJobCheck {
             1 => "1 node".into(),
             count => format!("{count} nodes"),
         };
-        let text = format!("cannot check {nodes} for actions of other jobs: {}", failures[0]);
+        let text = format!("cannot check {nodes} for commands of other jobs: {}", failures[0]);
         self.journal.write_later(Record::Warning { text });
     }
 }

@@ -41,7 +41,7 @@ impl Driver {
                 }
                 Some(Ok(Err(why))) => JobEvent::TopologyReadFailed(why),
                 Some(Err(panic)) => JobEvent::TopologyReadFailed(panic.to_string()),
-                None => JobEvent::TopologyReadFailed("nobody read it".into()),
+                None => JobEvent::TopologyReadFailed("the read was aborted".into()),
             }
         });
     }
@@ -58,7 +58,7 @@ impl Driver {
                     }
                     answer.proposal.map_err(|e| e.to_string())
                 }
-                None => Err("the strategy's component isn't there".into()),
+                None => Err("the strategy plugin is not loaded".into()),
             };
             JobEvent::Proposed(answer.map(proposal_groups))
         });

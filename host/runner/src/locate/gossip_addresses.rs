@@ -31,7 +31,7 @@ pub struct GossipAddresses {
 pub enum LocateError {
     /// No node of the cluster answers, and a node of another cluster answers at one of its
     /// addresses.
-    #[error("another cluster answers at {0}, where a node of the job's was")]
+    #[error("a node of another cluster now answers at {0}")]
     OtherCluster(String),
     /// Every node that was reached refuses the login. Holds the last error.
     #[error("{0}")]

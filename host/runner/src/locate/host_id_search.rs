@@ -24,7 +24,7 @@ pub(crate) async fn find_host(
         match cluster.own_state(&target).await {
             Ok(own) if own.host_id == *host_id => return Ok(host.clone()),
             Ok(own) => {
-                failures.push(format!("{host} is the node with the host id {}", own.host_id));
+                failures.push(format!("{host} is another node, with host id {}", own.host_id));
                 if is_named && index == 0 {
                     break; // Whoever said so must know of it.
                 }
@@ -37,7 +37,10 @@ pub(crate) async fn find_host(
                     None => error.waiting_text(),
                     Some(up) => match up.await {
                         false => return Ok(host.clone()),
-                        true => format!("{}, and the node is shown as up", error.waiting_text()),
+                        true => format!(
+                            "{}, although gossip shows the node as up",
+                            error.waiting_text()
+                        ),
                     },
                 });
             }

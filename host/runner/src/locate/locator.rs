@@ -28,7 +28,7 @@ const ADDRESS_CHECK_INTERVAL_MS: u64 = 30_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum MovedNodeError {
     /// Another node answers there.
-    #[error("{host} is the node with the host id {reported} now, not {expected}")]
+    #[error("{host} is now another node: its host id is {reported}, not {expected}")]
     WrongNode {
         /// Where it was asked.
         host: String,
@@ -39,8 +39,9 @@ pub(crate) enum MovedNodeError {
     },
     /// It can't be asked at the address that gossip has or had for it.
     #[error(
-        "gossip showed it last at {address}, and it couldn't be asked there for its host id: {why}; where it is \
-         reached otherwise, end this job with Ctrl-C and `continue` it with --host-map FILE, which has the line `{host_id} HOST`"
+        "cannot confirm its host id at {address}, its last address in gossip: {why}. If it has \
+         another address, press Ctrl-C and run `quorate continue JOB --host-map FILE`, with the \
+         line `{host_id} HOST` in FILE"
     )]
     Unreachable {
         /// Its newest address.
@@ -145,7 +146,8 @@ impl NodeLocator {
         if !self.is_verified(node) {
             let mut end = self.search(node);
             let end = end.wait_for(Option::is_some).await.map(|end| end.clone());
-            let broken = || Err(self.unreachable_error(node, "the search for it broke off".into()));
+            let broken =
+                || Err(self.unreachable_error(node, "the search for it was aborted".into()));
             let host = end.ok().flatten().unwrap_or_else(broken)?;
             return Ok(NodeHost { host, ..self.target(node) });
         }

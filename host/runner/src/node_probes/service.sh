@@ -9,7 +9,7 @@ export LC_ALL
 system=${QUORATE_TEST_PROC:-}
 uid=$(id -u)
 login=$(id -un 2>/dev/null) || login=$uid
-other="--service names the command that stops and starts Cassandra, such as 'systemctl {verb} cassandra'"
+other="set --service to the command that stops and starts Cassandra, such as 'systemctl {verb} cassandra'"
 use_sudo="add --sudo, or name a command that sudo allows: --service 'sudo -n systemctl {verb} cassandra'"
 
 # report KIND TEXT FIX. The kinds "missing" and "denied" are certain to fail, "unchecked" is not.
@@ -161,7 +161,7 @@ check_program() {
     return
     ;;
   esac
-  unchecked "what ${path##*/} does is not known"
+  unchecked "quorate does not know what ${path##*/} does"
 }
 
 # Asks sudo about "$@", which are its options and a command, and then checks that command.
@@ -228,7 +228,7 @@ check_command() {
         report denied "$program is not in the PATH of $login, only in root's" "$use_sudo"
     else
       case $program in
-      */*) report missing "$login finds no program $program" "$other" ;;
+      */*) report missing "$login cannot find the program $program" "$other" ;;
       *) report missing "$program isn't in the PATH of $login" "$other" ;;
       esac
     fi

@@ -356,7 +356,7 @@ impl RoundCollector {
             let first = self.answers.failures.into_iter().next();
             let first = first.map(|first| format!("; {first}")).unwrap_or_default();
             let silent = observers - given;
-            return Err(format!("{silent} of {observers} nodes gave no view of it{first}"));
+            return Err(format!("{silent} of {observers} polled nodes did not answer{first}"));
         }
         let ended_at = self.rounds.clock.now();
         // A subject whose gauges are late is late, as with any other answer of its own.
@@ -415,8 +415,10 @@ impl RoundRunner {
         let doubt = |node: NodeId| {
             let (observer, status) = round.observed_up(node)?;
             let key = &hosts[observer.index()].key.0;
-            let why =
-                format!("nodetool says that nothing runs there, and {key} shows it as {status}");
+            let why = format!(
+                "nodetool says that Cassandra is not running there, but {key} shows it as \
+                     {status}"
+            );
             Some((node, Err(why)))
         };
         let stopped = round.generations.iter().filter(|(_, read)| **read == Ok(None));

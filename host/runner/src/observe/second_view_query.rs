@@ -28,7 +28,7 @@ pub async fn second_view(
         },
     };
     let Some(first) = first else {
-        let why = format!("{} is no node of the ring that it shows", seed.host);
+        let why = format!("{} is not in the ring that it reports", seed.host);
         return SecondView::Silent { observer: None, error: why };
     };
     let Some(second) = second_observer(topology, first) else { return SecondView::NoOtherNode };

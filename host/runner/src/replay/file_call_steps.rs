@@ -26,7 +26,7 @@ impl Replay {
             return Err(why);
         }
         if self.calls.access.is_local {
-            let why = "where actions run here, a command can't reach the files of its node";
+            let why = "cannot access the node's files: this job runs its commands on this machine";
             return self.or_refuse(Err(CallError::Invalid(why.into()))).await;
         }
         if let FileOperation::Read(max_bytes) = &mut call.operation {

@@ -1,7 +1,7 @@
 # Attaches to an action that is known to have been claimed.
 exec 3<&0 </dev/null
 if [ ! -d "$dir/run" ]; then
-  say "lost $dir was there and is gone"
+  say "lost $dir has disappeared"
   exit 0
 fi
 unshared "$root/actions" "$key" || fault "$shared"

@@ -200,9 +200,9 @@ fn check_variable_name(name: &str) -> Result<&str, TransportFault> {
     }
     Err(TransportFault::new(
         TransportErrorKind::Configuration,
-        format!("{name:?} can't be the name of a variable"),
+        format!("{name:?} is not a valid variable name"),
     )
-    .hint("letters, digits and underscores, not beginning with a digit"))
+    .hint("use letters, digits and underscores, and no digit first"))
 }
 
 /// Converts the time between SIGTERM and SIGKILL to tenths of a second, the scripts' unit.

@@ -31,7 +31,7 @@ outlast() {
   [ -n "$boot" ] && [ ! -s "$dir/status" ] || return 0
   boots
   [ "$boot" = "$booted" ] || {
-    say "lost the node was started anew since, and nothing there tells how it ended"
+    say "lost the node has rebooted, and has no record of how the command ended"
     exit 0
   }
 }
@@ -40,7 +40,7 @@ compare() {
   waited=0
   while :; do
     if [ -e "$dir/run/unstarted" ]; then
-      say "unstarted it was given up before it began"
+      say "unstarted it was cancelled before it began"
       exit 0
     fi
     [ ! -e "$dir/run/$digest" ] || return 0
@@ -55,7 +55,7 @@ compare() {
     done
     # It was made this moment, or whoever made it died of it.
     if [ ! -d "$dir/run" ] || [ "$waited" -ge 100 ]; then
-      say "lost $dir/run is there, and nobody said what for"
+      say "lost $dir/run exists, but does not say which command it belongs to"
       exit 0
     fi
     if sleep 0.1 2>/dev/null; then

@@ -17,7 +17,7 @@ if settle; then
 fi
 # Its supervisor writes down which process it is, looks for this, and only then starts the program:
 # it is seen here, or sees this.
-said=$({ true >"$dir/run/ended"; } 2>&1) || fault "${said:-$dir/run/ended can not be written; is the disk full?}"
+said=$({ true >"$dir/run/ended"; } 2>&1) || fault "${said:-cannot write $dir/run/ended; is the disk full?}"
 if [ -s "$dir/status" ] || [ -e "$dir/run/unstarted" ]; then
   say done
   exit 0
@@ -39,10 +39,10 @@ while [ -z "$program" ]; do
   if ! supervised; then
     # It may have ended, or given up, since it was last looked for.
     [ ! -s "$dir/pid" ] || [ -s "$dir/status" ] || [ -e "$dir/run/unstarted" ] ||
-      fault "its supervisor is gone, and did not tell what it has started"
+      fault "its supervisor process is gone, and did not record what it started"
     break
   fi
-  [ "$waited" -lt 100 ] || fault "its supervisor runs, and does not tell what it has started"
+  [ "$waited" -lt 100 ] || fault "its supervisor process is running, but has not recorded what it started"
   nap
 done
 runs() {
@@ -65,7 +65,7 @@ if runs; then
   hit KILL
   waited=0
   while runs; do
-    [ "$waited" -lt 50 ] || fault "process $program can not be ended"
+    [ "$waited" -lt 50 ] || fault "cannot kill process $program"
     nap
   done
 fi

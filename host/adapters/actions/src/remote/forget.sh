@@ -5,10 +5,10 @@ exec </dev/null
 unshared "$root/actions" "$key" || fault "$shared"
 if [ ! -d "$dir/run" ]; then
   lapsed=done
-  settle || [ -d "$dir/run" ] || fault "$dir/run can not be made"
+  settle || [ -d "$dir/run" ] || fault "cannot create $dir/run"
 fi
 if [ ! -f "$dir/status" ] && supervised; then
-  fault "the action is still running in $dir"
+  fault "a remote command is still running in $dir"
 fi
 set --
 for file in "$dir"/* "$dir"/.[!.]*; do

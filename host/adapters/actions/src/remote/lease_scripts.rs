@@ -100,7 +100,7 @@ pub(super) fn fence_variables(fence: Option<&Fence>) -> Result<String, Transport
 pub fn check_lease_dir(dir: &str) -> Result<(), String> {
     match dir.starts_with('/') && !dir.contains(['\n', '\0']) {
         true => Ok(()),
-        false => Err("a directory that is the same for all accounts begins with /".into()),
+        false => Err("expected an absolute path, so that all users share the directory".into()),
     }
 }
 

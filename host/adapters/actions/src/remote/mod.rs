@@ -155,7 +155,7 @@ pub(crate) fn start(
             // The shell already has the supervisor.
             let own = text.strip_suffix(bundle::SUPERVISE.as_str());
             let rest = if own.is_some() { "\"$supervise\"" } else { "" };
-            (shell_quote::word("the action", own.unwrap_or(text))? + rest, None)
+            (shell_quote::word("the remote command", own.unwrap_or(text))? + rest, None)
         }
         None => ("''".to_owned(), Some(bundle.bytes.clone())),
     };
@@ -241,13 +241,14 @@ fn attachment_variables(
     root: Option<&str>,
     from: OutputOffsets,
 ) -> Result<String, TransportFault> {
-    let digest = shell_quote::word("the action's digest", &dir_names::encode_name(claim.digest))?;
+    let digest =
+        shell_quote::word("the remote command's digest", &dir_names::encode_name(claim.digest))?;
     let (place, boot) = (path_variables(&action_dir_name(claim.id), root)?, boot(claim.boot)?);
     Ok(format!("{place}digest={digest} {boot} out={} err={}\n", from.out, from.err))
 }
 
 fn boot(boot: &BootId) -> Result<String, TransportFault> {
-    Ok(format!("boot={}", shell_quote::word("the node's boot", &boot.0)?))
+    Ok(format!("boot={}", shell_quote::word("the node's boot id", &boot.0)?))
 }
 
 /// Runs a query. A fault of its own is a line on standard error that begins with the mark again.
@@ -286,7 +287,7 @@ pub(crate) fn probe(
         "{} key= {} run={} me={} nap={}\nset -- {}\n",
         root_variable(root)?,
         lease_scripts::lease_dir_variable(&request.shared_dir)?,
-        shell_quote::word("the look's name", &request.preflight_id)?,
+        shell_quote::word("the preflight check's id", &request.preflight_id)?,
         shell_quote::word("the node's key", &dir_names::encode_name(&node.0))?,
         u8::from(request.thorough).to_string().trim_start_matches('0'),
         words?.join(" ")
@@ -304,7 +305,7 @@ pub(crate) fn outlived(node: &NodeKey, root: Option<&str>) -> Result<Script, Tra
 }
 
 fn path_variables(key: &str, root: Option<&str>) -> Result<String, TransportFault> {
-    let key = shell_quote::word("the action's id", key)?;
+    let key = shell_quote::word("the remote command's id", key)?;
     Ok(format!("{} key={key}\n", root_variable(root)?))
 }
 
@@ -326,9 +327,9 @@ fn root_variable(root: Option<&str>) -> Result<String, TransportFault> {
     if root.contains('\n') || root.starts_with('~') {
         return Err(TransportFault::new(
             TransportErrorKind::Configuration,
-            format!("--remote-dir {root:?} can't be used as a directory there"),
+            format!("--remote-dir {root:?} is not a usable directory name"),
         )
-        .hint("give it from the root, or below the login's home directory: ~/NAME"));
+        .hint("use an absolute path, or one in the SSH user's home directory: ~/NAME"));
     }
     Ok(format!("root={}", shell_quote::word("--remote-dir", root)?))
 }

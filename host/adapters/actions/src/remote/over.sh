@@ -5,10 +5,10 @@ exec </dev/null
 job=$dir
 said=$(mkdir -p "$job" 2>&1) || fault "$said"
 unshared "$root/actions" "$key" || fault "$shared"
-said=$({ : >"$job/over"; } 2>&1) || fault "${said:-$job/over can not be written; is the disk full?}"
+said=$({ : >"$job/over"; } 2>&1) || fault "${said:-cannot write $job/over; is the disk full?}"
 for dir in "$job"/*; do
   if [ -d "$dir/run" ] && [ ! -f "$dir/status" ] && supervised; then
-    fault "the action is still running in $dir"
+    fault "a remote command is still running in $dir"
   fi
 done
 # A query whose shell was killed left its private files there, in a directory named by its mark,

@@ -12,7 +12,7 @@ fault() {
   exit 0
 }
 [ -n "$root" ] || root=${QUORATE_REMOTE_DIR:-}
-[ -n "$root" ] || [ -n "${HOME:-}" ] || fault "HOME is not set on the node and no directory for actions was given"
+[ -n "$root" ] || [ -n "${HOME:-}" ] || fault "HOME is not set on the node, and no state directory was given"
 [ -n "$root" ] || root=$HOME/.quorate
 case $root in
 /*) ;;

@@ -13,7 +13,7 @@ pub(super) fn check_names(files: &[PrivateFile]) -> Result<(), TransportFault> {
         let usable = !file.name.is_empty() && file.name.bytes().all(plain);
         let twice = files[..at].iter().any(|earlier| earlier.name == file.name);
         if !usable || file.name.starts_with('-') || twice {
-            let message = format!("{:?} can't be the name of a private file", file.name);
+            let message = format!("{:?} is not a valid name for a private file", file.name);
             return Err(TransportFault::new(TransportErrorKind::Configuration, message));
         }
     }

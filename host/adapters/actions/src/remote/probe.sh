@@ -112,7 +112,7 @@ elif said=$({ mkdir -p "$root/actions" && mkdir -p "$places" && printf '%4096s' 
 else
   rm -f "$mine" 2>/dev/null
   # BusyBox fails without a word.
-  flat unwritable "${said:-its files can not be written; is the disk full?}"
+  flat unwritable "${said:-cannot write files; is the disk full?}"
 fi
 enter || flat unseen "$unfit"
 for pid in "$root"/actions/*/*/pid; do

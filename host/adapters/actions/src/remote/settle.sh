@@ -4,11 +4,11 @@ exec 3<&0 </dev/null
 said=$(mkdir -p "$dir" 2>&1) || fault "$dir: $said"
 unshared "$root/actions" "$key" || fault "$shared"
 outlast
-lapsed="lost the job is over, and what it left in ${dir%/*} was removed"
+lapsed="lost the job is over, and its files in ${dir%/*} were removed"
 if settle; then
   say "unstarted it had not begun"
   exit 0
 fi
-[ -d "$dir/run" ] || fault "$dir/run can not be made"
+[ -d "$dir/run" ] || fault "cannot create $dir/run"
 compare
 say claimed

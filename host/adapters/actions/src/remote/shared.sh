@@ -17,13 +17,13 @@ enter() {
   [ -d "$commons" ] || [ -h "$commons" ] || unfit=$(mkdir -m 1777 "$commons" 2>&1)
   # Somebody else may have made it at the same time.
   if [ -h "$commons" ]; then
-    unfit="$commons is a link, which nothing is that quorate makes there: remove it, or give --lease-dir another directory"
+    unfit="$commons is a symbolic link, which quorate never creates there: remove it, or set --lease-dir to another directory"
   elif [ ! -d "$commons" ]; then
-    unfit="$commons can't be made, where the jobs of all accounts see each other: ${unfit:-it is no directory}; give --lease-dir a directory that all may write to"
+    unfit="cannot create $commons, where the jobs of all users see each other: ${unfit:-not a directory}; set --lease-dir to a directory that all users may write to"
   elif [ -k "$commons" ] && [ -r "$commons" ] && [ -w "$commons" ] && [ -x "$commons" ]; then
     unfit=
   else
-    unfit="not every account may write to $commons, where their jobs see each other: chmod 1777 $commons, remove it, or give --lease-dir another directory"
+    unfit="not all users may write to $commons, where their jobs see each other: run chmod 1777 $commons, remove it, or set --lease-dir to another directory"
   fi
   [ -z "$unfit" ]
 }
@@ -34,7 +34,7 @@ enroll() {
   { true >"$commons/$1"; } 2>/dev/null
   set -- "$?"
   set +C
-  [ "$1" -eq 0 ] || unfit="nothing can be made in $commons, where jobs see each other: is the disk full?"
+  [ "$1" -eq 0 ] || unfit="cannot create files in $commons, where jobs see each other: is the disk full?"
   return "$1"
 }
 # Whether an entry still counts: its time isn't over, or its process runs. Tells its `kind`, whose

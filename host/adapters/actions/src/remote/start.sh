@@ -45,7 +45,7 @@ deliver() {
     *m*) set +m ;;
     *)
       rm -f "$bundle"
-      refuse "the node has neither setsid (util-linux, BusyBox) nor an sh with job control, so that nothing can outlive the connection"
+      refuse "the node has neither setsid (util-linux, BusyBox) nor an sh with job control, so commands would not survive a lost connection"
       return
       ;;
     esac
@@ -70,7 +70,7 @@ deliver() {
     fault "$dir: ${said##*"$mark unstarted "}"
     ;;
   *"$mark fault "*) said=${said##*"$mark fault "} ;;
-  *) said="the action's supervisor did not start: $said" ;;
+  *) said="the supervisor process did not start: $said" ;;
   esac
   refuse "$dir: $said"
 }
@@ -91,8 +91,8 @@ fi
 # Of a first delivery it is certain that nothing was started; an earlier one may have run, and what
 # it left be gone.
 [ "$unable" = unstarted ] || outlast
-lapsed="lost the job is over, and what it left in $job was removed"
-[ "$unable" = fault ] || lapsed="unstarted the job is over: cleanup-jobs removed what it left in $job"
+lapsed="lost the job is over, and its files in $job were removed"
+[ "$unable" = fault ] || lapsed="unstarted the job is over: cleanup-jobs removed its files in $job"
 if [ ! -d "$dir/run" ]; then
   deliver
 else

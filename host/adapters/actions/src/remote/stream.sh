@@ -122,7 +122,7 @@ while :; do
     exit:[0-9]* | timeout:[0-9]*) say "status $1 $2" ;;
     *)
       # A power cut may take what was written last.
-      say "lost its status was not written whole"
+      say "lost its exit status was only partly written"
       exit 0
       ;;
     esac
@@ -142,7 +142,7 @@ while :; do
     # Writing is how this loop learns that nobody listens any more.
     [ $((quiet % 5)) -ne 0 ] || say beat
     if ! supervised && [ ! -s "$dir/status" ] && { [ -s "$dir/pid" ] || [ "$quiet" -gt 35 ]; }; then
-      say "lost its supervisor is gone (killed, or the node was restarted) and left no status"
+      say "lost its supervisor process is gone (killed, or the node rebooted) and left no exit status"
       exit 0
     fi
   fi

@@ -33,7 +33,7 @@ supervise() {
   staged 2>/dev/null || { rm -rf "$dir/private.$$" && said=$(staged 2>&1); } || {
     drop
     # BusyBox fails without a word.
-    tell "fault ${said:-its files can not be written; is the disk full?}"
+    tell "fault ${said:-cannot write its files; is the disk full?}"
     exit
   }
   if ! fence "$$" "$began"; then
@@ -59,9 +59,9 @@ supervise() {
   }
   # The staged one is for a disk that has filled up meanwhile.
   { printf '%s %s\n' "$$" "$began" >"$dir/pid"; } 2>/dev/null || mv "$dir/pid.$$" "$dir/pid"
-  { true >"$dir/run/$digest"; } 2>/dev/null || unstarted "its claim can not be written; is the disk full?"
+  { true >"$dir/run/$digest"; } 2>/dev/null || unstarted "cannot write its run marker; is the disk full?"
   [ ! -e "${dir%/*}/over" ] || unstarted "the job is over"
-  [ ! -e "$dir/run/ended" ] || unstarted "it was ended before it began"
+  [ ! -e "$dir/run/ended" ] || unstarted "it was killed before it began"
   ! preceded || unstarted "preceded by ${sibling##*/}"
   tell claimed
   exec >/dev/null 2>&1

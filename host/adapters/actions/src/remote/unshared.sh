@@ -14,7 +14,7 @@ unshared() {
   case $place in
   /*) ;;
   *)
-    shared="$place does not begin at the root"
+    shared="$place is not an absolute path"
     return 1
     ;;
   esac
@@ -42,15 +42,15 @@ unshared() {
       case $mode in
       l*)
         case $at in
-        "$place"/*) shared="$at is a link, which nothing is that quorate makes there: remove it" ;;
+        "$place"/*) shared="$at is a symbolic link, which quorate never creates there: remove it" ;;
         esac
         if [ "$owner" != 0 ] && [ "$owner" != "$(id -u)" ]; then
-          shared="the link $at belongs to another user ($owner), who could change what runs: give --remote-dir a directory that it isn't on the way to"
+          shared="the link $at belongs to another user ($owner), who could change what runs: set --remote-dir to a path that avoids this link"
         fi
         # Not ls: BusyBox's prints nothing but ASCII.
         leads=$(readlink "$at" 2>/dev/null) || shared=${shared:-readlink does not tell where $at leads: give --remote-dir another directory}
         links=$((links + 1))
-        [ "$links" -le 40 ] || shared="there are too many links on the way to $asked: give --remote-dir another directory"
+        [ "$links" -le 40 ] || shared="too many symbolic links in $asked: set --remote-dir to another directory"
         [ -z "$shared" ] || break
         place=$leads${place#"$at"}
         case $leads in
@@ -60,10 +60,10 @@ unshared() {
         continue 2
         ;;
       d*) ;;
-      *) shared="ls -ldn tells nothing of $at: give --remote-dir another directory" ;;
+      *) shared="cannot check $at with ls -ldn: set --remote-dir to another directory" ;;
       esac
       if [ "$owner" != 0 ] && [ ! -O "$at" ]; then
-        shared="$at belongs to another user ($owner), who could change what runs: give --remote-dir a directory below one of your own or root's"
+        shared="$at belongs to another user ($owner), who could change what runs: set --remote-dir to a path that only you or root own"
       fi
       case $mode in
       ?????w* | ????????w*)
@@ -75,7 +75,7 @@ unshared() {
         "$place" | "$place"/*) sticky= ;;
         esac
         if [ -z "$sticky" ]; then
-          shared="others may write to $at ($mode), and could change what runs: chmod go-w $at"
+          shared="other users may write to $at ($mode), and could change what runs: run chmod go-w $at"
         fi
         ;;
       esac

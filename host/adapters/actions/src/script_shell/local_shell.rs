@@ -55,7 +55,7 @@ impl LocalShell {
             .process_group(0)
             .spawn();
         let mut child = spawned.map_err(|error| {
-            let message = format!("sh can't be started in {}: {error}", directory.display());
+            let message = format!("cannot start sh in {}: {error}", directory.display());
             TransportFault::new(TransportErrorKind::Node, message)
         })?;
         let (stdin, stdout, stderr) =
@@ -153,7 +153,7 @@ impl LocalShell {
 pub(super) fn disconnect_fault() -> TransportFault {
     TransportFault::new(
         TransportErrorKind::Disconnected,
-        "the shell on this machine ended without a word",
+        "the shell on this machine ended without any output",
     )
 }
 

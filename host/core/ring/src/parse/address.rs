@@ -9,7 +9,7 @@ use core::net::{IpAddr, Ipv6Addr};
 /// The error is what an address should have been, in words for [`ParseError`](super::ParseError).
 pub(super) fn address(text: &str) -> Result<Address, &'static str> {
     if text.contains('%') {
-        return Err("an address without a scope id (`%…`), which means nothing on another machine");
+        return Err("an address without a scope id (`%…`), which is valid on one machine only");
     }
     if let Ok(ip) = text.parse::<IpAddr>() {
         return Ok(Address(ip));
@@ -27,7 +27,7 @@ pub(super) fn address(text: &str) -> Result<Address, &'static str> {
             return Ok(Address(ip));
         }
     }
-    Err("an IP address (names as `nodetool -r` prints them can't be told apart; leave `-r` out)")
+    Err("an IP address, not a host name (run nodetool without `-r`)")
 }
 
 fn is_port(text: &str) -> bool {

@@ -156,7 +156,7 @@ fn members(text: &str) -> Result<Vec<Address>, String> {
     };
     let distinct: BTreeSet<Address> = members.iter().copied().collect();
     if distinct.len() < members.len() {
-        return Err("every member once".into());
+        return Err("no duplicate members".into());
     }
     Ok(members)
 }

@@ -65,7 +65,7 @@ pub fn cql_keyspaces(text: &str) -> Result<CqlKeyspaces, ParseError> {
     for (line, [name, map]) in rows {
         let usable = |b: u8| b.is_ascii_alphanumeric() || b == b'_';
         if name.is_empty() || !name.bytes().all(usable) || !names.insert(name) {
-            return Err(lines.unexpected(line, "a keyspace's name, every one once"));
+            return Err(lines.unexpected(line, "a keyspace name that was not listed before"));
         }
         let replication = replication(map)
             .map_err(|what| lines.unexpected(line, format!("{what} for keyspace {name}")))?;
@@ -119,7 +119,7 @@ fn table<'a>(lines: &mut LineReader<'a>, columns: [&str; 2]) -> Result<Vec<Row<'
     }
     let mut rows = Vec::new();
     loop {
-        let line = lines.require("an empty line after the last row (is the output cut?)")?;
+        let line = lines.require("an empty line after the last row (is the output truncated?)")?;
         if line.text.trim().is_empty() {
             break;
         }

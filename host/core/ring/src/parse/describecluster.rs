@@ -41,8 +41,8 @@ use alloc::{
 };
 
 const SCHEMA_VERSION: &str = "a schema version `UUID: [addresses]`, or `UNREACHABLE: [addresses]`";
-const KEYSPACES: &str = "the section `Keyspaces:` (the output is cut, or of a version before 4.0, \
-                         which doesn't print how keyspaces are replicated)";
+const KEYSPACES: &str = "the section `Keyspaces:` (the output is truncated, or Cassandra is older than 4.0 and does \
+     not print it)";
 
 /// The output of `describecluster` before 4.0, which has neither keyspaces nor release versions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -203,7 +203,7 @@ fn versions(
         }
         let nodes = address::addresses(nodes).map_err(|what| lines.unexpected(line, what))?;
         if versions.insert(version.into(), nodes).is_some() {
-            return Err(lines.unexpected(line, "every version once"));
+            return Err(lines.unexpected(line, "no duplicate versions"));
         }
     }
 }
@@ -233,7 +233,7 @@ fn stats(lines: &mut LineReader<'_>) -> Result<BTreeMap<DataCenter, u32>, ParseE
             return Err(lines.unexpected(line, "a data center `NAME #Nodes: N #Down: N`"));
         };
         if data_centers.insert(name, nodes).is_some() {
-            return Err(lines.unexpected(line, "every data center once"));
+            return Err(lines.unexpected(line, "no duplicate data centers"));
         }
     }
 }
@@ -255,7 +255,7 @@ fn keyspaces(lines: &mut LineReader<'_>) -> Result<Vec<Keyspace>, ParseError> {
         }
         let keyspace = keyspace(lines, line)?;
         if !names.insert(keyspace.name.clone()) {
-            return Err(lines.unexpected(line, "every keyspace once"));
+            return Err(lines.unexpected(line, "no duplicate keyspaces"));
         }
         keyspaces.push(keyspace);
     }
@@ -268,7 +268,8 @@ fn keyspaces(lines: &mut LineReader<'_>) -> Result<Vec<Keyspace>, ParseError> {
         Ok(keyspaces)
     } else {
         Err(lines.at_end(
-            "the keyspaces `system` and `system_schema`, which every node has (is the output cut?)",
+            "the keyspaces `system` and `system_schema`, which every node has (is the output \
+             truncated?)",
         ))
     }
 }

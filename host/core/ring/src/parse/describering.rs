@@ -72,7 +72,7 @@ fn range(
         }
     }
     if endpoints.iter().collect::<BTreeSet<_>>().len() != endpoints.len() {
-        return Err(lines.unexpected(line, "every endpoint of a range once"));
+        return Err(lines.unexpected(line, "no duplicate endpoints in a range"));
     }
     Ok(RangeReplicas { start: parts.start.into(), end: parts.end.into(), endpoints })
 }
@@ -137,7 +137,7 @@ fn find_gap(ranges: &[RangeReplicas]) -> Option<String> {
     let mut next = BTreeMap::new();
     for range in ranges {
         if next.insert(range.start.as_str(), range.end.as_str()).is_some() {
-            return Some(format!("one range only that begins at {}", short_token(&range.start)));
+            return Some(format!("only one range that begins at {}", short_token(&range.start)));
         }
     }
     let mut token = first.start.as_str();
@@ -150,7 +150,7 @@ fn find_gap(ranges: &[RangeReplicas]) -> Option<String> {
     if next.is_empty() && token == first.start {
         return None;
     }
-    Some(format!("a range that begins at {} (is the output cut?)", short_token(token)))
+    Some(format!("a range that begins at {} (is the output truncated?)", short_token(token)))
 }
 
 fn short_token(token: &str) -> String {

@@ -31,8 +31,8 @@ pub struct GossipEndpoint {
     pub rpc_address: Option<Address>,
 }
 
-const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which claims to be 3.0.8, \
-                     tells no versions: it isn't read)";
+const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which reports itself as \
+     3.0.8, prints no VERSION and is not supported)";
 
 /// Reads the output of `nodetool gossipinfo`.
 ///
@@ -43,8 +43,8 @@ pub fn gossipinfo(text: &str) -> Result<BTreeMap<Address, GossipEndpoint>, Parse
     let mut lines = LineReader::new("nodetool gossipinfo", text);
     let mut endpoints = BTreeMap::new();
     loop {
-        let line =
-            lines.require("an endpoint, or the empty line at the end (is the output cut?)")?;
+        let line = lines
+            .require("an endpoint, or the empty line at the end (is the output truncated?)")?;
         if line.text.is_empty() && !endpoints.is_empty() {
             lines.finish()?;
             return Ok(endpoints);
@@ -52,7 +52,7 @@ pub fn gossipinfo(text: &str) -> Result<BTreeMap<Address, GossipEndpoint>, Parse
         let address = endpoint(&lines, line)?;
         let states = states(&mut lines)?;
         if endpoints.insert(address, states).is_some() {
-            return Err(lines.unexpected(line, "every endpoint once"));
+            return Err(lines.unexpected(line, "no duplicate endpoints"));
         }
     }
 }
@@ -76,7 +76,7 @@ fn states(lines: &mut LineReader<'_>) -> Result<GossipEndpoint, ParseError> {
     number(heartbeat).ok_or_else(|| lines.unexpected(line, "a heartbeat"))?;
     let mut found = GossipEndpoint { generation, ..GossipEndpoint::default() };
     loop {
-        let line = lines.require("the state `TOKENS` (is the output cut?)")?;
+        let line = lines.require("the state `TOKENS` (is the output truncated?)")?;
         let state = line.text.strip_prefix("  ").and_then(|text| text.split_once(':'));
         let Some((name, rest)) = state else {
             return Err(lines.unexpected(line, STATE));

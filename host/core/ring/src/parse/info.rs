@@ -50,7 +50,7 @@ pub fn info(text: &str) -> Result<NodeInfo, ParseError> {
         if let Some(i) = NAMES.iter().position(|known| *known == name.trim_end())
             && found[i].replace((line, value.trim())).is_some()
         {
-            return Err(lines.unexpected(line, alloc::format!("one line `{}` only", NAMES[i])));
+            return Err(lines.unexpected(line, alloc::format!("only one line `{}`", NAMES[i])));
         }
     }
     let read = InfoFields { lines, found };

@@ -44,7 +44,7 @@ impl<'a> LineReader<'a> {
             let expected = if window.len() < self.rest.len() {
                 "a line of at most 1 MiB"
             } else {
-                "a line end after the last line (is the output cut?)"
+                "a newline after the last line (is the output truncated?)"
             };
             return Err(ParseError::new(&self.command, number, Some(window), expected));
         };

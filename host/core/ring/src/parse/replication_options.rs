@@ -20,10 +20,9 @@ pub(super) fn replication(text: &str) -> Result<Replication, String> {
         "LocalStrategy" if options.is_empty() => Ok(Replication::Local),
         "MetaStrategy" => Ok(Replication::Meta(options.into())),
         "EverywhereStrategy" | "LocalStrategy" => Err(format!("no options for {class}")),
-        other => Err(format!(
-            "a replication class whose placement is known (not `{}`)",
-            super::error::shorten(other)
-        )),
+        other => {
+            Err(format!("a supported replication class (not `{}`)", super::error::shorten(other)))
+        }
     }
 }
 
@@ -41,7 +40,7 @@ pub fn from_options(class: &str, options: &[(String, String)]) -> Result<Replica
                 let factor = factor(value).filter(|_| !name.is_empty());
                 let factor = factor.ok_or("options `DC: N` for NetworkTopologyStrategy")?;
                 if name == "replication_factor" || factors.contains_key(name.as_str()) {
-                    return Err("every data center once".into());
+                    return Err("no duplicate data centers".into());
                 }
                 factors.insert(name.as_str(), factor);
             }
@@ -68,7 +67,7 @@ pub fn from_options(class: &str, options: &[(String, String)]) -> Result<Replica
 /// # Errors
 /// A message for the operator.
 pub fn replication_from_flag(text: &str) -> Result<Keyspace, String> {
-    let wrong = || "KEYSPACE:DC=N[,DC=N], or KEYSPACE=N for SimpleStrategy";
+    let wrong = || "expected KEYSPACE:DC=N[,DC=N], or KEYSPACE=N for SimpleStrategy";
     let name_end = text.find([':', '=']).ok_or_else(wrong)?;
     let (name, rest) = text.split_at(name_end);
     if name.is_empty() || !name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_') {
@@ -90,7 +89,7 @@ pub fn replication_from_flag(text: &str) -> Result<Keyspace, String> {
         _ => false,
     };
     match none {
-        true => Err("a keyspace has one replica at least".into()),
+        true => Err("a keyspace needs at least one replica".into()),
         false => Ok(Keyspace { name: KeyspaceName::new(name), replication }),
     }
 }
@@ -111,7 +110,7 @@ fn factors(options: &str) -> Result<BTreeMap<DataCenter, ReplicationFactor>, Str
             return Err("options `DC=N` for NetworkTopologyStrategy".into());
         };
         if factors.insert(name, factor).is_some() {
-            return Err("every data center once".into());
+            return Err("no duplicate data centers".into());
         }
     }
     Ok(factors)

@@ -66,10 +66,10 @@ pub fn ring(partitioner: Partitioner, text: &str) -> Result<Vec<OwnedToken>, Par
         next = lines.next()?;
     }
     if !ended {
-        return Err(lines.at_end("the two spaces that end the output (is it cut?)"));
+        return Err(lines.at_end("the two spaces that end the output (is it truncated?)"));
     }
     match duplicate_token(&rows) {
-        Some(token) => Err(lines.at_end(format!("every token once (`{token}` comes twice)"))),
+        Some(token) => Err(lines.at_end(format!("no duplicate tokens (`{token}` appears twice)"))),
         None => Ok(rows),
     }
 }
@@ -93,7 +93,7 @@ fn block(
 ) -> Result<(), ParseError> {
     let (line, name) = lines.field(DATA_CENTER)?;
     if name.is_empty() || !seen.insert(DataCenter::new(name)) {
-        return Err(lines.unexpected(line, "a data center that no earlier block has"));
+        return Err(lines.unexpected(line, "a data center that was not listed before"));
     }
     let line = lines.require("a line of `=`")?;
     if line.text.is_empty() || !line.text.bytes().all(|b| b == b'=') {
@@ -108,7 +108,7 @@ fn block(
     let greatest = greatest_token(partitioner, lines)?;
     let first = rows.len();
     loop {
-        let line = lines.require("an empty line after the last row (is the output cut?)")?;
+        let line = lines.require("an empty line after the last row (is the output truncated?)")?;
         if line.text.is_empty() {
             let whole = match (&greatest, &rows[first..]) {
                 (None, [_]) => true,
@@ -117,7 +117,7 @@ fn block(
             };
             let expected = match &greatest {
                 Some(token) => format!("the row of the greatest token, {token}"),
-                None => "one row, as no greatest token is named".to_string(),
+                None => "only one row, since no greatest token is shown".to_string(),
             };
             return if whole { Ok(()) } else { Err(lines.unexpected(line, expected)) };
         }

@@ -96,7 +96,7 @@ fn block(
     let (line, name) = lines.field("Datacenter: ")?;
     let data_center = DataCenter::new(name);
     if name.is_empty() || !seen.insert(data_center.clone()) {
-        return Err(lines.unexpected(line, "a data center that no earlier block has"));
+        return Err(lines.unexpected(line, "a data center that was not listed before"));
     }
     let line = lines.require("a line of `=`")?;
     if line.text.is_empty() || !line.text.bytes().all(|b| b == b'=') {
@@ -106,11 +106,11 @@ fn block(
     lines.field("|/ State=Normal/Leaving/Joining/Moving")?;
     let line = lines.require("the header of the columns")?;
     let header = StatusHeader::read(line.text)
-        .ok_or_else(|| lines.unexpected(line, "a header of columns that this program knows"))?;
+        .ok_or_else(|| lines.unexpected(line, "a known column header"))?;
     let first = rows.len();
     loop {
         let Some(line) = lines.next()? else {
-            return Err(lines.at_end("an empty line after the last row (is the output cut?)"));
+            return Err(lines.at_end("an empty line after the last row (is the output truncated?)"));
         };
         // Before 4.0 the next block follows at once.
         let ends = line.text.trim().is_empty() || line.text.starts_with("Datacenter: ");
@@ -223,7 +223,7 @@ impl StatusHeader {
             load: load.ok_or("a load")?,
             tokens,
             token,
-            owns: owns.ok_or("a share")?,
+            owns: owns.ok_or("an ownership percentage")?,
             host_id,
             rack: Rack::new(rack.ok_or("a rack")?),
             data_center: data_center.clone(),

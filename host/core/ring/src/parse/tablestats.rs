@@ -42,7 +42,8 @@ pub fn tablestats_keyspaces(text: &str) -> Result<Vec<KeyspaceName>, ParseError>
             };
             let name = name.filter(usable).map(KeyspaceName::new);
             let Some(name) = name.filter(|name| seen.insert(name.clone())) else {
-                return Err(lines.unexpected(line, "`Keyspace: NAME`, every name once"));
+                return Err(lines
+                    .unexpected(line, "`Keyspace: NAME` with a name that was not listed before"));
             };
             keyspaces.push(name);
             ended = false;
@@ -52,16 +53,19 @@ pub fn tablestats_keyspaces(text: &str) -> Result<Vec<KeyspaceName>, ParseError>
             // An index isn't among the tables that are counted.
             tables += u64::from(line.text.starts_with("\t\tTable: "));
         } else if !line.text.is_empty() {
-            return Err(lines.unexpected(line, "a keyspace, or a line about it after a tab"));
+            return Err(lines.unexpected(line, "a keyspace, or a tab-indented line about it"));
         }
     }
     if let Some(total) = total.filter(|total| *total != tables) {
-        return Err(lines.at_end(format!("{total} tables, not {tables} (is the output cut?)")));
+        return Err(
+            lines.at_end(format!("{total} tables, not {tables} (is the output truncated?)"))
+        );
     }
     let has = |name: &str| keyspaces.iter().any(|known| known.as_str() == name);
     if !ended || !has("system") || !has("system_schema") {
         return Err(lines.at_end(
-            "a line of dashes after the keyspaces, `system` and `system_schema` among them (is the output cut?)",
+            "a line of dashes after the keyspaces, which include `system` and `system_schema` (is \
+             the output truncated?)",
         ));
     }
     Ok(keyspaces)

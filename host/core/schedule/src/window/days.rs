@@ -43,13 +43,17 @@ impl DayRange {
 fn parse_weekday(text: &str) -> Result<Weekday, String> {
     let mut week = WEEKDAY_NAMES.iter().zip(Weekday::Monday.cycle_forward());
     let found = week.find_map(|(name, day)| name.eq_ignore_ascii_case(text).then_some(day));
-    found.ok_or_else(|| format!("{text:?} is no day of the week: {}", WEEKDAY_NAMES.join(", ")))
+    found.ok_or_else(|| {
+        format!("{text:?} is not a day of the week: use {}", WEEKDAY_NAMES.join(", "))
+    })
 }
 
 /// Parses a date. The years are bounded, because the next opening is searched day by day.
 fn parse_date(text: &str) -> Result<Date, String> {
     let is_plain = |date: &Date| format!("{date}") == text && (1970..2100).contains(&date.year());
     text.parse().ok().filter(is_plain).ok_or_else(|| {
-        format!("{text:?} is no date from 1970 to 2099: write 2031-12-24 or 2031-12-24..2031-12-26")
+        format!(
+            "{text:?} is not a date from 1970 to 2099: write 2031-12-24 or 2031-12-24..2031-12-26"
+        )
     })
 }

@@ -19,16 +19,16 @@ pub(super) fn recovery_summary(view: &JobView, recovery: &RecoveryPlan) -> Vec<S
         recovery.interrupted.keys().copied().partition(|id| open(id).is_some());
     for id in attached {
         let action = open(&id).map(|action| action.summary.as_str()).unwrap_or_default();
-        say(vec![id], &format!("goes on where it was cut off, with `{action}`"));
+        say(vec![id], &format!("continuing where it was interrupted, at `{action}`"));
     }
-    say(between, "goes on where it was cut off");
-    say(view.job.in_phase(NodePhase::Confirming).collect(), "is looked at until it is healthy");
-    say(recovery.retry_nodes.iter().copied().collect(), "failed before, and runs again");
+    say(between, "continuing where it was interrupted");
+    say(view.job.in_phase(NodePhase::Confirming).collect(), "verifying that it is healthy");
+    say(recovery.retry_nodes.iter().copied().collect(), "failed before, running it again");
     let lost = view.lost_nodes().difference(&recovery.retry_nodes).copied().collect();
-    say(lost, "it isn't known what its command did; stays as it is until --retry-lost");
+    say(lost, "result unknown; not run again without --retry-lost");
     let waiting = view.job.in_phase(NodePhase::Waiting).count();
     if waiting > 0 && !lines.is_empty() {
-        lines.push(format!("{} not started yet", counted(waiting, "node")));
+        lines.push(format!("{} not begun", counted(waiting, "node")));
     }
     lines
 }
@@ -38,38 +38,39 @@ pub(super) fn recovery_error(view: &JobView, why: RecoveryError) -> EngineError 
     let job = &view.definition.job;
     let show = format!("quorate show {job}");
     let failed = view.job.in_phase(NodePhase::Failed).any(|node| view.job.may_retry(node));
-    let again = format!("quorate continue {job} --retry-failed runs the failed nodes again");
+    let again = format!("to run the failed nodes again: quorate continue {job} --retry-failed");
     let or_again = |error: EngineError| if failed { error.hint(&again) } else { error };
     match why {
         RecoveryError::Lost(node) => lost_action_error(view, node),
         RecoveryError::NothingLost => {
-            let what = format!("--retry-lost: nothing of job {job} was lost");
+            let what = format!("--retry-lost: job {job} has no node with an unknown result");
             or_again(EngineError::usage(what).hint(show))
         }
         RecoveryError::NothingLeft if view.job.next_stage().is_some() => {
-            let what = format!("job {job} begins no further stage, since a node has failed");
+            let what = format!("job {job} cannot begin its next stage, because a node has failed");
             or_again(EngineError::unreadable(what).hint(show))
-                .hint(format!("quorate skip {job} NODE lets the job go on without that node"))
+                .hint(format!("to continue without that node: quorate skip {job} NODE"))
         }
         RecoveryError::NothingLeft => or_again(
-            EngineError::unreadable(format!("nothing of job {job} is left to run")).hint(show),
+            EngineError::unreadable(format!("job {job} has nothing left to run")).hint(show),
         ),
         RecoveryError::Cancelled(by) => {
             EngineError::unreadable(format!("job {job} was cancelled by {by}"))
-                .hint(format!("quorate continue {job} --reopen goes on with it all the same"))
+                .hint(format!("to continue it anyway: quorate continue {job} --reopen"))
         }
         RecoveryError::OtherVersion(node) => {
-            let what = "another version of quorate was cut off in the middle of its command \
-                        there, and this one can't repeat what it wrote down";
+            let what = "cannot continue this node: another version of quorate was interrupted there, and \
+                 this version cannot replay its journal";
             let key = view.key(node);
             EngineError::unreadable(what).at(key).hint(format!(
-                "look at {key}, and start a new job with --host for what is left ({show})"
+                "check {key}, then run a new job with --host for the remaining nodes (see \
+                 `{show}`)"
             ))
         }
-        RecoveryError::History(error) => EngineError::unreadable(format!(
-            "the journal of job {job} can't be gone on with: {error}"
-        ))
-        .with_source(error),
+        RecoveryError::History(error) => {
+            EngineError::unreadable(format!("cannot continue job {job}: {error}"))
+                .with_source(error)
+        }
     }
 }
 
@@ -94,14 +95,17 @@ pub(super) fn lost_action_error(view: &JobView, node: NodeId) -> EngineError {
     let there = if lost.len() > 1 { "on all of them" } else { "there" };
     let what = match view.unsettled.get(&node).and_then(|actions| actions.first()) {
         Some(action) => format!(
-            "it isn't known how the action {} ({}) ended; it may still run there",
+            "the result of remote command {} ({}) is unknown; it may still be running",
             action.id, action.summary
         ),
-        None => {
-            "its command can't go on: it asks for something else than before it was cut off".into()
-        }
+        None => "cannot continue this node: the plugin makes different calls than before the \
+             interruption"
+            .into(),
     };
-    EngineError::unreadable(what).at(key).hint(format!("look at {}", node_list(view, &lost))).hint(format!(
-        "quorate continue {job} --retry-lost ends what still runs {there}, and runs the command from its beginning"
-    ))
+    EngineError::unreadable(what).at(key).hint(format!("check {}", node_list(view, &lost))).hint(
+        format!(
+            "to kill what still runs {there} and run the command again from the beginning: quorate \
+         continue {job} --retry-lost"
+        ),
+    )
 }

@@ -28,7 +28,7 @@ pub(super) fn block_new_starts(
         return Err(obstacle);
     }
     recovery.finish_interrupted_only();
-    Ok(format!("no other node is started: {}", obstacle.summary()))
+    Ok(format!("work begins on no other node: {}", obstacle.summary()))
 }
 
 /// Returns `true` if a node is still to run a stage that takes it down.
@@ -91,7 +91,8 @@ pub(super) async fn run_preflight(
         let keys: Vec<&str> = unproved.iter().map(|id| view.key(*id).0.as_str()).collect();
         let which = if keys.len() == 1 { "this node" } else { "these nodes" };
         caller.report(&format!(
-            "nothing looks at {which} before the job goes on, since no host has told the host id yet: {}",
+            "skipping the preflight checks of {which}, since no host has confirmed the host id \
+             yet: {}",
             keys.join(", ")
         ));
     }

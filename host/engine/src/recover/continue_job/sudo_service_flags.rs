@@ -31,18 +31,20 @@ pub(super) async fn correction_records(
     if let Some(node) = recovery.interrupted.keys().next() {
         let what = "cannot change --sudo or --service while a node is in the middle of its command";
         return Err(EngineError::usage(what).at(view.key(*node)).hint(format!(
-            "`quorate continue {job} --stop-after 0` finishes that node and starts no other"
+            "run `quorate continue {job} --stop-after 0` to finish only that node"
         )));
     }
     if sudo.is_some() {
         if matches!(created.execution_site, ExecutionSite::Local { nodetool: true, .. }) {
-            let what = "--sudo is for what runs on nodes; with --local-nodetool nothing does";
+            let what =
+                "--sudo cannot be used with --local-nodetool, which runs nothing on the nodes";
             return Err(EngineError::usage(what));
         }
         if let Some((node, _)) = view.unsettled.iter().find(|(_, open)| !open.is_empty()) {
-            let what = "cannot change --sudo while an action of the earlier account may still run";
+            let what = "cannot change --sudo while a remote command of the previous user may still be \
+                 running";
             return Err(EngineError::usage(what).at(view.key(*node)).hint(
-                "correct the service command alone: --service 'sudo -n systemctl {verb} cassandra'",
+                "change only the service command: --service 'sudo -n systemctl {verb} cassandra'",
             ));
         }
     }

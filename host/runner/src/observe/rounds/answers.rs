@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 pub(super) type OwnStateResult = Result<OwnState, ClusterError>;
 
 /// The error for a node that a round did not wait for.
-pub(super) const LATE_MESSAGE: &str = "no answer in time: within 10 s of the others', or 3 s where a node would start; what keeps its \
-                    nodetool?";
+pub(super) const LATE_MESSAGE: &str = "nodetool answered too slowly (limit: 10 s after the other nodes, or 3 s if a node is ready \
+     to begin)";
 
 pub(super) enum RoundAnswer {
     View(Result<(RingView, NodesByAddress), ClusterError>),

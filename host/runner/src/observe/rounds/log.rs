@@ -8,9 +8,9 @@ pub(crate) fn log_round(result: &Result<Option<Round>, String>) {
         Ok(Some(round)) => {
             let ms = round.ended_at.saturating_sub(round.started_at);
             let (views, subjects) = (round.views.len(), round.subjects.len());
-            tracing::debug!(views, subjects, ms, "round ended");
+            tracing::debug!(views, subjects, ms, "status poll ended");
         }
-        Ok(None) => tracing::debug!("round cut short"),
-        Err(_) => tracing::warn!("round failed"),
+        Ok(None) => tracing::debug!("status poll aborted"),
+        Err(_) => tracing::warn!("status poll failed"),
     }
 }
