@@ -31,8 +31,8 @@ const IDLE_SHELL_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_STDERR_BYTES: usize = 2048;
 
 /// Warning, reported once per action, for a program that truncates its own output.
-const OUTPUT_TRUNCATED_WARNING: &str = "the program truncated its own output, as `>/dev/stderr` does, so some of it may be missing \
-     or repeated: use >&2 or >>/dev/stderr instead";
+const OUTPUT_TRUNCATED_WARNING: &str = "the program truncated its own output, as `>/dev/stderr` \
+    does, so some of it may be missing or repeated: use >&2 or >>/dev/stderr instead";
 
 /// State of one action's delivery across attachments.
 #[derive(Debug, Default)]

@@ -209,7 +209,7 @@ async fn stalled_upload_hits_silence_timeout() {
             messages = timeout(10 * SILENCE_TIMEOUT, messages) => messages.expect("it is waited for"),
         }
         let messages = watch.messages();
-        assert!(messages[0].starts_with("nothing came from this machine for 90 s"), "{messages:?}");
+        assert!(messages[0].starts_with("no response from this machine for 90 s"), "{messages:?}");
     }
 }
 
@@ -224,10 +224,11 @@ async fn output_waits_on_node_until_storable() {
         assert_eq!(count_lines(&node.path("count")), 1);
         let messages = watch.messages();
         assert!(
-            messages[0].contains("can't be kept here: no space left; the action goes on"),
+            messages[0]
+                .contains("output on this machine: no space left; the command is still running"),
             "{messages:?}"
         );
-        assert!(messages.len() == 2 && messages[1].starts_with("attached again"), "{messages:?}");
+        assert!(messages.len() == 2 && messages[1].starts_with("reconnected"), "{messages:?}");
     }
 }
 
@@ -334,7 +335,10 @@ async fn rejects_directory_of_action_with_other_digest() {
             let watch = RecordingWatch::default();
             let fault = run(&machine, &other, &watch).await.unwrap_err();
             assert_eq!(fault.kind, TransportErrorKind::Foreign, "{}", node.shell);
-            assert!(fault.message.contains("belongs to another action: ab12"), "{fault:?}");
+            assert!(
+                fault.message.contains("belongs to another remote command: it has digest ab12"),
+                "{fault:?}"
+            );
             assert_eq!(watch.text(), "");
         }
         // The same after its files were removed; another job's has a directory of its own.

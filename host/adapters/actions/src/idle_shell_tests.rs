@@ -97,7 +97,11 @@ async fn dead_idle_shell_is_replaced() {
         let end =
             timeout(LIMIT, act(ScriptSite::Local(&machine), ready, &action, &watch)).await.unwrap();
         assert_eq!(end, exited(0), "{}", node.shell);
-        assert!(watch.messages()[0].contains("delivering again"), "{:?}", watch.messages());
+        assert!(
+            watch.messages()[0].contains("sending the command again"),
+            "{:?}",
+            watch.messages()
+        );
         assert_eq!(shell_pids(&node).len(), 3, "{}", node.shell);
         assert_eq!(count_lines(&node.path("count")), 3, "{}", node.shell);
     }

@@ -32,7 +32,7 @@ mod tests {
         let reason = format!("/x/actions/y: fenced /tmp/.quorate-1/{entry}");
         let fault = fence_fault(&reason).unwrap();
         assert!(
-            fault.message.contains("job k3f9 (restart) of an na@b2 is at work there"),
+            fault.message.contains("job k3f9 (restart) of an na@b2 has locked the node"),
             "{fault:?}"
         );
         assert_eq!(fence_fault("/x: No space left on device"), None);

@@ -200,7 +200,7 @@ async fn reports_missing_program_and_bad_directories() {
     let watch = RecordingWatch::default();
     let error = act(&nowhere, &action("n", &["true"]), &watch).await.unwrap_err();
     assert_eq!((error.host.as_str(), error.kind), ("n1.example", TransportErrorKind::Node));
-    assert!(error.message.starts_with("this machine can't take the action: /proc/none"));
+    assert!(error.message.starts_with("cannot run the command on this machine: /proc/none"));
     assert!(error.hint.contains("QUORATE_HOME"), "{error:?}");
 
     let gone = LocalTransport::new(machine.path("x"), machine.path("gone"), None).unwrap();

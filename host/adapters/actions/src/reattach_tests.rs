@@ -79,7 +79,7 @@ async fn claimed_action_without_files_is_lost() {
         let (machine, action) = (local_machine(&node, &[]), sh("echo x >>count"));
         let past = PastAction { claimed: true, ..journalled(&machine, &action).await };
         let (end, _) = run_reattach(&machine, &past).await;
-        assert_lost(&end, "was there and is gone");
+        assert_lost(&end, "has disappeared");
     }
 }
 
@@ -89,7 +89,7 @@ async fn unfinished_action_of_earlier_boot_is_lost() {
         let (machine, action) = (local_machine(&node, &[]), sh(WAITS));
         let past = start_and_abandon(&node, &machine, &action).await;
         let earlier = PastAction { boot: BootId("another".into()), ..past.clone() };
-        assert_lost(&run_reattach(&machine, &earlier).await.0, "started anew");
+        assert_lost(&run_reattach(&machine, &earlier).await.0, "has rebooted");
         fs::write(node.path("go"), "").unwrap();
         assert_eq!(run_reattach(&machine, &past).await.0, exited(0));
         // Its end was written down before the machine went.
@@ -124,7 +124,7 @@ async fn end_kills_program_of_lost_action() {
         let (machine, action) = (local_machine(&node, &[]), sh(WAITS));
         let past = start_and_abandon(&node, &machine, &action).await;
         let program = kill_supervisor(&node, &action);
-        assert_lost(&run_reattach(&machine, &past).await.0, "supervisor is gone");
+        assert_lost(&run_reattach(&machine, &past).await.0, "supervisor process is gone");
         assert!(is_running(&program), "{}", node.shell);
         end(ScriptSite::Local(&machine), &past).await.unwrap();
         assert!(!is_running(&program), "{}", node.shell);

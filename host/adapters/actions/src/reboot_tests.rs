@@ -112,7 +112,7 @@ async fn action_is_lost_after_reboot_and_never_reruns() {
             // quorate died too, before it journalled that the action was claimed.
             fs::remove_dir_all(own.node.directory(&action)).unwrap_or_default();
             let (end, _) = run_reattach(&site, &past).await;
-            assert_lost(&end, "started anew");
+            assert_lost(&end, "has rebooted");
             assert_eq!(count_lines(&own.node.path("count")), 1, "{what}");
         }
     }
@@ -129,7 +129,10 @@ async fn full_disk_keeps_status_and_refuses_actions() {
         next.id.seq = 2;
         let fault = run(&site, &next, &RecordingWatch::default()).await.unwrap_err();
         // What a shell says of a full disk is its own affair.
-        assert!(fault.message.contains("can't take the action: "), "{shell}: {fault:?}");
+        assert!(
+            fault.message.contains("cannot run the command on the node: "),
+            "{shell}: {fault:?}"
+        );
         assert_eq!(count_lines(&own.node.path("count")), 0, "{shell}");
         // Somebody makes room.
         let init = fs::read_to_string(own.node.path("init")).unwrap();

@@ -193,17 +193,18 @@ mod tests {
         };
         let site = ScriptSite::Local(&machine);
         for (reason, hint) in [
-            ("the job is over: cleanup-jobs removed what it left in /x", ""),
-            ("others may write to /x (drwxrwxrwx), and could change what runs: chmod go-w /x", ""),
-            ("ls -ldn tells nothing of /x: give --remote-dir another directory", ""),
+            ("the job is over: cleanup-jobs removed its files in /x", ""),
+            (
+                "other users may write to /x (drwxrwxrwx), and could change what runs: run chmod \
+                 go-w /x",
+                "",
+            ),
+            ("cannot check /x with ls -ldn: set --remote-dir to another directory", ""),
             (
                 "/x: the node has neither setsid (util-linux, BusyBox) nor",
-                "install util-linux there",
+                "install util-linux on the node",
             ),
-            (
-                "/x: No space left on device",
-                "QUORATE_HOME moves what is kept here to another directory",
-            ),
+            ("/x: No space left on device", "set QUORATE_HOME to use another directory"),
         ] {
             assert_eq!(
                 site.with_hint(reason),

@@ -101,7 +101,10 @@ mod tests {
     #[test]
     fn rejects_nul_and_invalid_program_names() {
         assert!(
-            word("argument 1", "a\0b").unwrap_err().message.starts_with("argument 1 holds a NUL")
+            word("argument 1", "a\0b")
+                .unwrap_err()
+                .message
+                .starts_with("argument 1 contains a NUL")
         );
         for argv in [vec![], vec![String::new()], vec!["-x".to_owned()]] {
             assert_eq!(

@@ -220,7 +220,7 @@ mod tests {
             (
                 "sudo: a password is required",
                 one,
-                "wants a password of ann to become cassandra",
+                "ann needs a password to become cassandra",
                 "ann ALL=(cassandra) NOPASSWD: ALL",
             ),
             (
@@ -237,18 +237,18 @@ mod tests {
                 "no rule lets ann become cassandra",
                 "NOPASSWD",
             ),
-            ("sudo: unknown user: cassandra", one, "knows no user cassandra", "--sudo=USER"),
-            ("sudo: unknown user cassandra", one, "knows no user cassandra", "--sudo=USER"),
+            ("sudo: unknown user: cassandra", one, "unknown user cassandra", "--sudo=USER"),
+            ("sudo: unknown user cassandra", one, "unknown user cassandra", "--sudo=USER"),
             (
                 "sudo: effective uid is not 0, is /usr/bin/sudo on a file system with the 'nosuid' option set",
                 one,
-                "no rights there itself",
+                "no root privileges",
                 "setuid root",
             ),
             (
                 "sudo: il est nécessaire de saisir un mot de passe",
                 one,
-                "does not let ann",
+                "ann may not become",
                 "NOPASSWD",
             ),
             (

@@ -58,11 +58,11 @@ async fn malicious_frames_close_the_wire() {
     for (bytes, expected) in [
         (vec![0x84, 0, 0, 0, SUPPORTED, 0x80, 0, 0, 0], "2147483648 bytes"),
         (bomb, "2147483647 bytes"),
-        (frame(0, SUPPORTED, &[0; 99])[..50].to_vec(), "no answer within 5000 ms"),
-        (frame(7, SUPPORTED, &[0, 0]), "another request"),
-        (event.repeat(20_000), "events came in a second"),
+        (frame(0, SUPPORTED, &[0; 99])[..50].to_vec(), "did not respond within 5000 ms"),
+        (frame(7, SUPPORTED, &[0, 0]), "a different request"),
+        (event.repeat(20_000), "events in one second"),
         (b"HTTP/1.1 400\r\n".to_vec(), "begins with 0x48"),
-        (vec![0x15, 3, 1, 0, 2, 2, 70], "wants TLS"),
+        (vec![0x15, 3, 1, 0, 2, 2, 70], "requires TLS"),
         (vec![0x85], "version 4"),
     ] {
         let wire = mock_wire(move |_, _| bytes.clone());
@@ -87,10 +87,10 @@ async fn rows_are_bounded_and_reject_control_characters() {
     let read = select_from_body(page(&[2, 1, 1], &[0, 13], &rows)).await;
     assert_eq!(read, Ok(vec![Some("ok".into()), None, None]));
     for (body, expected) in [
-        (page(&[2, 1, i32::MAX], &[0, 13], &rows), "aren't those"),
-        (page(&[2, 1, 1], &[0, 13], &ints(&[i32::MAX])), "aren't those"),
-        (page(&[2, 1, 1], &[0, 0x22].repeat(1 << 20), &rows), "aren't those"),
-        (page(&[2, 3, 1, 0], &[0, 13], &ints(&[0])), "don't end"),
+        (page(&[2, 1, i32::MAX], &[0, 13], &rows), "do not match"),
+        (page(&[2, 1, 1], &[0, 13], &ints(&[i32::MAX])), "do not match"),
+        (page(&[2, 1, 1], &[0, 0x22].repeat(1 << 20), &rows), "do not match"),
+        (page(&[2, 3, 1, 0], &[0, 13], &ints(&[0])), "too many pages"),
     ] {
         assert!(select_from_body(body).await.unwrap_err().message.contains(expected));
     }

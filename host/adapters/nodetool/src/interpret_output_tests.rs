@@ -39,11 +39,11 @@ fn parse_output(
 const HINTS: [(&str, &str); 47] = [
     (
         "nodetool: Failed to connect to '127.0.0.1:7199' - SecurityException: 'Authentication failed! Credentials required'.",
-        "--jmx-username NAME asks",
+        "add --jmx-username NAME",
     ),
     (
         "nodetool: Failed to connect to '127.0.0.1:7199' - FailedLoginException: 'Unable to authenticate'.",
-        "--jmx-username NAME asks",
+        "add --jmx-username NAME",
     ),
     (
         "error: Access denied! Invalid access level for requested MBeanServer operation.",
@@ -61,7 +61,7 @@ const HINTS: [(&str, &str); 47] = [
         "nodetool: Failed to connect to '127.0.0.1:7199' - NotBoundException: 'jmxrmi'.",
         "still starting",
     ),
-    ("error: org.apache.cassandra.db:type=StorageService", "see what it says"),
+    ("error: org.apache.cassandra.db:type=StorageService", "full error"),
     (
         "nodetool: Failed to connect to '127.0.0.1:7199' - URISyntaxException: 'Malformed IPv6 address at index 7: rmi://[127.0.0.1]:7199'.",
         "--jmx-args '-Dcom.sun.jndi.rmiURLParsing=legacy'",
@@ -111,9 +111,9 @@ const HINTS: [(&str, &str); 47] = [
     ("Error: JAVA_HOME is not defined correctly.", "env JAVA_HOME=PATH"),
     (
         "Error: LinkageError occurred while loading main class org.apache.cassandra.tools.NodeTool\n\tjava.lang.UnsupportedClassVersionError: org/apache/cassandra/tools/NodeTool has been compiled by a more recent version of the Java Runtime",
-        "isn't made for",
+        "does not support this Java",
     ),
-    ("Cassandra 5.0 requires Java 11 or Java 17.", "isn't made for"),
+    ("Cassandra 5.0 requires Java 11 or Java 17.", "does not support this Java"),
     (
         "Unrecognized VM option 'UseConcMarkSweepGC'\nError: Could not create the Java Virtual Machine.",
         "JAVA_TOOL_OPTIONS",
@@ -121,11 +121,11 @@ const HINTS: [(&str, &str); 47] = [
     ("Error opening zip file or JAR manifest missing : /opt/agent.jar", "JAVA_TOOL_OPTIONS"),
     (
         "OpenJDK 64-Bit Server VM warning: INFO: os::commit_memory(0x0, 1, 0) failed; error='Cannot allocate memory' (errno=12)\n#\n# There is insufficient memory for the Java Runtime Environment to continue.",
-        "no memory left",
+        "not enough memory",
     ),
     (
         "java.lang.OutOfMemoryError: unable to create native thread: possibly out of memory",
-        "no memory left",
+        "not enough memory",
     ),
     ("Exception in thread \"main\" java.lang.OutOfMemoryError: Java heap space", "MAX_HEAP_SIZE"),
     (
@@ -148,20 +148,20 @@ const HINTS: [(&str, &str); 47] = [
         "Sorry, user ann is not allowed to execute '/usr/bin/nodetool status' as root on db1.",
         "NOPASSWD",
     ),
-    ("the input device is not a TTY", "leave -t out"),
+    ("the input device is not a TTY", "remove -t"),
     ("Error response from daemon: No such container: cassandra", "docker ps"),
     ("Error: No such container: cassandra", "docker ps"),
     ("Error from server (NotFound): pods \"db-0\" not found", "docker ps"),
     ("Error response from daemon: container 3f2aef9d7466 is not running", "start it"),
     (
         "permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: Get \"http://x\": dial unix /var/run/docker.sock: connect: permission denied",
-        "group docker",
+        "docker group",
     ),
     (
         "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?",
         "DOCKER_HOST",
     ),
-    ("error: null", "see what it says: ssh n1 'nodetool status'"),
+    ("error: null", "to see the full error, run: ssh n1 'nodetool status'"),
 ];
 
 #[test]
@@ -194,14 +194,14 @@ fn password_hints_appear_only_with_a_login() {
     let given = user(JmxPassword::OnNode("/etc/pw".into()));
     let login = "nodetool: Failed to connect to '127.0.0.1:7199' - SecurityException: 'Authentication failed! Invalid username or password'.";
     let error = parse_output(&given, "status", &answer(1, "", login)).unwrap_err();
-    assert!(error.hint().starts_with("is ops right"), "{}", error.hint());
+    assert!(error.hint().starts_with("check the JMX user ops"), "{}", error.hint());
     for message in
         ["error: /etc/pw (No such file or directory)", "error: /etc/pw (Permission denied)"]
     {
         let error = parse_output(&given, "status", &answer(2, "", message)).unwrap_err();
         assert!(error.hint().contains("inside the container"), "{}", error.hint());
         let error = parse_output(&call("nodetool"), "status", &answer(2, "", message)).unwrap_err();
-        assert!(error.hint().contains("see what it says"), "{}", error.hint());
+        assert!(error.hint().contains("full error"), "{}", error.hint());
     }
 }
 
@@ -238,7 +238,7 @@ fn skips_known_banners_and_reports_other_noise() {
                 .unwrap_err();
             assert!(matches!(error, NodetoolError::Noise { .. }), "{error:?}");
             let text = error.to_string();
-            let expected = format!("before the answer of nodetool {command}");
+            let expected = format!("before the output of nodetool {command}");
             assert!(text.contains(named) && text.contains(&expected), "{text}");
             assert!(!text.contains('\u{1b}'), "{text:?}");
             let by_hand = format!("ssh n1 'nodetool {command}'");
@@ -252,13 +252,17 @@ fn unreadable_answer_gets_matching_hint() {
     let call = call("docker exec cassandra nodetool");
     let head = "Datacenter: dc1\n===\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving\n";
     for (stdout, unread, cure) in [
-        (String::new(), UnreadableKind::Empty, "keep its output back"),
-        (BANNER.to_owned(), UnreadableKind::Empty, "keep its output back"),
-        (head[..40].to_owned(), UnreadableKind::Truncated, "ends too early"),
-        (head.to_owned(), UnreadableKind::Truncated, "ends too early"),
-        ("<html><body>502 Bad Gateway</body></html>\n".into(), UnreadableKind::WebPage, "a proxy"),
-        ("HTTP/1.1 407 Proxy Authentication Required\n".into(), UnreadableKind::WebPage, "a proxy"),
-        ("lorem ipsum\n".into(), UnreadableKind::Unrelated, "what runs there?"),
+        (String::new(), UnreadableKind::Empty, "hides its output"),
+        (BANNER.to_owned(), UnreadableKind::Empty, "hides its output"),
+        (head[..40].to_owned(), UnreadableKind::Truncated, "is truncated"),
+        (head.to_owned(), UnreadableKind::Truncated, "is truncated"),
+        ("<html><body>502 Bad Gateway</body></html>\n".into(), UnreadableKind::WebPage, "or proxy"),
+        (
+            "HTTP/1.1 407 Proxy Authentication Required\n".into(),
+            UnreadableKind::WebPage,
+            "or proxy",
+        ),
+        ("lorem ipsum\n".into(), UnreadableKind::Unrelated, "check what runs on the node"),
         (format!("{head}--  Address  Mood\n"), UnreadableKind::UnknownFormat, "nodetool version'"),
     ] {
         let error = parse_output(&call, "status", &answer(0, &stdout, "")).unwrap_err();
@@ -345,7 +349,7 @@ fn missing_program_is_named_with_hint() {
     assert!(error.to_string().ends_with("exit status 127: command terminated"), "{error}");
     let here = NodetoolCall { runs_locally: true, ..call("nodetool") };
     let error = parse_output(&here, "status", &answer(127, "", "")).unwrap_err();
-    assert!(error.hint().contains("here: `nodetool -h n1 version`"), "{}", error.hint());
+    assert!(error.hint().contains("on this machine: `nodetool -h n1 version`"), "{}", error.hint());
     assert!(!error.hint().contains("ssh"), "{}", error.hint());
 }
 
@@ -357,7 +361,8 @@ fn transient_errors_omit_the_hint() {
     let error = parse_output(&call, "info", &answer(1, "", refused)).unwrap_err();
     assert_eq!(ClusterError::from(error.clone()).waiting_text(), error.to_string());
     let error = parse_output(&call, "info", &answer(1, "", "who knows")).unwrap_err();
-    let expected = "n1: nodetool info ended with exit status 1: who knows (see what it says: ssh n1 'nodetool info')";
+    let expected = "n1: nodetool info ended with exit status 1: who knows (to see the full error, \
+        run: ssh n1 'nodetool info')";
     assert_eq!(ClusterError::from(error.clone()).waiting_text(), expected);
 }
 

@@ -238,7 +238,10 @@ mod tests {
         assert_eq!(CommandReceiver::new("true", Some(&gone)).deliver(&message).await, Ok(()));
         let error =
             CommandReceiver::new("sh ./tell", Some(&gone)).deliver(&message).await.unwrap_err();
-        assert!(error.contains(&format!("there is no {} here", gone.display())), "{error}");
+        assert!(
+            error.contains(&format!("{} does not exist on this machine", gone.display())),
+            "{error}"
+        );
     }
 
     #[tokio::test]
@@ -289,7 +292,7 @@ mod tests {
         let pid = dir.path().join("pid");
         let line = format!("trap '' TERM; sleep 600 & echo $! >'{}'; wait; wait", pid.display());
         let ended = deliver(&line, Duration::from_millis(500)).await.unwrap_err();
-        assert!(ended.contains("it was ended after"), "{ended}");
+        assert!(ended.contains("it timed out after"), "{ended}");
         wait_until_gone(&pid).await;
         // So is a command whose delivery is dropped.
         fs::remove_file(&pid).unwrap();

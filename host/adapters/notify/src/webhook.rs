@@ -195,9 +195,9 @@ mod tests {
                      Content-Length: 0\r\n\r\n";
         for (response, why) in [
             ("HTTP/1.1 500 Oops\r\nContent-Length: 6\r\n\r\nsecret", "status 500"),
-            (moved, "status 302: it leads to another address"),
+            (moved, "HTTP status 302: redirects are not followed"),
             ("", "no answer within 1 s"),
-            ("SSH-2.0-OpenSSH_9.9\r\n", "isn't HTTP"),
+            ("SSH-2.0-OpenSSH_9.9\r\n", "is not HTTP"),
         ] {
             let (address, handle) = server(response);
             let webhook = at(&address);
@@ -229,7 +229,7 @@ mod tests {
             deliver_to(WebhookReceiver::from_file(pipe.into()))
                 .await
                 .unwrap_err()
-                .contains("no regular file")
+                .contains("must be a regular file")
         );
         fs::write(&path, "not an address: secret").unwrap();
         let error = deliver_to(webhook.clone()).await.unwrap_err();

@@ -92,7 +92,10 @@ mod tests {
             let jobs = (1..=n).map(|job| format!("a{job}")).collect();
             StoreError::Ambiguous { prefix: "a".into(), jobs }.to_string()
         };
-        assert_eq!(text(2), "a could be any of a1, a2");
-        assert_eq!(text(23), "a could be any of a19, a20, a21, a22, a23 and 18 older ones");
+        assert_eq!(text(2), "the job id a is ambiguous: it matches a1, a2");
+        assert_eq!(
+            text(23),
+            "the job id a is ambiguous: it matches a19, a20, a21, a22, a23 and 18 older ones"
+        );
     }
 }

@@ -249,7 +249,7 @@ mod tests {
         );
         assert_eq!(
             text(|rows| drop(rows.remove(1))),
-            format!("{start} in rack r1 of dc1, 10.0.0.3 shows it not at all")
+            format!("{start} in rack r1 of dc1, 10.0.0.3 shows it as absent")
         );
         assert_eq!(
             text(|rows| rows[1].address = at(9)),
@@ -282,7 +282,9 @@ mod tests {
     fn hint_names_least_informed_observer() {
         let hint = |other: fn(&mut Vec<RingMember>)| disputes_with(other)[0].hint();
         assert!(hint(|rows| rows[1].rack = Rack::new("r2")).contains("complete on 10.0.0.3"));
-        assert!(hint(|rows| rows[1].status.mode = NodeMode::Joining).contains("the ring changes"));
+        assert!(
+            hint(|rows| rows[1].status.mode = NodeMode::Joining).contains("the ring is changing")
+        );
         // Two against one, and it is the two that don't know better.
         let (mut unknown, known) = ([row(1), row(2)], [row(1), row(2)]);
         unknown[1].rack = Rack::new("UNKNOWN-RACK");

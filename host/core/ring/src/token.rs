@@ -201,7 +201,7 @@ mod tests {
         }
         for text in ["", "0aff", "random:", "random:-1", "bytes:1", "murmur:1"] {
             let error = from_text(text).unwrap_err().to_string();
-            assert_eq!(error, format!("`{text}` is no token"));
+            assert_eq!(error, format!("`{text}` is not a token"));
         }
     }
 }

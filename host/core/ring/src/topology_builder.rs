@@ -553,27 +553,30 @@ mod tests {
         has(refused(&|a| a.0[0].address = a.0[1].address), "address 10.0.1.2 twice");
         has(refused(&|a| a.0[0].host_id = a.0[1].host_id.clone()), "host id 1-2 twice");
         has(refused(&|a| drop(a.0.remove(0))), "lists 2 nodes in data center dc1");
-        has(refused(&|a| a.1.unreachable.push(at(1, 1))), "twice among its unreachable nodes");
+        has(refused(&|a| a.1.unreachable.push(at(1, 1))), "twice in its unreachable nodes");
         has(
             refused(&|a| drop(a.1.versions.insert("4.1.9".into(), [at(1, 1)].into()))),
-            "twice among its database versions",
+            "twice in its database versions",
         );
         has(
             refused(&|a| a.1.data_centers.extend([(DataCenter::new("dc1"), 4)])),
             "lists 3 nodes in data center dc1, describecluster counts 4",
         );
         has(refused(&|a| a.1.data_centers.extend([(DataCenter::new("x"), 1)])), "center x");
-        has(refused(&|a| a.1.partitioner = "OrderPreservingPartitioner".into()), "isn't known");
-        has(refused(&|a| drop(a.1.keyspaces.remove(0))), "keyspace app were read");
+        has(
+            refused(&|a| a.1.partitioner = "OrderPreservingPartitioner".into()),
+            "unsupported partitioner",
+        );
+        has(refused(&|a| drop(a.1.keyspaces.remove(0))), "keyspace app do not match");
         has(
             refused(&|a| a.1.keyspaces[0] = keyspace("app", &[("dc1", 3)])),
-            "keyspace app were read",
+            "keyspace app do not match",
         );
-        has(refused(&|a| a.2[0].address = at(8, 8)), "ring names 10.0.8.8");
+        has(refused(&|a| a.2[0].address = at(8, 8)), "ring lists 10.0.8.8");
         has(refused(&|a| drop(a.2.remove(0))), "counts 1 token of 10.0.1.3");
         has(refused(&|a| a.2[0].token = a.2[1].token.clone()), "the token 12 twice");
         has(refused(&|a| a.3[0].1.ranges[0].endpoints.push(at(8, 8))), "names 10.0.8.8");
-        has(refused(&|a| a.3[0].1.ranges[0].end = "14".into()), "ends at 14, which is no token");
+        has(refused(&|a| a.3[0].1.ranges[0].end = "14".into()), "ends at 14, which is not a token");
     }
 
     #[test]
@@ -584,10 +587,8 @@ mod tests {
         let doubts: Vec<_> = topology.mismatches.iter().map(|d| d.describe(&topology)).collect();
         assert_eq!(
             doubts,
-            [
-                "app: describering shows the range (11, 12] on 10.0.1.1, 10.0.1.2, its tokens put it on \
-              10.0.1.2, 10.0.1.3; both are guarded"
-            ]
+            ["app: nodetool describering puts the range (11, 12] on 10.0.1.1, 10.0.1.2, but \
+                 the tokens put it on 10.0.1.2, 10.0.1.3; the quorum check protects both"]
         );
     }
 

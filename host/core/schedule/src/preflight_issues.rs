@@ -412,8 +412,8 @@ fn add_clock_issues(report: &PreflightReport, found: &mut IssueList) {
         if exceeds_max_skew(skew.min_ms, skew.max_ms, zero) {
             let off = describe_skew(skew.midpoint_ms() - zero);
             let than = if is_ours { "most nodes'" } else { "this machine's" };
-            let hint = "synchronize the clock (chrony or another NTP client): Cassandra orders writes by \
-                 time";
+            let hint = "synchronize the clock (chrony or another NTP client): Cassandra orders \
+                writes by time";
             found.add(
                 *node,
                 warning(PreflightIssueKind::Clock, format!("its clock is {off} {than}"), hint),

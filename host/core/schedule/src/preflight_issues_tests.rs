@@ -54,22 +54,22 @@ fn job_breaking_facts_are_fatal() {
     for (kind, text, change) in [
         (
             Directory,
-            "/.quorate can't be written to by cassandra: Read-only file system",
+            "cassandra cannot write to /var/lib/cassandra/.quorate: Read-only file system",
             (|probe| probe.write_error = Some("Read-only file system".into())) as fn(&mut Probe),
         ),
         (Space, "No space left", |probe| {
             (probe.write_error, probe.free_kib) = (Some("No space left on device".into()), Some(0));
         }),
         (Directory, "is a link", |probe| probe.shared_dir_error = Some("/tmp/x is a link".into())),
-        (Space, "512 KiB are free", |probe| probe.free_kib = Some(512)),
-        (Space, "no more than 3 files", |probe| probe.free_files = Some(3)),
+        (Space, "512 KiB free", |probe| probe.free_kib = Some(512)),
+        (Space, "only 3 inodes", |probe| probe.free_files = Some(3)),
         (Tools, "dd, ls -ln", |probe| probe.missing_tools = ["dd".into(), "ls -ln".into()].into()),
         (Program, "nodetool isn't in the PATH", |probe| {
             probe.missing_programs = ["nodetool".into()].into()
         }),
         (Detachment, "neither setsid", |probe| probe.detach_method = DetachMethod::Impossible),
-        (Detachment, "ends what was started", |probe| probe.survives_disconnect = Some(false)),
-        (Sessions, "1 of the 8 sessions", |probe| probe.max_sessions = Some(1)),
+        (Detachment, "kills a login's processes", |probe| probe.survives_disconnect = Some(false)),
+        (Sessions, "to 1, and quorate uses up to 8", |probe| probe.max_sessions = Some(1)),
     ] {
         let issue = only_issue(change);
         assert!(issue.is_fatal && issue.kind == kind && issue.text.contains(text), "{issue:?}");
@@ -85,11 +85,11 @@ fn job_breaking_facts_are_fatal() {
 fn tolerable_facts_are_warnings() {
     use PreflightIssueKind::*;
     for (kind, text, change) in [
-        (Space, "60000 KiB are free", (|probe| probe.free_kib = Some(60_000)) as fn(&mut Probe)),
-        (Sessions, "4 of the 8", |probe| probe.max_sessions = Some(4)),
+        (Space, "60000 KiB free", (|probe| probe.free_kib = Some(60_000)) as fn(&mut Probe)),
+        (Sessions, "to 4, and quorate uses up to 8", |probe| probe.max_sessions = Some(4)),
         (Volatile, "on tmpfs", |probe| probe.file_system = Some("tmpfs".into())),
         (Remote, "on nfs4", |probe| probe.file_system = Some("nfs4".into())),
-        (Live, "action n1,main,1,1 of job k3f9", |probe| {
+        (Live, "remote command n1,main,1,1 of job k3f9", |probe| {
             probe.live_actions =
                 [LiveAction { job: "k3f9".into(), action: "n1,main,1,1".into() }].into();
         }),

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 /// A day without a change of the clocks, in milliseconds.
 pub(crate) const DAY_MS: u64 = 86_400_000;
 
-const SYNTAX_HINT: &str = "expected days, times or both, then a time zone: 'Mon-Fri 08:00-18:00 Europe/Berlin', \
-     '2031-12-24..2031-12-26 UTC'";
+const SYNTAX_HINT: &str = "expected days, times or both, then a time zone: 'Mon-Fri 08:00-18:00 \
+    Europe/Berlin', '2031-12-24..2031-12-26 UTC'";
 
 /// Days and times in a zone, such as `Mon-Fri 08:00-18:00 Europe/Berlin`. The window covers a
 /// moment if the zone's local time matches. An hour that occurs twice counts twice, and a skipped

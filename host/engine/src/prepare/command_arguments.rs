@@ -290,7 +290,9 @@ mod tests {
         let of = |line: &str| split_command_line(line).unwrap();
         let expected = serde_json::json!(["ssh", "{}", "echo a  b", "$HOME", "it's", ""]);
         assert_eq!(of("ssh {}  'echo a  b' $HOME \"it's\" ''"), expected);
-        assert!(split_command_line("ssh {} 'oops").unwrap_err().to_string().contains("not closed"));
+        assert!(
+            split_command_line("ssh {} 'oops").unwrap_err().to_string().contains("unclosed quote")
+        );
         assert!(split_command_line("  ").unwrap_err().to_string().contains("empty"));
     }
 }

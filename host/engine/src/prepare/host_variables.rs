@@ -163,12 +163,12 @@ mod tests {
     #[test]
     fn rejects_duplicate_hosts_and_variables() {
         let twice = r#"{"n1": {"A": "x"}, "n1": {"B": "y"}}"#;
-        assert!(read(twice).err().unwrap().to_string().contains("each there once"));
+        assert!(read(twice).err().unwrap().to_string().contains("one entry per host"));
         // Regression: of two variables with one name, the last won.
         let twice = r#"{"n1": {"A": "s3cret", "B": "x", "A": "y"}}"#;
         let message = read(twice).err().unwrap().to_string();
         assert!(
-            message.contains("n1: A is there twice") && !message.contains("s3cret"),
+            message.contains("n1: A is given twice") && !message.contains("s3cret"),
             "{message}"
         );
     }
@@ -188,13 +188,13 @@ mod tests {
     #[test]
     fn errors_never_show_values() {
         for (text, error) in [
-            (r#"{"n1": {"A": ["s3cret"]}}"#, "the value of A is no text"),
-            (r#"{"n1": {"A": "s3cret\u0000"}}"#, "the value of A is no text"),
+            (r#"{"n1": {"A": ["s3cret"]}}"#, "the value of A is not text"),
+            (r#"{"n1": {"A": "s3cret\u0000"}}"#, "the value of A is not text"),
             (r#"{"n1": "s3cret"}"#, "n1: an object"),
             ("{\"n1\":\n{\"A\": s3cret}}", "line 2"),
             (r#"["s3cret"]"#, "line 1"),
-            (r#"{"n1": {"1A": "s3cret"}}"#, "\"1A\" can't be"),
-            (r#"{"n1": {"QUORATE_JOB": "s3cret"}}"#, "can't be"),
+            (r#"{"n1": {"1A": "s3cret"}}"#, "\"1A\" is not a valid"),
+            (r#"{"n1": {"QUORATE_JOB": "s3cret"}}"#, "is not a valid"),
         ] {
             let message = read(text).err().unwrap().to_string();
             assert!(message.contains(error) && !message.contains("s3cret"), "{text}: {message}");

@@ -340,6 +340,6 @@ mod tests {
             resolve_stage_names(&mut policy, &hosts).map(|()| policy.stages.remove(0).named_nodes)
         };
         assert_eq!(named(&hosts[2].key.0).unwrap(), Some([NodeId(2)].into()));
-        assert!(named("nobody").unwrap_err().message.contains("nobody, which is no node"));
+        assert!(named("nobody").unwrap_err().message.contains("nobody, which is not a node"));
     }
 }

@@ -110,13 +110,13 @@ mod tests {
         assert!(refusal.unwrap_err().contains("lighter-stages"));
         for (stage, expected) in [
             (json!({"name": "c", "impact": "none"}), "lighter-stages"),
-            (json!({"name": "b", "keeps-serving": true}), "needs the impact load"),
+            (json!({"name": "b", "keeps-serving": true}), "needs impact load"),
             (json!({"name": "b", "read-only": true}), "needs keeps-serving"),
-            (json!({"name": "look"}), "comes twice"),
+            (json!({"name": "look"}), "is defined twice"),
             (json!({"name": "../x"}), "letters"),
-            (json!({"name": "b", "select": {"rest-of": "b"}}), "doesn't come before"),
+            (json!({"name": "b", "select": {"rest-of": "b"}}), "does not come before"),
             (json!({"name": "b", "pause": "\u{1b}[2J"}), "printable"),
-            (json!({"name": "b", "strategy": "rack"}), "another strategy"),
+            (json!({"name": "b", "strategy": "rack"}), "a strategy other than"),
             (json!({"name": "b", "max-concurrency": 0}), "0 nodes"),
             (json!({"name": "b", "once": true, "again-elsewhere": true}), "again-elsewhere"),
             (json!({"name": "b", "claims": true}), "claims"),

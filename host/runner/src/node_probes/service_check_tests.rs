@@ -121,7 +121,7 @@ fn missing_program_or_unit_is_refused() {
         (SERVICE, ROOT, None),
         (UNIT, ROOT, None),
         ("nope {verb} cassandra", ROOT, Some((Missing, "nope isn't in the PATH"))),
-        ("./no/such-{verb}", ROOT, Some((Missing, "no program ./no/such-stop"))),
+        ("./no/such-{verb}", ROOT, Some((Missing, "cannot find the program ./no/such-stop"))),
         ("service casandra {verb}", ROOT, Some((Missing, "no unit casandra"))),
         ("service casandra {verb}", "", Some((Missing, "no unit casandra"))),
         ("systemctl -q {verb} casandra", ROOT, Some((Missing, "no unit casandra"))),

@@ -35,7 +35,7 @@ async fn wrongly_reported_stop_does_not_pass_new_process_gate() {
     let env = new_process_job(2, None);
     let end = env.drive().await.unwrap();
     assert_eq!(end, Some(JobEnd::Failed { failed: 1, left: 0 }), "{:#?}", env.trace.all());
-    let why = "nodetool says that nothing runs there, and 10.0.0.1 shows it as UN";
+    let why = "nodetool says that Cassandra is not running there, but 10.0.0.1 shows it as UN";
     assert!(env.trace.position(why) < env.trace.position("act k1/"), "{:#?}", env.trace.all());
     // It was asked again, and had a process.
     assert!(env.trace.has("\"generation\":1795308475"), "{:#?}", env.trace.all());

@@ -27,10 +27,10 @@ async fn wait_succeeds_or_reports_failing_condition() {
                     json!({"condition": "pending-compactions", "below": 2}),
                     "it has 2 pending compactions (pending-compactions<2)",
                 ),
-                (json!({"condition": "stopped"}), "its Cassandra answers"),
+                (json!({"condition": "stopped"}), "Cassandra is still responding"),
                 (json!({"condition": "reachable"}), ""),
                 (json!({"condition": "boot-changed", "from": "b0"}), ""),
-                (json!({"condition": "boot-changed", "from": "b1"}), "it wasn't started anew"),
+                (json!({"condition": "boot-changed", "from": "b1"}), "it has not rebooted"),
             ] {
                 let began = calls.now().await;
                 let why =

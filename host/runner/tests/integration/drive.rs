@@ -183,7 +183,7 @@ async fn lost_action_is_not_settled_by_another_call() {
     let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     let run = &view.job.nodes()[&NodeId(0)];
     assert!(run.out && run.phase == NodePhase::Failed, "{run:?}");
-    let message = "it isn't known how one of its actions ended; the command says: both".to_owned();
+    let message = "the result of a remote command is unknown; the plugin reported: both".to_owned();
     assert_eq!(run.outcome, Some(Outcome::Failed { code: "lost".into(), message }));
     let unsettled: Vec<_> = view.lost_actions().map(|(_, action)| action.id.seq).collect();
     assert_eq!(unsettled, [1], "the second call's first try was settled by its second");
@@ -209,9 +209,12 @@ async fn unwritable_status_holds_node_until_written() {
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     assert_eq!(env.outputs.disk.files.lock().unwrap()["10.0.0.1/status"], b"exit status 0");
     let messages = env.trace.containing("\"connection\"");
-    assert!(messages.len() == 2 && messages[0].contains("can't be written here"), "{messages:?}");
+    assert!(
+        messages.len() == 2 && messages[0].contains("cannot be written on this machine"),
+        "{messages:?}"
+    );
     // Its files on the node are needed until then.
-    assert!(env.trace.position("the status is written") < env.trace.position("forget"));
+    assert!(env.trace.position("the exit status is written") < env.trace.position("forget"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -49,7 +49,7 @@ async fn kill_terminates_action_before_reporting_it() {
     assert!(view.lost_nodes().is_empty() && view.unfinished_actions().next().is_none());
     let failed = view.job.nodes().values().find(|run| run.phase == NodePhase::Failed).unwrap();
     let Some(Outcome::Failed { message, .. }) = &failed.outcome else { panic!("{failed:?}") };
-    assert!(message.ends_with("Cassandra runs there"), "{message}");
+    assert!(message.ends_with("Cassandra is running on the node"), "{message}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -134,7 +134,7 @@ async fn deposed_runner_starts_nothing_more() {
         *env.store.faults.deposed.lock().unwrap() = Some(text);
         let error = env.drive().await.unwrap_err();
         assert!(matches!(error, RunnerError::Store(StoreError::OwnershipLost(_))), "{error}");
-        assert!(error.to_string().contains("belongs to another process"), "{error}");
+        assert!(error.to_string().contains("was taken over by another process"), "{error}");
         sleep(Duration::from_secs(3_600)).await;
         let acted = env.trace.starting_with("act ").len();
         assert_eq!(acted, usize::from(text == "\"finished\""), "{text}");

@@ -175,7 +175,7 @@ async fn stolen_lease_stops_starts_and_confirms_running_node() {
     assert!(first.phase == NodePhase::Done && !first.out, "{first:?}");
     let cause = job.stopping().unwrap();
     assert_eq!(*cause, StopCause::LeaseStolen(anna()));
-    assert_eq!(cause.to_string(), "no lease: stolen by anna@bastion2 for job x7");
+    assert_eq!(cause.to_string(), "anna@bastion2 took the cluster lock for job x7");
 }
 
 #[tokio::test(start_paused = true)]
@@ -211,7 +211,7 @@ async fn lease_tolerates_one_silent_node_not_two() {
         assert!(env.trace.starting_with("act ").is_empty());
         let held = view(&env).job.nodes()[&NodeId(0)].held.clone().unwrap();
         let text = held.text(view(&env).job.topology());
-        for part in ["3 of the 5 nodes", "4 have to", "no route to host", "--accept-missing-leases"]
+        for part in ["3 of 5 lock nodes", "needs 4", "no route to host", "--accept-missing-leases"]
         {
             assert!(text.contains(part), "{text}");
         }
@@ -264,7 +264,7 @@ async fn preemptor_gives_previous_holder_time_to_notice() {
 #[tokio::test(start_paused = true)]
 async fn fenced_node_waits_and_runs_later() {
     let (env, _) = leased_job(3, Box::new(mine));
-    let by = "job x7 (restart) of anna@bastion2 is at work there";
+    let by = "job x7 (restart) of anna@bastion2 has locked the node";
     let refused = || Err(fault(TransportErrorKind::Fenced, by));
     *env.cluster.queued.lock().unwrap() = [refused(), refused()].into();
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
@@ -328,7 +328,7 @@ async fn action_of_another_job_holds_starts_until_it_ends() {
     let meanwhile = async {
         sleep(Duration::from_secs(900)).await;
         assert!(
-            env.trace.has("job x7 (restart) of anna@bastion2 still runs an action on 10.0.0.3")
+            env.trace.has("job x7 (restart) of anna@bastion2 still runs a command on 10.0.0.3")
         );
         // Silence does not show that it has ended.
         let silent = Err(fault(TransportErrorKind::Unreachable, "no route to host"));
@@ -350,7 +350,7 @@ async fn own_fence_and_silent_node_hold_no_start() {
     let silent = Err(fault(TransportErrorKind::Unreachable, "no route to host"));
     leases.runs.lock().unwrap().insert("10.0.0.2".into(), silent);
     assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
-    assert!(env.trace.has("cannot check 1 node for actions of other jobs"));
+    assert!(env.trace.has("cannot check 1 node for commands of other jobs"));
     assert_eq!(env.trace.starting_with("checked ").len(), 3);
 }
 

@@ -17,9 +17,11 @@ async fn unopenable_outputs_hold_node_until_opened() {
     assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     let connection = env.trace.containing("\"connection\"");
     assert!(connection.len() == 2, "{connection:?}");
-    assert!(connection[0].contains("can't be opened here: out: no space left on device"));
-    assert!(connection[1].contains("the outputs are open"), "{connection:?}");
-    assert!(env.trace.position("can't be opened here") < env.trace.position("act "));
+    assert!(
+        connection[0].contains("cannot be opened on this machine: out: no space left on device")
+    );
+    assert!(connection[1].contains("the output files are open"), "{connection:?}");
+    assert!(env.trace.position("cannot be opened on this machine") < env.trace.position("act "));
 }
 
 #[tokio::test(start_paused = true)]
@@ -81,5 +83,5 @@ async fn operator_can_detach_while_output_is_blocked() {
     };
     let (end, ()) = tokio::join!(env.drive(), leave);
     assert_eq!(end.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
-    assert!(env.trace.containing("no word came of its end").is_empty());
+    assert!(env.trace.containing("before it reported a result").is_empty());
 }

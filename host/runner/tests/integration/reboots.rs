@@ -121,7 +121,7 @@ async fn node_that_stays_up_fails_after_five_minutes() {
     let (close, at) = action_close(&env);
     assert_eq!(close, ActionClose::Exited(Exit::Code(0)));
     assert!((300..312).contains(&at), "{at}");
-    assert!(env.trace.has("it ended well, and the node wasn't started anew in 30"));
+    assert!(env.trace.has("the command succeeded, but the node did not reboot within 30"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -159,7 +159,7 @@ async fn reboot_is_refused_locally_or_without_boot_id() {
     let mut here = reboot_job(Policy::default(), rebooting_machine, ended());
     here.view.definition.execution_site =
         ExecutionSite::Local { directory: "/".into(), nodetool: false };
-    for (env, why) in [(blind, "doesn't tell one boot from another"), (here, "this machine")] {
+    for (env, why) in [(blind, "has no boot id"), (here, "this machine")] {
         assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
         let Some(Outcome::Failed { message, .. }) = node_outcome(&env) else { panic!() };
         assert!(message.contains(why), "{message}");

@@ -199,7 +199,9 @@ fn command_running(programs: &'static [&'static str]) -> Arc<dyn CommandHost> {
 #[tokio::test(start_paused = true)]
 async fn replay_with_other_or_fewer_calls_diverges() {
     let others: [&'static [&'static str]; 3] = [&["two", "one", "last"], &["one"], &[]];
-    for (programs, told) in others.into_iter().zip(["`two`", "`its end`", "`its end`"]) {
+    for (programs, told) in
+        others.into_iter().zip(["`two`", "`end of the run`", "`end of the run`"])
+    {
         let env = RunnerEnv::new(1, Policy::default(), command_running(&["one", "two", "last"]));
         env.drive().await.unwrap();
         let records = records_before_last_action(&env.store.records.lock().unwrap());

@@ -90,7 +90,7 @@ async fn hung_node_does_not_block_schema_read() {
         assert_eq!(confirmed(&env).len(), 2, "{:#?}", env.trace.all());
     });
     assert_eq!(end.unwrap(), Some(JobEnd::Completed));
-    assert!(!env.trace.has("nobody could tell the schema versions"), "{:#?}", env.trace.all());
+    assert!(!env.trace.has("no node reported the schema versions"), "{:#?}", env.trace.all());
 }
 
 /// The first node starts for long; the second one isn't where it was, and somebody else shows where
@@ -221,7 +221,7 @@ async fn slow_search_still_reports_its_hint() {
     let told = async {
         sleep(seconds(150)).await;
         let told = env.trace.containing("\"unconfirmed\"");
-        let helps = |line: &String| line.contains("gossip showed it last at 10.0.0.2");
+        let helps = |line: &String| line.contains("cannot confirm its host id at 10.0.0.2");
         assert!(told.iter().any(helps), "{told:#?}");
         env.cluster.dead_hosts.lock().unwrap().clear();
     };
@@ -327,7 +327,7 @@ async fn hung_node_does_not_delay_next_round() {
             sleep(seconds(1)).await;
         }
         env.cluster.mute.lock().unwrap().extend(2..=5);
-        while !env.trace.has("gave no view") {
+        while !env.trace.has("polled nodes did not answer") {
             sleep(seconds(1)).await;
         }
         env.cluster.mute.lock().unwrap().clear();

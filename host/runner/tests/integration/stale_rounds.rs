@@ -129,7 +129,7 @@ async fn action_end_is_received_after_suspension() {
     let (end, _) = drive_with_suspension(&env).await;
     assert_eq!(end, Some(JobEnd::Failed { failed: 1, left: 1 }));
     assert!(env.trace.has("timed-out"));
-    assert!(!env.trace.has("no word came of its end"));
+    assert!(!env.trace.has("before it reported a result"));
 }
 
 #[tokio::test(start_paused = true)]

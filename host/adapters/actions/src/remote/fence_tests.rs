@@ -114,7 +114,7 @@ fn unusable_lease_dir_refuses_only_first_actions() {
         let finished =
             node.deliver(&fenced_action(&node, 2, 1, "true"), OutputOffsets::default()).finish();
         let Some(Frame::Unstarted(why)) = &finished.last else { panic!("{finished:?}") };
-        assert!(why.contains("is a link") && why.contains("--lease-dir"), "{why}");
+        assert!(why.contains("is a symbolic link") && why.contains("--lease-dir"), "{why}");
         assert_eq!(
             node.deliver(&fenced_action(&node, 2, 2, "true"), OutputOffsets::default())
                 .finish()

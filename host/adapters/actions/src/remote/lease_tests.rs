@@ -287,7 +287,7 @@ fn planted_entries_and_links_are_never_followed() {
         symlink(&elsewhere, &place).unwrap();
         let response = lines(&node, hold_with_times(&one, ENTRY_TTL_SECS, 60).unwrap());
         assert!(
-            response.len() == 1 && response[0].contains("is a link"),
+            response.len() == 1 && response[0].contains("is a symbolic link"),
             "{}: {response:?}",
             node.shell
         );
@@ -304,7 +304,7 @@ fn planted_entries_and_links_are_never_followed() {
         fs::write(&place, "").unwrap();
         let response = lines(&node, hold_with_times(&one, ENTRY_TTL_SECS, 60).unwrap());
         assert!(
-            response.len() == 1 && response[0].contains("can't be made"),
+            response.len() == 1 && response[0].contains("cannot create"),
             "{}: {response:?}",
             node.shell
         );

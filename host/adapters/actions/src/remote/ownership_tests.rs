@@ -187,7 +187,7 @@ fn follows_own_links() {
         symlink(deep.join("actions/j1"), deep.join("actions/j2")).unwrap();
         let last = deliver_below(&node, &root, &other, false);
         assert!(
-            matches!(&last, Some(Frame::Unstarted(why)) if why.contains("/actions/j2 is a link")),
+            matches!(&last, Some(Frame::Unstarted(why)) if why.contains("/actions/j2 is a symbolic link")),
             "{}: {last:?}",
             node.shell
         );

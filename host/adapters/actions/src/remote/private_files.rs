@@ -69,7 +69,9 @@ mod tests {
             "'nodetool' '-pwf' \"$d\"/password 'private file password'"
         );
         // Without its file, or in the program's place, nothing runs.
-        assert!(command(&argv, &[], "").unwrap_err().message.starts_with("argument 2 holds a NUL"));
+        assert!(
+            command(&argv, &[], "").unwrap_err().message.starts_with("argument 2 contains a NUL")
+        );
         assert!(command(&argv[2..], &files, "").is_err());
     }
 

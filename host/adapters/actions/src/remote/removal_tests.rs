@@ -65,7 +65,7 @@ fn redelivery_after_reboot_never_runs() {
         let (script, _) = start(then, None, &made, OutputOffsets::default(), true).unwrap();
         let last = node.run_script(script, b"").finish().last;
         assert!(
-            matches!(&last, Some(Frame::Lost(why)) if why.contains("started anew")),
+            matches!(&last, Some(Frame::Lost(why)) if why.contains("has rebooted")),
             "{}: {last:?}",
             node.shell
         );

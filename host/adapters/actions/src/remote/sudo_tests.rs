@@ -81,7 +81,7 @@ fn attach_as_other_user_never_restarts_action() {
         node.loader = becomes;
         let there = node.attach(&action, OutputOffsets::default()).finish().last;
         assert!(
-            matches!(&there, Some(Frame::Lost(why)) if why.contains("was there and is gone")),
+            matches!(&there, Some(Frame::Lost(why)) if why.contains("has disappeared")),
             "{}: {there:?}",
             node.shell
         );

@@ -127,7 +127,7 @@ fn rejects_inconsistent_run_history() {
         **answer = quorate_journal::RecordValue::Inline(CallAnswer::Now(1));
     }
     let error = RunHistory::from_journal(&wrong, &nodes()).unwrap_err().to_string();
-    assert!(error.contains("`1 ms` is told as the answer to `nodetool drain`"), "{error}");
+    assert!(error.contains("`1 ms` is not a valid answer to `nodetool drain`"), "{error}");
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn blob_resolves_by_digest_or_fails_if_missing() {
     let at = later.unwrap() + 1;
     records.insert(at, JournalEntry { at: 1, record });
     let missing = RunHistory::from_journal(&records, &nodes()).unwrap_err().to_string();
-    assert!(missing.contains("the blob 1396, which it names, is missing"), "{missing}");
+    assert!(missing.contains("it refers to blob 1396, which is missing"), "{missing}");
     records.insert(at, JournalEntry { at: 1, record: Record::Blob(blob.unwrap()) });
     let histories = RunHistory::from_journal(&records, &nodes()).unwrap();
     assert_eq!(histories[&NodeId(0)].calls[5].request, long);

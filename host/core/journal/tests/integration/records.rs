@@ -125,7 +125,7 @@ fn fold_yields_job_state() {
     assert_eq!(view.last_exit(NodeId(0)), Some(Exit::Signal(9)));
     assert_eq!(view.unfinished_actions().count(), 0);
     let texts: Vec<_> = view.messages.iter().map(|m| m.text.as_str()).collect();
-    let found = "is reached at elsewhere now: its host id was told there, or a person named that host for it";
+    let found = "is now reached at elsewhere, found by its host id or given by the operator";
     assert_eq!(texts, ["broke", "odd", found, "careful"]);
     assert_eq!(view.roster.hosts[0].host, "elsewhere");
     assert_eq!(view.by_key("10.9.9.9"), Some(NodeId(0)));

@@ -49,8 +49,8 @@ fn schema_change_record_is_small_on_large_ring() {
         assert_eq!(view.job.topology(), job.topology());
     }
     let messages: Vec<_> = view.messages.iter().map(|message| message.text.as_str()).collect();
-    let same = "a new map: the schema has another version, its keyspaces are the same";
-    assert_eq!(messages, [same, "a new map: keyspace carts is new", same]);
+    let same = "topology changed: the schema version changed, but the keyspaces did not";
+    assert_eq!(messages, [same, "topology changed: keyspace carts is new", same]);
 }
 
 #[test]

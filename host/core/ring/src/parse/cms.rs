@@ -280,7 +280,7 @@ Replication factor: ReplicationParams{class=org.apache.cassandra.locator.MetaStr
         refused("Members", "Members: /node1:7000\n", "an IP address");
         refused("Members", "Members: (nodeid=x,address=/10.0.0.1:7000)\n", "nodeid=N");
         refused("Members", "Members: (nodeid=1,address=/10.0.0.1:7000\n", "members as");
-        refused("Members", "Members: /10.0.0.1:7000,/10.0.0.1:7001\n", "every member once");
+        refused("Members", "Members: /10.0.0.1:7000,/10.0.0.1:7001\n", "no duplicate members");
         let error = cms(&format!("{TEXT}More: 1\n")).unwrap_err();
         assert!(error.expected.contains("the end of the output"), "{error}");
         let unknown = "nodetool: Found unexpected parameters: [cms, describe]\n";

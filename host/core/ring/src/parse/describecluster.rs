@@ -41,8 +41,8 @@ use alloc::{
 };
 
 const SCHEMA_VERSION: &str = "a schema version `UUID: [addresses]`, or `UNREACHABLE: [addresses]`";
-const KEYSPACES: &str = "the section `Keyspaces:` (the output is truncated, or Cassandra is older than 4.0 and does \
-     not print it)";
+const KEYSPACES: &str = "the section `Keyspaces:` (the output is truncated, or Cassandra is older \
+    than 4.0 and does not print it)";
 
 /// The output of `describecluster` before 4.0, which has neither keyspaces nor release versions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -370,7 +370,7 @@ Keyspaces:
     fn missing_keyspaces_error_mentions_old_version() {
         let old = &TEXT[..TEXT.find("Stats for all").unwrap()];
         let error = describecluster(old).unwrap_err();
-        assert!(error.expected.contains("before 4.0"), "{error}");
+        assert!(error.expected.contains("older than 4.0"), "{error}");
         assert!(error.to_string().ends_with("found the end of the output"), "{error}");
     }
 

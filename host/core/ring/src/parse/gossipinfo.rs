@@ -31,8 +31,8 @@ pub struct GossipEndpoint {
     pub rpc_address: Option<Address>,
 }
 
-const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which reports itself as \
-     3.0.8, prints no VERSION and is not supported)";
+const STATE: &str = "a state `NAME:VERSION:VALUE` as Cassandra prints it (ScyllaDB, which reports \
+    itself as 3.0.8, prints no VERSION and is not supported)";
 
 /// Reads the output of `nodetool gossipinfo`.
 ///

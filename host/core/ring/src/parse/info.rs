@@ -125,7 +125,7 @@ Token                  : 2
             assert_eq!(error.line, None);
         }
         let error = info(&alloc::format!("{TEXT}Rack                   : r\n")).unwrap_err();
-        assert!(error.to_string().contains("one line `Rack` only"), "{error}");
+        assert!(error.to_string().contains("only one line `Rack`"), "{error}");
         let error = info(&TEXT.replace(": 101", ": N/A")).unwrap_err();
         assert!(
             error.to_string().contains("line 6: expected the line `Uptime (seconds)`"),

@@ -317,7 +317,7 @@ mod tests {
         let error = parse_block(Partitioner::Murmur3, "7", "node1  r  Up  Normal  1 bytes  ?  7\n");
         let error = error.unwrap_err();
         assert_eq!(error.line_number, 6);
-        assert!(error.to_string().contains("leave `-r` out"), "{error}");
+        assert!(error.to_string().contains("without `-r`"), "{error}");
     }
 
     #[test]
@@ -376,9 +376,9 @@ mod tests {
             ring(Partitioner::Murmur3, &text).unwrap_err().to_string()
         };
         let same_name = error([block("dc1", "", &row("5")), block("dc1", "", &row("7"))]);
-        assert!(same_name.contains("no earlier block"), "{same_name}");
+        assert!(same_name.contains("not listed before"), "{same_name}");
         let same_token = error([block("dc1", "", &row("5")), block("dc2", "", &row("5"))]);
-        assert!(same_token.contains("`5` comes twice"), "{same_token}");
+        assert!(same_token.contains("`5` appears twice"), "{same_token}");
     }
 
     #[test]
@@ -395,7 +395,7 @@ mod tests {
             }
         }
         let error = ring(Partitioner::Murmur3, &format!("\n{dc1}")).unwrap_err();
-        assert!(error.expected.contains("is it cut?"), "{error}");
+        assert!(error.expected.contains("is it truncated?"), "{error}");
         let error = ring(Partitioner::Murmur3, &format!("\n{dc1}\nsomething\n  ")).unwrap_err();
         assert!(error.expected.contains("the end of the output"), "{error}");
     }

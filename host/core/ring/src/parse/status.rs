@@ -466,7 +466,7 @@ mod tests {
         }
         let error = vnodes(&format!("UN  localhost  1 KiB  4  ?  {HOST}  r")).unwrap_err();
         assert_eq!(error.line_number, 6);
-        assert!(error.to_string().contains("leave `-r` out"), "{error}");
+        assert!(error.to_string().contains("without `-r`"), "{error}");
         let error = vnodes(&format!("UN  fe80::1%2  1 KiB  4  ?  {HOST}  r")).unwrap_err();
         assert!(error.to_string().contains("scope id"), "{error}");
     }
@@ -517,7 +517,7 @@ mod tests {
         );
         assert!(status(&format!("{block}\n")).unwrap_err().expected.contains("row"));
         let twice = format!("{block}UN  ::1  1 KiB  4  ?  {HOST}  r\n\n").repeat(2);
-        assert!(status(&twice).unwrap_err().expected.contains("no earlier block"));
+        assert!(status(&twice).unwrap_err().expected.contains("not listed before"));
     }
 
     #[test]

@@ -88,7 +88,7 @@ fn every_status_is_read() {
         }
         if let Some(text) = sample(folder, "status_r.txt") {
             let error = parse::status(&text).unwrap_err().to_string();
-            assert!(error.contains("leave `-r` out") && error.contains("localhost"), "{error}");
+            assert!(error.contains("without `-r`") && error.contains("localhost"), "{error}");
         }
     }
 }

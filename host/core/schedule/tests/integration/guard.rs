@@ -50,7 +50,7 @@ fn the_cluster_metadata_service_keeps_its_quorum() {
     let waiting = held(&topology, &quorum(), &[0]);
     assert_eq!(nodes(&waiting), [1, 4]);
     let text = waiting[0].1.text(&topology);
-    assert_eq!(text, "system_cluster_metadata needs 2 of 3; 10.0.0.0 is running");
+    assert_eq!(text, "needs 2 of 3 replicas of system_cluster_metadata; 10.0.0.0 is in progress");
     assert_eq!(nodes(&held(&topology, &quorum(), &[2])), [0; 0], "no member is out");
 }
 
@@ -100,7 +100,10 @@ fn described_replicas_are_guarded_too() {
     let waiting = held(&topology, &quorum(), &[0]);
     assert_eq!(nodes(&waiting), [1, 2, 3, 4, 5], "both tellings count");
     let text = waiting[0].1.text(&topology);
-    assert!(text.ends_with("of shop needs 2 of 3 in dc1; 10.0.0.0 is running"), "{text}");
+    assert!(
+        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is in progress"),
+        "{text}"
+    );
     // The doubt about one replication is none about another.
     topology.mismatches = vec![other];
     assert!(!nodes(&held(&topology, &quorum(), &[0])).contains(&1));
@@ -140,7 +143,10 @@ fn out_node_stays_out_in_next_run() {
     assert_eq!(world.advance(60_000), None);
     assert_eq!(world.start_order(), [0]);
     let text = world.job.holds()[&NodeId(1)].text(world.job.topology());
-    assert!(text.ends_with("needs 2 of 3 in dc1; 10.0.0.0 failed and isn't back"), "{text}");
+    assert!(
+        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed and isn't back"),
+        "{text}"
+    );
     world.set_behaviour(0, NodeBehaviour::default());
     assert_eq!(world.advance(3_600_000), Some(JobEnd::Failed { failed: 1, left: 0 }));
     assert_eq!(world.start_order(), [0, 1, 2]);

@@ -195,7 +195,7 @@ fn skipped_node_runs_only_after_retry() {
     world.instruct(Instruction::Skip(last));
     assert_eq!(last_refusal(&world).unwrap(), "it is done");
     world.instruct(Instruction::Skip(NodeId(9)));
-    assert_eq!(last_refusal(&world).unwrap(), "it is no target of this job");
+    assert_eq!(last_refusal(&world).unwrap(), "it is not a target of this job");
 }
 
 /// A machine that died in the middle of its command would keep its job for ever.
@@ -312,7 +312,7 @@ fn offline_stop_is_refused() {
     let [Transition::Instructed { refused: Some(why), .. }] = &records[..] else {
         panic!("{records:?}")
     };
-    assert_eq!(why, "the run that it was to stop is over");
+    assert_eq!(why, "the run that it was meant to stop has already ended");
     assert_eq!((world.job.last_instruction_id(), world.job.stopping()), (1, None));
 }
 

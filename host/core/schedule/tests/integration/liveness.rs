@@ -102,7 +102,7 @@ fn false_event_holds_until_next_round() {
     world.round_duration_ms = 3_000;
     world.liveness.record_down_event(THIRD, world.now);
     world.advance(2_000);
-    assert!(hold_text(&world, SECOND).ends_with("was reported down by an event"));
+    assert!(hold_text(&world, SECOND).ends_with("was reported down by a CQL event"));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
 
@@ -114,7 +114,7 @@ fn lost_events_invalidate_the_round() {
     }
     world.liveness.record_lost_events(THIRD, "n3", world.now);
     world.advance(150);
-    assert!(hold_text(&world, SECOND).ends_with("the events of n3 stopped coming"));
+    assert!(hold_text(&world, SECOND).ends_with("n3 stopped sending CQL events"));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
 
@@ -134,7 +134,7 @@ fn stalled_heartbeat_holds_and_prevents_confirmation() {
         world.liveness.record_heartbeat(THIRD, (1, 7), world.now - ago);
     }
     world.advance(30_000);
-    assert!(hold_text(&world, SECOND).ends_with("heartbeat that stands still"));
+    assert!(hold_text(&world, SECOND).ends_with("stalled gossip heartbeat"));
     world.liveness.record_heartbeat(THIRD, (1, 8), world.now);
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 
@@ -224,7 +224,7 @@ fn frozen_node_is_unconfirmed_and_overdue_neighbour_holds() {
     world.frozen.insert(THIRD);
     world.liveness.record_overdue(THIRD);
     world.advance(10_000);
-    assert!(hold_text(&world, SECOND).ends_with("doesn't answer on its CQL port"));
+    assert!(hold_text(&world, SECOND).ends_with("is not responding on its CQL port"));
 }
 
 #[test]

@@ -156,7 +156,7 @@ fn missing_failed_node_holds_its_neighbours() {
     assert_eq!(world.start_order(), [0, 1], "its rack neighbour shares nothing with it");
     let text = world.job.holds()[&NodeId(2)].text(world.job.topology());
     assert!(
-        text.ends_with("of shop needs 2 of 3 in dc1; 10.0.0.0 failed and isn't back"),
+        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed and isn't back"),
         "{text}"
     );
 }
@@ -185,7 +185,7 @@ fn down_node_holds_only_its_neighbours() {
     assert_eq!(world.start_order(), [2, 3]);
     let reason = world.job.holds()[&NodeId(0)].clone();
     let text = reason.text(world.job.topology());
-    assert!(text.ends_with("in dc1 out: one at a time; 10.0.0.1 is down"), "{text}");
+    assert!(text.ends_with("replicas unavailable in dc1; 10.0.0.1 is down"), "{text}");
     // It comes back by itself: the job goes on.
     world.down.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -265,7 +265,7 @@ fn nothing_starts_on_an_unobserved_cluster() {
     assert!(world.starts.is_empty());
     assert!(world.rounds > 100, "it keeps looking");
     let reason = world.job.holds()[&NodeId(0)].text(world.job.topology());
-    assert_eq!(reason, "the cluster can't be observed: nobody answers");
+    assert_eq!(reason, "cannot poll the cluster: nobody answers");
     world.rounds_fail = false;
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
@@ -299,7 +299,7 @@ fn unsettled_target_holds_its_data_center() {
         assert_eq!(world.run(HOUR), None);
         assert!(world.starts.is_empty(), "{letters}: {:?}", world.start_order());
         let reason = world.job.holds()[&NodeId(2)].text(world.job.topology());
-        assert_eq!(reason, format!("it is {letters} in the view of an observer"));
+        assert_eq!(reason, format!("a polled node shows it as {letters}"));
     }
 }
 
@@ -395,7 +395,7 @@ fn unreadable_generation_holds_only_its_node() {
     assert_eq!(world.start_order(), [1, 2]);
     assert!(world.rounds < 400, "{} rounds: it looks with pauses", world.rounds);
     let reason = world.job.holds()[&NodeId(0)].text(world.job.topology());
-    assert_eq!(reason, "its nodetool info can't be read: no answer");
+    assert_eq!(reason, "cannot read its nodetool info: no answer");
     world.unreadable.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }

@@ -64,7 +64,7 @@ fn slow_round_confirms_no_node() {
     world.advance(45_000);
     assert!(world.confirmed_at(0).is_none());
     let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-    let why = "most nodes gave their view of it 40 s after they were asked: 15 s are the most that counts";
+    let why = "status poll too slow: most nodes took 40 s to answer, and the limit is 15 s";
     assert_eq!(gate, GateFailure::NoRound(why.into()));
 }
 
@@ -92,10 +92,7 @@ fn very_slow_rounds_need_longer_nodetool_timeout() {
     let HoldReason::RoundFailed(why) = &world.job.holds()[&NodeId(0)] else {
         panic!("{:?}", world.job.holds())
     };
-    assert!(
-        why.ends_with("30 s are the most that counts; a longer --nodetool-timeout allows more"),
-        "{why}"
-    );
+    assert!(why.ends_with("the limit is 30 s; raise --nodetool-timeout to allow more"), "{why}");
     let targets = [0, 1, 2].map(NodeId).into_iter().collect();
     // Nor is the old process known for less long than a round may take.
     let gates = [Gate::NewProcess].into();
@@ -125,7 +122,7 @@ fn sleep_discards_earlier_observations() {
     world.handle(JobEvent::Slept(HOUR));
     let woken = world.now;
     let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-    let why = "this machine slept for 3600 s; what was seen before counts for nothing";
+    let why = "this machine was suspended for 3600 s; checking the cluster again";
     assert_eq!(gate, GateFailure::NoRound(why.into()));
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     // Its stable time has begun anew.

@@ -93,7 +93,7 @@ fn down_node_holds_only_its_neighbours() {
     // Nobody of its rack, nobody of the other data center, and the node itself may be started.
     assert_eq!(held.keys().copied().collect::<Vec<_>>(), [2, 3, 4, 5]);
     for text in held.values() {
-        assert!(text.ends_with("of shop needs 2 of 3 in dc1; 10.0.0.0 is down"), "{text}");
+        assert_eq!(text, "needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is down");
     }
 }
 
@@ -151,7 +151,10 @@ fn rf2_is_reported_and_runs_one_per_range() {
     assert_eq!(named, [("shop".to_owned(), 2, 6)]);
     assert_eq!(waves(&cluster, &quorum()), [[0, 1, 2], [3, 4, 5]]);
     let held = held(&cluster, &[0], &quorum());
-    assert!(held.values().all(|text| text.contains("bears none of its 2 in dc1 out")), "{held:?}");
+    assert!(
+        held.values().all(|text| text.contains("tolerates 0 of 2 replicas unavailable in dc1")),
+        "{held:?}"
+    );
     let mut accepted = quorum();
     accepted.guarantee.accepted_outages.insert(KeyspaceName::new("shop"));
     let guard = Guard::new(&topology, &accepted);
@@ -197,7 +200,8 @@ fn replacing_a_node_holds_its_whole_replica_sets() {
             held.insert(id.0);
             if id != by {
                 let text = reason.text(&topology);
-                let expected = "of shop needs 3 of 4 in dc1 (10.0.0.9 to come); 10.0.0.2 is down";
+                let expected =
+                    "needs 3 of 4 replicas of shop in dc1 (10.0.0.9 pending); 10.0.0.2 is down";
                 assert!(text.ends_with(expected), "{text}");
             }
         }
@@ -282,7 +286,7 @@ fn max_out_caps_a_data_center() {
     assert_eq!(held, BTreeMap::new());
     two.guarantee.max_out = quorate_schedule::MaxOut::Nodes(2);
     let text = &self::held(&none, &[0, 1], &two)[&5];
-    assert_eq!(text, "2 of dc1 out is the most (--max-out)");
+    assert_eq!(text, "at most 2 unavailable in dc1 (--max-out)");
 }
 
 #[test]
@@ -292,7 +296,8 @@ fn broken_range_is_reported_and_rest_continues() {
     let held = held(&cluster, &[0, 1], &quorum());
     assert_eq!(held.keys().copied().collect::<Vec<_>>(), [2]);
     assert!(
-        held[&2].ends_with("needs 2 of 3 in dc1; 10.0.0.0 is down, 10.0.0.1 is down"),
+        held[&2]
+            .ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is down, 10.0.0.1 is down"),
         "{held:?}"
     );
 }
@@ -305,7 +310,7 @@ fn one_transient_replica_of_three_leaves_one_full_one() {
     // Two of three may go at LOCAL_ONE, but not both full ones of a range.
     let held = held(&cluster, &[0], &one);
     assert!(!held.is_empty());
-    assert!(held.values().any(|text| text.contains("needs 1 full replica of 2")), "{held:?}");
+    assert!(held.values().any(|text| text.contains("needs 1 full of 2 replicas")), "{held:?}");
 }
 
 #[test]

@@ -32,7 +32,10 @@ fn joining_node_updates_topology_and_is_counted() {
     // Three must answer, of three and the one to come: while that one is down, nobody else may go.
     assert_eq!(world.start_order(), [0, 1]);
     let text = hold_text(&world, 2);
-    assert!(text.ends_with("needs 3 of 4 in dc1 (10.0.0.6 to come); 10.0.0.6 is down"), "{text}");
+    assert!(
+        text.ends_with("needs 3 of 4 replicas of shop in dc1 (10.0.0.6 pending); 10.0.0.6 is down"),
+        "{text}"
+    );
     world.down.clear();
     world.advance(2_000);
     world.cluster.nodes[6].status.mode = NodeMode::Normal;
@@ -51,7 +54,7 @@ fn a_node_that_moves_holds_its_data_center() {
     assert_eq!(world.start_order(), [3, 4, 5]);
     assert_eq!(
         hold_text(&world, 1),
-        "10.0.0.0 moves, and its new ranges aren't shown (--allow-topology-change goes on)"
+        "10.0.0.0 is moving, and its new ranges are unknown (override: --allow-topology-change)"
     );
     let mut allowed = policy;
     allowed.guarantee.allow_topology_change = true;
@@ -101,12 +104,12 @@ fn differing_ring_views_hold_until_agreed() {
     assert!(world.starts.is_empty());
     // Who says what, and what to do.
     let text = hold_text(&world, 0);
-    assert!(text.starts_with("views differ: 10.0.0."), "{text}");
+    assert!(text.starts_with("nodes disagree about the ring: 10.0.0."), "{text}");
     assert!(
-        text.contains(" show 10.0.0.4 not at all, ") || text.contains(" shows 10.0.0.4 not"),
+        text.contains(" show 10.0.0.4 as absent, ") || text.contains(" shows 10.0.0.4 not"),
         "{text}"
     );
-    assert!(text.ends_with("the ring changes: wait until all show the same"), "{text}");
+    assert!(text.ends_with("the ring is changing: wait until all nodes agree"), "{text}");
     assert_eq!(topology_changes(&world), 0);
     world.other_ring = None;
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
@@ -123,7 +126,10 @@ fn extra_schema_version_keeps_node_out() {
     let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
     let expected = GateFailure::SchemaVersions { release: "5.0.4".into(), versions: 2 };
     assert_eq!(gate, expected);
-    assert_eq!(gate.text(world.job.topology()), "nodes of 5.0.4 have 2 schema versions");
+    assert_eq!(
+        gate.text(world.job.topology()),
+        "the nodes on Cassandra 5.0.4 have 2 schema versions"
+    );
     world.schemas.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
@@ -151,7 +157,7 @@ fn streaming_ranges_keep_node_out() {
     assert_eq!(world.run(HOUR), None);
     assert_eq!(world.start_order(), [0]);
     let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-    assert_eq!(gate.text(world.job.topology()), "it streams: Rebuild");
+    assert_eq!(gate.text(world.job.topology()), "it is streaming: Rebuild");
     world.streams.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
@@ -190,7 +196,7 @@ fn invalid_proposed_nodes_are_dropped_and_reported() {
     world.groups = Ok(vec![group(&[0, 0, 9]), group(&[1])]);
     assert_eq!(world.run(HOUR), Some(JobEnd::Completed));
     let dropped = &world.job.proposal().unwrap().dropped;
-    assert_eq!(dropped, &["10.0.0.0 is named twice", "node 9 is no target"]);
+    assert_eq!(dropped, &["10.0.0.0 is listed twice", "node 9 is not a target"]);
 }
 
 #[test]
@@ -203,7 +209,7 @@ fn proposed_done_node_is_not_restarted() {
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
     assert_eq!(world.start_order(), [2, 0, 1]);
     let dropped = &world.job.proposal().unwrap().dropped;
-    assert_eq!(dropped, &["10.0.0.2 doesn't wait any more"]);
+    assert_eq!(dropped, &["10.0.0.2 is no longer waiting"]);
 }
 
 #[test]
@@ -285,7 +291,10 @@ fn round_without_schema_starts_nothing() {
     world.no_schema = true;
     assert_eq!(world.run(HOUR), None);
     assert!(world.starts.is_empty());
-    assert_eq!(hold_text(&world, 0), "reading the ring anew: nobody told the schema's version");
+    assert_eq!(
+        hold_text(&world, 0),
+        "reading the topology again: no node reported the schema version"
+    );
     world.no_schema = false;
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));
 }
@@ -331,7 +340,7 @@ fn dead_machine_holds_only_by_replica_sets() {
     world.advance(300_000);
     assert!(world.starts.is_empty(), "all others share a range with it");
     let text = hold_text(&world, 0);
-    assert!(text.ends_with("needs 2 of 3 in dc1; 10.0.0.4 is down"), "{text}");
+    assert!(text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.4 is down"), "{text}");
 }
 
 #[test]
@@ -379,10 +388,10 @@ fn rejects_topology_of_another_cluster() {
         assert!(world.topology_reads > 1, "it is read again and again");
         let text = hold_text(&world, 1);
         let why = match same_name {
-            true => "none of its nodes is one of this job's: it is another cluster's",
-            false => "it is of the cluster other, not of test",
+            true => "it belongs to another cluster: it shares no node with this job",
+            false => "it belongs to cluster other, not to test",
         };
-        assert_eq!(text, format!("reading the ring anew: it can't be read: {why}"));
+        assert_eq!(text, format!("reading the topology again: the last attempt failed: {why}"));
         // That is told once, not at each round.
         let held = |t: &&(u64, Transition)| {
             matches!(&t.1, Transition::Held { reason: HoldReason::TopologyOutdated(_), .. })
@@ -422,11 +431,13 @@ fn changed_host_id_holds_neighbours_until_restored() {
     let gate = run.gate.clone().unwrap();
     assert_eq!(gate.kind(), "other-node");
     assert!(
-        gate.text(world.job.topology())
-            .starts_with("it came back as another node (host id other, ")
+        gate.text(world.job.topology()).starts_with("it came back with host id other instead of ")
     );
     let text = hold_text(&world, 1);
-    assert!(text.ends_with("needs 2 of 3 in dc1; 10.0.0.0 isn't confirmed yet"), "{text}");
+    assert!(
+        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is being verified"),
+        "{text}"
+    );
     // Somebody mounts its data, and starts it again.
     world.cluster.left = [5].into();
     world.set_behaviour(0, NodeBehaviour::default());
@@ -443,7 +454,7 @@ fn replaced_node_can_be_skipped() {
         assert_eq!(end.is_some(), timeout < HOUR);
         assert_eq!(world.start_order(), [0]);
         let gate = world.job.nodes()[&NodeId(0)].gate.clone().unwrap();
-        assert!(gate.text(world.job.topology()).ends_with("`quorate skip` it"));
+        assert!(gate.text(world.job.topology()).ends_with("run `quorate skip JOB NODE`"));
         world.instruct(Instruction::Skip(NodeId(0)));
         let run = &world.job.nodes()[&NodeId(0)];
         assert!(!run.out && run.phase == NodePhase::Failed, "{run:?}");

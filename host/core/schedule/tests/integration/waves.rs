@@ -144,7 +144,7 @@ fn no_shape_needs_more_waves_than_cstar() {
 
 #[test]
 fn bottleneck_of_one_uses_singular() {
-    assert_eq!(Bottleneck::DownFirst(1).text(), "1 node that is down, which goes first");
-    assert_eq!(Bottleneck::Groups(1).text(), "the one group of the strategy");
-    assert!(Bottleneck::DownFirst(2).text().starts_with("2 nodes that are down, which go first"));
+    assert_eq!(Bottleneck::DownFirst(1).text(), "1 node is down and goes first");
+    assert_eq!(Bottleneck::Groups(1).text(), "the strategy has 1 group");
+    assert!(Bottleneck::DownFirst(2).text().starts_with("2 nodes are down and go first"));
 }

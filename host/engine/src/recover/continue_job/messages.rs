@@ -59,8 +59,8 @@ pub(super) fn recovery_error(view: &JobView, why: RecoveryError) -> EngineError 
                 .hint(format!("to continue it anyway: quorate continue {job} --reopen"))
         }
         RecoveryError::OtherVersion(node) => {
-            let what = "cannot continue this node: another version of quorate was interrupted there, and \
-                 this version cannot replay its journal";
+            let what = "cannot continue this node: another version of quorate was interrupted \
+                there, and this version cannot replay its journal";
             let key = view.key(node);
             EngineError::unreadable(what).at(key).hint(format!(
                 "check {key}, then run a new job with --host for the remaining nodes (see \

@@ -41,8 +41,8 @@ pub(super) async fn correction_records(
             return Err(EngineError::usage(what));
         }
         if let Some((node, _)) = view.unsettled.iter().find(|(_, open)| !open.is_empty()) {
-            let what = "cannot change --sudo while a remote command of the previous user may still be \
-                 running";
+            let what = "cannot change --sudo while a remote command of the previous user may still \
+                be running";
             return Err(EngineError::usage(what).at(view.key(*node)).hint(
                 "change only the service command: --service 'sudo -n systemctl {verb} cassandra'",
             ));

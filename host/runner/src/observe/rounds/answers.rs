@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 pub(super) type OwnStateResult = Result<OwnState, ClusterError>;
 
 /// The error for a node that a round did not wait for.
-pub(super) const LATE_MESSAGE: &str = "nodetool answered too slowly (limit: 10 s after the other nodes, or 3 s if a node is ready \
-     to begin)";
+pub(super) const LATE_MESSAGE: &str = "no answer in time (limit: 10 s after the other nodes, or 3 \
+    s if a node is ready to begin); check why its nodetool is slow";
 
 pub(super) enum RoundAnswer {
     View(Result<(RingView, NodesByAddress), ClusterError>),

@@ -399,7 +399,7 @@ fn no_drain_follows_news_of_a_dead_neighbour() {
         let crash = (20 + chance.below(60) as usize, CrashPoint::After);
         scenario.run_to_end(chance.one_in(2).then_some(crash).as_slice());
         scenario.check();
-        let is_held = |stamped: &JournalEntry| matches!(&stamped.record, Record::Log { text, .. } if text.starts_with("held before"));
+        let is_held = |stamped: &JournalEntry| matches!(&stamped.record, Record::Log { text, .. } if text.starts_with("blocked before"));
         held += scenario.records().iter().filter(|stamped| is_held(stamped)).count();
     }
     assert!(held > 0, "no run was held");
