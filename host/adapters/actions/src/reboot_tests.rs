@@ -130,7 +130,7 @@ async fn full_disk_keeps_status_and_refuses_actions() {
         let fault = run(&site, &next, &RecordingWatch::default()).await.unwrap_err();
         // What a shell says of a full disk is its own affair.
         assert!(
-            fault.message.contains("cannot run the command on the node: "),
+            fault.message.contains("cannot run the command on this machine: "),
             "{shell}: {fault:?}"
         );
         assert_eq!(count_lines(&own.node.path("count")), 0, "{shell}");

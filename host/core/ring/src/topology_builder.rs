@@ -560,7 +560,7 @@ mod tests {
         );
         has(
             refused(&|a| a.1.data_centers.extend([(DataCenter::new("dc1"), 4)])),
-            "lists 3 nodes in data center dc1, describecluster counts 4",
+            "lists 3 nodes in data center dc1, but describecluster counts 4",
         );
         has(refused(&|a| a.1.data_centers.extend([(DataCenter::new("x"), 1)])), "center x");
         has(
@@ -575,7 +575,7 @@ mod tests {
         has(refused(&|a| a.2[0].address = at(8, 8)), "ring lists 10.0.8.8");
         has(refused(&|a| drop(a.2.remove(0))), "counts 1 token of 10.0.1.3");
         has(refused(&|a| a.2[0].token = a.2[1].token.clone()), "the token 12 twice");
-        has(refused(&|a| a.3[0].1.ranges[0].endpoints.push(at(8, 8))), "names 10.0.8.8");
+        has(refused(&|a| a.3[0].1.ranges[0].endpoints.push(at(8, 8))), "lists 10.0.8.8");
         has(refused(&|a| a.3[0].1.ranges[0].end = "14".into()), "ends at 14, which is not a token");
     }
 

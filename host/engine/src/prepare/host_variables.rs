@@ -190,7 +190,7 @@ mod tests {
         for (text, error) in [
             (r#"{"n1": {"A": ["s3cret"]}}"#, "the value of A is not text"),
             (r#"{"n1": {"A": "s3cret\u0000"}}"#, "the value of A is not text"),
-            (r#"{"n1": "s3cret"}"#, "n1: an object"),
+            (r#"{"n1": "s3cret"}"#, "n1: expected an object"),
             ("{\"n1\":\n{\"A\": s3cret}}", "line 2"),
             (r#"["s3cret"]"#, "line 1"),
             (r#"{"n1": {"1A": "s3cret"}}"#, "\"1A\" is not a valid"),

@@ -141,7 +141,7 @@ mod tests {
         let variables = [("A".to_owned(), "{{B}}".to_owned()), ("b_1".into(), "é".into())];
         let text = render(b"{{A}} {{{ b_1 }}} {{}} {{1}} {{a: b}} {{A", &variables);
         assert_eq!(text.unwrap(), "{{B}} {é} {{}} {{1}} {{a: b}} {{A");
-        assert!(render(b"{{B}}", &variables).unwrap_err().contains("names B,"));
+        assert!(render(b"{{B}}", &variables).unwrap_err().contains("uses B,"));
     }
 
     struct Zeros;

@@ -188,7 +188,7 @@ async fn foreign_lease_blocks_starts_and_rounds() {
         assert!(asked < 30, "{asked} calls of nodetool in ten minutes");
         let held = view(&env).job.nodes()[&NodeId(0)].held.clone().unwrap();
         let text = held.text(view(&env).job.topology());
-        assert_eq!(text, "no lease: job x7 (restart) of anna@bastion2 has it");
+        assert_eq!(text, "no cluster lock: job x7 (restart) of anna@bastion2 has it");
         *leases.answer.lock().unwrap() = Box::new(mine);
     };
     let (end, ()) = tokio::join!(env.drive(), waiting);

@@ -249,7 +249,7 @@ mod tests {
             assert!(read(&text).is_err(), "{to}");
         }
         let error = read(&row("0", "0", &["10.0.0.1:7000", "10.0.0.1:7001"])).unwrap_err();
-        assert!(error.expected.contains("once"), "{error}");
+        assert!(error.expected.contains("no duplicate endpoints"), "{error}");
         let whole = format!("{HEAD}{good}");
         for end in 0..whole.len() {
             assert!(

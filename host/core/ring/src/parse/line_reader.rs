@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(lines.next().unwrap().unwrap().number, 2);
         let error = lines.next().unwrap_err();
         assert_eq!((error.line_number, error.line.as_deref()), (3, Some("b")));
-        assert!(error.expected.contains("cut"), "{error}");
+        assert!(error.expected.contains("truncated"), "{error}");
     }
 
     #[test]

@@ -121,7 +121,7 @@ async fn template_needs_named_file_and_node_variables() {
     let [mut unnamed, unknown, mut good] =
         [(); 3].map(|()| uploading_job(root.path(), b"a: {{A}}", true));
     unnamed.deps.uploads = quorate_runner::Uploads::default();
-    for (env, why) in [(unnamed, "no file with SHA-256"), (unknown, "names A,")] {
+    for (env, why) in [(unnamed, "no file with SHA-256"), (unknown, "uses A,")] {
         env.drive().await.unwrap();
         assert!(journal(&env).contains(why) && !root.path().join("file").exists());
     }
