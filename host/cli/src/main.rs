@@ -1,6 +1,8 @@
 //! The `quorate` binary: parses the command line and dispatches to one file per verb in `verbs/`.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+#[cfg(feature = "mimalloc")]
+mod allocator;
 mod args;
 mod clock;
 mod command_catalog;
@@ -16,6 +18,7 @@ mod released_tests;
 mod terminal_client;
 mod ui;
 mod verbs;
+mod version;
 
 use args::{Cli, DetachArgs, DisplayArgs, IgnoredCommandArgs, Verb};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};

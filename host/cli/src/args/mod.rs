@@ -47,7 +47,7 @@ pub(crate) use quorate_spec::parse_duration;
 /// Runs operations on Apache Cassandra clusters: one node to ask, the whole ring discovered, and no
 /// two nodes that share a range taken at a time.
 #[derive(Debug, Parser)]
-#[command(name = "quorate", version, max_term_width = 100)]
+#[command(name = "quorate", version = crate::version::VERSION, max_term_width = 100)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) verb: Verb,
