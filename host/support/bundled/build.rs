@@ -2,6 +2,8 @@
 //!
 //! The components are a workspace of their own: with their own lock file, and here with a target
 //! directory of their own, so that this cargo never waits for the lock of the one that runs it.
+mod stable_metadata;
+
 use std::{
     env,
     ffi::OsString,
@@ -18,6 +20,9 @@ const TARGET: &str = "wasm32-wasip2";
 const COMPONENTS: &str = "../../quorate-components";
 
 fn main() -> ExitCode {
+    if stable_metadata::is_wrapper() {
+        return stable_metadata::run_rustc();
+    }
     match build() {
         Ok(()) => ExitCode::SUCCESS,
         Err(message) => {
@@ -83,12 +88,25 @@ fn build_components(root: &Path, out: &Path) -> Result<(), String> {
             cargo.env_remove(name);
         }
     }
-    let output = cargo.output().map_err(|error| format!("cargo can't be run: {error}"))?;
+    let remapping = path_remapping();
+    if !remapping.is_empty() {
+        cargo.env("CARGO_ENCODED_RUSTFLAGS", remapping);
+        stable_metadata::wrap(&mut cargo)?;
+    }
+    let output = cargo.output().map_err(|error| format!("cannot run cargo: {error}"))?;
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);
-        return Err(format!("{} can't be built ({}):\n{text}", manifest.display(), output.status));
+        return Err(format!("cannot build {} ({}):\n{text}", manifest.display(), output.status));
     }
     Ok(())
+}
+
+/// Returns the outer build's `--remap-path-prefix` flags, encoded for cargo. A build that hides the
+/// builder's paths, as `cargo xtask dist` does, must hide them in the components too.
+fn path_remapping() -> String {
+    let flags = env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
+    let remapping = flags.split('\x1f').filter(|flag| flag.starts_with("--remap-path-prefix="));
+    remapping.collect::<Vec<_>>().join("\x1f")
 }
 
 /// The table of the scripts.
@@ -150,8 +168,12 @@ fn check_target(rustc: &Path) -> Result<(), String> {
     if output.status.success() && Path::new(&directory).is_dir() {
         return Ok(());
     }
+    // `cargo install` ignores our toolchain file, and the user's shell may select yet another one.
+    let toolchain = env::var("RUSTUP_TOOLCHAIN").map(|name| format!(" --toolchain {name}"));
     Err(format!(
-        "the bundled components need Rust's target {TARGET}; type: rustup target add {TARGET}"
+        "cannot build the bundled plugins: the Rust target {TARGET} is not installed\n\
+         run this, then build again: rustup target add {TARGET}{}",
+        toolchain.unwrap_or_default()
     ))
 }
 

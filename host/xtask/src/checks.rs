@@ -48,7 +48,7 @@ const fn step(
 
 /// Runs every step, up to the first that fails.
 pub(crate) fn run() -> Result<ExitCode, String> {
-    crate::target::ensure()?;
+    crate::target::ensure(crate::target::COMPONENTS)?;
     let root = crate::root()?;
     let mut counter = Counter::default();
     let mut failed = None;

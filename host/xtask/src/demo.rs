@@ -8,7 +8,7 @@ use std::{
 
 /// Builds quorate and becomes `quorate demo`.
 pub(crate) fn run(arguments: &[OsString]) -> Result<ExitCode, String> {
-    crate::target::ensure()?;
+    crate::target::ensure(crate::target::COMPONENTS)?;
     let root = crate::root()?;
     let built = crate::cargo()
         .arg("build")
@@ -27,15 +27,9 @@ pub(crate) fn run(arguments: &[OsString]) -> Result<ExitCode, String> {
     become_it(demo)
 }
 
-/// Where cargo puts the binary. A relative `CARGO_TARGET_DIR` is relative to the current folder,
-/// for cargo as for us.
+/// Returns the path of the binary that cargo has built.
 fn binary(root: &Path) -> Result<PathBuf, String> {
-    let target = match env::var_os("CARGO_TARGET_DIR").filter(|folder| !folder.is_empty()) {
-        Some(folder) => {
-            env::current_dir().map_err(|e| format!("current folder: {e}"))?.join(folder)
-        }
-        None => root.join("target"),
-    };
+    let target = crate::target_directory(root)?;
     let binary = target.join("debug").join(format!("quorate{}", env::consts::EXE_SUFFIX));
     if binary.is_file() {
         return Ok(binary);

@@ -1,11 +1,11 @@
-//! `cargo xtask demo` and `cargo xtask test`, and nothing clever.
+//! `cargo xtask demo`, `cargo xtask test` and `cargo xtask dist`.
 //!
-//! Needs nothing but cargo (and rustup, where the WebAssembly target has to be added), so that it
-//! is built in a second.
+//! It depends on no crate, so that it is built in a second.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod checks;
 mod demo;
+mod dist;
 mod step;
 mod tally;
 mod target;
@@ -13,7 +13,7 @@ mod target;
 use std::{
     env,
     ffi::OsString,
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Command, ExitCode},
 };
 
@@ -22,6 +22,7 @@ Usage: cargo xtask VERB
 
   demo [ARGUMENT…]  build quorate and run `quorate demo ARGUMENT…`: a simulated cluster on this machine
   test              everything that a change has to pass: formatting, lints, all tests
+  dist              build the .deb, the .rpm and the tarball into target/dist
   help              this text
 ";
 
@@ -32,7 +33,8 @@ fn main() -> ExitCode {
     let result = match verb.to_str() {
         Some("demo") => demo::run(&rest),
         Some("test") if rest.is_empty() => checks::run(),
-        Some("test") => Err(format!("test takes no arguments\n\n{HELP}")),
+        Some("dist") if rest.is_empty() => dist::run(),
+        Some(verb @ ("test" | "dist")) => Err(format!("{verb} takes no arguments\n\n{HELP}")),
         Some("help" | "-h" | "--help") => {
             print!("{HELP}");
             Ok(ExitCode::SUCCESS)
@@ -52,6 +54,15 @@ fn root() -> Result<PathBuf, String> {
     let own = env::var_os("CARGO_MANIFEST_DIR").ok_or("run it as `cargo xtask`")?;
     let root = PathBuf::from(own).join("../..");
     root.canonicalize().map_err(|e| format!("{}: {e}", root.display()))
+}
+
+/// Returns cargo's target directory. A relative `CARGO_TARGET_DIR` is relative to the current
+/// folder, for cargo as for us.
+fn target_directory(root: &Path) -> Result<PathBuf, String> {
+    match env::var_os("CARGO_TARGET_DIR").filter(|folder| !folder.is_empty()) {
+        Some(folder) => std::path::absolute(folder).map_err(|e| format!("current folder: {e}")),
+        None => Ok(root.join("target")),
+    }
 }
 
 /// Returns a command for the cargo that runs this, without the variables that describe xtask's own
