@@ -145,7 +145,7 @@ async fn output_waits_until_watch_can_store_it() {
     assert_eq!(full.inner.text(), "x\ny\n");
     let messages = full.inner.messages();
     assert!(
-        messages[0].contains("can't be kept here: no space left; the action goes on"),
+        messages[0].contains("on this machine: no space left; the command is still running"),
         "{messages:?}"
     );
     let watch = RecordingWatch::default();

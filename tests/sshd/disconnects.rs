@@ -34,7 +34,7 @@ async fn output_is_exact_across_sshd_crashes() {
         wait_for("the break to be told", || watch.messages().len() > told + 1);
         assert!(server.listen(), "{}", server.log());
         wait_for("the new attachment", || {
-            watch.messages().last().is_some_and(|line| line.starts_with("attached again"))
+            watch.messages().last().is_some_and(|line| line.starts_with("reconnected after"))
         });
         fs::write(server.node_home().join(format!("go{}", (hundred + 1) * 100)), "").unwrap();
     }
@@ -49,9 +49,9 @@ async fn output_is_exact_across_sshd_crashes() {
     assert_eq!(watch.errors(), expected("error", ""));
     assert_eq!(fs::read_to_string(server.node_home().join("count")).unwrap(), "ran\n");
     let told = watch.messages();
-    assert!(told[0].contains("the action goes on there"), "{told:?}");
+    assert!(told[0].contains("the command is still running there"), "{told:?}");
     assert!(
-        told.iter().any(|line| line.starts_with("still not attached") && line.contains("refused")),
+        told.iter().any(|line| line.starts_with("still not connected") && line.contains("refused")),
         "{told:?}"
     );
 }
@@ -77,7 +77,7 @@ async fn interrupted_delivery_is_retried_and_runs_once() {
         })
     });
     server.kill();
-    watch.wait_for_message("delivering again").await;
+    watch.wait_for_message("sending the command again").await;
     assert!(!directory.join("run").exists(), "the delivery was over before it was broken");
     assert!(server.listen());
     assert_eq!(
@@ -104,7 +104,7 @@ async fn reattach_reports_exit_during_disconnect() {
     });
     watch.wait_for_output(6).await;
     server.kill();
-    watch.wait_for_message("attaching again").await;
+    watch.wait_for_message("reconnecting").await;
     fs::write(server.node_home().join("go"), "").unwrap();
     let status = server.node_home().join(".quorate/actions/j1/127.0.0.1,main,1,1/status");
     wait_for("the action's end", || status.exists());

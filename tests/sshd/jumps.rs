@@ -100,7 +100,7 @@ async fn action_survives_jump_host_failure() {
     let breaks = async {
         watch.wait_for_output(6).await;
         jumps[0].kill();
-        watch.wait_for_message("attaching again").await;
+        watch.wait_for_message("reconnecting").await;
         fs::write(node.node_home().join("go"), "").unwrap();
         assert!(jumps[0].listen());
     };

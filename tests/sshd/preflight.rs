@@ -185,7 +185,7 @@ async fn missing_shell_and_sudo_denial_are_faults() {
 async fn node_faults_match_expected_text() {
     let user = user();
     let known = [
-        (format!("of {user} "), "of USER "),
+        (format!("denied: {user} "), "denied: USER "),
         (format!("of {user};"), "of USER;"),
         (format!("line: {user} ALL"), "line: USER ALL"),
     ];

@@ -101,7 +101,7 @@ async fn everything_runs_as_target_user() {
     watch.wait_for_output(6).await;
     // It survives its connection, and is attached to again.
     users.server.kill_sessions();
-    watch.wait_for_message("attached again").await;
+    watch.wait_for_message("reconnected after").await;
     fs::write(users.home.join("go"), "").unwrap();
     assert_eq!(running.await.unwrap(), ActionEnd::Exited(Exit::Code(6)));
     assert_eq!(watch.text(), format!("begun\n{}\n", users.other));
@@ -136,7 +136,7 @@ async fn sudo_denial_gives_hint_and_loses_nothing() {
     let client = users.client(Some(other));
     let error = client.query(&["true"]).await.unwrap_err();
     assert_eq!(error.kind, TransportErrorKind::Sudo, "{error:?}");
-    let told = format!("sudo denied: it wants a password of {login} to become {other}");
+    let told = format!("sudo denied: {login} needs a password to become {other}");
     assert!(error.message.starts_with(&told), "{error}");
     assert!(error.hint.ends_with(&format!("{login} ALL=({other}) NOPASSWD: ALL")), "{error:?}");
     // An action isn't lost either: it's known not to have begun.
@@ -147,7 +147,7 @@ async fn sudo_denial_gives_hint_and_loses_nothing() {
     fs::write(&users.rule, &allowed).unwrap();
     chown(&users.rule, Some(0), Some(0)).unwrap();
     let error = users.client(Some("no-such-user")).query(&["true"]).await.unwrap_err();
-    assert!(error.message.contains("it knows no user no-such-user"), "{error}");
+    assert!(error.message.contains("unknown user no-such-user"), "{error}");
     // What the rule doesn't hold, although it lets the login become somebody.
     let error = users.client(Some(other)).query(&["true"]).await.unwrap_err();
     assert_eq!(error.kind, TransportErrorKind::Sudo, "{error:?}");

@@ -71,7 +71,7 @@ fn adds_replaces_and_removes_plugin() {
     let mut more = entry(b"abc");
     more.capabilities.insert("script".into());
     for old in [entry(b"x"), more] {
-        assert!(store.replace(&old, new).unwrap_err().message.contains("meanwhile"));
+        assert!(store.replace(&old, new).unwrap_err().message.contains("changed or removed"));
     }
     // A temporary file that a crash left.
     fs::write(

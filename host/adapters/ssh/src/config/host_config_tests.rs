@@ -209,7 +209,7 @@ fn overlong_jump_host_error_names_its_source() {
         format!("text:2: the jump host or user name {begin:?}… is too long (300 bytes, limit 255)")
     );
     let fault = route_to("", Some(&format!("{long}@b")), "n1").unwrap_err();
-    assert!(fault.message.starts_with("--ssh-jump: \"xxx"), "{}", fault.message);
+    assert!(fault.message.starts_with("--ssh-jump: the jump host or user"), "{}", fault.message);
 }
 
 #[test]
@@ -402,7 +402,7 @@ fn relevant_directives_are_honoured_or_rejected() {
         ("SmartcardDevice /usr/lib/p11.so", "smartcarddevice"),
         ("BindInterface eth1", "bindinterface"),
         ("RefuseConnection gone", "refuseconnection"),
-        ("ProxyCommand nc %h %p\nProxyUseFdpass yes", "proxyusefdpass"),
+        ("ProxyCommand nc %h %p\nProxyUseFdpass yes", "ProxyUseFdpass"),
         ("PreferredAuthentications gssapi-with-mic,hostbased", "preferredauthentications"),
         ("User %u", "User"),
         ("Port 22 23", "port takes one value"),

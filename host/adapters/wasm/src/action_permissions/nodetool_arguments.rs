@@ -117,7 +117,7 @@ mod tests {
             ),
             ("more options", &["status|@/tmp/options"]),
             (
-                "connects",
+                "host, port",
                 &["x|-p|1", "x|-p1", "x|--port|1", "x|--port=1", "x|--|-p", "x|-hB", "x|--host=B"],
             ),
             ("or login", &["x|-uann", "x|-pw", "x|-pwf=/a", "x|--password-file|/a", "x|--ssl"]),
