@@ -78,6 +78,9 @@ fn expand_ranges(pattern: &str) -> Result<Vec<String>, String> {
         }
         (Ok(_), Ok(_)) => return Err(too_many()),
         _ => match letter(first).zip(letter(last)) {
+            Some((from, to)) if from.is_ascii_lowercase() != to.is_ascii_lowercase() => {
+                return Err(format!("the range [{range}] mixes upper and lower case"));
+            }
             Some((from, to)) if from > to => return Err(backwards()),
             Some((from, to)) => {
                 (from..=to).step_by(step).map(|letter| char::from(letter).to_string()).collect()

@@ -26,6 +26,19 @@ pub(super) fn begins_yaml(line: &str) -> bool {
 
 /// Parses the groups, hosts and variables of a YAML inventory.
 pub(super) fn parse_yaml(text: &str) -> Result<Inventory, YamlError> {
+    read_groups(text).map_err(|error| {
+        // Text copied from a web page has them, and an editor shows them as spaces.
+        let mut nearby = text.lines().skip(error.line.saturating_sub(2)).take(3);
+        match nearby.any(|line| {
+            line.contains(":\u{a0}") || line.trim_start_matches(' ').starts_with('\u{a0}')
+        }) {
+            true => error.hint("replace the no-break spaces (U+00A0) near this line with spaces"),
+            false => error,
+        }
+    })
+}
+
+fn read_groups(text: &str) -> Result<Inventory, YamlError> {
     let (root, line) = parse_document(text)?;
     let groups: &[YamlEntry] = match &*root {
         YamlNode::Mapping(groups) => groups,
@@ -147,8 +160,7 @@ fn name_of<'a>(entry: &'a YamlEntry, kind: &str) -> Result<&'a str, YamlError> {
             .hint("put quotes around a name that YAML reads as a number, a boolean or null"));
     }
     if entry.key.starts_with(char::is_whitespace) {
-        return Err(YamlError::new(entry.line, format!("a {kind} name begins with white space"))
-            .hint("indent with plain spaces, not with no-break spaces"));
+        return Err(YamlError::new(entry.line, format!("a {kind} name begins with white space")));
     }
     Ok(&entry.key)
 }

@@ -285,9 +285,9 @@ enum TagEffect {
 fn tag_effect(tag: Option<&Tag>, line: usize) -> Result<TagEffect, YamlError> {
     let Some(tag) = tag else { return Ok(TagEffect::Nothing) };
     match (tag.is_yaml_core_schema(), tag.suffix.as_str()) {
-        (true, "map" | "seq") | (false, "unsafe") => Ok(TagEffect::Nothing),
+        (true, "map" | "seq") => Ok(TagEffect::Nothing),
         (true, "str" | "timestamp") => Ok(TagEffect::Text),
-        (true, "int" | "float" | "bool" | "null") => Ok(TagEffect::Typed),
+        (true, "int" | "float" | "bool" | "null") | (false, "unsafe") => Ok(TagEffect::Typed),
         (false, "vault" | "vault-encrypted") => Ok(TagEffect::Encrypted),
         // The tag is not named: it may be a password that begins with `!`.
         _ => Err(YamlError::new(line, "unsupported YAML tag")
@@ -300,9 +300,12 @@ fn syntax_error(text: &str, error: &ScanError) -> YamlError {
     // The only message of the parser that quotes the file.
     let quotes_file = error.info().starts_with("unexpected character");
     let cause = if quotes_file { "unexpected character" } else { error.info() };
-    let has_tab = text.lines().nth(line - 1).is_some_and(|line| line.contains('\t'));
-    YamlError::new(line, format!("invalid YAML: {cause}")).hint(match has_tab {
-        true => "indent with spaces, not tabs",
-        false => "check the indentation, colons and quotes of this line and the one before it",
-    })
+    let hint = if cause.split(' ').any(|word| ["tab", "tabs"].contains(&word)) {
+        "indent with spaces, not tabs"
+    } else if cause.starts_with("invalid indentation") {
+        "indent each further line of a value more than its key"
+    } else {
+        "check the indentation, colons and quotes of this line and the one before it"
+    };
+    YamlError::new(line, format!("invalid YAML: {cause}")).hint(hint)
 }

@@ -18,7 +18,7 @@ ring:
       ansible_port: 37:02
       ansible_user: 2024-01-01
     tagged: {ansible_port: !!int "23", ansible_user: !!str 007}
-    unsafe: {ansible_user: !unsafe ops, other: !unsafe "{{ x }}"}
+    unsafe: {ansible_user: !unsafe ops, ansible_port: !unsafe "022", other: !unsafe "{{ x }}"}
     folded:
       ansible_host: >-
         10.0.0.9
