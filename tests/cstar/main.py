@@ -54,8 +54,8 @@ CALLS = [
     ["change-compaction", "--keyspace-name", "tlp_stress", "--table", "KeyValue"]
     + ["--jmxterm-jar-location", "/usr/share/jmxterm-1.0.0-uber.jar", "--compaction-parameters-json", COMPACTION],
 ]
-# Variables that only one of them sets or that differ. docs/migrate-from-cstar.md tells of each, or
-# nobody reads it.
+# Variables that only one of them sets or that differ. docs/how-to/migrate-from-cstar.md tells
+# of each, or nobody reads it.
 OWN = re.compile(r"(QUORATE_\w+|SSH_\w+|PWD|OLDPWD|SHLVL|_)=")
 
 

@@ -115,14 +115,14 @@ async fn accepts_every_cstar_flag() {
 
 #[test]
 fn migration_table_lists_every_cstar_flag() {
-    let page = include_str!("../../docs/migrate-from-cstar.md");
+    let page = include_str!("../../docs/how-to/migrate-from-cstar.md");
     let rows: Vec<&str> = page.lines().filter(|line| line.starts_with("| `")).collect();
     for flag in COMMAND.iter().chain(&CONTINUE).chain(&CLEANUP).map(|flag| flag[0]) {
         let flag = if flag.starts_with("-v") { "-v" } else { flag };
         let named = |row: &str| row.split('|').nth(1).unwrap().contains(&format!("`{flag}`"));
         assert!(
             rows.iter().any(|row| named(row)),
-            "docs/migrate-from-cstar.md has no row for {flag}"
+            "docs/how-to/migrate-from-cstar.md has no row for {flag}"
         );
     }
 }

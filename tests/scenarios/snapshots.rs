@@ -42,7 +42,7 @@ fn cleared(env: &TestEnv) -> Vec<String> {
 }
 
 /// The simulated nodetool hands every word on as it is, which the start script of Cassandra's
-/// packages doesn't: see docs/procedures/scripts.md.
+/// packages doesn't: see docs/how-to/migrate-from-cstar.md.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn original_script_clears_all_snapshots_on_3_11() {
     for (version, left) in [(SimRelease::V3_11_17, &[][..]), (SimRelease::V4_1_9, &["fresh"][..])] {

@@ -116,7 +116,7 @@ async fn restart_makes_no_redundant_nodetool_calls() {
         )
         .unwrap();
     }
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs/measurements.md");
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/expected/calls.md");
     let doc = std::fs::read_to_string(&path).unwrap();
     let (before, rest) = doc.split_once("<!-- calls -->\n").unwrap();
     let (_, after) = rest.split_once("<!-- end -->").unwrap();
@@ -125,7 +125,7 @@ async fn restart_makes_no_redundant_nodetool_calls() {
         std::fs::write(&path, &now).unwrap();
     }
     let written = std::fs::read_to_string(&path).unwrap();
-    assert!(written == now, "docs/measurements.md isn't as measured (UPDATE_EXPECTED=1):\n{table}");
+    assert!(written == now, "expected/calls.md isn't as measured (UPDATE_EXPECTED=1):\n{table}");
 }
 
 #[tokio::test(start_paused = true)]

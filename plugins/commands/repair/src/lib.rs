@@ -1,5 +1,5 @@
 //! The command `repair`: each node repairs its primary ranges in segments, and no two segments
-//! share a replica at one time. `docs/procedures/repair.md` has the reasons.
+//! share a replica at one time. `docs/how-to/repair.md` has the reasons.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,5 +1,5 @@
 //! The command `scrub`: rewrites a table's damaged SSTables, or puts them aside and repairs.
-//! `docs/procedures/scrub.md` has the reasons.
+//! `docs/how-to/scrub.md` has the reasons.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,4 +1,4 @@
-//! The code of `docs/first-procedure.md` does what the page says.
+//! The code of `docs/how-to/write-a-plugin.md` does what the page says.
 #![allow(clippy::unwrap_used)]
 
 pub mod plugin;
@@ -8,7 +8,7 @@ use quorate_sdk::testing::{Reply, Scripted, facts, ok};
 #[test]
 fn the_page_shows_this_code_in_at_most_60_lines() {
     let code = include_str!("plugin.rs");
-    assert!(include_str!("../../../../docs/first-procedure.md").contains(code));
+    assert!(include_str!("../../../../docs/how-to/write-a-plugin.md").contains(code));
     assert!(code.lines().count() <= 60);
 }
 

@@ -205,7 +205,7 @@ fn successor_starts_within_one_round() {
             );
         }
     }
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../docs/measurements.md");
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/expected/idle.md");
     let doc = std::fs::read_to_string(&path).unwrap();
     let (before, rest) = doc.split_once("<!-- idle -->\n").unwrap();
     let (_, after) = rest.split_once("<!-- end -->").unwrap();
@@ -214,5 +214,5 @@ fn successor_starts_within_one_round() {
         std::fs::write(&path, &now).unwrap();
     }
     let written = std::fs::read_to_string(&path).unwrap();
-    assert_eq!(now, written, "docs/measurements.md (UPDATE_EXPECTED=1)");
+    assert_eq!(now, written, "tests/expected/idle.md (UPDATE_EXPECTED=1)");
 }
