@@ -85,14 +85,14 @@ def faults_are_named(cluster: Cluster, quorate: Quorate) -> None:
         say(" / ".join(error.splitlines()[1:]))
         assert text in error, f"no {text!r}: {error}"
         note = quorate.look("topology", "--via", "auto", *args, seed=seed).stderr
-        assert "nodetool answers instead of CQL" in note and text in note, f"no fallback for {text!r}: {note}"
+        assert "using nodetool instead of CQL" in note and text in note, f"no fallback for {text!r}: {note}"
 
     good, expired, misnamed = cluster.nodes
     role, tls = login(cluster), encryption(cluster)
-    refused(good, "wants a login", *tls)
+    refused(good, "CQL requires a login", *tls)
     refused(good, f"login of {ROLE} was refused", *login(cluster, wrong=True), *tls)
     refused(expired, "has expired", *role, *tls)
-    refused(misnamed, f"doesn't name {misnamed}", *role, *tls, "--cql-verify", "full")
+    refused(misnamed, f"is not valid for {misnamed}", *role, *tls, "--cql-verify", "full")
     refused(good, ":1 is closed", *role, *tls, "--cql-port", "1")
     refused(good, ":1 is closed", *role, *tls, "--cql-port", "1", "--cql-direct")
     cluster.sshd(good).allow_forwarding(False)
@@ -100,7 +100,7 @@ def faults_are_named(cluster: Cluster, quorate: Quorate) -> None:
         refused(good, "AllowTcpForwarding", *role, *tls)
     finally:
         cluster.sshd(good).allow_forwarding(True)
-    refused(good, "needs --cql-tls", *role)
+    refused(good, "add --cql-tls", *role)
     refused(good, "--cql-cert", *role, f"--cql-ca={cluster.tls.ca}")
     check_kept_nowhere(cluster, quorate)
 

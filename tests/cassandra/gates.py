@@ -76,8 +76,8 @@ def repair_holds(via: str, cluster: Cluster, quorate: Quorate) -> None:
     with contextlib.ExitStack() as stack:
         with repairing(cluster, f"repaired_{via}"):
             run = stack.enter_context(quorate.start("run", *on_one_node(cluster, via, "no-repair")))
-            first = run.until(r"waits: .*takes part in a repair|\d started", RUN_TIMEOUT)
-            started = run.matching(r"\d started")
+            first = run.until(r"waiting: .*is taking part in a repair|\d work begun", RUN_TIMEOUT)
+            started = run.matching(r"\d work begun")
         run.succeeds(RUN_TIMEOUT)
     assert not started, f"it started beside a repair: {run.log}"
     run.check_no_fallback()

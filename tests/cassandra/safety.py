@@ -57,10 +57,10 @@ def outage_holds_the_drain(cluster: Cluster, quorate: Quorate) -> None:
         try:
             wait_for_file(reached, run)
             neighbour.kill()
-            run.until(rf"{re.escape(neighbour.address)}.*counts? as out", RUN_TIMEOUT)
+            run.until(rf"{re.escape(neighbour.address)}.*counts? as unavailable", RUN_TIMEOUT)
         finally:
             gate.touch()
-        say(run.until(rf"{re.escape(target.address)} .*waits.*{re.escape(neighbour.address)}\b", 120))
+        say(run.until(rf"{re.escape(target.address)} .*waiting.*{re.escape(neighbour.address)}\b", 120))
         assert target.pid() == before and not is_drained(target), f"{target} went down too: {run.tail()}"
         cluster.restore()
         run.succeeds(RESTART_TIMEOUT)

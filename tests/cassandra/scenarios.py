@@ -163,7 +163,7 @@ def killed_restart_goes_on(cluster: Cluster, quorate: Quorate) -> None:
         (job,) = quorate.jobs() - before
         run = quorate.go_on(job)
         seconds = time.monotonic() - began
-        goes_on = run.matching(rf"{re.escape(stopped.address)}: goes on where it was cut off")
+        goes_on = run.matching(rf"{re.escape(stopped.address)}: continuing where it was interrupted")
         assert goes_on, run.tail()
     say(f"killed while {stopped} was stopped; continued, all took {seconds:.1f} s")
     watch.check_one_restart_each()
@@ -185,7 +185,7 @@ def dead_node_holds_others(cluster: Cluster, quorate: Quorate) -> None:
     kill_until_seen(cluster, dead)
     before = quorate.jobs()
     with quorate.start("run", "--host", target.address, "--command", "echo ran") as run:
-        held = run.until(rf"{re.escape(target.address)} waits: .*{re.escape(dead.address)}\b", RUN_TIMEOUT)
+        held = run.until(rf"{re.escape(target.address)} waiting: .*{re.escape(dead.address)}\b", RUN_TIMEOUT)
         say(f"held: {held}")
         # Long enough for further looks at the cluster, of which none may let it through.
         time.sleep(10)
@@ -194,7 +194,7 @@ def dead_node_holds_others(cluster: Cluster, quorate: Quorate) -> None:
     assert code == 4, f"stopped on request it ends with {code}: {run.tail()}"
     ran = [out for job in quorate.jobs() - before for out in job.glob("*/out") if "ran" in out.read_text()]
     assert not ran, f"it ran all the same: {ran}"
-    started = run.matching(rf"{re.escape(target.address)} started")
+    started = run.matching(rf"{re.escape(target.address)} work begun")
     assert not started, f"it was started all the same: {started}"
 
 

@@ -69,7 +69,7 @@ def explained(quorate: Quorate, job: str, node: Node) -> dict:
 def until_done(quorate: Quorate, job: str, nodes: list[Node], dead: Node, run: Running) -> None:
     """Until the job, which still runs, has done these nodes; none may wait for the dead one."""
     end = time.monotonic() + RUN_TIMEOUT
-    theirs = rf"\b({any_of(nodes)}) waits: .*{re.escape(dead.address)}\b"
+    theirs = rf"\b({any_of(nodes)}) waiting: .*{re.escape(dead.address)}\b"
     while True:
         answers = [explained(quorate, job, node) for node in nodes]
         if all(answer["state"] == "done" for answer in answers):
@@ -117,7 +117,7 @@ def killed_holds_neighbours(is_target: bool, cluster: Cluster, quorate: Quorate)
         stack.callback(go_on.touch)
         with quorate.start("run", *args) as run:
             for nodes in (near, far):
-                run.until(rf"\b({any_of(nodes)}) started", RUN_TIMEOUT)
+                run.until(rf"\b({any_of(nodes)}) work begun", RUN_TIMEOUT)
             (job,) = (path.name for path in quorate.jobs() - before)
             waiting = [node for node in far if explained(quorate, job, node)["state"] == "waiting"]
             dead = waiting.pop() if is_target else far[-1]

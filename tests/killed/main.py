@@ -92,7 +92,7 @@ class Ground:
         said = log.stat().st_size
         self.process.send_signal(signal.SIGHUP)
         self.process.wait(LIMIT)
-        taken = re.search(rb"goes on in the background, as process (\d+)", log.read_bytes()[said:])
+        taken = re.search(rb"continues in the background as process (\d+)", log.read_bytes()[said:])
         if taken:
             self.process = Successor(int(taken[1]))
         return self.process
@@ -167,7 +167,7 @@ def one_job(ground: Ground, kills: int, dice: random.Random) -> tuple[str, int, 
     if code != 0 and f"there is no job {job}" in said:
         shutil.rmtree(ground.directory / "home" / "jobs" / job)
         return one_job(ground, kills, dice)
-    if code != 0 and "nothing of job" not in said:
+    if code != 0 and "has nothing left to run" not in said:
         raise AssertionError(f"exit code {code}:\n{said[-4000:]}")
     return job, killed, left
 

@@ -137,12 +137,12 @@ def a_second_operator_is_refused_or_takes_the_lease(ground: Ground) -> None:
         first = at_work(anna, cluster)
         job = first.job()
         refused = ben.job("restart")
-        refused.end(3, f"job {job} (restart) of {anna.account}@", " has run on bench since 20", f"--steal-lease {job} ")
+        refused.end(3, f"bench is locked by job {job} (restart) of {anna.account}@", " since", f"--steal-lease {job}:")
         thief = ben.job("restart", "--stop-after", "2", "--steal-lease", job)
-        first.until(f"no lease: stolen by {ben.account}@")
+        first.until(f"{ben.account}@", " took the cluster lock for job ")
         cluster.hold_starts(False)
-        first.end(4, "1 done, 4 left")
-        thief.end(4, "2 done, 3 left")
+        first.end(4, "1 done, 4 not begun")
+        thief.end(4, "2 done, 3 not begun")
         assert sum(cluster.restarts()) == 3, cluster.restarts()
         assert cluster.most_down() == 1
 
@@ -152,14 +152,14 @@ def a_job_takes_back_the_lease_that_was_taken_from_it(ground: Ground) -> None:
         first = at_work(anna, cluster)
         job = first.job()
         thief = ben.job("restart", "--steal-lease", job)
-        first.until(f"no lease: stolen by {ben.account}@")
+        first.until(f"{ben.account}@", " took the cluster lock for job ")
         cluster.hold_starts(False)
-        first.end(4, "1 done, 4 left")
+        first.end(4, "1 done, 4 not begun")
         anna.begin("continue", job).end(3, f"job {thief.job()} (restart) of {ben.account}@")
         back = anna.begin("continue", job, "--steal-lease", thief.job(), "--stop-after", "1")
-        thief.until(f"no lease: stolen by {anna.account}@")
-        thief.end(4, "0 done, 5 left")
-        back.end(4, "2 done, 3 left")
+        thief.until(f"{anna.account}@", " took the cluster lock for job ")
+        thief.end(4, "0 done, 5 not begun")
+        back.end(4, "2 done, 3 not begun")
         assert sum(cluster.restarts()) == 2, cluster.restarts()
         assert cluster.most_down() == 1
 
@@ -171,9 +171,9 @@ def leases_of_dead_machines_are_left_out_where_that_is_accepted(ground: Ground) 
             cluster.machines[at].off()
         words = ["restart", "--ignore-down-nodes", "--keyspace", "app", "--keep", "LOCAL_ONE", "--max-out", "3"]
         held = anna.job(*words)
-        held.until("3 of the 5 nodes that it lies on gave it, and 4 have to")
+        held.until("granted by 3 of 5 lock nodes, needs 4")
         held.process.send_signal(signal.SIGTERM)
-        held.end(4, "0 done, 2 skipped, 3 left")
+        held.end(4, "0 done, 2 skipped, 3 not begun")
         assert cluster.restarts() == [0] * 5
         anna.begin("continue", held.job(), "--accept-missing-leases").end(0, "3 nodes done")
         ben.job(*words, "--accept-missing-leases").end(0, "3 nodes done")
@@ -191,7 +191,7 @@ def machines_reboot_one_after_the_other(ground: Ground) -> None:
             machine = cluster.next_to_leave()
             if number == 1:
                 # The command that asks for it ends before the machine does.
-                job.until(machine.node.name, "told to reboot, waiting until it goes down")
+                job.until(machine.node.name, "reboot requested, waiting for the node to go down")
             machine.off()
             job.until(machine.node.name, "down for its reboot, waiting until it is back")
             machine.on()
@@ -205,9 +205,9 @@ def a_machine_that_does_not_come_back_holds_the_others(ground: Ground) -> None:
         first = operator.job(*REBOOT, "--timeout", "15s")
         machine = cluster.next_to_leave()
         machine.off()
-        first.end(1, "1 failed, 2 left")
+        first.end(1, "1 failed, 2 not begun")
         assert cluster.most_down() == 1
-        cure = "when it is back, start its Cassandra; --retry-failed reboots it again"
+        cure = "start Cassandra when the node is back; --retry-failed would reboot it again"
         operator.begin("explain", first.job(), machine.node.name).end(0, cure)
 
 

@@ -101,7 +101,7 @@ async fn unresolved_nodes_keep_addresses_with_warning() {
     let words = ["-r", "--impact", "none", "--command", "true"];
     let output = env.run_job("run", &words).await.code(0);
     output
-        .assert_stdout("have no name of their own in DNS and stay addresses")
+        .assert_stdout("have no unique DNS name, so their addresses are used")
         .assert_stdout(&env.sim.nodes()[1].address.to_string());
     env.shutdown().await;
 }
@@ -120,10 +120,10 @@ async fn host_variables_reach_nodes_but_not_journal() {
     let words = ["--hosts-variables", &variables, "--stop-after", "1", "--command", command];
     let job = env.run_job("run", &words).await.code(4).job_id();
     let refused = env.run_cli(&["continue", &job]).await.code(2);
-    refused.assert_stderr("N among them").assert_stderr("--hosts-variables FILE again");
+    refused.assert_stderr("variables such as N,").assert_stderr("--hosts-variables FILE again");
     let none = file(&env, "none.json", "{}");
     let refused = env.run_cli(&["continue", &job, "--hosts-variables", &none]).await.code(2);
-    refused.assert_stderr("gives no node N");
+    refused.assert_stderr("no longer sets N,");
     env.run_cli(&["continue", &job, "--hosts-variables", &variables]).await.code(0);
     let out = |node| fs::read_to_string(env.output_path(&job, node, "out")).unwrap();
     assert_eq!(out(0).split_whitespace().collect::<Vec<_>>(), [&secret.len().to_string(), "n=1"]);
@@ -149,7 +149,7 @@ async fn mixed_up_host_map_is_refused() {
     let third = ["--host-map", &map, "--host", &nodes[2].host_id];
     env.run_job("restart", &third).await.code(0);
     let output = env.run_job("restart", &["--host-map", &map]).await.code(3);
-    output.assert_stderr("is the node with the host id").assert_stderr("--host-map");
+    output.assert_stderr("is the wrong node: its host id is").assert_stderr("--host-map");
     env.shutdown().await;
 }
 
@@ -163,7 +163,7 @@ async fn unverifiable_down_node_is_reported() {
     let words = ["--host-map", &map, "--seed-host", &seed, "--host", &nodes[0].host_id];
     let output = call(&env, "restart", &words).await.code(0);
     output
-        .assert_stdout("nobody could ask whether the map is right")
+        .assert_stdout("cannot verify the SSH hosts of nodes that are down")
         .assert_stdout(&nodes[0].address.to_string());
     env.shutdown().await;
 }
@@ -182,7 +182,7 @@ async fn hostname_leading_to_another_node_is_refused() {
     let words = ["restart", "-F", &config, "--seed-host", &seed, "--host", &one];
     let output = env.run_cli(&words).await.code(3);
     output
-        .assert_stderr("is the node with the host id")
+        .assert_stderr("is the wrong node: its host id is")
         .assert_stderr("HostName in the ssh_config");
     assert!(env.sim.history().is_empty());
     env.shutdown().await;
@@ -222,7 +222,10 @@ async fn included_ssh_config_may_be_latin_1() {
         .assert_stderr("it is a directory");
     fs::remove_dir(&more).unwrap();
     fs::write(&more, "HostNaem x\n").unwrap();
-    env.run_cli(&words).await.code(3).assert_stderr("nodes.conf:1: hostnaem is no directive");
+    env.run_cli(&words)
+        .await
+        .code(3)
+        .assert_stderr("nodes.conf:1: unknown ssh_config option hostnaem");
     env.shutdown().await;
 }
 
@@ -254,7 +257,7 @@ async fn inventory_connection_variables_are_used_or_refused() {
     for (vars, words, hint) in [
         ("ansible_become=true", "ansible_become is not read", "--sudo"),
         ("ansible_ssh_pass=Zq8wN3vT", "ansible_ssh_pass is not read", "--ssh-password-file"),
-        ("ansible_connection=docker", "ansible_connection is docker", "over SSH"),
+        ("ansible_connection=docker", "ansible_connection is docker", "only connects over SSH"),
         ("ansible_host=n9", "ansible_host and ansible_ssh_host", "keep one of them"),
         ("remote_user=ops", "remote_user is not read", "ansible_user"),
     ] {
@@ -263,7 +266,7 @@ async fn inventory_connection_variables_are_used_or_refused() {
     }
     // A flag that says the same wins, and that it does is said.
     let vars = "ansible_ssh_common_args='-o ProxyJump=bastion'";
-    run(vars, &[]).await.code(0).assert_stderr("ansible_ssh_common_args of 3 hosts isn't read");
+    run(vars, &[]).await.code(0).assert_stderr("ansible_ssh_common_args is ignored for 3 hosts");
     let inventory = file(&env, "hosts.ini", &text(vars));
     let words = [&["run", "--inventory", &inventory], &rest[..]].concat();
     let output = env.run_cli(&words).await.code(2);
@@ -316,22 +319,22 @@ async fn unresolvable_host_is_reported_or_refused() {
     };
     let output = run("www1.invalid\nwww2.invalid\nlocalhost\n", "").await.code(0);
     output
-        .assert_stderr("www1.invalid has no address: ")
-        .assert_stderr(", nor has another host: taken");
+        .assert_stderr("cannot resolve www1.invalid: ")
+        .assert_stderr("; ignoring this host and 1 more");
     // What it says may be of a node.
     for vars in ["ansible_port=2222", "ansible_user=ops", "ansible_become=true"] {
         let output = run(&format!("www1.invalid\nwww2.invalid {vars}\n"), "").await.code(3);
-        output.assert_stderr("www2.invalid has no address: ").assert_stderr("quorate_node");
+        output.assert_stderr("cannot resolve www2.invalid: ").assert_stderr("quorate_node");
     }
     let named = run("www.invalid ansible_port=22 ansible_host=192.0.2.1\n", "").await.code(0);
-    assert!(!named.err.contains("has no address"), "{}", named.err);
+    assert!(!named.err.contains("cannot resolve"), "{}", named.err);
     // Nor is an error of the ssh_config that a host has no address.
     let wrong = "Host www1.invalid\n  HostName %z\n";
-    run("www1.invalid\n", wrong).await.code(3).assert_stderr("in HostName");
+    run("www1.invalid\n", wrong).await.code(3).assert_stderr("HostName supports only");
     // The same of a map, and of variables.
     let map = file(&env, "map", "n1.invalid 127.0.0.1\n");
     let words = ["--host-map", &map, "--impact", "none", "--command", "true"];
-    env.run_job("run", &words).await.code(3).assert_stderr("map:1: n1.invalid has no address");
+    env.run_job("run", &words).await.code(3).assert_stderr("map:1: cannot resolve n1.invalid");
     env.shutdown().await;
 }
 
@@ -349,9 +352,13 @@ async fn invalid_arguments_and_files_are_usage_errors() {
         .await
         .code(2)
         .assert_stderr("--ssh-jump")
-        .assert_stderr("\"a b\" is no jump host");
+        .assert_stderr("invalid jump host \"a b\"");
     let long = "x".repeat(256);
-    run(&["-J", &long]).await.code(2).assert_stderr("--ssh-jump").assert_stderr("has 256 bytes");
+    run(&["-J", &long])
+        .await
+        .code(2)
+        .assert_stderr("--ssh-jump")
+        .assert_stderr("too long (256 bytes");
     let backwards = file(&env, "backwards", "n[9:1]\n");
     let output = run(&["--inventory", &backwards, "--inventory-group", "all"]).await.code(2);
     output.assert_stderr("backwards:1: the range [9:1] runs backwards");
@@ -378,7 +385,7 @@ async fn invalid_arguments_and_files_are_usage_errors() {
         run(&[flag, "/dev/zero"]).await.code(2).assert_stderr(flag).assert_stderr("longer than");
     }
     let file = write("file", b"\xef\xbb\xbf# K\xf6ln\r\nn1 n2\r\n");
-    run(&["--host-file", &file]).await.code(2).assert_stderr("file:2: \"n1 n2\" is no host");
+    run(&["--host-file", &file]).await.code(2).assert_stderr("file:2: invalid host \"n1 n2\"");
     // What Ansible would read with an inventory.
     fs::create_dir(env.home.path().join("group_vars")).unwrap();
     write("group_vars/all.yml", b"ansible_become: true\n");

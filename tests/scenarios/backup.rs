@@ -52,14 +52,14 @@ async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
     let env = TestEnv::installed(SimRelease::V4_0_17).await;
     let breaks_off = format!("{}; exit 9", upload_command(&env));
     let output = env.run_job_on_seed("backup", &["--upload", &breaks_off]).await;
-    let tag = format!("backup-{}", output.code(1).assert_stdout("its snapshot stays").job_id());
+    let tag = format!("backup-{}", output.code(1).assert_stdout("its snapshot is kept").job_id());
     assert!(env.sim.disk(0).snapshots().contains(&tag));
     let output =
         env.run_job_on_seed("restore", &restore_flags(&tag, &download_command(&env))).await;
     let job = output.code(1).assert_stdout("no complete backup").job_id();
     // A call that is refused allows nothing for later.
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await;
-    let output = output.assert_stderr("begins no further stage");
+    let output = output.assert_stderr("cannot begin its next stage");
     assert!(!output.out.contains("--yes-through"), "{}", output.out);
     env.shutdown_unharmed().await;
 }
@@ -79,7 +79,7 @@ async fn backup_and_restore_run_beside_a_dead_machine() {
     let job = output
         .code(1)
         .assert_stdout("2 done, 1 failed")
-        .assert_stdout(&format!("not done on {dead}"))
+        .assert_stdout(&format!("; failed on {dead}"))
         .job_id();
     assert_eq!(complete_backups(&env), 2);
     assert_eq!(per_node(|node| env.sim.disk(node).snapshots().len()), [0; 3]);
@@ -88,7 +88,7 @@ async fn backup_and_restore_run_beside_a_dead_machine() {
     let (tag, download) = (format!("backup-{job}"), download_command(&env));
     let flags =
         [restore_flags(&tag, &download), split_args("--ignore-down-nodes --yes-through load")];
-    env.run_job("restore", &flags.concat()).await.code(0).assert_stdout("1 node left out");
+    env.run_job("restore", &flags.concat()).await.code(0).assert_stdout(", 1 node skipped");
     assert_eq!(env.order_rows(), [rows[0].clone(), vec![], rows[2].clone()]);
     env.shutdown().await;
 }
@@ -118,7 +118,7 @@ async fn backup_runs_beside_a_repair_and_outlives_a_failed_upload() {
 async fn max_failures_bounds_failed_uploads() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
     let output = env.run_job("backup", &split_args("--upload false --max-failures 1")).await;
-    output.code(1).assert_stdout("2 failed, 1 left");
+    output.code(1).assert_stdout("2 failed, 1 not begun");
     env.shutdown_unharmed().await;
 }
 

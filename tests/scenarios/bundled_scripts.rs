@@ -63,7 +63,7 @@ async fn aborted_cleanup_fails_after_cassandra_stops_working() {
         env.run_job("cleanup", &nodetool_with(&env, arms)).await.code(1).assert_stdout("Aborted");
     let node =
         (0..3).find(|node| env.output_path(&failed.job_id(), *node, "out").exists()).unwrap();
-    assert!(node_stdout(&env, &failed, node).starts_with("waiting for what Cassandra"));
+    assert!(node_stdout(&env, &failed, node).starts_with("waiting for these Cassandra tasks"));
     env.shutdown().await;
 }
 
@@ -145,7 +145,7 @@ async fn change_compaction_uses_jmx_login_and_verifies() {
         [ORDERS, login, own].concat()
     };
     let ignored = env.run_job("change-compaction", &words(r#"{"class": "Other"}"#)).await;
-    ignored.code(1).assert_stdout("didn't take the new options");
+    ignored.code(1).assert_stdout("did not accept the new options");
     let done = env.run_job("change-compaction", &words(r#"{"class": "Leveled"}"#)).await.code(0);
     let statement = r#"ALTER TABLE "shop"."orders" WITH compaction = {'class':'Leveled'};"#;
     assert_eq!(node_stdout(&env, &done, 0).lines().last(), Some(statement));

@@ -96,7 +96,7 @@ async fn parallel_clusters_each_get_own_guard() {
     assert!(second_begins < first_ends, "{}", output.out);
     // Whose line it is stands behind the time.
     let node = two.sims[1].nodes()[0].address.to_string();
-    output.assert_stdout(&format!(" west {node} started"));
+    output.assert_stdout(&format!(" west {node} work begun"));
     two.end().await;
 }
 
@@ -107,7 +107,7 @@ async fn failed_cluster_stops_later_ones() {
     let command = format!("test $QUORATE_NODE != {bad}");
     let output =
         two.call(&["run", "--seed-host", &seeds, "--impact", "none", "--command", &command]).await;
-    let output = output.code(1).assert_stdout("not started: west");
+    let output = output.code(1).assert_stdout("clusters not begun: west");
     assert!(!output.out.contains(" on west"), "{}", output.out);
     // Its ring was read, at the seed; nobody else of it was asked for anything.
     assert_eq!(two.sims[1].commands_run(1), 0);
@@ -120,14 +120,14 @@ async fn stop_after_counts_across_clusters() {
     let seeds = two.seeds();
     let run = ["run", "--seed-host", &seeds, "--impact", "none", "--command", "true"];
     let output = two.call(&[&run[..], &["--stop-after", "3"]].concat()).await.code(4);
-    output.assert_stdout("all 2 nodes done").assert_stdout("1 done, 1 left");
+    output.assert_stdout("all 2 nodes done").assert_stdout("1 done, 1 not begun");
     let output = two.call(&[&run[..], &["--stop-after", "2"]].concat()).await.code(4);
-    output.assert_stdout("not started, by --stop-after: west");
+    output.assert_stdout("clusters not begun because of --stop-after: west");
     let words = ["--stop-after", "3", "--cluster-parallel"];
     let output = two.call(&[&run[..], &words].concat()).await.code(2);
-    output.assert_stderr("--stop-after counts nodes over clusters in turn");
+    output.assert_stderr("--stop-after cannot be used with clusters in parallel");
     let output = two.call(&[&run[..], &["-j", "1", "--cluster-parallel"]].concat()).await.code(2);
-    output.assert_stderr("-j 1 can't be shared out to 2 clusters");
+    output.assert_stderr("-j 1 is too low for 2 clusters");
     two.call(&[&run[..], &["-j", "2", "--cluster-parallel"]].concat()).await.code(0);
     two.end().await;
 }
@@ -152,7 +152,7 @@ async fn seeds_group_by_cluster_and_unreachable_seed_fails() {
     let output = two.call(&[&["run", "--seed-host", &seeds][..], &run].concat()).await.code(3);
     let west = two.sims[1].seed();
     output
-        .assert_stderr(&format!("{west} is no node of east"))
+        .assert_stderr(&format!("{west} is not a node of east"))
         .assert_stderr("nothing was touched");
     two.end().await;
 }
@@ -189,8 +189,8 @@ async fn interrupt_in_last_node_skips_next_cluster() {
     let mut lines = RunningCli::new(two.spawn(&words));
     wait_for_file(&started).await;
     send_signal(&lines.child, "INT");
-    lines.wait_for_line("starting no further node").await;
+    lines.wait_for_line("stopping after the running nodes finish").await;
     fs::write(&go, "").unwrap();
-    lines.finish().await.code(4).assert_stdout("not started, on request: west");
+    lines.finish().await.code(4).assert_stdout("clusters not begun at your request: west");
     two.end().await;
 }

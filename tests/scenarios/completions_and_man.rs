@@ -101,7 +101,7 @@ async fn every_command_has_a_page() {
     env.run_cli(&["man", &dir.display().to_string()]).await.code(0);
     let below = env.home.path().join("no/man");
     let output = env.run_cli(&["man", &below.display().to_string()]).await.code(3);
-    output.assert_stderr("make its parent first: mkdir -p");
+    output.assert_stderr("create its parent directory first: mkdir -p");
     assert!(!env.home.path().join("no").exists());
     let first = env.home.path().join("first.1");
     fs::write(&first, env.run_cli(&["man"]).await.code(0).out).unwrap();

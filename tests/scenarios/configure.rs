@@ -10,7 +10,7 @@ async fn setting_reaches_canary_then_rest_preserving_other_lines() {
     let wanted = env.yamls().map(|yaml| yaml.replace("reads: 32", "reads: 64"));
     let change = split_args("--set concurrent_reads=64 --jvm=-Xmx8G --canary");
     let paused =
-        env.run_job("configure", &change).await.code(4).assert_stdout("look at the canary");
+        env.run_job("configure", &change).await.code(4).assert_stdout("check the canary node");
     assert_eq!(env.launch_counts(), [0, 0, 1]);
     env.run_cli(&["continue", &paused.job_id()]).await.code(0);
     assert_eq!(env.yamls(), wanted);
@@ -19,7 +19,7 @@ async fn setting_reaches_canary_then_rest_preserving_other_lines() {
         let options = fs::read_to_string(disk.conf().join("jvm-server.options")).unwrap();
         assert_eq!(options, "# The heap\n-Xms4G\n-Xmx8G\n-ea\n");
     }
-    env.run_job("configure", &change).await.code(0).assert_stdout("equal already");
+    env.run_job("configure", &change).await.code(0).assert_stdout("already up to date");
     assert_eq!(env.launch_counts(), [1; 3]);
     env.shutdown_unharmed().await;
 }
@@ -70,7 +70,7 @@ async fn rollback_after_kill_ignores_corrected_local_file() {
     let output = env.run_cli(&["continue", &first.job_id()]).await.code(1);
     output
         .assert_stdout("rolled back, healthy")
-        .assert_stderr("has changed since the job was made");
+        .assert_stderr("has changed since the job was created");
     assert_eq!(env.yamls(), before);
     env.shutdown_unharmed().await;
 }

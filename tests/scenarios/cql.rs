@@ -45,10 +45,13 @@ async fn wrong_system_tables_are_reported_and_ignored() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(2, CqlSpec::default())).await;
     let truth = ring(&env, "nodetool").await.1;
     for (fault, told) in [
-        (CqlPortFault::Ghost, "has ghosts, which drivers may try to reach: 192.0.2.1, 192.0.2.2"),
-        (CqlPortFault::Ghost, "differ from the ring in the tokens of 192.0.2.2"),
-        (CqlPortFault::LacksPeer(2), "as nodetool status does"),
-        (CqlPortFault::WrongTokens(2), "differ from the ring in the tokens of 127."),
+        (
+            CqlPortFault::Ghost,
+            "has stale peers, which drivers may try to reach: 192.0.2.1, 192.0.2.2",
+        ),
+        (CqlPortFault::Ghost, "disagree with the ring about the tokens of 192.0.2.2"),
+        (CqlPortFault::LacksPeer(2), "the system tables and nodetool status disagree about"),
+        (CqlPortFault::WrongTokens(2), "disagree with the ring about the tokens of 127."),
     ] {
         env.sim.cql_fault(0, Some(fault));
         let output = env.inspect("topology", &["--ranges", "shop"]).await.code(0);
@@ -65,7 +68,7 @@ async fn failing_port_fails_cql_and_warns_under_auto() {
     env.assert_cql_refused(&["--cql-port", "1", "--cql-direct"], ":1 is closed").await;
     let port = env.sim.cql_port().to_string();
     env.sim.cql_fault(0, Some(CqlPortFault::OnlyV5));
-    env.assert_cql_refused(&[], "doesn't speak version 4").await;
+    env.assert_cql_refused(&[], "does not accept CQL protocol version 4").await;
     env.sim.cql_fault(0, Some(CqlPortFault::Mute));
     env.assert_cql_refused(&["--cql-timeout", "2s"], "within 2000 ms").await;
     env.sim.cql_fault(0, None);

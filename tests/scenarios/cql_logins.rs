@@ -26,7 +26,7 @@ async fn with_login(views_forbidden: bool) -> TestEnv {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wrong_password_is_tried_once_per_job() {
     let (env, files) = (with_login(false).await, TempDir::new().unwrap());
-    env.assert_cql_refused(&[], "wants a login").await;
+    env.assert_cql_refused(&[], "CQL requires a login").await;
     let wrong = [
         "--cql-username",
         "anna",
@@ -108,15 +108,15 @@ async fn refused_certificates_are_reported_with_reason() {
     for (by, years, verify, told) in [
         (&own, (2000, 2001), "ca", "has expired"),
         (&own, (2200, 2201), "ca", "isn't valid yet"),
-        (&authority(), (2000, 2200), "ca", "signed by nobody who is trusted"),
-        (&own, (2000, 2200), "full", "doesn't name 127."),
+        (&authority(), (2000, 2200), "ca", "is not signed by a trusted CA"),
+        (&own, (2000, 2200), "full", "is not valid for 127."),
     ] {
         let env = with_tls(by, years, false).await;
         env.assert_cql_refused(&["--cql-ca", &ca, "--cql-verify", verify], told).await;
         env.shutdown().await;
     }
     let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
-    env.assert_cql_refused(&["--cql-ca", &ca], "needs no --cql-tls").await;
+    env.assert_cql_refused(&["--cql-ca", &ca], "remove --cql-tls").await;
     let keystore = write_private_file(&files, "trust.jks", "no PEM");
     env.inspect("topology", &["--cql-ca", &keystore]).await.code(3).assert_stderr("keytool");
     env.inspect("topology", &["--cql-verify", "ca"]).await.code(2).assert_stderr("needs --cql-ca");
@@ -128,13 +128,13 @@ async fn client_certificate_is_sent_when_required() {
     let (own, files) = (authority(), TempDir::new().unwrap());
     let env = with_tls(&own, (2000, 2200), true).await;
     let ca = write_private_file(&files, "ca", &own.pem());
-    env.assert_cql_refused(&[], "needs --cql-tls").await;
+    env.assert_cql_refused(&[], "add --cql-tls").await;
     env.assert_cql_refused(&["--cql-ca", &ca], "--cql-cert").await;
     let (certificate, key) = signed(&own, (2000, 2200));
     let cert = write_private_file(&files, "cert", &certificate.pem());
     let other = write_private_file(&files, "key", &KeyPair::generate().unwrap().serialize_pem());
     let flags = ["--via", "cql", "--cql-ca", &ca, "--cql-cert", &cert, "--cql-key", &other];
-    env.inspect("topology", &flags).await.code(3).assert_stderr("doesn't fit");
+    env.inspect("topology", &flags).await.code(3).assert_stderr("does not match --cql-cert");
     write_private_file(&files, "key", &key.serialize_pem());
     env.run_job("restart", &flags).await.code(0);
     env.shutdown().await;

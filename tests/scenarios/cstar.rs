@@ -158,9 +158,9 @@ async fn cstar_command_line_runs_unchanged() {
     let output = call_as(&env, "cstar", &words).await.code(4);
     assert_eq!(output.job_id(), id);
     output
-        .assert_stdout(&format!("go on with `cstar continue {id}`"))
-        .assert_stderr("--ssh-pause-time changes nothing here")
-        .assert_stderr("--ssh-lib paramiko changes nothing here");
+        .assert_stdout(&format!("continue with `cstar continue {id}`"))
+        .assert_stderr("--ssh-pause-time has no effect")
+        .assert_stderr("--ssh-lib paramiko has no effect");
     call_as(&env, "cstar", &["continue", id]).await.code(0).assert_stdout("all 3 nodes done");
     for node in env.sim.nodes() {
         let read =
@@ -171,10 +171,13 @@ async fn cstar_command_line_runs_unchanged() {
     let first = env.sim.nodes()[0].address.to_string();
     env.run_cli(&["logs", id, &first]).await.code(0).assert_stdout(&first);
     // The same id, and the same directory, would be two jobs in one place.
-    call_as(&env, "cstar", &words).await.code(3).assert_stderr("there is a job 90642c11");
+    call_as(&env, "cstar", &words)
+        .await
+        .code(3)
+        .assert_stderr("job 90642c11-4714-44c4-a13a-94b86f09e3bb already exists");
     let mut other = words.to_vec();
     other[11] = "another";
-    call_as(&env, "cstar", &other).await.code(3).assert_stderr("outputs of another job");
+    call_as(&env, "cstar", &other).await.code(3).assert_stderr("the output of another job");
     env.shutdown().await;
 }
 
@@ -272,7 +275,7 @@ async fn cleanup_removes_only_old_finished_jobs() {
     env.run_cli(&["cleanup-jobs"])
         .await
         .code(0)
-        .assert_stdout("no job that has ended is older than 7d00h");
+        .assert_stdout("no finished job is older than 7d00h");
     let dry = env.run_cli(&["cleanup-jobs", "--max-job-age", "0", "--dry-run"]).await.code(0);
     dry.assert_stdout(&format!("job {done} would be removed"));
     assert!(kept(&done) && kept(&left));
@@ -280,7 +283,7 @@ async fn cleanup_removes_only_old_finished_jobs() {
     output
         .assert_stdout(&format!("job {done} removed"))
         .assert_stdout(&format!("job {left} removed"))
-        .assert_stderr(&format!("job {dead} is kept: it was left in the middle"));
+        .assert_stderr(&format!("job {dead} is kept: it was interrupted"));
     assert!(!kept(&done) && !kept(&left) && kept(&dead));
     // On the nodes one mark is left of a job that is gone, and everything of the others.
     let names = |job: &str| -> Vec<_> {
@@ -324,7 +327,7 @@ async fn leftover_outputs_are_not_reused() {
     fs::create_dir_all(dir).unwrap();
     fs::write(&out, "old\n").unwrap();
     let output = env.run_job("run", &words).await.code(3);
-    output.assert_stderr("outputs of another job").assert_stderr("choose another id");
+    output.assert_stderr("the output of another job").assert_stderr("choose another job id");
     assert_eq!(fs::read_to_string(&out).unwrap(), "old\n");
     fs::remove_dir_all(dir).unwrap();
     // The link of a job that could not be journalled after its output directory was chosen.

@@ -30,13 +30,13 @@ fn make_home_unwritable(env: &TestEnv, node: usize) {
 async fn healthy_cluster_has_no_issues() {
     let env = TestEnv::new(2, 3, 1).await;
     let output = doctor(&env, &[]).await;
-    assert!(output.err.contains("looking at 6 nodes"), "{}", output.err);
+    assert!(output.err.contains("checking 6 nodes"), "{}", output.err);
     // Every simulated node is this machine: what its disk is like isn't ours to say.
     let output = output
         .assert_stdout("6 nodes")
         .assert_stdout("Cassandra 5.0.4")
         .assert_stdout("note: system_auth");
-    assert!(!output.out.contains("trouble:"), "{}", output.out);
+    assert!(!output.out.contains("error:"), "{}", output.out);
     let output = doctor(&env, &["--output", "json"]).await;
     let json: serde_json::Value = serde_json::from_str(&output.out).unwrap();
     let nodes = json["nodes"].as_array().unwrap();
@@ -79,22 +79,26 @@ async fn each_issue_names_node_and_hint() {
         let found = output.out.lines().find(|line| {
             line.contains(": ")
                 && line.contains(text)
-                && (line.starts_with("trouble") || line.starts_with("warning"))
+                && (line.starts_with("error") || line.starts_with("warning"))
         });
         let found = found.unwrap_or_else(|| panic!("no {text:?} in\n{}", output.out));
         assert!(found.contains(&address(&env, node)), "{found}");
     };
     line(1, "nodetool isn't in the PATH");
     line(2, "disk on fire");
-    line(3, "can't be written to");
+    line(3, "cannot write to");
     line(4, "Connection refused");
     line(5, "host key");
     line(6, "s behind this machine's");
-    line(7, "100 KiB are free");
-    assert!(output.out.contains("4 of the 8 sessions"), "{}", output.out);
+    line(7, "only 100 KiB free");
+    assert!(
+        output.out.contains("sessions per connection to 4, and quorate uses up to 8"),
+        "{}",
+        output.out
+    );
     for hint in ["--remote-dir", "MaxSessions", "chrony"] {
         assert!(
-            output.out.lines().any(|l| l.starts_with("   cure: ") && l.contains(hint)),
+            output.out.lines().any(|l| l.starts_with(" hint: ") && l.contains(hint)),
             "{hint}: {}",
             output.out
         );
@@ -111,7 +115,7 @@ async fn failed_preflight_refuses_job() {
     env.sim.sshd_down(4).await;
     let output = env.run_job("restart", &[]).await.code(3);
     let output = output
-        .assert_stderr("4 of 6 nodes can't take the job")
+        .assert_stderr("4 of 6 nodes failed the preflight checks")
         .assert_stderr(&format!("{}: nodetool isn't in the PATH of", address(&env, 1)))
         .assert_stderr(&format!("{}: port ", address(&env, 4)))
         .assert_stderr("nothing was touched")
@@ -135,11 +139,11 @@ async fn preflight_warns_in_journal_and_repeats_on_continue() {
     let output = env.run_job("restart", &["--stop-after", "1"]).await.code(4);
     let output = output.assert_stdout("s behind this machine's").assert_stdout(&address(&env, 1));
     let job = output.job_id();
-    let began = output.out.lines().find(|line| line.ends_with(" started")).unwrap().to_owned();
+    let began = output.out.lines().find(|line| line.ends_with(" work begun")).unwrap().to_owned();
     let waits = [0, 2].into_iter().find(|node| !began.contains(&address(&env, *node))).unwrap();
     make_home_unwritable(&env, waits);
     let left = env.run_cli(&["continue", &job]).await.code(3);
-    left.assert_stderr("1 of 2 nodes can't take the job")
+    left.assert_stderr("1 of 2 nodes failed the preflight checks")
         .assert_stderr(&address(&env, waits))
         .assert_stderr("nothing was touched");
     fs::remove_file(env.sim.home(waits).join(".quorate")).unwrap();
@@ -154,7 +158,7 @@ async fn unreachable_down_node_is_refused_unless_ignored() {
     env.sim.sshd_down(2).await;
     let output = env.run_job("run", &["--command", "true"]).await.code(3);
     output
-        .assert_stderr(&format!("{}: is down in gossip as well", address(&env, 2)))
+        .assert_stderr(&format!("{}: is unreachable, and down in gossip", address(&env, 2)))
         .assert_stderr("--ignore-down-nodes");
     // Left out, it holds its neighbours all the same.
     let without = ["--ignore-down-nodes", "--timeout", "2s", "--command", "true"];

@@ -70,7 +70,7 @@ impl ErrorTranscript<'_> {
                 format!("{first} {third}\n{second} {third}\n"),
             ),
             ("host map that isn't one", "--host-map", "10.0.0.1\n".to_owned()),
-            ("inventory in YAML", "--inventory", "all:\n  hosts:\n".to_owned()),
+            ("inventory plugin", "--inventory", "plugin: aws_ec2\n".to_owned()),
             ("inventory line", "--inventory", "[ring]\nn1 ansible_host\n".to_owned()),
             (
                 "variables of no node",
@@ -137,24 +137,27 @@ async fn argument_errors_precede_prompts_and_ring_read() {
         ("plan par --impact none", "command par: nothing to run"),
         (&format!("run {script}"), "the script is empty"),
         ("run --interpreter sh -- true", "--interpreter needs --script"),
-        ("restart --service reload", "lacks {verb}"),
-        ("restart --strategy nope", "there is no strategy nope"),
-        ("plan restart --strategy nope", "there is no strategy nope"),
+        ("restart --service reload", "must contain {verb}"),
+        ("restart --strategy nope", "unknown strategy nope"),
+        ("plan restart --strategy nope", "unknown strategy nope"),
         ("restart --strategy one --strategy-arg a=1", "strategy one takes no arguments"),
         ("restart --strategy canary --strategy-arg a=1", "the strategy has no argument a"),
         ("restart --strategy all", "would take every node down at once"),
-        ("restart --impact none", "takes nodes down, whatever --impact says"),
-        (&format!("{run} --gate new-process"), "no gate is looked at"),
+        ("restart --impact none", "--impact none is unsafe: `restart` takes nodes down"),
+        (&format!("{run} --gate new-process"), "--gate cannot be used with --impact none"),
         (&format!("{run} --rf shop=3 --rf shop=2"), "keyspace shop is given twice"),
         ("topology --rf shop=3 --rf shop=2", "keyspace shop is given twice"),
         ("doctor --rf shop=3 --rf shop=2", "keyspace shop is given twice"),
-        ("topology -r", "--resolve-hostnames is for jobs"),
-        ("topology --ranges shop --output svg", "--ranges is printed as text or JSON"),
-        (&format!("{run} --host a:b"), "--host: \"a:b\" is no host"),
-        ("topology --host a:b", "--host: \"a:b\" is no host"),
+        ("topology -r", "--resolve-hostnames only applies to jobs"),
+        ("topology --ranges shop --output svg", "--ranges cannot be used with --output svg"),
+        (&format!("{run} --host a:b"), "--host: invalid host \"a:b\""),
+        ("topology --host a:b", "--host: invalid host \"a:b\""),
         (&format!("{run} --host-file /no/such"), "--host-file: /no/such: No such file"),
-        (&format!("{run} --output-directory /dev/null/x"), "/dev/null isn't a directory"),
-        ("par --local-nodetool --sudo --command true", "--sudo is for what runs on nodes"),
+        (&format!("{run} --output-directory /dev/null/x"), "/dev/null is not a directory"),
+        (
+            "par --local-nodetool --sudo --command true",
+            "--sudo has no effect with --local-nodetool",
+        ),
     ] {
         let seed = env.sim.seed();
         let words: Vec<&str> = line.split(' ').collect();
@@ -162,14 +165,14 @@ async fn argument_errors_precede_prompts_and_ring_read() {
         let verb = if words[0] == "plan" { 2 } else { 1 };
         let asks = ["--seed-host", &seed, "--ask-ssh-password", "--jmx-username", "ops"];
         let output = env.run_cli(&[&words[..verb], &asks, &words[verb..]].concat()).await.code(2);
-        let asked = ["asked", "reading the ring"].iter().any(|word| output.err.contains(word));
+        let asked = ["cannot ask", "reading the ring"].iter().any(|word| output.err.contains(word));
         assert!(output.err.contains(text) && !asked, "{line}: {}", output.err);
     }
     // What isn't wrong by itself is asked for.
     let words = ["--host", "n", "--ask-ssh-password"].into_iter();
     let words: Vec<&str> = run.split(' ').chain(words).collect();
     let output = env.run_cli(&words);
-    output.await.code(3).assert_stderr("nobody can be asked here");
+    output.await.code(3).assert_stderr("cannot ask for the SSH password");
     env.shutdown().await;
 }
 
@@ -178,7 +181,7 @@ async fn hints_and_counts_match_their_error() {
     let env = TestEnv::new(1, 1, 1).await;
     let run = ["--impact", "none", "--command", "true"];
     for (dir, what, hint) in [
-        ("/dev/null/x", "/dev/null isn't a directory", "outputs go to DIR/NODE"),
+        ("/dev/null/x", "/dev/null is not a directory", "writes DIR/NODE"),
         ("/proc/none", "No such file or directory", "that you can write to"),
     ] {
         let output = env.run_job("run", &[&run[..], &["--output-directory", dir]].concat()).await;
@@ -188,8 +191,8 @@ async fn hints_and_counts_match_their_error() {
     let map = env.home.path().join("map");
     for (lines, more) in [
         ("192.0.2.1 a\n", "isn't a node of the cluster\n"),
-        ("192.0.2.1 a\n192.0.2.2 b\n", "the cluster, nor is that of another line\n"),
-        ("192.0.2.1 a\n192.0.2.2 b\n192.0.2.3 c\n", "nor are those of 2 other lines\n"),
+        ("192.0.2.1 a\n192.0.2.2 b\n", "the cluster (1 more line has the same problem)\n"),
+        ("192.0.2.1 a\n192.0.2.2 b\n192.0.2.3 c\n", "(2 more lines have the same problem)\n"),
     ] {
         fs::write(&map, lines).unwrap();
         let map = map.display().to_string();

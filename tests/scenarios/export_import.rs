@@ -24,16 +24,19 @@ async fn exported_job_continues_elsewhere_and_returns() {
     let words = ["--stop-after", "1", "--notify", "true secret", "--command", &command];
     let job = env.run_job("run", &words).await.code(4).job_id();
     let file = env.home.path().join("job").display().to_string();
-    env.run_cli(&["jobs", "export", &job, &file]).await.code(0).assert_stderr("doesn't go on here");
+    env.run_cli(&["jobs", "export", &job, &file])
+        .await
+        .code(0)
+        .assert_stderr("can no longer continue on this machine");
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     env.run_cli(&["jobs", "export", &job, &file]).await.code(3).assert_stderr("exists");
     env.run_cli(&["jobs"]).await.code(0).assert_stdout("exported");
-    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("to go on elsewhere");
+    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("exported to another machine");
 
     let output = run_elsewhere(&env, &there, &["jobs", "import", &file]).await.code(0);
     let output = output
-        .assert_stdout("goes on with it")
-        .assert_stderr("here, also where nothing is left to do");
+        .assert_stdout(&format!("continue with `quorate continue {job}`"))
+        .assert_stderr("from this machine, even if no work is left");
     assert!(
         output.err.contains("--notify `true …`") && !output.err.contains("secret"),
         "{}",
@@ -42,13 +45,14 @@ async fn exported_job_continues_elsewhere_and_returns() {
     run_elsewhere(&env, &there, &["jobs", "import", &file])
         .await
         .code(3)
-        .assert_stderr("there is a job");
+        .assert_stderr(&format!("job {job} already exists"));
     let words = ["continue", &job, "--stop-after", "1"];
-    run_elsewhere(&env, &there, &words).await.code(4).assert_stdout("2 done, 1 left");
+    run_elsewhere(&env, &there, &words).await.code(4).assert_stdout("2 done, 1 not begun");
 
     let back = env.home.path().join("back").display().to_string();
     let piped = run_elsewhere(&env, &there, &["jobs", "export", &job, "-"]).await.code(0);
-    let piped = piped.assert_stderr(&format!("import failed: quorate continue {job} --take-over"));
+    let piped =
+        piped.assert_stderr(&format!("import failed, run `quorate continue {job} --take-over"));
     fs::write(&back, piped.out).unwrap();
     env.run_cli(&["jobs", "import", &back]).await.code(0);
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
@@ -68,7 +72,7 @@ async fn reclaimed_job_is_not_blocked_by_own_lease() {
     let env = TestEnv::new(1, 3, 1).await;
     let words = ["--plain", "--command", "true", "--node-done-pause", "10m"];
     let mut lines = RunningCli::new(env.spawn_job("run", &words));
-    lines.wait_for_line(" confirmed").await;
+    lines.wait_for_line(" verified healthy").await;
     let job = lines.job_id();
     // Its lease stays on the nodes.
     lines.child.kill().await.unwrap();
@@ -97,8 +101,8 @@ async fn old_copy_repeats_no_finished_node() {
     let output = run_elsewhere(&env, &there, &["continue", &job]).await;
     output
         .code(1)
-        .assert_stdout("another copy of this job got there first")
-        .assert_stdout("1 failed, 1 left");
+        .assert_stdout("another copy of this job has already worked on this node")
+        .assert_stdout("1 failed, 1 not begun");
     assert_eq!(ran(&marker).len(), 3, "a node ran it twice");
     // A person who has looked may have it run again.
     let again = ["continue", &job, "--retry-failed", "--stop-after", "1"];
@@ -127,7 +131,7 @@ async fn copied_restart_stops_no_restarted_node() {
     assert_eq!(stops(), 3);
     let output = run_elsewhere(&env, &there, &["continue", &job]).await.code(1);
     // Whether that node is about to go down isn't known here, so that its neighbour waits.
-    output.assert_stdout("1 failed, 1 left").assert_stdout("got there first");
+    output.assert_stdout("1 failed, 1 not begun").assert_stdout("has already worked on this node");
     assert_eq!(stops(), 3, "a node was stopped again");
     env.shutdown().await;
 }
@@ -160,11 +164,13 @@ async fn job_of_dead_machine_continues_from_disk() {
     // The machine may come back: for some minutes the lease is its own. A node in the middle of its
     // command doesn't wait for that.
     let output = run_elsewhere(&env, &there, &["continue", &job]).await.code(4);
-    output.assert_stdout("1 done, 2 left").assert_stderr("goes on where it was cut off");
+    output
+        .assert_stdout("1 done, 2 not begun")
+        .assert_stderr("continuing where it was interrupted");
     let steals = ["continue", &job, "--steal-lease", &job];
     run_elsewhere(&env, &there, &steals).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(ran(&marker).len(), 3, "a node ran it twice");
     // The machine isn't dead after all.
-    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("to go on elsewhere");
+    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("exported to another machine");
     env.shutdown().await;
 }

@@ -34,7 +34,7 @@ async fn unreachable_seed_is_named_and_next_is_used() {
         [&["--seed-host", &second, "--dc-filter", "dc1", "--max-failures", "100%"][..], &RUN]
             .concat();
     let output = env.run_job("run", &both).await.code(1);
-    output.assert_stdout("a seed was passed over").assert_stdout("1 done, 1 failed");
+    output.assert_stdout("skipped a seed host").assert_stdout("1 done, 1 failed");
     env.shutdown().await;
 }
 
@@ -67,7 +67,10 @@ async fn node_that_never_returns_times_out_and_blocks() {
     env.sim.never_comes_back(0, true);
     let output = env.run_job("restart", &["--timeout", "6s"]).await.code(1);
     let first = env.sim.nodes()[0].address.to_string();
-    output.assert_stdout(&first).assert_stdout("not confirmed within").assert_stdout("2 left");
+    output
+        .assert_stdout(&first)
+        .assert_stdout("not verified healthy within")
+        .assert_stdout("2 not begun");
     assert_eq!(env.sim.max_down("dc1"), 1);
     env.shutdown().await;
 }
@@ -124,10 +127,10 @@ async fn plugin_limit_persists_across_continue() {
     let limited = [&["--plugin-limit", "actions=0", "--max-failures", "100%"][..], &RUN].concat();
     let output = env.run_job("run", &[&limited[..], &["--stop-after", "1"]].concat()).await.code(1);
     let job = output.job_id();
-    output.assert_stdout("action-limit").assert_stdout("--plugin-limit actions=VALUE");
-    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("action-limit");
+    output.assert_stdout("action limit: ").assert_stdout("--plugin-limit actions=VALUE");
+    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("action limit: ");
     let wrong = [&["--plugin-limit", "patience=1"][..], &RUN].concat();
-    env.run_job("run", &wrong).await.code(2).assert_stderr("no limit 'patience'");
+    env.run_job("run", &wrong).await.code(2).assert_stderr("unknown plugin limit 'patience'");
     env.shutdown().await;
 }
 
@@ -145,7 +148,7 @@ async fn dead_node_is_restarted_through_live_seed() {
 async fn impact_flag_cannot_lower_restart() {
     let env = TestEnv::new(1, 3, 1).await;
     for flags in [&["--impact", "none"][..], &["--impact", "none", "--strategy", "all"]] {
-        env.run_job("restart", flags).await.code(2).assert_stderr("whatever --impact says");
+        env.run_job("restart", flags).await.code(2).assert_stderr("--impact none is unsafe");
     }
     assert_eq!(env.sim.max_down("dc1"), 0);
     env.shutdown().await;
@@ -170,7 +173,9 @@ async fn keyspace_without_tolerance_is_reported() {
     spec.keyspaces.push(KeyspaceSpec::network_topology("lean", &[("dc1", 2)]));
     let env = TestEnv::from_spec(spec).await;
     let output = env.run_job("run", &["--command", "true"]).await.code(0);
-    output.assert_stdout("lean (RF 2 in dc1) bears no replica out at LOCAL_QUORUM");
+    output.assert_stdout(
+        "lean (RF 2 in dc1) tolerates no unavailable replica: some LOCAL_QUORUM requests",
+    );
     env.shutdown().await;
 }
 
@@ -195,7 +200,7 @@ async fn failed_drain_reopens_cql_port() {
     let first = env.sim.nodes()[0].address.to_string();
     let output = env.run_job("restart", &["--host", &first]).await.code(1);
     let output = output.assert_stdout("nodetool drain: exit status 2: error: no room");
-    assert!(!output.out.contains("shut out"), "{}", output.out);
+    assert!(!output.out.contains("unable to connect"), "{}", output.out);
     assert_eq!(drain_calls(&env, 0), ["disablebinary --force", "drain", "enablebinary"]);
     assert!(env.sim.serves_clients(0));
     assert_eq!(env.sim.max_down("dc1"), 0);
@@ -215,7 +220,7 @@ async fn failed_disablebinary_does_not_prevent_drain() {
     let output =
         env.run_job("restart", &["--host", &first]).await.code(0).assert_stdout("1 node done");
     output.assert_stdout(
-        "the drain closes clients' connections itself: nodetool disablebinary --force: exit",
+        "cannot close client connections before the drain: nodetool disablebinary --force: exit",
     );
     assert_eq!(drain_calls(&env, 0), ["disablebinary --force", "drain"]);
     assert!(env.sim.serves_clients(0));
@@ -228,8 +233,9 @@ async fn failed_stop_reports_node_as_drained() {
     let first = env.sim.nodes()[0].address.to_string();
     let words = ["--host", &first, "--service", "sh -c 'exit 5' {verb}"];
     let output = env.run_job("restart", &words).await.code(1);
-    output
-        .assert_stdout("Cassandra is drained on this node and serves nobody until it is restarted");
+    output.assert_stdout(
+        "Cassandra is drained on this node and serves no requests until it is restarted",
+    );
     assert!(!env.sim.serves_clients(0));
     // As that says: a restart, and the drained node is back.
     env.run_job("restart", &["--host", &first]).await.code(0).assert_stdout("1 node done");

@@ -14,7 +14,7 @@ async fn three_cql_nodes() -> TestEnv {
 async fn start_blocked_job(env: &TestEnv, flags: &[&str]) -> RunningCli {
     let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
     let mut job = RunningCli::new(env.spawn_job("run", &[&["--command", &waits], flags].concat()));
-    job.wait_for_line("started").await;
+    job.wait_for_line("work begun").await;
     let listen = |sim: &Sim| (1..3).all(|node| sim.cql_subscriptions(node) > 0);
     env.sim.wait_until(LONG, listen).await.unwrap();
     job
@@ -48,13 +48,13 @@ async fn killed_node_blocks_job_despite_up_reports() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(2, CqlSpec::default())).await;
     let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
     let mut job = RunningCli::new(env.spawn_job("run", &["--command", &waits]));
-    job.wait_for_line("started").await;
+    job.wait_for_line("work begun").await;
     for observer in 0..6 {
         env.sim.misreport(observer, 2, Some(true));
         env.sim.cql_fault(observer, (observer != 1).then_some(CqlPortFault::NoEvents));
     }
     env.sim.kill(2);
-    job.wait_for_line("lost its CQL connection and counts as out").await;
+    job.wait_for_line("lost its CQL connection and counts as unavailable").await;
     env.sim.push_event(1, CqlEvent::Up(2));
     release_command(&env);
     job.wait_for_line_with_all(&["needs 2 of 3", "lost its CQL connection"]).await;
@@ -70,7 +70,7 @@ async fn closed_cql_port_makes_a_suspect() {
             TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec { login, ..CqlSpec::default() })).await;
         let waits = format!("until [ -e {}/go ]; do sleep 0.1; done", env.home.path().display());
         let mut job = RunningCli::new(env.spawn_job("run", &["--command", &waits]));
-        job.wait_for_line("started").await;
+        job.wait_for_line("work begun").await;
         env.sim.wait_until(LONG, |sim| sim.cql_pings(2) >= 3).await.unwrap();
         env.sim.native_transport_off(2, true);
         job.wait_for_line_with_all(&[
@@ -91,7 +91,7 @@ async fn false_down_event_holds_until_next_round() {
     let env = three_cql_nodes().await;
     let mut job = start_blocked_job(&env, &[]).await;
     env.sim.push_event(1, CqlEvent::Down(2));
-    job.wait_for_line("was reported down by an event and counts as out").await;
+    job.wait_for_line("was reported down by a CQL event and counts as unavailable").await;
     release_command(&env);
     assert_completes(env, job).await;
 }
@@ -119,9 +119,9 @@ async fn frozen_heartbeat_holds_without_events() {
     let env = three_cql_nodes().await;
     let mut job = start_blocked_job(&env, &[]).await;
     env.sim.freeze_heartbeat(2, true);
-    job.wait_for_line("stands still and counts as out").await;
+    job.wait_for_line("stalled gossip heartbeat and counts as unavailable").await;
     release_command(&env);
-    job.wait_for_line_with_all(&["needs 2 of 3", "stands still"]).await;
+    job.wait_for_line_with_all(&["needs 2 of 3", "stalled gossip heartbeat"]).await;
     env.sim.freeze_heartbeat(2, false);
     assert_completes(env, job).await;
 }
@@ -154,7 +154,7 @@ async fn node_down_for_any_observer_is_not_confirmed() {
 async fn new_process_gate_detects_missing_restart() {
     let env = three_cql_nodes().await;
     let flags = ["--command", "true", "--gate", "new-process", "--via", "cql"];
-    RunningCli::new(env.spawn_job("run", &flags)).wait_for_line("the same process as before").await;
+    RunningCli::new(env.spawn_job("run", &flags)).wait_for_line("still the same process").await;
     env.shutdown().await;
 }
 
@@ -168,13 +168,13 @@ async fn busy_neighbour_blocks_start_via_cql_and_nodetool() {
         let gates = ["--gate=hints<3", "--gate=no-repair", "--gate=no-streams"];
         let flags = [&["--command", "true", "--via", via][..], &gates].concat();
         let mut job = RunningCli::new(env.spawn_job("run", &flags));
-        job.wait_for_line("of hints to deliver (hints<3)").await;
+        job.wait_for_line("hint files to deliver (hints<3)").await;
         env.sim.pending_hints(2, 1, 1);
-        job.wait_for_line("takes part in a repair").await;
+        job.wait_for_line("is taking part in a repair").await;
         env.sim.repairing(2, false);
         job.wait_for_line("has 1 stream (no-streams)").await;
         env.sim.streaming(2, None);
-        job.wait_for_line("started").await;
+        job.wait_for_line("work begun").await;
         env.shutdown().await;
     }
 }
@@ -185,7 +185,7 @@ async fn slow_node_is_not_confirmed() {
     let mut job = start_blocked_job(&env, &["--gate", "latency<500ms"]).await;
     env.sim.cql_fault(0, Some(CqlPortFault::Slow(Duration::from_millis(500))));
     release_command(&env);
-    job.wait_for_line("ms (latency<500ms)").await;
+    job.wait_for_line("ms to respond (latency<500ms)").await;
     env.sim.cql_fault(0, None);
     assert_completes(env, job).await;
 }
@@ -208,12 +208,12 @@ async fn impossible_gate_options_are_refused_upfront() {
     let slow = || Some(CqlPortFault::Slow(Duration::from_millis(5)));
     (0..3).for_each(|node| env.sim.cql_fault(node, slow()));
     for (flags, code, told) in [
-        ("--gate latency<1s --via nodetool", 3, "only CQL tells"),
-        ("--gate latency<5ms", 3, "ms already"),
+        ("--gate latency<1s --via nodetool", 3, "can only be measured over CQL"),
+        ("--gate latency<5ms", 3, "nodes already take"),
         ("--gate hints<5", 3, "before 4.1"),
-        ("--gate schema-agreed", 3, "disagree on the schema already"),
+        ("--gate schema-agreed", 3, "already disagree on the schema"),
         ("--no-gate serving", 2, "--force"),
-        ("--no-gate up --force", 2, "never back"),
+        ("--no-gate up --force", 2, "cannot be turned off"),
         ("--no-gate hints", 2, "streams, new-process"),
     ] {
         let flags: Vec<&str> = flags.split(' ').collect();
@@ -244,7 +244,7 @@ async fn death_while_journalling_start_requeues_it() {
     env.kill_node(2).await;
     journal.execute_batch("ROLLBACK").unwrap();
     // Where the machine is too slow for that, the start isn't decided, and the node waits as well.
-    job.wait_for_line(&format!("{} waits", env.sim.nodes()[1].address)).await;
+    job.wait_for_line(&format!("{} waiting", env.sim.nodes()[1].address)).await;
     env.shutdown().await;
 }
 
@@ -254,6 +254,6 @@ async fn slow_gauge_gets_enough_time() {
     let slow = r#"case "$*" in *netstats) sleep 14 ;; esac; exec nodetool "$@""#;
     let slow = write_script(&env.home.path().join("slow"), slow);
     let flags = ["--via", "nodetool", "--gate", "no-streams", "--nodetool", &slow];
-    RunningCli::new(env.spawn_job("restart", &flags)).wait_for_line("started").await;
+    RunningCli::new(env.spawn_job("restart", &flags)).wait_for_line("work begun").await;
     env.shutdown().await;
 }

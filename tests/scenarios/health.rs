@@ -8,7 +8,7 @@ use std::time::Duration;
 async fn distinguishes_each_port_state() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(2, CqlSpec::default())).await;
     let output = env.inspect("health", &["--max-latency", "5s"]).await.code(0);
-    output.assert_stdout("6 of 6 nodes well").assert_stdout("and 3 more");
+    output.assert_stdout("6 of 6 nodes healthy").assert_stdout("and 3 more");
     env.sim.pending_compactions(0, 7);
     env.sim.cql_fault(2, Some(CqlPortFault::Slow(Duration::from_millis(700))));
     env.sim.cql_fault(3, Some(CqlPortFault::Mute));
@@ -29,7 +29,7 @@ async fn distinguishes_each_port_state() {
 async fn health_and_doctor_report_concurrent_activity() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
     env.sim.repairing(1, true);
-    let repair = format!("a repair runs on {}\n", env.sim.nodes()[1].address);
+    let repair = format!("a repair is running on {}\n", env.sim.nodes()[1].address);
     env.inspect("doctor", &[]).await.assert_stdout(&repair);
     env.inspect("health", &["--via", "nodetool"]).await.code(0).assert_stdout(&repair);
     env.sim.native_transport_off(2, true);
@@ -51,7 +51,7 @@ async fn watch_outlives_its_seed() {
     let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
     let flags = ["--watch", "--interval", "1s", "--max-latency", "5s"];
     let mut watch = RunningCli::new(env.spawn_inspect("health", &flags));
-    watch.wait_for_line("3 of 3 nodes well").await;
+    watch.wait_for_line("3 of 3 nodes healthy").await;
     env.kill_node(0).await;
     watch.wait_for_line_with_all(&["DOWN", "0 of 2"]).await;
     send_signal(&watch.child, "INT");

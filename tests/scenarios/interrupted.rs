@@ -82,7 +82,7 @@ async fn modified_component_is_not_run() {
         "UPDATE record SET body = replace(body, '{digest}', '{other}') WHERE seq = 0"
     ));
     let output = job.env.run_cli(&["continue", &job.job]).await.code(3);
-    output.assert_stderr(&format!("components/{other}.wasm: it was changed"));
+    output.assert_stderr(&format!("components/{other}.wasm: the file was changed"));
     job.end().await;
 }
 
@@ -124,7 +124,7 @@ async fn diverging_replay_shows_both_requests() {
         .assert_stdout("call 1 was")
         .assert_stdout("sleep 0.07")
         .assert_stdout("sleep 0.05")
-        .assert_stdout("2 left");
+        .assert_stdout("2 not begun");
     job.end().await;
 }
 
@@ -135,7 +135,7 @@ async fn action_with_missing_files_is_not_restarted() {
     let home = job.env.sim.home(0);
     fs::rename(home.join(".quorate"), home.join("lost")).unwrap();
     let output = job.env.run_cli(&["continue", &job.job]).await.code(1);
-    output.assert_stdout("was there and is gone").assert_stdout("--retry-lost");
+    output.assert_stdout("has disappeared").assert_stdout("--retry-lost");
     job.end().await;
 }
 
@@ -153,7 +153,7 @@ async fn stopped_node_continues_despite_other_failed_preflight() {
     }
     fs::write(&kept, "").unwrap();
     let output = env.run_cli(&["continue", "nightly"]).await.code(4);
-    output.assert_stdout("can't take the job").assert_stdout("1 done, 2 left");
+    output.assert_stdout("failed the preflight checks").assert_stdout("1 done, 2 not begun");
     assert!(env.sim.is_live(0));
     fs::remove_file(&kept).unwrap();
     env.run_cli(&["continue", "nightly"]).await.code(0).assert_stdout("3 nodes done");

@@ -117,8 +117,8 @@ async fn password_flag_warns_and_continue_needs_it() {
     let words = ["--jmx-username", "ops", "--jmx-password", &password, "--stop-after", "1"];
     let output = env.run_job("restart", &words).await.code(4);
     let job = output.job_id();
-    output.assert_stderr("others on this machine see --jmx-password");
-    env.run_cli(&["continue", &job]).await.code(2).assert_stderr("nobody can be asked here");
+    output.assert_stderr("other local users can see --jmx-password");
+    env.run_cli(&["continue", &job]).await.code(2).assert_stderr("cannot ask for the JMX password");
     let again = ["continue", &job, "--jmx-password", &password];
     env.run_cli(&again).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(files_containing(env.home.path(), CORE), Vec::<PathBuf>::new());

@@ -39,7 +39,7 @@ impl BlockedJob {
         let words = env.job_args("run", &[flags, &run].concat());
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let mut lines = RunningCli::new(env.command(&words).spawn().unwrap());
-        lines.wait_for_line(" started").await;
+        lines.wait_for_line(" work begun").await;
         wait_for_file(&started).await;
         Self { lines, go }
     }
@@ -90,20 +90,20 @@ async fn job_pauses_and_resumes_from_another_terminal() {
     env.run_cli(&["pause", &job])
         .await
         .code(0)
-        .assert_stdout(&format!("until `quorate resume {job}`"));
+        .assert_stdout(&format!("Resume with `quorate resume {job}`"));
     env.run_cli(&["skip", &job, &last]).await.code(0).assert_stdout(&format!("--retry {last}"));
-    env.run_cli(&["skip", &job, "192.0.2.9"]).await.code(2).assert_stderr("isn't a node of job");
+    env.run_cli(&["skip", &job, "192.0.2.9"]).await.code(2).assert_stderr("is not a node of job");
     env.run_cli(&["set", &job]).await.code(2).assert_stderr("--max-concurrency");
     env.run_cli(&["set", &job, "-j", "2", "--max-failures", "1"]).await.code(0);
     held.release();
-    held.lines.wait_for_line(" ended").await;
+    held.lines.wait_for_line(" command finished").await;
     wait_for_state(&env, "paused").await;
     let waits = env.run_cli(&["explain", &job, &env.sim.nodes()[1].address.to_string()]).await;
     waits.code(0).assert_stdout("paused by operator@");
     assert_eq!(run_count(&env), 1);
     env.run_cli(&["resume", &job]).await.code(0);
     let output = held.lines.finish().await.code(0).assert_stdout("2 nodes done, 1 skipped");
-    assert!(output.out.contains("asked for `set --max-concurrency 2`"), "{}", output.out);
+    assert!(output.out.contains("requested `set --max-concurrency 2`"), "{}", output.out);
     assert_eq!(run_count(&env), 2);
     env.run_cli(&["resume", &job]).await.code(3).assert_stderr("the job is done");
     // One that was left out runs after all.
@@ -122,12 +122,18 @@ async fn instructions_to_idle_job_apply_on_continue() {
     send_signal(&held.lines.child, "KILL");
     wait_for_state(&env, "interrupted").await;
     let [first, second] = [0, 1].map(|node: usize| env.sim.nodes()[node].address.to_string());
-    env.run_cli(&["skip", &job, &second]).await.code(0).assert_stderr("nobody runs job");
-    env.run_cli(&["cancel", &job, "--kill"]).await.code(0).assert_stderr("nobody runs job");
+    env.run_cli(&["skip", &job, &second])
+        .await
+        .code(0)
+        .assert_stderr("is not running; the request takes effect");
+    env.run_cli(&["cancel", &job, "--kill"])
+        .await
+        .code(0)
+        .assert_stderr("is not running; the request takes effect");
     held.release();
     let output = env.run_cli(&["continue", &job]).await.code(1);
     output
-        .assert_stdout("asked for `cancel --kill`")
+        .assert_stdout("requested `cancel --kill`")
         .assert_stdout("--reopen")
         .assert_stdout(&format!("{first} failed"));
     assert_eq!(run_count(&env), 1);
@@ -147,7 +153,7 @@ async fn cancel_kill_reports_state_of_nodes() {
     lines.wait_for_line("stopping").await;
     let job = lines.job_id();
     let output = env.run_cli(&["cancel", &job, "--kill"]).await.code(0);
-    output.assert_stdout("ended in the middle of its command; Cassandra runs there");
+    output.assert_stdout("killed before it finished; Cassandra is running on the node");
     lines.finish().await.code(1).assert_stdout("cancelled by operator@");
     env.shutdown().await;
 }
@@ -166,7 +172,7 @@ async fn job_survives_hangup_without_rerun() {
     fs::remove_file(&variables).unwrap();
     send_signal(&held.lines.child, "HUP");
     let go = held.go.clone();
-    let output = held.lines.finish().await.code(0).assert_stdout("the terminal is gone");
+    let output = held.lines.finish().await.code(0).assert_stdout("terminal closed");
     let pid = SuccessorGuard::from_output(&output);
     assert!(is_running(&pid.0));
     let watch = RunningCli::new(env.command(&["watch", &job, "--plain"]).spawn().unwrap());
@@ -183,7 +189,12 @@ async fn job_survives_hangup_without_rerun() {
         assert!(timeout(TIMEOUT, unread.wait()).await.unwrap().unwrap().success(), "{words:?}");
     }
     fs::write(go, "").unwrap();
-    watch.finish().await.code(0).assert_stdout(" ended").assert_stdout("all 3 nodes done");
+    watch
+        .finish()
+        .await
+        .code(0)
+        .assert_stdout(" command finished")
+        .assert_stdout("all 3 nodes done");
     assert_eq!(logs.finish().await.code(0).out.matches(" | here").count(), 3);
     assert_eq!(run_count(&env), 3);
     let kept = crate::test_env::files_containing(&env.home.path().join(".quorate"), secret);
@@ -198,7 +209,10 @@ async fn detached_job_can_be_stopped() {
     let job = held.lines.job_id();
     let go = held.go.clone();
     let pid = SuccessorGuard::from_output(&held.lines.finish().await.code(0));
-    env.run_cli(&["stop", &job]).await.code(0).assert_stdout("ends once nothing runs any more");
+    env.run_cli(&["stop", &job])
+        .await
+        .code(0)
+        .assert_stdout("stops after its running nodes finish");
     fs::write(go, "").unwrap();
     wait_for_state(&env, "stopped").await;
     timeout(TIMEOUT, async {
@@ -242,15 +256,15 @@ async fn failed_handover_keeps_job_and_stops_starts() {
     fs::set_permissions(&kept, fs::Permissions::from_mode(0o777)).unwrap();
     let mut held = held;
     send_signal(&held.lines.child, "HUP");
-    held.lines.wait_for_line("starting no further node").await;
+    held.lines.wait_for_line("stopping after the running nodes finish").await;
     held.release();
     let output = held
         .lines
         .finish()
         .await
         .code(4)
-        .assert_stderr("stays here")
-        .assert_stderr("others may write to it");
+        .assert_stderr("cannot detach job")
+        .assert_stderr("other users can write to the directory");
     assert!(!output.out.contains("in the background"), "{}", output.out);
     assert_eq!(run_count(&env), 1);
     env.shutdown().await;
@@ -309,7 +323,7 @@ async fn watcher_sees_same_board_and_keys_work() {
     let watcher =
         CliOutput { code: 0, out: String::from_utf8_lossy(&shown).into(), err: String::new() };
     let board = last_board(&owner);
-    assert!(board.iter().any(|line| line.contains("3 done")), "{board:#?}");
+    assert!(board.iter().any(|line| line.ends_with("3 of 3 finished")), "{board:#?}");
     assert_eq!(last_board(&watcher), board);
     env.shutdown().await;
 }

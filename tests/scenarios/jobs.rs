@@ -62,10 +62,10 @@ async fn first_failure_stops_and_continue_runs_rest() {
     output
         .assert_stdout("failed after 0.")
         .assert_stdout("s: exit status 7: no such disk")
-        .assert_stdout("2 left")
+        .assert_stdout("2 not begun")
         .assert_stdout(&format!("continue {job}"));
     let words = ["continue", &job];
-    env.run_cli(&words).await.code(1).assert_stdout("2 done, 1 failed, 0 left");
+    env.run_cli(&words).await.code(1).assert_stdout("2 done, 1 failed, 0 not begun");
     let status = fs::read_to_string(env.output_path(&job, 0, "status")).unwrap();
     assert_eq!(status, "7\n");
     env.shutdown().await;
@@ -77,15 +77,19 @@ async fn retry_failed_reruns_failed_nodes() {
     let fixed = env.home.path().join("fixed");
     let text = format!("echo try $QUORATE_ACTION; test -e {}", fixed.display());
     let everybody = ["--max-failures", "1", "--command", &text];
-    let job =
-        env.run_job("run", &everybody).await.code(1).assert_stdout("2 failed, 1 left").job_id();
+    let job = env
+        .run_job("run", &everybody)
+        .await
+        .code(1)
+        .assert_stdout("2 failed, 1 not begun")
+        .job_id();
     env.run_cli(&["continue", &job, "--retry-failed"])
         .await
         .code(1)
-        .assert_stdout("failed, 1 left");
+        .assert_stdout("failed, 1 not begun");
     fs::write(&fixed, "").unwrap();
     let output = env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);
-    output.assert_stdout("started, attempt 3").assert_stdout("all 3 nodes done");
+    output.assert_stdout("work begun, attempt 3").assert_stdout("all 3 nodes done");
     let first = env.sim.nodes()[0].address;
     let tries: String = (1..=3).map(|n| format!("try {job}/{first}/main/{n}/1\n")).collect();
     assert_eq!(fs::read_to_string(env.output_path(&job, 0, "out")).unwrap(), tries);
@@ -107,16 +111,19 @@ async fn retry_lost_kills_old_action_first() {
     let output = env.run_job("run", &words).await.code(1).assert_stdout("--retry-lost");
     let job = output.job_id();
     let refused = env.run_cli(&["continue", &job, "--retry-failed"]).await.code(3);
-    refused.assert_stderr("it isn't known how the action").assert_stderr("--retry-lost");
+    refused.assert_stderr("is unknown; it may still be running").assert_stderr("--retry-lost");
     let actions = TestEnv::actions_dir(&env.sim.home(0), &job);
     let left = fs::read_dir(actions).unwrap().next().unwrap().unwrap().path();
     assert_eq!(fs::read_to_string(left.join("out")).unwrap(), "begun\n");
     let pid = fs::read_to_string(&pids).unwrap();
     assert!(is_running(pid.trim()), "it ended by itself");
-    env.run_cli(&["continue", &job, "--retry-lost"]).await.code(0).assert_stdout("runs no more");
+    env.run_cli(&["continue", &job, "--retry-lost"])
+        .await
+        .code(0)
+        .assert_stdout("is no longer running");
     assert!(!is_running(pid.trim()), "both ran at the same time");
     let nothing = env.run_cli(&["continue", &job, "--retry-lost"]).await.code(2);
-    nothing.assert_stderr("nothing of job").assert_stderr("was lost");
+    nothing.assert_stderr(&format!("job {job} has no node with an unknown result"));
     env.shutdown().await;
 }
 
@@ -125,8 +132,12 @@ async fn stop_after_leaves_nodes_that_continue_runs() {
     let env = TestEnv::new(1, 3, 1).await;
     let output = env.run_job("restart", &["--stop-after", "1"]).await.code(4);
     let job = output.job_id();
-    output.assert_stdout("1 done, 2 left");
-    env.run_cli(&["show", &job]).await.code(0).assert_stdout("stopped").assert_stdout("waiting");
+    output.assert_stdout("1 done, 2 not begun");
+    env.run_cli(&["show", &job])
+        .await
+        .code(0)
+        .assert_stdout("state    stopped")
+        .assert_stdout(" waiting\n");
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
     env.shutdown().await;
@@ -142,7 +153,9 @@ async fn interrupt_stops_starts_and_waits_for_running() {
     send_signal(&child, "INT");
     let output = wait_for_exit(child).await.code(4);
     let job = output.job_id();
-    output.assert_stdout("starting no further node").assert_stdout("1 done, 2 left");
+    output
+        .assert_stdout("stopping after the running nodes finish")
+        .assert_stdout("1 done, 2 not begun");
     assert_eq!(fs::read_to_string(env.output_path(&job, 0, "out")).unwrap(), "done\n");
     env.shutdown().await;
 }
@@ -165,8 +178,8 @@ async fn continue_reattaches_to_running_action() {
     fs::write(go, "").unwrap();
     let output = env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
     output
-        .assert_stderr(&format!("{first}: goes on where it was cut off, with `sh`"))
-        .assert_stderr("2 nodes not started yet");
+        .assert_stderr(&format!("{first}: continuing where it was interrupted, at `sh`"))
+        .assert_stderr("2 nodes not begun");
     let ran = fs::read_to_string(&marker).unwrap();
     assert_eq!(ran.lines().collect::<BTreeSet<_>>().len(), 3, "{ran}");
     assert_eq!(ran.lines().count(), 3, "a node ran it twice: {ran}");
@@ -182,14 +195,14 @@ async fn immediate_stop_names_interrupted_nodes() {
     let down = |sim: &quorate_sim::Sim| sim.max_down("dc1") == 1;
     env.sim.wait_until(std::time::Duration::from_secs(60), down).await.unwrap();
     send_signal(&lines.child, "INT");
-    lines.wait_for_line("starting no further node").await;
+    lines.wait_for_line("stopping after the running nodes finish").await;
     send_signal(&lines.child, "INT");
     let output = lines.finish().await.code(5);
     let (job, first) = (output.job_id(), env.sim.nodes()[0].address.to_string());
     output
-        .assert_stdout(&format!("{first} was left while"))
-        .assert_stdout(&format!("`quorate continue {job}` goes on there"));
-    env.run_cli(&["show", &job]).await.code(0).assert_stdout("left while");
+        .assert_stdout(&format!("{first} was interrupted ("))
+        .assert_stdout(&format!("); continue with `quorate continue {job}`"));
+    env.run_cli(&["show", &job]).await.code(0).assert_stdout(" interrupted (");
     env.sim.slow_start(0, None);
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
     assert_eq!(env.sim.quorum_losses(), [""; 0]);
@@ -214,7 +227,7 @@ async fn take_over_fences_suspended_process() {
     fs::write(go, "").unwrap();
     env.run_cli(&["continue", &job, "--take-over"]).await.code(0).assert_stdout("all 3 nodes done");
     send_signal(&child, "CONT");
-    wait_for_exit(child).await.code(5).assert_stderr("belongs to another process now");
+    wait_for_exit(child).await.code(5).assert_stderr("was taken over by another process");
     let ran = fs::read_to_string(&marker).unwrap();
     assert_eq!(ran.lines().count(), 3, "a node ran it twice: {ran}");
     for node in 0..3 {
@@ -231,7 +244,11 @@ async fn sigterm_waits_for_running_nodes() {
     let child = env.spawn_job("run", &["--command", &command]);
     wait_for_file(&marker).await;
     send_signal(&child, "TERM");
-    wait_for_exit(child).await.code(4).assert_stdout("told to end").assert_stdout("1 done, 2 left");
+    wait_for_exit(child)
+        .await
+        .code(4)
+        .assert_stdout("received SIGTERM")
+        .assert_stdout("1 done, 2 not begun");
     env.shutdown().await;
 }
 

@@ -11,13 +11,13 @@ fn lock_database(env: &TestEnv) -> Connection {
     other
 }
 
-const WAITS: &str = "nothing starts until the journal can be written: ";
+const WAITS: &str = "no new work begins until the journal can be written: ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn locked_database_is_waited_for() {
     let env = TestEnv::new(1, 3, 1).await;
     let mut lines = RunningCli::new(env.spawn_job("restart", &[]));
-    lines.wait_for_line(" confirmed").await;
+    lines.wait_for_line(" verified healthy").await;
     let other = lock_database(&env);
     lines.wait_for_line(WAITS).await;
     other.execute_batch("ROLLBACK").unwrap();
@@ -56,7 +56,7 @@ async fn concurrent_jobs_with_one_id_run_once() {
     let (won, lost) = if one.code == 0 { (one, two) } else { (two, one) };
     won.code(0).assert_stdout("all 3 nodes done");
     let lost = lost.code(3).assert_stderr("nothing was touched");
-    let known = ["there is a job weekly already", "job weekly is being run by process"];
+    let known = ["job weekly already exists", "job weekly is being run by process"];
     assert!(known.iter().any(|text| lost.err.contains(text)), "{}", lost.err);
     for node in 0..3 {
         assert_eq!(fs::read_to_string(env.output_path("weekly", node, "out")).unwrap(), "ran\n");
@@ -95,7 +95,7 @@ async fn stored_files_are_private_despite_umask() {
     let run = operator_command(env.home.path(), Path::new("/bin/sh"), &words).spawn().unwrap();
     // Before the last connection closes, there is a log beside the database.
     let mut lines = RunningCli::new(run);
-    lines.wait_for_line("started").await;
+    lines.wait_for_line("work begun").await;
     let mut found = Vec::new();
     open_to_others(&home, &mut found);
     lines.finish().await.code(0);

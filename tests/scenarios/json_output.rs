@@ -138,7 +138,8 @@ async fn stop_request_is_an_event() {
     let child = env.spawn_job("run", &["--output", "json", "--command", &command]);
     wait_for_file(&marker).await;
     send_signal(&child, "INT");
-    let output = wait_for_exit(child).await.code(4).assert_stderr("starting no further node");
+    let output =
+        wait_for_exit(child).await.code(4).assert_stderr("stopping after the running nodes finish");
     let told = events(&output);
     let asked = told.iter().find(|event| event["event"] == "asked-to-stop").unwrap();
     assert_eq!(asked["at_once"], false);

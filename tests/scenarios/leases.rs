@@ -58,10 +58,12 @@ async fn second_job_is_refused_and_names_holder() {
     let (job, touch) = (shared.job.clone(), ["--command", "touch ran"]);
     let output = shared.run_as_anna("run", &touch).await.code(3);
     let output = output.assert_stderr(&format!("job {job} (run) of operator@"));
-    output.assert_stderr("wait until it has ended").assert_stderr(&format!("--steal-lease {job} "));
+    output
+        .assert_stderr("wait until that job has ended")
+        .assert_stderr(&format!("--steal-lease {job}:"));
     let output =
         shared.run_as_anna("run", &[&touch[..], &["--steal-lease", "k3f9"]].concat()).await;
-    output.code(3).assert_stderr("it isn't job k3f9 that has it").assert_stderr(&job);
+    output.code(3).assert_stderr("job k3f9 does not have the cluster lock").assert_stderr(&job);
     assert!((0..3).all(|node| !shared.env.sim.home(node).join("ran").exists()));
     let config = shared.env.sim.ssh_config().display().to_string();
     let doctor = ["doctor", "--seed-host", &shared.env.sim.seed(), "-F", &config];
@@ -88,11 +90,11 @@ async fn job_with_stolen_lease_starts_no_node() {
     let words = shared.env.job_args("run", &["--command", "touch ran", "--steal-lease", &job]);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let mut thief = RunningCli::new(shared.spawn(&words));
-    shared.first.wait_for_line_with_all(&["no lease: stolen by anna@", "for job "]).await;
+    shared.first.wait_for_line_with_all(&["anna@", " took the cluster lock for job "]).await;
     shared.release();
     assert_eq!(shared.started_count(), 1);
     let SharedCluster { env, first, .. } = shared;
-    first.finish().await.code(4).assert_stdout("1 done, 2 left");
+    first.finish().await.code(4).assert_stdout("1 done, 2 not begun");
     thief.wait_for_line("all 3 nodes done").await;
     thief.finish().await.code(0);
     let began = fs::read_to_string(env.home.path().join("began")).unwrap();
@@ -114,16 +116,16 @@ async fn dead_process_lease_blocks_others_not_owner() {
     // What it began on its first node may go on there.
     let output = env.run_job("run", &["--command", "touch ran"]).await.code(3);
     output
-        .assert_stderr("in the middle of its command")
-        .assert_stderr(&format!("quorate continue {job} "));
+        .assert_stderr("its command may still be running")
+        .assert_stderr(&format!("`quorate continue {job}`"));
     assert!(!env.sim.home(1).join("ran").exists());
     env.run_cli(&["continue", &job, "--stop-after", "0"])
         .await
         .code(4)
-        .assert_stdout("1 done, 2 left");
+        .assert_stdout("1 done, 2 not begun");
     let held = ["--plain", "--command", "true", "--node-done-pause", "10m"];
     let mut between = RunningCli::new(env.spawn_job("run", &held));
-    between.wait_for_line(" confirmed").await;
+    between.wait_for_line(" verified healthy").await;
     between.child.kill().await.unwrap();
     env.run_job("run", &["--command", "touch ran"]).await.code(0);
     assert!((0..3).all(|node| env.sim.home(node).join("ran").exists()));
@@ -140,17 +142,17 @@ async fn lease_can_be_stolen_back() {
     let words = shared.env.job_args("run", &words);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let mut thief = RunningCli::new(shared.spawn(&words));
-    shared.first.wait_for_line_with_all(&["no lease: stolen by anna@", "for job "]).await;
+    shared.first.wait_for_line_with_all(&["anna@", " took the cluster lock for job "]).await;
     shared.release();
     let SharedCluster { env, first, .. } = shared;
-    first.finish().await.code(4).assert_stdout("1 done, 2 left");
+    first.finish().await.code(4).assert_stdout("1 done, 2 not begun");
     thief.wait_for_line(" job ").await;
     let annas = thief.job_id();
     let back = env.command(&["continue", &job, "--steal-lease", &annas]).spawn().unwrap();
-    thief.wait_for_line("no lease: stolen by operator@").await;
+    thief.wait_for_line_with_all(&["operator@", " took the cluster lock for job "]).await;
     // Within the half minute that it gave, or somewhat later.
     fs::write(go, "").unwrap();
-    thief.finish().await.code(4).assert_stdout(" left; go on with");
+    thief.finish().await.code(4).assert_stdout(" not begun; continue with");
     wait_for_exit(back).await.code(0).assert_stdout("all 3 nodes done");
     env.shutdown().await;
 }

@@ -62,7 +62,7 @@ async fn variable_overrides_flags() {
     said.assert_stderr("logged in");
     let said = run_with_variable(&stage, "info", &[]).await.code(0);
     let span = format!("job={} node={}", said.job_id(), stage.sim.nodes()[0].address);
-    said.assert_stderr(&span).assert_stderr("action ended");
+    said.assert_stderr(&span).assert_stderr("remote command ended");
     stage.shutdown().await;
 }
 
@@ -113,7 +113,7 @@ async fn trace_log_holds_no_secret() {
     run.args(stage.job_args("run", flags.as_flattened())).env("QUORATE_LOG", "trace");
     let said = wait_for_exit(run.spawn().unwrap()).await.code(0);
     let log: Vec<&str> = said.err.lines().filter(|line| level(line).is_some()).collect();
-    for event in ["method=Password", "quorate_cql", "quorate_nodetool", "action ended"] {
+    for event in ["method=Password", "quorate_cql", "quorate_nodetool", "remote command ended"] {
         assert!(log.iter().any(|line| line.contains(event)), "{event}: {}", said.err);
     }
     assert!(log.iter().all(|line| line.contains(" quorate_")), "{}", said.err);
@@ -155,7 +155,7 @@ async fn detached_job_logs_to_its_background_log() {
     timeout(Duration::from_secs(60), ended).await.unwrap();
     let job = stage.home.path().join(".quorate/jobs").join(said.job_id());
     let log = fs::read_to_string(job.join("background.log")).unwrap();
-    assert!(levels(&log) == ["INFO"] && log.contains("action ended"), "{log}");
+    assert!(levels(&log) == ["INFO"] && log.contains("remote command ended"), "{log}");
     stage.shutdown().await;
 }
 
@@ -172,6 +172,6 @@ async fn log_waits_until_the_board_closes() {
     let said = wait_for_exit(child).await.code(0);
     let (_, rest) = said.out.split_once("\u{1b}[?1049h").expect("no board");
     let (board, after) = rest.split_once("\u{1b}[?1049l").unwrap();
-    assert!(!board.contains("quorate_") && after.contains("action ended"), "{}", said.out);
+    assert!(!board.contains("quorate_") && after.contains("remote command ended"), "{}", said.out);
     stage.shutdown().await;
 }

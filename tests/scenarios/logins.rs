@@ -21,7 +21,7 @@ async fn password_is_not_stored_and_continue_needs_it() {
     env.run_cli(&["continue", &job])
         .await
         .code(3)
-        .assert_stderr("with a password, which isn't written down")
+        .assert_stderr("the job needs the SSH password again")
         .assert_stderr("--ssh-password-file");
     let output = env.run_cli(&["continue", &job, "--ssh-password-file", &file]).await.code(0);
     output.assert_stdout("all 2 nodes done");
@@ -40,7 +40,7 @@ async fn take_over_reads_piped_password_once() {
     let command = format!("while [ ! -f {} ]; do sleep 0.05; done", go.display());
     let words = ["--ssh-password-file", &file, "--impact", "none", "--command", &command];
     let mut lines = RunningCli::new(env.spawn_job("run", &words));
-    lines.wait_for_line(" started").await;
+    lines.wait_for_line(" work begun").await;
     let job = lines.job_id();
     suspend_process(&lines.child, env.home.path()).await;
     fs::write(go, "").unwrap();
@@ -62,12 +62,12 @@ async fn exposed_password_is_refused_or_warned_about() {
     let run = |flags: &[&'static str]| [flags, &["--impact", "none", "--command", "true"]].concat();
     let words = [&["--ssh-password-file", &file][..], &["--impact", "none", "--command", "true"]];
     let output = env.run_job("run", &words.concat()).await.code(3);
-    output.assert_stderr("its mode 644 lets others read it").assert_stderr("chmod 600");
+    output.assert_stderr("other users can read it (mode 644)").assert_stderr("chmod 600");
     let output = env.run_job("run", &run(&["--ask-ssh-password"])).await.code(3);
-    output.assert_stderr("nobody can be asked here");
+    output.assert_stderr("cannot ask for the SSH password");
     let output = env.run_job("run", &run(&["--ssh-password", PASSWORD])).await.code(0);
     assert!(!output.out.contains(PASSWORD) && !output.err.contains(PASSWORD));
-    output.assert_stderr("everybody on this machine can read it");
+    output.assert_stderr("other local users can see --ssh-password");
     env.shutdown().await;
 }
 

@@ -46,11 +46,11 @@ async fn moved_node_is_found_by_host_id() {
         case.run(&["par"], "192.0.2.1", &words).await.code(0).assert_stdout("all 3 nodes done");
     let job = output.job_id();
     output
-        .assert_stdout("a new map: 192.0.2.3 has the address 192.0.2.4 now")
-        .assert_stdout("192.0.2.3 is reached at 192.0.2.4 now: its host id was told there");
+        .assert_stdout("topology changed: 192.0.2.3 changed its address to 192.0.2.4")
+        .assert_stdout("192.0.2.3 is now reached at 192.0.2.4, found by its host id");
     case.run_cli(&["explain", &job, "192.0.2.4"]).await.code(0).assert_stdout("192.0.2.3 is done");
     case.run_cli(&["explain", &job, IDS[2]]).await.code(0).assert_stdout("192.0.2.3 is done");
-    case.run_cli(&["show", &job]).await.code(0).assert_stdout("done");
+    case.run_cli(&["show", &job]).await.code(0).assert_stdout("state    done");
 }
 
 #[tokio::test]
@@ -66,7 +66,7 @@ async fn new_owner_of_old_address_is_not_mistaken() {
     let output =
         case.run(&["par"], "192.0.2.1", &words).await.code(0).assert_stdout("all 3 nodes done");
     output.assert_stdout(&format!(
-        "192.0.2.3 is the node with the host id {other} now, not {}",
+        "192.0.2.3 is now another node: its host id is {other}, not {}",
         IDS[2]
     ));
 }
@@ -85,8 +85,8 @@ async fn swapped_addresses_are_not_confused() {
     let output =
         case.run(&["par"], "192.0.2.1", &words).await.code(0).assert_stdout("all 3 nodes done");
     output
-        .assert_stdout("192.0.2.2 is reached at 192.0.2.3 now")
-        .assert_stdout("192.0.2.3 is reached at 192.0.2.2 now");
+        .assert_stdout("192.0.2.2 is now reached at 192.0.2.3,")
+        .assert_stdout("192.0.2.3 is now reached at 192.0.2.2,");
     let expected = [("192.0.2.1", 0), ("192.0.2.2", 1), ("192.0.2.2", 2)];
     assert_eq!(seen(&case), expected.map(|(address, n)| format!("{address} {}", IDS[n])));
 }
@@ -105,7 +105,7 @@ async fn continue_finds_moved_node() {
             .await
             .code(0)
             .assert_stdout("all 3 nodes done");
-        output.assert_stdout("192.0.2.3 is reached at 192.0.2.7 now");
+        output.assert_stdout("192.0.2.3 is now reached at 192.0.2.7,");
         let expected = [("192.0.2.1", 0), ("192.0.2.2", 1), ("192.0.2.7", 2)];
         assert_eq!(seen(&case), expected.map(|(address, n)| format!("{address} {}", IDS[n])));
     }
@@ -124,7 +124,9 @@ async fn host_map_finds_all_moved_nodes() {
     case.write("map", &lines.concat());
     let map = case.path("map").display().to_string();
     let output = case.run_cli(&["continue", "--plain", &job, "--host-map", &map]).await.code(0);
-    output.assert_stdout("all 3 nodes done").assert_stdout("192.0.2.2 is reached at 192.0.2.6 now");
+    output
+        .assert_stdout("all 3 nodes done")
+        .assert_stdout("192.0.2.2 is now reached at 192.0.2.6,");
     let expected = [("192.0.2.1", 0), ("192.0.2.6", 1), ("192.0.2.7", 2)];
     assert_eq!(seen(&case), expected.map(|(address, n)| format!("{address} {}", IDS[n])));
     // A line that is of no node is refused, and so is one that names another node's host.
@@ -141,7 +143,7 @@ async fn host_map_finds_all_moved_nodes() {
     case.write("map", &format!("{} 192.0.2.20\n", IDS[1]));
     case.copy_answers("192.0.2.20", "192.0.2.1");
     let wrong = case.run_cli(&["continue", "--plain", &job, "--host-map", &map]).await.code(3);
-    wrong.assert_stderr(&format!("192.0.2.20 is the node with the host id {}", IDS[0]));
+    wrong.assert_stderr(&format!("192.0.2.20 is another node, with host id {}", IDS[0]));
 }
 
 #[tokio::test]
@@ -152,29 +154,27 @@ async fn unreachable_new_address_gives_host_map_hint() {
                   [ ! -d $FAKE_DIR/n3 ] || cp -r $FAKE_DIR/192.0.2.3 $FAKE_DIR/192.0.2.4";
     let words = ["--gate", "new-process", "--plain", "--command", change];
     let mut lines = RunningCli::new(case.par(&["par"], "192.0.2.1", &words).spawn().unwrap());
-    let told =
-        lines.wait_for_line("gossip showed it last at 192.0.2.4, and it couldn't be asked").await;
-    assert!(
-        told.contains(&format!("--host-map FILE, which has the line `{} HOST`", IDS[2])),
-        "{told}"
-    );
+    let told = lines
+        .wait_for_line("cannot confirm its host id at 192.0.2.4, its last address in gossip")
+        .await;
+    assert!(told.contains(&format!("--host-map FILE`, with the line `{} HOST`", IDS[2])), "{told}");
     let job = lines.job_id();
     case.run_cli(&["explain", &job, "192.0.2.3"])
         .await
         .code(0)
-        .assert_stdout("gossip showed it last at 192.0.2.4");
+        .assert_stdout("192.0.2.4, its last address in gossip");
     send_signal(&lines.child, "INT");
-    lines.wait_for_line("Ctrl-C again leaves at once").await;
+    lines.wait_for_line("Ctrl-C again exits now").await;
     send_signal(&lines.child, "INT");
     lines.finish().await;
     let refused = case.run_cli(&["continue", "--plain", &job]).await.code(3);
     refused
-        .assert_stderr("192.0.2.3 is at 192.0.2.4 now, as gossip shows it, and wasn't found")
+        .assert_stderr("192.0.2.3 is at 192.0.2.4 according to gossip, and was not found")
         .assert_stderr(&format!("{} HOST", IDS[2]));
     case.write("map", &format!("{} n3\n", IDS[2]));
     let map = case.path("map").display().to_string();
     let output = case.run_cli(&["continue", "--plain", &job, "--host-map", &map]).await.code(0);
-    output.assert_stdout("192.0.2.3 is reached at n3 now").assert_stdout("all 3 nodes done");
+    output.assert_stdout("192.0.2.3 is now reached at n3,").assert_stdout("all 3 nodes done");
 }
 
 #[tokio::test]
@@ -184,7 +184,7 @@ async fn interrupted_node_continues_while_another_is_missing() {
         "echo $NODE_HOST_ID >>$FAKE_DIR/began; while [ ! -f $FAKE_DIR/go ]; do sleep 0.05; done";
     let words = ["--plain", "--strategy", "one", "--impact", "none", "--command", command];
     let mut lines = RunningCli::new(case.par(&["par"], "192.0.2.1", &words).spawn().unwrap());
-    lines.wait_for_line(" started").await;
+    lines.wait_for_line(" work begun").await;
     let job = lines.job_id();
     wait_for_file(&case.path("began")).await;
     lines.child.kill().await.unwrap();
@@ -196,10 +196,10 @@ async fn interrupted_node_continues_while_another_is_missing() {
     case.run_cli(&["continue", "--plain", &job])
         .await
         .code(4)
-        .assert_stderr("no other node is started: 192.0.2.3 is at 192.0.2.7 now")
+        .assert_stderr("work begins on no other node: 192.0.2.3 is at 192.0.2.7 according to")
         .assert_stderr(&format!("{} HOST", IDS[2]))
-        .assert_stdout("only what was begun goes on")
-        .assert_stdout("1 done, 2 left");
+        .assert_stdout("only finishing the nodes already begun")
+        .assert_stdout("1 done, 2 not begun");
     case.write("map", &format!("{} n3\n", IDS[2]));
     let map = case.path("map").display().to_string();
     let output = case.run_cli(&["continue", "--plain", &job, "--host-map", &map]).await.code(0);
@@ -232,11 +232,11 @@ async fn continue_refuses_when_another_cluster_answers() {
             case.replace(&[&format!("192.0.2.{}/info.txt", place + 1)], id, &other);
         }
         let refused = case.run_cli(&["continue", "--plain", &job]).await.code(3);
-        refused
-            .assert_stderr("another cluster answers at 192.0.2.1, where a node of the job's was")
-            .assert_stderr(&format!("--host-map FILE with the line\n       {} HOST", IDS[0]));
+        refused.assert_stderr("a node of another cluster now answers at 192.0.2.1").assert_stderr(
+            &format!("--host-map FILE, and put this in the file:\n       {} HOST", IDS[0]),
+        );
         assert_eq!(seen(&case).len(), 1, "{:?}", seen(&case));
-        case.run_cli(&["show", &job]).await.code(0).assert_stdout("waiting");
+        case.run_cli(&["show", &job]).await.code(0).assert_stdout(" waiting\n");
     }
 }
 
@@ -251,8 +251,8 @@ async fn without_gossip_each_host_id_is_checked() {
     replace_host_id(&case, "192.0.2.3", IDS[2]);
     let output = case.run_cli(&["continue", "--plain", &job]).await.code(1);
     output
-        .assert_stderr("no node of the job tells where the nodes are by now")
-        .assert_stdout(&format!("192.0.2.3 is the node with the host id {OTHER}"));
+        .assert_stderr("cannot read the nodes' current addresses")
+        .assert_stdout(&format!("192.0.2.3 is another node, with host id {OTHER}"));
     let expected = [("192.0.2.1", 0), ("192.0.2.2", 1)];
     assert_eq!(seen(&case), expected.map(|(address, n)| format!("{address} {}", IDS[n])));
 }
@@ -267,9 +267,9 @@ async fn unlisted_nodes_address_is_not_trusted() {
     replace_host_id(&case, "192.0.2.3", IDS[2]);
     let output = case.run_cli(&["continue", "--plain", &job]).await.code(1);
     output
-        .assert_stderr("192.0.2.3 isn't shown by gossip any more, and wasn't found")
-        .assert_stdout("gossip showed it last at 192.0.2.3, and it couldn't be asked")
-        .assert_stdout(&format!("192.0.2.3 is the node with the host id {OTHER}"));
+        .assert_stderr("192.0.2.3 is no longer in gossip, and was not found")
+        .assert_stdout("cannot confirm its host id at 192.0.2.3, its last address in gossip")
+        .assert_stdout(&format!("192.0.2.3 is another node, with host id {OTHER}"));
     let expected = [("192.0.2.1", 0), ("192.0.2.2", 1)];
     assert_eq!(seen(&case), expected.map(|(address, n)| format!("{address} {}", IDS[n])));
 }
@@ -280,7 +280,7 @@ async fn node_back_at_old_address_is_found() {
     let job = job_left_after_first(&case, ["--impact", "none"]).await;
     move_nodes(&case, &[("192.0.2.3", "192.0.2.7")]);
     let words = ["continue", "--plain", "--stop-after", "1", &job];
-    case.run_cli(&words).await.code(4).assert_stdout("192.0.2.3 is reached at 192.0.2.7 now");
+    case.run_cli(&words).await.code(4).assert_stdout("192.0.2.3 is now reached at 192.0.2.7,");
     // It goes back, and another node gets the address that it had meanwhile.
     case.replace(&SHARED, "192.0.2.7", "192.0.2.3");
     for name in ["status", "info", "describecluster", "netstats", "ring"] {
@@ -295,7 +295,7 @@ async fn node_back_at_old_address_is_found() {
         .await
         .code(0)
         .assert_stdout("all 3 nodes done");
-    output.assert_stdout("192.0.2.3 is reached at 192.0.2.3 now");
+    output.assert_stdout("192.0.2.3 is now reached at 192.0.2.3,");
     let expected = [("192.0.2.1", 0), ("192.0.2.2", 1), ("192.0.2.3", 2)];
     assert_eq!(seen(&case), expected.map(|(address, n)| format!("{address} {}", IDS[n])));
 }
@@ -319,7 +319,9 @@ async fn dead_mapped_host_is_refused_for_live_node() {
         let map = case.path("map").display().to_string();
         let words = ["continue", "--plain", &job, "--host-map", &map];
         let refused = case.run_cli(&words).await.code(3);
-        refused.assert_stderr(text.trim_end()).assert_stderr(", and the node is shown as up");
+        refused
+            .assert_stderr(text.trim_end())
+            .assert_stderr(", although gossip shows the node as up");
         assert_eq!(seen(&case).len(), 1, "{:?}", seen(&case));
         // It goes down: a person knows where it will start.
         let status = case.read("status.txt");
@@ -327,6 +329,6 @@ async fn dead_mapped_host_is_refused_for_live_node() {
         case.replace(&["status.txt"], row, &row.replace("UN ", "DN "));
         case.write("192.0.2.7/info.txt", &answers);
         let output = case.run_cli(&words).await.code(0).assert_stdout("all 3 nodes done");
-        output.assert_stdout("192.0.2.3 is reached at n3 now");
+        output.assert_stdout("192.0.2.3 is now reached at n3,");
     }
 }

@@ -62,14 +62,14 @@ async fn down_node_with_stderr_banner_is_started() {
 async fn seed_with_banner_still_gives_reason_and_hint() {
     let case = FileCluster::new("jvm-banner-on-stderr");
     let output = case.run(&PLAN, DOWN, &["--command", "true"]).await.code(3);
-    output.assert_stderr(REFUSED).assert_stderr("Cassandra isn't running there");
+    output.assert_stderr(REFUSED).assert_stderr("check that Cassandra is running on the node");
 }
 
 /// The reason isn't known: the job waits, and says with what, and what to do.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unqueryable_node_is_held_with_output_and_hint() {
     for (text, output, hint) in [
-        ("Picked up JAVA_TOOL_OPTIONS: x\nwho knows\n", "who knows", "see what it says"),
+        ("Picked up JAVA_TOOL_OPTIONS: x\nwho knows\n", "who knows", "read nodetool's full error"),
         ("sudo: a password is required\n", "sudo: a password is required", "NOPASSWD"),
         ("Error: No such container: cassandra\n", "No such container", "docker ps"),
         // A wrapper that tries one port after the other: where the second answers, something runs
@@ -110,7 +110,7 @@ async fn stdout_ignores_jvm_noise_and_rejects_banners() {
     ] {
         let output =
             case.run_with_nodetool(&talking(name, text), &PLAN, FIRST, &command).await.code(0);
-        output.assert_stdout("Nothing was touched.");
+        output.assert_stdout("This is only a plan; nothing was touched.");
     }
     for (name, text) in [
         ("motd", "Picked up JAVA_TOOL_OPTIONS: x\nWelcome to db1!"),
@@ -122,8 +122,8 @@ async fn stdout_ignores_jvm_noise_and_rejects_banners() {
         let line = text.lines().last().unwrap();
         let line = if line.is_empty() { text.lines().next().unwrap() } else { line };
         output
-            .assert_stderr(&format!("the node prints `{line}` before the answer of nodetool"))
-            .assert_stderr("nothing but the answer may come on standard output");
+            .assert_stderr(&format!("unexpected line `{line}` before the output of nodetool"))
+            .assert_stderr("silence whatever prints this to standard output");
     }
 }
 
@@ -155,7 +155,9 @@ async fn nodetool_accepts_any_command_line() {
     let words = ["--jmx-username", "ops", "--command", "true"];
     let output =
         case.run_with_nodetool("sudo -u cassandra nodetool", &PLAN, FIRST, &words).await.code(2);
-    output.assert_stderr("hands over to another program").assert_stderr("--jmx-passwordfile PATH");
+    output
+        .assert_stderr("may run as another user or in a container")
+        .assert_stderr("--jmx-passwordfile PATH");
 }
 
 /// Covers SSH, a command's actions, the preflight and `doctor`, and again after `continue`.

@@ -38,7 +38,7 @@ async fn end_notice_reports_failure_and_hides_secret_url() {
     let url = format!("http://{host}/hook/sesame");
     let words = ["--notify", &tell, "--notify-url", &url, "--command", "exit 7"];
     let mut lines = RunningCli::new(env.spawn_job("run", &words));
-    lines.wait_for_line("1 failed, 1 left").await;
+    lines.wait_for_line("1 failed, 1 not begun").await;
     let job = lines.job_id();
     // The address never takes it: that isn't waited for if nobody wants to wait.
     assert_eq!(requests.recv().unwrap(), "POST /hook/sesame HTTP/1.1\r\n");
@@ -50,14 +50,15 @@ async fn end_notice_reports_failure_and_hides_secret_url() {
     // Once it says that it waits.
     let mut stderr = tokio::io::BufReader::new(lines.child.stderr.take().unwrap());
     let mut line = String::new();
-    while !line.contains("still being told") {
+    while !line.contains("for the last notifications to be delivered") {
         line.clear();
         assert!(stderr.read_line(&mut line).await.unwrap() > 0, "it didn't wait");
     }
     lines.child.stderr = Some(stderr.into_inner());
     send_signal(&lines.child, "INT");
     let output = lines.finish().await.code(1);
-    let output = output.assert_stderr("doesn't have 1 notice of job").assert_stderr("status 500");
+    let output =
+        output.assert_stderr("could not deliver 1 notification of job").assert_stderr("status 500");
     let notices = received_notices(&file);
     assert_eq!(notices.len(), 2, "{notices:?}");
     for part in ["\"event\":\"ended\"", "\"result\":\"failed\"", "\"cluster\":", &job] {
@@ -86,6 +87,8 @@ async fn hanging_notify_command_does_not_block_job() {
     lines.wait_for_line("all 2 nodes done").await;
     assert!(began.elapsed() < Duration::from_secs(25), "the job waited for it");
     let output = lines.finish().await.code(0);
-    output.assert_stderr("--notify `sleep …` doesn't have 1 notice");
+    output
+        .assert_stderr("could not deliver 1 notification")
+        .assert_stderr(" to --notify `sleep …`");
     env.shutdown().await;
 }

@@ -105,7 +105,7 @@ async fn full_local_disk_holds_job_without_loss() {
     assert_eq!(full.kind(), ErrorKind::StorageFull);
     drop(file);
     fs::write(go, "").unwrap();
-    lines.wait_for_line("nothing starts until the journal can be written: ").await;
+    lines.wait_for_line("no new work begins until the journal can be written: ").await;
     assert_eq!(run_count(&env), 1);
     fs::remove_file(filler).unwrap();
     lines.wait_for_line("the journal can be written again").await;
@@ -114,7 +114,7 @@ async fn full_local_disk_holds_job_without_loss() {
         .finish()
         .await
         .code(0)
-        .assert_stdout("can't be kept here")
+        .assert_stdout("cannot save the command's output on this machine")
         .assert_stdout("all 3 nodes done");
     assert_eq!(run_count(&env), 3);
     let expected: String = (1..=50_000).map(|n| format!("{n}\n")).collect();
@@ -161,7 +161,7 @@ async fn clock_jumps_do_not_affect_job() {
         let words = env.job_args("restart", &["--timeout", "10m"]);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let mut lines = RunningCli::new(with(env.command(&words)).spawn().unwrap());
-        lines.wait_for_line(" started").await;
+        lines.wait_for_line(" work begun").await;
         fs::write(&set, by).unwrap();
         // It is the clock that programs see from now on.
         let date = operator_command(env.home.path(), Path::new("date"), &["+%s"]);
@@ -172,7 +172,7 @@ async fn clock_jumps_do_not_affect_job() {
         let bin = env.sim.home(1).parent().unwrap().join("bin");
         write_script(&bin.join("date"), &format!("exec /bin/date -d \"$(({by})) seconds\" \"$@\""));
         let output = lines.finish().await.code(0).assert_stdout("all 3 nodes done");
-        for text in ["slept", "too old"] {
+        for text in ["was suspended", "too old"] {
             assert!(!output.out.contains(text), "{by}: {}", output.out);
         }
         assert_eq!(env.sim.quorum_losses(), [""; 0]);
@@ -236,8 +236,8 @@ async fn lost_agent_after_detach_holds_without_failing() {
     wait_for_text(&env.output_path(&job, 0, "out"), "over").await;
     env.sim.drop_connections(1);
     let log = file(&format!(".quorate/jobs/{job}/background.log"));
-    wait_for_text(&log, "the action goes on there; attaching again").await;
-    wait_for_text(&log, "still not attached").await;
+    wait_for_text(&log, "the command is still running there; reconnecting").await;
+    wait_for_text(&log, "still not connected").await;
     fs::write(file(&format!("go.{second}")), "").unwrap();
     fs::write(file(&format!("go.{third}")), "").unwrap();
     wait_for_text(&env.output_path(&job, 2, "out"), "over").await;

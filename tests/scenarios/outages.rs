@@ -32,7 +32,7 @@ async fn restart_beside_a_death(after: &str) -> (TestEnv, RunningCli) {
     let mut job = RunningCli::new(env.spawn_job("restart", &words));
     wait_for_file(&env.home.path().join("there")).await;
     env.sim.kill(1);
-    job.wait_for_line_with_all(&[&address(&env, 1), "counts as out"]).await;
+    job.wait_for_line_with_all(&[&address(&env, 1), "counts as unavailable"]).await;
     fs::write(env.home.path().join("go"), "").unwrap();
     (env, job)
 }
@@ -40,7 +40,7 @@ async fn restart_beside_a_death(after: &str) -> (TestEnv, RunningCli) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_serves_and_waits_while_a_neighbour_is_dead() {
     let (env, mut job) = restart_beside_a_death("disablebinary").await;
-    job.wait_for_line("to open the CQL port while held").await;
+    job.wait_for_line("to open the CQL port while blocked").await;
     assert!(env.sim.serves_clients(0) && env.sim.is_live(0));
     env.sim.start_node(1);
     job.finish().await.code(0).assert_stdout("to close the CQL port again");
@@ -76,7 +76,7 @@ async fn skipped_action_holds_the_job_of_another_operator() {
     second
         .wait_for_line_with_all(&[
             "needs 2 of 3",
-            &format!("{node} still runs an action of another job"),
+            &format!("{node} still runs a command of another job"),
         ])
         .await;
     assert!(!env.sim.home(1).join("ran").exists());
@@ -107,7 +107,7 @@ async fn copy_does_not_repeat_a_later_attempt() {
     wait_for_exit(spawn_in(there.path(), &["jobs", "import", &file])).await.code(0);
     let output = wait_for_exit(spawn_in(there.path(), &["continue", &job])).await;
     assert_eq!(runs(), 1);
-    output.code(1).assert_stdout("another copy of this job got there first");
+    output.code(1).assert_stdout("another copy of this job has already worked on this node");
     // One retry is enough, although the other copy has used its attempt number.
     wait_for_exit(spawn_in(there.path(), &["continue", &job, "--retry-failed"])).await.code(0);
     assert_eq!(runs(), 2);
@@ -136,7 +136,7 @@ async fn job_outside_its_window_blocks_no_other_job() {
     env.run_cli(&["stop", &after.job_id()]).await.code(0);
     after.finish().await.code(4);
     env.run_cli(&["set", &before.job_id(), "--any-time"]).await.code(0);
-    before.wait_for_line(&format!("no lease: job {}", other.job_id())).await;
+    before.wait_for_line(&format!("no cluster lock: job {}", other.job_id())).await;
     fs::write(env.home.path().join("go"), "").unwrap();
     other.finish().await.code(0);
     before.finish().await.code(0);

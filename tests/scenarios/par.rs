@@ -119,7 +119,7 @@ async fn node_that_never_restarted_is_not_confirmed() {
     // Asks for a reboot, and nothing comes of it.
     let words = ["--gate", "new-process", "--timeout", "3s", "echo reboot {}"];
     let output = par(&env, &words).await.code(1);
-    output.assert_stdout("not confirmed within").assert_stdout("2 left");
+    output.assert_stdout("not verified healthy within").assert_stdout("2 not begun");
     // Without the gate it is taken for done, and a person is told so before.
     let output = par(&env, &["echo reboot {}"]).await.code(0);
     output.assert_stdout("--gate new-process").assert_stdout("all 3 nodes done");
@@ -138,13 +138,13 @@ async fn failure_stops_job_and_continue_runs_locally() {
     let (child, directory) = spawn(&env, &["--command", &text]);
     let output = wait_for_exit(child).await.code(1);
     let job = output.job_id();
-    output.assert_stdout("exit status 7: no such instance").assert_stdout("2 left");
+    output.assert_stdout("exit status 7: no such instance").assert_stdout("2 not begun");
     assert_eq!(read(&env.output_path(&job, 0, "out")), format!("for {first}\n"));
     assert_eq!(read(&env.output_path(&job, 0, "err")), "no such instance\n");
     assert_eq!(read(&env.output_path(&job, 0, "status")), "7\n");
     env.run_cli(&["jobs"]).await.code(0).assert_stdout("par --command");
     // From another directory: it runs where the job began.
-    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("2 done, 1 failed, 0 left");
+    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("2 done, 1 failed, 0 not begun");
     for node in env.sim.nodes() {
         assert!(directory.join(format!("ran-{}", node.address)).exists());
     }
@@ -178,8 +178,8 @@ async fn timeout_kills_command_and_children() {
     wait_for_exit(child)
         .await
         .code(1)
-        .assert_stdout("not confirmed within 2.0s")
-        .assert_stdout("action 1 ended after its ");
+        .assert_stdout("not verified healthy within 2.0s")
+        .assert_stdout("` timed out after ");
     let pid = read(&directory.join("pid"));
     assert!(!pid.is_empty());
     let ends = async {
@@ -231,12 +231,12 @@ async fn local_nodetool_needs_no_login() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_command_line_is_refused_upfront() {
     let env = TestEnv::new(1, 1, 1).await;
-    par(&env, &["ssh {} 'oops"]).await.code(2).assert_stderr("a quote is opened and not closed");
+    par(&env, &["ssh {} 'oops"]).await.code(2).assert_stderr("unclosed quote");
     par(&env, &["true", "--command", "true"]).await.code(2).assert_stderr("cannot be used with");
     par(&env, &["ssh", "{}"]).await.code(2).assert_stderr("'{}'");
     par(&env, &[]).await.code(2).assert_stderr("nothing to run");
     let words = env.job_args("par", &["--", "true"]);
     let words: Vec<_> = ["plan"].into_iter().chain(words.iter().map(String::as_str)).collect();
-    env.run_cli(&words).await.code(0).assert_stdout("Nothing was touched.");
+    env.run_cli(&words).await.code(0).assert_stdout("This is only a plan; nothing was touched.");
     env.shutdown().await;
 }

@@ -28,9 +28,9 @@ async fn plan_shows_waves_and_touches_nothing() {
     let env = TestEnv::from_spec(spec(2, 3, 2)).await;
     let output = plan(&env, &["--dc-parallel"]).await.code(0);
     output
-        .assert_stdout("waves    3, 4 at most at a time; no order needs fewer than 3")
+        .assert_stdout("waves    3, up to 4 nodes at a time (best possible: 3)")
         .assert_stdout("LOCAL_QUORUM")
-        .assert_stdout("Nothing was touched.");
+        .assert_stdout("This is only a plan; nothing was touched.");
     assert!(env.sim.history().is_empty());
     env.run_cli(&["jobs"]).await.code(0).assert_stdout("there are no jobs yet");
     let json = plan(&env, &["--output", "json", "--strategy", "one"]).await.code(0);
@@ -48,11 +48,13 @@ async fn strict_refuses_keyspace_without_tolerance() {
     let env = TestEnv::from_spec(spec).await;
     let strict = env.run_job("run", &["--strict", "--command", "true"]).await.code(3);
     strict
-        .assert_stderr("--strict: lean (RF 2 in dc1) bears no replica out at LOCAL_QUORUM")
+        .assert_stderr(
+            "--strict: lean (RF 2 in dc1) tolerates no unavailable replica: some LOCAL_QUORUM",
+        )
         .assert_stderr("nothing was touched");
     let accepted = ["--strict", "--accept-outage", "lean", "--command", "true"];
     let output = env.run_job("run", &accepted).await.code(0);
-    assert!(!output.out.contains("bears no replica out"), "{}", output.out);
+    assert!(!output.out.contains("tolerates no unavailable"), "{}", output.out);
     let narrowed =
         ["--strict", "--keyspace", "lean", "--keep", "lean=LOCAL_ONE", "--command", "true"];
     env.run_job("run", &narrowed).await.code(0);
@@ -60,7 +62,7 @@ async fn strict_refuses_keyspace_without_tolerance() {
         (["--keep", "nope=ONE"], "there is no keyspace nope"),
         (["--keep", "system=ONE"], "LocalStrategy"),
         (["--accept-outage", "nope"], "there is no keyspace nope"),
-        (["--strategy", "nope"], "there is no strategy nope"),
+        (["--strategy", "nope"], "unknown strategy nope"),
         (["--strategy-arg", "first=x"], "takes no arguments"),
     ] {
         env.run_job("run", &[&wrong[..], &["--command", "true"]].concat())
@@ -71,14 +73,18 @@ async fn strict_refuses_keyspace_without_tolerance() {
     env.run_job("run", &["--keep", "TWO", "--command", "true"])
         .await
         .code(2)
-        .assert_stderr("a level is");
+        .assert_stderr("expected ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM");
     env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn topology_shows_nodes_ranges_and_svg() {
     let env = TestEnv::from_spec(spec(1, 3, 1)).await;
-    topology(&env, &[]).await.code(0).assert_stdout("SLACK").assert_stdout("LOCAL_QUORUM");
+    topology(&env, &[])
+        .await
+        .code(0)
+        .assert_stdout("FAILURES TOLERATED")
+        .assert_stdout("LOCAL_QUORUM");
     let json: Value =
         serde_json::from_str(&topology(&env, &["--output", "json"]).await.code(0).out).unwrap();
     assert_eq!(json["nodes"].as_array().unwrap().len(), 3);
@@ -100,8 +106,8 @@ async fn topology_shows_nodes_ranges_and_svg() {
     assert!(ranges.iter().all(|range| range["replicas"].as_array().unwrap().len() == 3));
     let svg = topology(&env, &["--output", "svg"]).await.code(0).out;
     assert!(svg.starts_with("<svg ") && svg.trim_end().ends_with("</svg>"));
-    topology(&env, &["--ranges", "nope"]).await.code(2).assert_stderr("there are: ");
-    topology(&env, &["--ranges", "system"]).await.code(2).assert_stderr("isn't placed by tokens");
+    topology(&env, &["--ranges", "nope"]).await.code(2).assert_stderr("keyspaces: ");
+    topology(&env, &["--ranges", "system"]).await.code(2).assert_stderr("has no token ranges");
     env.shutdown().await;
 }
 
@@ -148,14 +154,14 @@ async fn canary_pauses_and_continue_runs_rest() {
     let output = env.run_job("restart", &canary).await.code(4);
     let job = output.job_id();
     let output = output.assert_stdout("the strategy pauses after group 1");
-    assert_eq!(output.out.matches(" started\n").count(), 1, "{}", output.out);
+    assert_eq!(output.out.matches(" work begun\n").count(), 1, "{}", output.out);
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 6 nodes done");
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
     // What each node took is known now.
     let output = env.run_job("restart", &["--strategy", "longest-first"]).await.code(0);
     output.assert_stdout("all 6 nodes done");
     let output = env.run_job("restart", &["--strategy", "rack"]).await.code(0);
-    output.assert_stdout("the strategy's groups: 2, then 2, then 2 nodes");
+    output.assert_stdout("strategy groups: 2, then 2, then 2 nodes");
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
     env.shutdown().await;
 }

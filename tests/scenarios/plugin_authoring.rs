@@ -17,24 +17,26 @@ async fn command_is_tested_without_nodes() {
     let first = first
         .assert_stdout("on dc1-rack1-1, dc1-rack2-1, dc1-rack3-1")
         .assert_stdout("  nodetool drain\n")
-        .assert_stdout("  shell service cassandra stop, again where lost\n")
+        .assert_stdout("  shell service cassandra stop, retried if the result is unknown\n")
         .assert_stdout("  done: restarted");
     let second = plugin(&env, &["test", file]).await.code(0);
     assert_eq!(first.out, second.out, "it is the same text each time");
     plugin(&env, &["test", file, "--failing", "shell service cassandra start"])
         .await
         .code(1)
-        .assert_stdout("  shell service cassandra start, again where lost -> exit status 1\n")
+        .assert_stdout(
+            "  shell service cassandra start, retried if the result is unknown -> exit status 1\n",
+        )
         .assert_stdout("  failed, exit: ");
     plugin(&env, &["test", file, "--", "--service", "x"])
         .await
         .code(2)
-        .assert_stderr("--service 'x' lacks {verb}");
+        .assert_stderr("--service 'x' must contain {verb}");
     plugin(&env, &["test", file, "--failing", "df"])
         .await
         .code(2)
         .assert_stdout("  done: restarted")
-        .assert_stderr("no action begins with 'df'");
+        .assert_stderr("no remote command of the plugin begins with 'df'");
     let printed = env.home.path().join("service.txt");
     fs::write(&printed, "is there\n").unwrap();
     let printing = format!("shell service cassandra start={}", printed.display());
@@ -43,7 +45,7 @@ async fn command_is_tested_without_nodes() {
     plugin(&env, &["test", missing.to_str().unwrap()])
         .await
         .code(3)
-        .assert_stderr("`quorate plugin build` makes the component");
+        .assert_stderr("to build a plugin project, run `quorate plugin build`");
     assert_eq!(env.sim.commands_run(0), 0);
 }
 
@@ -74,11 +76,8 @@ async fn new_script_is_tested_wrapped_installed_and_run() {
         .assert_stdout("  script, DAYS=3")
         .assert_stdout("  | nodetool listsnapshots\n");
     let itself = plugin(&env, &["wrap", script, "-o", script]).await.code(2);
-    itself.assert_stderr("would take the place of its script");
-    plugin(&env, &["wrap", script, "-o", wrapped])
-        .await
-        .code(0)
-        .assert_stdout("the command tidy-up");
+    itself.assert_stderr("would overwrite the script");
+    plugin(&env, &["wrap", script, "-o", wrapped]).await.code(0).assert_stdout("(command tidy-up)");
     plugin(&env, &["add", wrapped, "--grant", "script"]).await.code(0);
     let words = env.job_args("tidy-up", &["-v"]);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -117,7 +116,7 @@ async fn procedure_is_tested_stage_by_stage() {
         .await
         .code(0)
         .assert_stdout("1. check  3 nodes, no impact\n")
-        .assert_stdout("2. repair  3 nodes, takes turns on replicas\n")
+        .assert_stdout("2. repair  3 nodes, one task per replica at a time\n")
         .assert_stdout("  nodetool repair -full -st ");
     env.shutdown().await;
 }

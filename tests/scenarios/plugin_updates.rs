@@ -70,17 +70,17 @@ async fn newly_forbidden_plugin_starts_no_further_node() {
     env.run_cli(&["continue", &job])
         .await
         .code(4)
-        .assert_stderr("no other node is started: execute calls itself run, which isn't among")
-        .assert_stdout("1 done, 2 left");
+        .assert_stderr("no other node will be processed: execute (original name: run) is not in")
+        .assert_stdout("1 done, 2 not begun");
     // Nor does it help to forget what `plugins.lock` says.
     plugin(&env, &["remove", "execute"]).await.code(0);
     env.run_cli(&["continue", &job]).await.code(3).assert_stderr("`plugins` in ");
     fs::write(&policy, "[cluster.\"*\"]\ncapabilities = []\n").unwrap();
-    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("isn't allowed");
+    env.run_cli(&["continue", &job]).await.code(3).assert_stderr("which is not allowed");
     assert_eq!(fs::read_to_string(&marker).unwrap(), "\n");
     fs::remove_file(&policy).unwrap();
     env.run_cli(&["continue", &job]).await.code(0).assert_stdout("all 3 nodes done");
-    plugin(&env, &["why", &job]).await.code(0).assert_stdout("granted it script, shell");
+    plugin(&env, &["why", &job]).await.code(0).assert_stdout(" UTC: script, shell");
     env.shutdown().await;
 }
 
@@ -92,8 +92,8 @@ async fn update_flags_grant_only_what_they_name() {
     plugin(&env, &["update", "--yes"])
         .await
         .code(3)
-        .assert_stdout("it runs sh, which it didn't")
-        .assert_stderr("it wants shell, which isn't granted");
+        .assert_stdout("it now runs sh")
+        .assert_stderr("capabilities that you did not grant: shell\n");
     plugin(&env, &["update", "--grant", "shell"]).await.code(0).assert_stdout("is installed");
 
     // Who signed it isn't forgotten where nothing changed, and missed where something did.
@@ -107,10 +107,10 @@ async fn update_flags_grant_only_what_they_name() {
     let policy = "require-signature = true\nallowed-signers = \"signers\"\n";
     fs::write(state_path(&env, "policy.toml"), policy).unwrap();
     keygen(&["-Y", "sign", "-n", "quorate-plugin", "-f", text(&key), text(&file)]);
-    plugin(&env, &["update"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["update"]).await.code(0).assert_stdout("is up to date");
     fs::remove_file(format!("{}.sig", text(&file))).unwrap();
     fs::write(state_path(&env, "policy.toml"), policy.replace("true", "false")).unwrap();
-    plugin(&env, &["update"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["update"]).await.code(0).assert_stdout("is up to date");
     fs::write(state_path(&env, "policy.toml"), policy).unwrap();
     plugin(&env, &["info", "execute"]).await.code(0).assert_stdout("signed by anna@example.com");
     fs::write(state_path(&env, "policy.toml"), policy.replace("true", "false")).unwrap();
@@ -119,8 +119,8 @@ async fn update_flags_grant_only_what_they_name() {
         plugin(&env, &["update", flag])
             .await
             .code(3)
-            .assert_stdout("anna@example.com signed the old one, and nobody who is known this one")
-            .assert_stderr("no flag agrees to what changed");
+            .assert_stdout("signed by anna@example.com, but this one has no known signer")
+            .assert_stderr("no flag can confirm these changes");
     }
     env.shutdown().await;
 }
@@ -140,12 +140,12 @@ async fn another_machine_gets_only_locked_component() {
     plugin(&env, &["update", "--yes"])
         .await
         .code(3)
-        .assert_stderr("a-rack stays as it is: No such file")
-        .assert_stderr("execute stays as it is: nobody is there to be asked")
-        .assert_stdout("which isn't on this machine");
+        .assert_stderr("a-rack was not updated: No such file")
+        .assert_stderr("execute was not updated: cannot ask for confirmation")
+        .assert_stdout("which is not on this machine");
     assert_eq!(fs::read_to_string(state_path(&env, "plugins.lock")).unwrap(), lock);
     fs::write(&file, before).unwrap();
-    plugin(&env, &["update", "--yes"]).await.code(3).assert_stdout("is as it was");
+    plugin(&env, &["update", "--yes"]).await.code(3).assert_stdout("is up to date");
     plugin(&env, &["info", "execute"]).await.code(0);
     fs::rename(&moved, &rack).unwrap();
     plugin(&env, &["update"]).await.code(0);
@@ -160,7 +160,7 @@ async fn name_conflicts_affect_only_the_plugin() {
     fs::write(&script, "#!/bin/sh\n# C* summary: Greets\necho hello\n").unwrap();
     fs::set_permissions(&script, Permissions::from_mode(0o755)).unwrap();
     let add = ["add", text(&file), "--as", "hello", "--grant", "shell,script"];
-    plugin(&env, &add).await.code(2).assert_stderr("hello is the name of the script");
+    plugin(&env, &add).await.code(2).assert_stderr("the name hello is already used by the script");
 
     // As if a newer quorate had a verb of that name.
     edit_lock_file(&env, "[plugin.execute]", "[plugin.plan]");
@@ -169,7 +169,7 @@ async fn name_conflicts_affect_only_the_plugin() {
     plugin(&env, &["list"])
         .await
         .code(0)
-        .assert_stderr("the plugin plan can't be used: quorate has a command of that name")
+        .assert_stderr("cannot use the plugin plan: quorate has a command with that name")
         .assert_stderr("--as ANOTHER");
     env.shutdown().await;
 }
@@ -180,7 +180,7 @@ async fn install_accepts_limits_and_respects_ulimit() {
     let file = component(&env, "rack");
     let add = ["add", text(&file), "--as", "racks", "--yes"];
     let with = |limit| [&add[..], &["--plugin-limit", limit]].concat();
-    plugin(&env, &with("cpu=1")).await.code(2).assert_stderr("there is no limit 'cpu'");
+    plugin(&env, &with("cpu=1")).await.code(2).assert_stderr("unknown plugin limit 'cpu'");
     plugin(&env, &with("request-bytes=1")).await.code(3).assert_stderr("request-bytes is 1 ");
     let words = [&["-c", "ulimit -t 100; exec \"$0\" plugin \"$@\"", QUORATE], &add[..]].concat();
     let output = wait_for_exit(env.command_as(Path::new("/bin/sh"), &words).spawn().unwrap()).await;
@@ -194,8 +194,8 @@ async fn input_before_prompt_is_ignored() {
     let file = component(&env, "restart");
     let line = format!("exec {QUORATE} plugin add '{}' --as bounce", text(&file));
     for (answer, code, told) in [
-        ("y", 3, "nobody agreed to it"),
-        ("no\r", 3, "nobody agreed to it"),
+        ("y", 3, "you did not confirm"),
+        ("no\r", 3, "you did not confirm"),
         ("y\r", 0, "bounce is installed"),
     ] {
         let mut child =

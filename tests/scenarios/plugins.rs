@@ -34,19 +34,19 @@ async fn plugin_is_described_granted_listed_and_removed() {
         .await
         .code(3)
         .assert_stdout("run nodetool on your nodes (nodetool), run commands on your nodes (shell)")
-        .assert_stdout("called bounce here; restart is its own name")
+        .assert_stdout("local name: bounce (original name: restart)")
         .assert_stdout("not signed")
-        .assert_stderr("type --grant nodetool,shell");
+        .assert_stderr("add --grant nodetool,shell");
     plugin(&env, &["add", file, "--as", "bounce", "--grant", "shell", "--yes"])
         .await
         .code(3)
-        .assert_stderr("it wants nodetool, which isn't granted");
-    plugin(&env, &["list"]).await.code(0).assert_stdout("no plugin is installed");
+        .assert_stderr("capabilities that you did not grant: nodetool\n");
+    plugin(&env, &["list"]).await.code(0).assert_stdout("no plugins are installed");
     for (name, taken) in [
-        ("restart", "comes with quorate"),
-        ("jobs", "a verb of quorate"),
-        ("plan", "a verb of quorate"),
-        ("../x", "can't be a name"),
+        ("restart", "already used by a built-in command"),
+        ("jobs", "already used by a built-in command"),
+        ("plan", "already used by a built-in command"),
+        ("../x", "invalid plugin name"),
     ] {
         let words = ["add", file, "--as", name, "--grant", "nodetool,shell"];
         plugin(&env, &words).await.code(2).assert_stderr(taken);
@@ -64,9 +64,9 @@ async fn plugin_is_described_granted_listed_and_removed() {
     let all: serde_json::Value = serde_json::from_str(&all).unwrap();
     assert_eq!(all["plugins"][0]["capabilities"], serde_json::json!(["nodetool", "shell"]));
     assert_eq!(all["plugins"][0]["own_name"], "restart");
-    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout("granted it nodetool, shell");
-    plugin(&env, &["info", file]).await.code(0).assert_stdout("takes its node down");
-    plugin(&env, &["update"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout(" UTC: nodetool, shell");
+    plugin(&env, &["info", file]).await.code(0).assert_stdout("takes the node down");
+    plugin(&env, &["update"]).await.code(0).assert_stdout("is up to date");
 
     let lock = env.home.path().join(".quorate/plugins.lock");
     let kept = fs::read_to_string(&lock).unwrap();
@@ -76,8 +76,11 @@ async fn plugin_is_described_granted_listed_and_removed() {
     plugin(&env, &["remove", "bounce"])
         .await
         .code(0)
-        .assert_stdout("jobs that began with it go on");
-    plugin(&env, &["remove", "bounce"]).await.code(3).assert_stderr("no plugin bounce");
+        .assert_stdout("existing jobs keep their own copy");
+    plugin(&env, &["remove", "bounce"])
+        .await
+        .code(3)
+        .assert_stderr("the plugin bounce is not installed");
     env.shutdown().await;
 }
 
@@ -92,7 +95,7 @@ async fn why_lists_actions_with_capabilities() {
     plugin(&env, &["why", &job])
         .await
         .code(0)
-        .assert_stdout("it comes with quorate")
+        .assert_stdout("built-in command: needs no grant")
         .assert_stdout(r"shell     echo 'a b' $'\n\x1b[8m'  on ");
     let all = plugin(&env, &["why", &job, "--output", "json"]).await.code(0).out;
     let all: serde_json::Value = serde_json::from_str(&all).unwrap();
@@ -117,7 +120,7 @@ async fn installed_command_obeys_policy_and_outlives_removal() {
     env.run_job("execute", &words)
         .await
         .code(3)
-        .assert_stderr("execute wants script, which isn't allowed")
+        .assert_stderr("execute needs the capability script, which is not allowed")
         .assert_stderr("`cluster.\"*\".capabilities` in ");
     fs::write(&policy, "capabilites = []\n").unwrap();
     env.run_job("execute", &words).await.code(3).assert_stderr("policy.toml:1");
@@ -126,10 +129,10 @@ async fn installed_command_obeys_policy_and_outlives_removal() {
     fs::remove_file(&policy).unwrap();
 
     let job = env.run_job("execute", &words).await.code(4).job_id();
-    plugin(&env, &["why", &job]).await.code(0).assert_stdout("granted it script, shell");
+    plugin(&env, &["why", &job]).await.code(0).assert_stdout(" UTC: script, shell");
     plugin(&env, &["remove", "execute"]).await.code(0);
     env.run_cli(&["continue", &job]).await.code(0);
-    plugin(&env, &["why", &job]).await.code(0).assert_stdout("granted it script, shell");
+    plugin(&env, &["why", &job]).await.code(0).assert_stdout(" UTC: script, shell");
     env.run_job("execute", &words).await.code(2).assert_stderr("execute");
     env.shutdown().await;
 }
@@ -164,7 +167,7 @@ async fn oci_layout_directory_works_as_source() {
     fs::write(layout.join("index.json"), index.to_string()).unwrap();
     fs::write(layout.join("oci-layout"), r#"{"imageLayoutVersion": "1.0.0"}"#).unwrap();
     plugin(&env, &["add", text(&layout), "--as", "racks", "--yes"]).await.code(0);
-    plugin(&env, &["update", "racks"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["update", "racks"]).await.code(0).assert_stdout("is up to date");
     plugin(&env, &["add", "oci:???"]).await.code(3).assert_stderr("oci:???");
     env.shutdown().await;
 }
@@ -177,12 +180,15 @@ async fn non_components_are_refused_with_reason() {
     fs::write(&module, b"\0asm\x01\0\0\0").unwrap();
     plugin(&env, &["add", text(&module)]).await.code(3).assert_stderr("a core module");
     fs::write(&module, "hello").unwrap();
-    plugin(&env, &["add", text(&module)]).await.code(3).assert_stderr("no WebAssembly component");
+    plugin(&env, &["add", text(&module)])
+        .await
+        .code(3)
+        .assert_stderr("not a WebAssembly component");
     plugin(&env, &["add", "/nowhere.wasm"]).await.code(3).assert_stderr("/nowhere.wasm");
     let pipe = home.join("pipe.wasm");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    plugin(&env, &["add", text(&pipe)]).await.code(3).assert_stderr("isn't a regular file");
-    plugin(&env, &["add", text(home)]).await.code(3).assert_stderr("several components");
+    plugin(&env, &["add", text(&pipe)]).await.code(3).assert_stderr("not a regular file");
+    plugin(&env, &["add", text(home)]).await.code(3).assert_stderr("more than one .wasm file");
     env.shutdown().await;
 }
 
@@ -207,7 +213,7 @@ async fn policy_and_signature_are_checked_before_install() {
     plugin(&env, &add)
         .await
         .code(3)
-        .assert_stderr("it isn't signed")
+        .assert_stderr("it is not signed")
         .assert_stderr("require-signature");
     keygen(&["-Y", "sign", "-n", "quorate-plugin", "-f", text(&key), file]);
     plugin(&env, &add).await.code(0).assert_stdout("signed by anna@example.com (SHA256:");
@@ -215,7 +221,11 @@ async fn policy_and_signature_are_checked_before_install() {
 
     // Whoever isn't trusted any more isn't for what is installed either.
     fs::write(home.join("signers"), "# nobody\n").unwrap();
-    plugin(&env, &["info", "racks"]).await.code(3).assert_stderr("has no key SHA256:");
+    plugin(&env, &["info", "racks"])
+        .await
+        .code(3)
+        .assert_stderr("the key SHA256:")
+        .assert_stderr(" is not listed in ");
     fs::set_permissions(&policy, fs::Permissions::from_mode(0o666)).unwrap();
     plugin(&env, &["info", "racks"]).await.code(3).assert_stderr("chmod go-w");
     fs::remove_file(&policy).unwrap();
@@ -229,7 +239,7 @@ async fn policy_and_signature_are_checked_before_install() {
         .await
         .code(3)
         .assert_stderr("was changed after it was installed");
-    plugin(&env, &["update", "racks"]).await.code(0).assert_stdout("is as it was");
+    plugin(&env, &["update", "racks"]).await.code(0).assert_stdout("is up to date");
     plugin(&env, &["info", "racks"]).await.code(0);
     env.shutdown().await;
 }

@@ -50,7 +50,7 @@ async fn reboots_machines_in_turn_whatever_their_behaviour() {
     );
     let output = env.run_job("reboot", &[]).await.code(0).assert_stdout("all 3 nodes done");
     output
-        .assert_stdout("told to reboot, waiting until it goes down")
+        .assert_stdout("reboot requested, waiting for the node to go down")
         .assert_stdout("waiting until /var/lib/cassandra is mounted")
         .assert_stdout("rebooted, back after ");
     assert_all_rebooted_once(env).await;
@@ -65,13 +65,16 @@ async fn lost_machine_blocks_only_its_neighbours() {
     let job = output.job_id();
     output
         .assert_stdout("down for its reboot, waiting until it is back")
-        .assert_stdout("3 done, 1 failed, 2 left");
+        .assert_stdout("3 done, 1 failed, 2 not begun");
     let [lost, held] = [0, 1].map(|node| env.sim.nodes()[node].address.to_string());
     let explained = env.run_cli(&["explain", &job, &held]).await.code(0);
-    explained.assert_stdout("held by nodes that didn't come back");
+    explained.assert_stdout("blocked by nodes that did not come back");
     let explained = env.run_cli(&["explain", &job, &lost]).await.code(0);
     let away = "(down for its reboot, waiting until it is back)";
-    explained.assert_stdout("is failed").assert_stdout(away).assert_stdout("it is still out");
+    explained
+        .assert_stdout(&format!("{lost} failed"))
+        .assert_stdout(away)
+        .assert_stdout("still unavailable");
     env.run_cli(&["show", &job]).await.code(0).assert_stdout(away);
     assert_eq!((reboots(&env.sim, 1), reboots(&env.sim, 2)), (0, 0));
     assert_eq!(env.sim.quorum_losses(), [""; 0]);
@@ -87,17 +90,17 @@ async fn node_returning_without_data_blocks_the_rest() {
     .await;
     let mut lines = RunningCli::new(env.spawn_job("reboot", &[]));
     lines
-        .wait_for_line_with_all(&["it came back as another node", "was its data directory empty"])
+        .wait_for_line_with_all(&["it came back with host id", "if its data directory was empty"])
         .await;
     let job = lines.job_id();
     let address = env.sim.nodes()[0].address.to_string();
     env.run_cli(&["explain", &job, &address])
         .await
         .code(0)
-        .assert_stdout("it came back as another node");
+        .assert_stdout("it came back with host id");
     let held = env.sim.nodes()[1].address.to_string();
     let held = env.run_cli(&["explain", &job, &held]).await.code(0);
-    held.assert_stdout(&format!("{address} is running"));
+    held.assert_stdout(&format!("{address} is in progress"));
     assert_eq!((reboots(&env.sim, 1), reboots(&env.sim, 2)), (0, 0));
     // Somebody mounts its data, and starts it again.
     env.sim.mount_data(0);
@@ -117,7 +120,7 @@ async fn second_reboot_is_also_awaited() {
     env.sim.wait_until(LIMIT, starts).await.unwrap();
     env.sim.reboot(0);
     let output = RunningCli::new(child).finish().await;
-    output.code(4).assert_stdout("1 done, 2 left");
+    output.code(4).assert_stdout("1 done, 2 not begun");
     assert_eq!(reboots(&env.sim, 0), 2);
     assert!(env.sim.serves_clients(0));
     env.shutdown().await;
@@ -148,12 +151,12 @@ async fn missing_reboot_command_leaves_cassandra_alone() {
     let output =
         env.run_job("reboot", &["--reboot-command", "/sbin/no-such-thing now"]).await.code(1);
     output
-        .assert_stdout("/sbin/no-such-thing isn't there")
-        .assert_stdout("--reboot-command names another command");
+        .assert_stdout("/sbin/no-such-thing not found")
+        .assert_stdout("set another command with --reboot-command");
     let touched = env.sim.history().iter().any(|(_, _, what)| *what == Launched);
     assert!(!touched && env.sim.max_down("dc1") == 0);
     let output = env.run_job("reboot", &["--reboot-command", "''"]).await.code(2);
-    output.assert_stderr("it names no program");
+    output.assert_stderr("the command is empty");
     env.shutdown().await;
 }
 
@@ -163,7 +166,7 @@ async fn own_machine_is_restarted_but_not_rebooted() {
     env.sim.share_local_boot_id(1);
     let output = env.run_job("reboot", &[]).await.code(3);
     output
-        .assert_stderr("1 of 3 nodes can't take the job")
+        .assert_stderr("1 of 3 nodes failed the preflight checks")
         .assert_stderr("is the machine that quorate runs on");
     assert_eq!([0, 1, 2].map(|node| reboots(&env.sim, node)), [0; 3]);
     env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");

@@ -58,7 +58,7 @@ async fn continue_waits_for_orphaned_repair() {
     };
     signal_process(&env.sim.processes().into_iter().find(is_nodetool).unwrap().to_string(), "KILL");
     let mut second = RunningCli::new(env.command(&["continue", &first.job_id()]).spawn().unwrap());
-    second.wait_for_line("waiting until Cassandra's repair is over").await;
+    second.wait_for_line("waiting for Cassandra to finish the repair").await;
     let coordinator = env.sim.repairs()[0].coordinator;
     let looks = env.sim.calls_of(coordinator, "tpstats").len();
     env.wait_until(|sim| sim.calls_of(coordinator, "tpstats").len() > looks + 2).await;
@@ -119,7 +119,7 @@ async fn hung_repair_blocks_only_segments_on_its_replicas() {
     job.wait_for_line(" job ").await;
     env.wait_until(|sim| sim.held_calls() > 0).await;
     // The other segments begin only after the timeout.
-    job.wait_for_line("waiting until Cassandra's repair is over").await;
+    job.wait_for_line("waiting for Cassandra to finish the repair").await;
     env.sim.hold_only_repairs_of(env.sim.repairs()[0].coordinator);
     job.wait_for_line("waiting up to --hung-after: another repair runs on").await;
     env.wait_until(|sim| finished(sim) == 4).await;
@@ -140,7 +140,7 @@ async fn unmeasurable_node_blocks_only_segments_on_its_neighbours() {
         nodes[1..8].iter().map(|node| format!(" --host {}", node.address)).collect();
     let flags = format!("{SHOP} --via nodetool --max-wait 300ms{hosts}");
     let mut job = RunningCli::new(env.spawn_on_seed("repair", &split_args(&flags)));
-    job.wait_for_line_with_all(&["waiting up to --hung-after", "which cannot be asked"]).await;
+    job.wait_for_line_with_all(&["waiting up to --hung-after", "which is not responding"]).await;
     env.wait_until(|sim| finished(sim) == 2).await;
     env.sim.break_nodetool(8, None).unwrap();
     job.finish().await.code(0);
@@ -197,7 +197,7 @@ async fn two_jobs(seed: u64) {
         robbed.child.kill().await.unwrap();
     }
     let mut thief = RunningCli::new(anna(&["continue", &hers, "--steal-lease", &his]));
-    thief.wait_for_line_with_all(&["waits: ", "repair"]).await;
+    thief.wait_for_line_with_all(&["waiting: ", "repair"]).await;
     advance(1 + draw("third") % 2).await;
     thief.child.kill().await.unwrap();
     let thief = RunningCli::new(anna(&["continue", &hers]));

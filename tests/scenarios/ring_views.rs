@@ -19,11 +19,11 @@ async fn plan_is_refused_if_views_differ() {
     let output = plan(&case, "192.0.2.1").await.code(3);
     assert_eq!(output.out, "");
     output
-        .assert_stderr("no plan can be drawn while nodes show different rings")
+        .assert_stderr("cannot make a plan: the nodes disagree about the ring")
         .assert_stderr(told)
-        .assert_stderr("gossip isn't complete on 192.0.2.1: wait a minute")
+        .assert_stderr("gossip is incomplete on 192.0.2.1: wait a minute")
         .assert_stderr("`nodetool disablegossip` and `nodetool enablegossip` on 192.0.2.2")
-        .assert_stderr("--seed-host with another node")
+        .assert_stderr("from another node, pass it as --seed-host")
         .assert_stderr("nothing was touched");
     // Nor from one of those that know better.
     let output = plan(&case, "192.0.2.3").await.code(3);
@@ -66,7 +66,7 @@ async fn detects_seed_missing_rack_or_node() {
     }
     let output = plan(&case, "192.0.2.1").await.code(3);
     output.assert_stderr(
-        "192.0.2.1 shows 192.0.2.2 not at all, 192.0.2.3 shows it in rack 1a of us-east",
+        "192.0.2.1 shows 192.0.2.2 as absent, 192.0.2.3 shows it in rack 1a of us-east",
     );
 }
 
@@ -103,8 +103,8 @@ async fn warns_of_unknown_location_and_unguarded_nodes() {
         }
     }
     let output = plan(&case, "192.0.2.1").await.code(0);
-    output.assert_stdout("warning  192.0.2.2 is shown in rack UNKNOWN-RACK of UNKNOWN-DC, as a snitch calls the place")
-        .assert_stdout("warning  no keyspace is replicated to UNKNOWN-DC: nothing keeps its nodes (192.0.2.2) from going");
+    output.assert_stdout("warning  192.0.2.2 is shown in rack UNKNOWN-RACK of UNKNOWN-DC, the snitch's default")
+        .assert_stdout("warning  no keyspace is replicated to UNKNOWN-DC: the quorum check does not limit how many of its nodes (192.0.2.2)");
 }
 
 #[tokio::test]
@@ -114,7 +114,7 @@ async fn missing_second_view_is_only_a_warning() {
     let output = plan(&case, "192.0.2.3").await.code(0);
     output
         .assert_stdout("waves    4,")
-        .assert_stdout("was compared with no other: 192.0.2.1 was asked in vain")
+        .assert_stdout("and not cross-checked: cannot query 192.0.2.1")
         .assert_stdout("No route to host");
 }
 
@@ -137,11 +137,11 @@ async fn differing_views_hold_job_and_name_observers() {
     let case = FileCluster::new(CASE);
     let mut job = case.par(&["par"], "192.0.2.1", &["--plain", "--dc-parallel", "true"]);
     let mut lines = RunningCli::new(job.spawn().unwrap());
-    let told = lines.wait_for_line("views differ: ").await;
+    let told = lines.wait_for_line("nodes disagree about the ring: ").await;
     let most = "192.0.2.2, 192.0.2.3 and 192.0.2.4 show 192.0.2.2 in rack 1a of us-east";
     assert!(told.contains(most), "{told}");
     assert!(told.contains("192.0.2.1 shows it in rack UNKNOWN_RACK of UNKNOWN_DC"), "{told}");
-    assert!(told.contains("gossip isn't complete on 192.0.2.1"), "{told}");
+    assert!(told.contains("gossip is incomplete on 192.0.2.1"), "{told}");
     lines.child.kill().await.unwrap();
 }
 
@@ -165,7 +165,9 @@ async fn topology_and_doctor_query_second_node() {
     let nodes = env.sim.nodes();
     let (first, second) = (nodes[0].address, nodes[1].address);
     let look = ["--seed-host", &seed, "-F", &config, "--nodetool", &nodetool];
-    let differs = format!("views differ: {first} shows {second} in rack UNKNOWN_RACK of dc1");
+    let differs = format!(
+        "nodes disagree about the ring: {first} shows {second} in rack UNKNOWN_RACK of dc1"
+    );
     let unknown = format!("{second} is shown in rack UNKNOWN_RACK of dc1");
     let output = env.run_cli(&[&["topology"][..], &look].concat()).await.code(0);
     output.assert_stdout(&differs).assert_stdout(&unknown);

@@ -40,7 +40,7 @@ async fn control_restart_of_all_loses_quorum() {
     env.run_job("restart", &["--strategy", "all"]).await.code(2).assert_stderr("add --force");
     assert_eq!(env.sim.max_down("dc1"), 0);
     let output = env.run_job("restart", &["--strategy", "all", "--force"]).await.code(0);
-    output.assert_stdout("warning: strategy all");
+    output.assert_stdout("warning: --strategy all");
     assert_eq!(env.sim.max_down("dc1"), 3);
     assert!(!env.sim.quorum_losses().is_empty(), "the judge must be able to see a loss");
     env.shutdown().await;
@@ -76,6 +76,6 @@ async fn named_hosts_are_the_only_targets() {
     }
     let stranger =
         ["run", "--host", &host, "--host", "127.99.99.99", "-F", &config, "--command", "true"];
-    env.run_cli(&stranger).await.code(3).assert_stderr("127.99.99.99 is no node of");
+    env.run_cli(&stranger).await.code(3).assert_stderr("127.99.99.99 is not a node of");
     env.shutdown().await;
 }

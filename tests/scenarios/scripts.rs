@@ -90,7 +90,7 @@ async fn help_lists_scripts_and_their_arguments() {
 async fn cstar_example_scripts_run_unchanged() {
     let env = with_scripts(3).await;
     let status = env.run_job("status", &[]).await.code(0).assert_stdout("all 3 nodes done");
-    assert!(!status.err.contains("share ranges"), "{}", status.err);
+    assert!(!status.err.contains("replicas of the same data"), "{}", status.err);
     assert!(node_stdout(&env, &status, 2).contains("Datacenter: dc1"));
     env.run_job("clear-snapshots", &["--days", "2"])
         .await
@@ -139,28 +139,28 @@ async fn unusable_script_fails_only_when_called() {
     write(&open, "id\n", 0o666);
     env.run_job("good", &[]).await.code(0).assert_stdout("1 node done");
     let help = env.run_cli(&["--help"]).await.code(0);
-    help.assert_stdout("there is no key `strategi`")
-        .assert_stdout("jobs is the name of a script and of another command");
-    env.run_job("bad", &[])
-        .await
-        .code(3)
-        .assert_stderr("there is no key")
-        .assert_stderr("/bad.sh:2");
+    help.assert_stdout("unknown key `strategi`")
+        .assert_stdout("the script jobs has the same name as another command");
+    env.run_job("bad", &[]).await.code(3).assert_stderr("unknown key").assert_stderr("/bad.sh:2");
     env.run_job("open", &[]).await.code(3).assert_stderr(&format!("chmod go-w {}", open.display()));
     env.run_job("odd", &[])
         .await
         .code(2)
-        .assert_stderr("there is no strategy everywhere")
+        .assert_stderr("unknown strategy everywhere")
         .assert_stderr("odd");
     env.run_job("restart", &[])
         .await
         .code(3)
-        .assert_stderr("the name of a script")
+        .assert_stderr("has the same name as another command")
         .assert_stderr("rename");
     // What anybody may have put there keeps no command of quorate's from working.
     write(&open.with_file_name("run.md"), "id\n", 0o666);
     env.run_job("run", &["--impact", "none", "--", "true"]).await.code(0);
-    env.run_cli(&["--help"]).await.code(0).assert_stdout("run.md: others may write to ");
+    env.run_cli(&["--help"])
+        .await
+        .code(0)
+        .assert_stdout("run.md: /")
+        .assert_stdout("run.md is writable by other users");
     env.run_cli(&["jobs"]).await.code(0);
     env.shutdown().await;
 }
@@ -208,11 +208,11 @@ async fn policy_applies_to_scripts() {
     let begun = env.run_job("say", &["--stop-after", "1"]).await.code(4).job_id();
     let policy = env.home.path().join(".quorate/policy.toml");
     let cases = [
-        ("capabilities = [\"nodetool\"]", "say wants script, which isn't allowed"),
+        ("capabilities = [\"nodetool\"]", "say needs the capability script, which is not allowed"),
         ("[cluster.\"*\"]\ncapabilities = []", "`cluster.\"*\".capabilities` in "),
         ("[plugin.say]\nclusters = [\"other\"]", "say may not be used on the cluster"),
-        ("plugins = [\"good\"]", "say isn't among the plugins that may be used"),
-        ("programs = [\"systemctl\"]", "`capabilities` has to name script"),
+        ("plugins = [\"good\"]", "say is not in the list of allowed plugins"),
+        ("programs = [\"systemctl\"]", "add \"script\" to `capabilities`"),
         ("require-signature = true\nallowed-signers = \"signers\"", "quorate plugin wrap FILE"),
         ("capabilites = []", "policy.toml:1"),
     ];
@@ -241,17 +241,17 @@ async fn user_command_shadows_bundled_without_its_trust() {
     // A directory that can't be read may hold a script of this name.
     let unreadable = env.home.path().join(".cstar");
     fs::write(&unreadable, "").unwrap();
-    env.run_job("flush", &[]).await.assert_stderr("would come before quorate's");
+    env.run_job("flush", &[]).await.assert_stderr("would override quorate's");
     fs::remove_file(unreadable).unwrap();
     install_script(&env, "flush.sh", "# C* description: Mine\necho mine\n");
-    env.run_cli(&["--help"]).await.code(0).assert_stdout("Mine (yours; hides quorate's)");
+    env.run_cli(&["--help"]).await.code(0).assert_stdout("Mine (yours; overrides quorate's)");
     let users = env.run_job("flush", &["--stop-after", "1"]).await.code(4).job_id();
     let file = component(&env, "restart");
     let add = ["add", file.to_str().unwrap(), "--as", "status", "--grant", "nodetool,shell"];
-    plugin(&env, &add).await.code(0).assert_stdout("hides quorate's own `status`");
+    plugin(&env, &add).await.code(0).assert_stdout("instead of the built-in `status`");
     // A script that can't be run doesn't become the bundled command either.
     install_script(&env, "cleanup", "# C* strategi: all\n");
-    env.run_job("cleanup", &[]).await.code(3).assert_stderr("there is no key");
+    env.run_job("cleanup", &[]).await.code(3).assert_stderr("unknown key");
 
     let policy = env.home.path().join(".quorate/policy.toml");
     write(&policy, "[cluster.\"*\"]\ncapabilities = []", 0o644);

@@ -57,11 +57,14 @@ async fn continue_corrects_a_wrapper_that_failed() {
     let output = env.run_job("restart", &flags).await.code(1);
     let job = output
         .assert_stdout("try --sudo")
-        .assert_stdout("--retry-failed` takes --sudo and --service")
+        .assert_stdout("--retry-failed` with the right --sudo or --service")
         .job_id();
 
     let retry = ["continue", &job, "--retry-failed", "--stop-after", "1", "--service"];
-    env.run_cli(&[&retry[..], &["svc"]].concat()).await.code(2).assert_stderr("lacks {verb}");
+    env.run_cli(&[&retry[..], &["svc"]].concat())
+        .await
+        .code(2)
+        .assert_stderr("must contain {verb}");
     env.run_cli(&[&retry[..], &["svc {verb}"]].concat())
         .await
         .code(3)

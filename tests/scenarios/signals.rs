@@ -71,15 +71,18 @@ async fn three_requests_stop_like_two_interrupts() {
             send_signal(&lines.child, name);
             match number == all && code == 5 {
                 true => {
-                    assert!(lines.wait_for_line("leaving").await.ends_with("leaving"), "{signals}")
+                    assert!(
+                        lines.wait_for_line("exiting").await.ends_with("exiting now"),
+                        "{signals}"
+                    )
                 }
-                false => drop(lines.wait_for_line("starting no further node").await),
+                false => drop(lines.wait_for_line("stopping after the running nodes finish").await),
             }
         }
         if code == 4 {
             fs::write(&held.go, "").unwrap();
         }
-        let end = if code == 5 { "left with 1 running" } else { "1 done, 1 left" };
+        let end = if code == 5 { "interrupted with 1 running" } else { "1 done, 1 not begun" };
         lines.finish().await.code(code).assert_stdout(end);
     }
     env.shutdown().await;
@@ -104,7 +107,7 @@ async fn board_handles_signals_like_plain_output() {
     let mut terminal = terminal.unwrap();
     let (mut screen, mut shown) = (terminal.stdout.take().unwrap(), Vec::new());
     wait_for_file(&held.started).await;
-    read_until(&mut screen, &mut shown, "Ctrl-C: start no more").await;
+    read_until(&mut screen, &mut shown, "Ctrl-C: stop after running nodes").await;
     let own = fs::read_to_string(&pid).unwrap().trim().to_owned();
     for told in ["SIGTERM 2 more times", "SIGTERM once more"] {
         signal_process(&own, "TERM");
@@ -114,7 +117,7 @@ async fn board_handles_signals_like_plain_output() {
     timeout(TIMEOUT, screen.read_to_end(&mut shown)).await.expect("it hangs").unwrap();
     let shown = String::from_utf8_lossy(&shown);
     assert_eq!(terminal.wait().await.unwrap().code(), Some(5), "{shown}");
-    assert!(shown.contains("left with 1 running"), "{shown}");
+    assert!(shown.contains("interrupted with 1 running"), "{shown}");
     env.shutdown().await;
 }
 
@@ -130,10 +133,15 @@ async fn background_job_obeys_only_sigterm() {
         send_signal(&lines.child, name);
     }
     // It is told before the command is let go: else the second node would start.
-    lines.wait_for_line("told to end").await;
+    lines.wait_for_line("received SIGTERM").await;
     fs::write(&held.go, "").unwrap();
     let output = lines.finish().await.code(4);
-    assert_eq!(output.out.matches("starting no further node").count(), 1, "{}", output.out);
+    assert_eq!(
+        output.out.matches("stopping after the running nodes finish").count(),
+        1,
+        "{}",
+        output.out
+    );
     env.shutdown().await;
 }
 
@@ -209,9 +217,9 @@ async fn demo_ends_on_sigterm_in_any_phase() {
     assert_no_leftovers(home, wait_for_exit(child).await);
     // Its job runs: that ends first, and the cluster isn't kept.
     let mut lines = RunningCli::new(demo(home, &["--keep-running"]));
-    lines.wait_for_line(" started").await;
+    lines.wait_for_line(" work begun").await;
     send_signal(&lines.child, "TERM");
-    lines.wait_for_line("told to end").await;
+    lines.wait_for_line("received SIGTERM").await;
     let output = assert_no_leftovers(home, lines.finish().await).code(4);
     assert!(!output.out.contains("stays up"), "{}", output.out);
     // It is kept.

@@ -97,7 +97,7 @@ async fn keeps_partly_new_or_unsafe_snapshot_names() {
 async fn snapshot_needs_tag_and_4_1_for_ttl() {
     let words = ["--tag", "brief", "--ttl", "3d"];
     let env = TestEnv::installed(SimRelease::V4_0_17).await;
-    env.run_job("snapshot", &["--tag", ""]).await.code(1).assert_stdout("--tag takes");
+    env.run_job("snapshot", &["--tag", ""]).await.code(1).assert_stdout("--tag '' is invalid");
     env.run_job("snapshot", &words).await.code(1).assert_stdout("--ttl needs Cassandra 4.1");
     assert_snapshots(&env, &[]);
     env.shutdown().await;

@@ -159,7 +159,11 @@ async fn unread_job_continues_and_handles_sigterm() {
             let (out, code) = job.read().await;
             assert_eq!(code, Some(4), "{out}");
             let all = ["created", "asked-to-stop", "\"event\":\"ended\""];
-            let lines = [" job ", "told to end: starting no further node", "2 done, 2 left"];
+            let lines = [
+                " job ",
+                "received SIGTERM: stopping after the running nodes finish",
+                "2 done, 2 not begun",
+            ];
             let all = if flags == ["--plain"] { lines } else { all };
             assert!(all.iter().all(|text| out.contains(text)), "{before:?} {flags:?}: {out}");
             fs::remove_dir_all(env.home.path().join(".quorate")).unwrap();

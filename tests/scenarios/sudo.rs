@@ -57,14 +57,11 @@ async fn refused_sudo_fails_before_touching_anything() {
     env.run_job("run", &run)
         .await
         .code(3)
-        .assert_stderr("sudo denied: it wants a password of cassandra to become root")
+        .assert_stderr("sudo denied: cassandra needs a password to become root")
         .assert_stderr("cassandra ALL=(root) NOPASSWD: ALL")
         .assert_stderr("nothing was touched");
     let odd = ["--sudo=a'b", "--impact", "none", "--command", "true"];
-    env.run_job("run", &odd)
-        .await
-        .code(3)
-        .assert_stderr("can't be passed through every login shell");
+    env.run_job("run", &odd).await.code(3).assert_stderr("some login shells cannot pass on");
     let alone = ["--sudo-args", "-g x", "--command", "true"];
     env.run_job("run", &alone).await.code(2).assert_stderr("--sudo");
     env.shutdown().await;

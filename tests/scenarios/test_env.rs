@@ -223,7 +223,7 @@ impl TestEnv {
             .code(3)
             .assert_stderr(text);
         let output = self.inspect("topology", flags).await.code(0);
-        output.assert_stderr("nodetool answers instead of CQL").assert_stderr(text);
+        output.assert_stderr("using nodetool instead of CQL").assert_stderr(text);
     }
 
     /// Runs the binary with any arguments.
@@ -387,7 +387,7 @@ pub struct SuccessorGuard(pub String);
 impl SuccessorGuard {
     /// Reads the successor's pid from the output of the process that detached.
     pub fn from_output(output: &CliOutput) -> Self {
-        let (_, pid) = output.out.split_once("goes on in the background, as process ").unwrap();
+        let (_, pid) = output.out.split_once("continues in the background as process ").unwrap();
         Self(pid.split(':').next().unwrap().to_owned())
     }
 }

@@ -19,7 +19,7 @@ async fn derives_3_11_replication_from_ranges() {
     let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 2)).await;
     let output = env.run_job("restart", &[]).await.code(0);
     let output = output.assert_stdout(
-        "3.11.17 doesn't tell how keyspaces are replicated, and cqlsh doesn't either",
+        "3.11.17 does not report the replication of keyspaces, and cqlsh failed too",
     );
     output.assert_stdout("cqlsh wasn't found").assert_stdout("all 6 nodes done");
     assert!(env.sim.quorum_losses().is_empty());
@@ -32,8 +32,8 @@ async fn reads_3_11_replication_from_cqlsh() {
     spec.cqlsh = true;
     let env = TestEnv::from_spec(spec).await;
     let output = env.run_job("restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
-    assert!(!output.out.contains("doesn't tell how"), "{}", output.out);
-    assert!(!output.out.contains("nobody tells"), "{}", output.out);
+    assert!(!output.out.contains("does not report the replication"), "{}", output.out);
+    assert!(!output.out.contains("configured RF is unknown"), "{}", output.out);
     assert!(env.sim.quorum_losses().is_empty());
     env.shutdown().await;
 }
@@ -42,7 +42,7 @@ async fn reads_3_11_replication_from_cqlsh() {
 #[tokio::test]
 async fn rf_flag_supplies_unknown_factor() {
     let env = TestEnv::from_spec(spec_for(SimRelease::V3_11_17, 3, 1)).await;
-    let open = "shop has 3 replicas in dc1, and nobody tells whether it is configured for more";
+    let open = "shop has 3 replicas in dc1, but its configured RF is unknown";
     let config = env.sim.ssh_config().display().to_string();
     let seed = env.sim.seed();
     let topology = ["topology", "--seed-host", &seed, "-F", &config];
@@ -55,11 +55,11 @@ async fn rf_flag_supplies_unknown_factor() {
         env.run_cli(&words.iter().map(String::as_str).collect::<Vec<_>>()).await
     };
     let first = output(plan(&[])).await.code(0).assert_stdout(open);
-    assert!(first.out.contains("--rf shop:dc1=N says it"), "{}", first.out);
+    assert!(first.out.contains("give the RF with --rf shop:dc1=N"), "{}", first.out);
     let told = output(plan(&["--rf", "shop:dc1=3"])).await.code(0);
     assert!(!told.out.contains(open), "{}", told.out);
     env.run_cli(&topology).await.code(0).assert_stdout("shop");
-    env.run_job("restart", &["--strict"]).await.code(3).assert_stderr("nobody tells");
+    env.run_job("restart", &["--strict"]).await.code(3).assert_stderr("configured RF is unknown");
     env.run_job("restart", &["--strict", "--rf", "shop:dc1=3"]).await.code(0);
     let wrong = env.run_job("restart", &["--rf", "shop:dc1=1"]).await.code(3);
     wrong
@@ -94,9 +94,9 @@ async fn rf_contradicting_cluster_is_refused() {
     let env = TestEnv::new(1, 3, 1).await;
     let output = env.run_job("restart", &["--rf", "shop:dc1=2"]).await.code(3);
     output
-        .assert_stderr("--rf shop: the cluster says that it is replicated otherwise")
+        .assert_stderr("--rf shop: the cluster reports a different replication")
         .assert_stderr("dc1=3")
-        .assert_stderr("correct --rf, or leave it out");
+        .assert_stderr("correct or remove --rf");
     env.shutdown().await;
 }
 

@@ -9,8 +9,8 @@ use quorate_store::{Home, SqliteStore};
 use serde_json::Value;
 use std::{fs, path::PathBuf};
 
-const REPLACED: &str = "it continues with this release's";
-const GONE: &str = "which isn't here any more";
+const REPLACED: &str = "it continues with the current built-in version";
+const GONE: &str = "which is no longer on this machine";
 
 /// A component without exports, which stands in for a large one, and its SHA-256.
 const EMPTY: &[u8] = b"\0asm\x0d\0\x01\0";
@@ -90,8 +90,8 @@ async fn format_2_jobs_continue_with_todays_components() {
     let output =
         recorded.continue_job("old-restart", &[]).await.code(0).assert_stdout("all 3 nodes done");
     output
-        .assert_stdout("of `restart` of an earlier")
-        .assert_stdout("of the strategy `canary` of an earlier");
+        .assert_stdout("of `restart` from an older")
+        .assert_stdout("of the strategy `canary` from an older");
     assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
     recorded.0.shutdown_unharmed().await;
 }
@@ -138,7 +138,7 @@ async fn interrupted_run_is_replayed_by_its_own_component_only() {
     let recorded_digest = recorded.journalled(job, "$.record.created.command.digest");
     recorded.replace_in_journals(&recorded_digest, EMPTY_DIGEST);
     let output = recorded.continue_job(job, &[]).await.code(3).assert_stderr(GONE);
-    output.assert_stderr(&recorded.relocate("192.0.2.2 is in the middle of the command"));
+    output.assert_stderr(&recorded.relocate("the command was interrupted on 192.0.2.2"));
     assert_eq!(ran(), ["", "", ""]);
 
     // Today's `run` makes the calls that the release's made, and stands in for the kept one.
@@ -169,7 +169,7 @@ async fn plugins_scripts_and_other_stages_are_not_replaced() {
         .continue_job("repair-stopped", &[])
         .await
         .code(3)
-        .assert_stderr("the job look, repair");
+        .assert_stderr("the job's stages are look, repair");
 
     // A user's script that hid a bundled command.
     change("repair-stopped", "policy.stages[0].planned.name", "check");

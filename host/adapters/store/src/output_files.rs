@@ -362,7 +362,7 @@ mod tests {
         assert_eq!(read(output_path(&home, &job, &node, OutputStream::Stdout)), "one\none\n");
         let second = JobId("bb".into());
         let again = redirect_outputs(&home, &second, &elsewhere, [&node].into_iter()).unwrap_err();
-        assert!(again.to_string().contains("outputs of another job"), "{again}");
+        assert!(again.to_string().contains("the output of another job"), "{again}");
         let lock = JobLock::take(&home, &job).unwrap();
         remove_outputs(&home, &job).unwrap();
         // Held until nothing is left of the job.

@@ -296,6 +296,6 @@ mod tests {
             drop(lock);
         };
         let (delivery, ()) = tokio::join!(session.instruct(&job, Instruction::Stop), dies);
-        assert!(delivery.unwrap_err().message.contains("nobody runs it"));
+        assert!(delivery.unwrap_err().message.contains("the job is not running"));
     }
 }
