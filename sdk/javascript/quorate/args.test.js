@@ -25,7 +25,7 @@ test('repeated arguments are lists of their kind, and numbers are exact', () => 
   assert.throws(() => args.integers('texts'), { message: "argument texts is not a list of integers" });
   assert.throws(() => args.durationsMs('ints'), { message: "argument ints is not a list of durations" });
   assert.throws(() => args.integer('large'), { code: 'usage', message: /^argument large is larger than/ });
-  assert.throws(() => args.integers('all'), { code: 'usage', message: /^the argument all is larger than/ });
+  assert.throws(() => args.integers('all'), { code: 'usage', message: /^argument all is larger than/ });
 });
 
 test('an argument may have any name', () => {
