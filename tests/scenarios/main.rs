@@ -45,6 +45,7 @@ mod plans;
 mod plugin_authoring;
 mod plugin_limits;
 mod plugin_sources;
+mod plugin_update_sdk;
 mod plugin_updates;
 mod plugins;
 mod procedure_helpers;

@@ -10,9 +10,9 @@ var manifest = quorate.Manifest{
 	Impact:   "down",
 	Programs: []string{"service"},
 	Arguments: []quorate.Argument{
-		{Name: "unless-version", Kind: "text", Help: "Skip nodes that run this release of Cassandra"},
+		{Name: "unless-version", Kind: "text", Help: "Skip nodes that run this Cassandra version"},
 		{Name: "service", Kind: "text", Help: "The service to restart", Default: "cassandra"},
-		{Name: "wait-timeout", Kind: "duration", Help: "Fail where the node isn't healthy by then", Default: "10m"},
+		{Name: "wait-timeout", Kind: "duration", Help: "Fail if the node is not healthy after this time", Default: "10m"},
 	},
 }
 
@@ -35,7 +35,7 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 		return quorate.Outcome{}, err
 	}
 	if now.Version == "" {
-		now.Version = "an unknown release"
+		now.Version = "an unknown version"
 	}
 	return quorate.Done("restarted, it runs " + now.Version + " now")
 }

@@ -11,9 +11,9 @@ import (
 var manifest = quorate.StrategyManifest{
 	Name:    "biggest-rack-first",
 	Version: "0.1.0",
-	Summary: "One rack after the other, the one with the most waiting nodes first",
+	Summary: "One rack at a time, largest rack first",
 	Arguments: []quorate.Argument{
-		{Name: "at-most", Kind: "integer", Help: "Nodes of a rack that are out at the same time", Default: "1"},
+		{Name: "at-most", Kind: "integer", Help: "Maximum nodes per rack that are unavailable at once", Default: "1"},
 	},
 }
 
@@ -26,7 +26,7 @@ type rack struct {
 func propose(view quorate.View, args quorate.Args) ([]quorate.Group, error) {
 	atMost := args.Integer("at-most")
 	if atMost < 1 {
-		return nil, &quorate.Failure{Code: "usage", Message: "--at-most has to be 1 at least"}
+		return nil, &quorate.Failure{Code: "usage", Message: "--at-most must be at least 1"}
 	}
 	var racks []*rack
 	for _, node := range view.Nodes {
@@ -44,7 +44,7 @@ func propose(view quorate.View, args quorate.Args) ([]quorate.Group, error) {
 	}
 	slices.SortFunc(racks, func(a, b *rack) int {
 		return cmp.Or(
-			// The map may change in the middle of a job: a rack that was begun is finished first.
+			// The topology can change during a job: finish the current rack first.
 			cmp.Compare(a.begun, b.begun),
 			cmp.Compare(len(b.waiting), len(a.waiting)),
 			cmp.Compare(a.dataCenter, b.dataCenter),

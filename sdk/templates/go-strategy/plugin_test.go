@@ -23,6 +23,6 @@ func TestTheRackWithTheMostWaitingNodesIsFirst(t *testing.T) {
 
 func TestNoneAtATimeIsRefused(t *testing.T) {
 	if _, err := propose(quorate.View{}, quorate.Args{"at-most": 0}); err == nil {
-		t.Error("it was taken")
+		t.Error("expected an error")
 	}
 }

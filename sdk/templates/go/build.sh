@@ -4,7 +4,7 @@
 set -eu
 cd "$(dirname "$0")"
 jco=.build/node_modules/.bin/jco
-[ -x "$jco" ] || echo "installing jco into .build, once" >&2
+[ -x "$jco" ] || echo "installing jco into .build (first build only)" >&2
 [ -x "$jco" ] || npm install --silent --no-save --prefix .build @bytecodealliance/jco@1.42.0
 # Here, where Go can say it, comes to light what can't be in the manifest.
 GOTRACEBACK=none go run .

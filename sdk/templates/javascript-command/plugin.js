@@ -9,9 +9,9 @@ const manifest = {
   impact: 'down',
   programs: ['service'],
   arguments: [
-    { name: 'unless-version', kind: 'text', help: 'Skip nodes that run this release of Cassandra' },
+    { name: 'unless-version', kind: 'text', help: 'Skip nodes that run this Cassandra version' },
     { name: 'service', kind: 'text', help: 'The service to restart', default: 'cassandra' },
-    { name: 'wait-timeout', kind: 'duration', help: "Fail where the node isn't healthy by then", default: '10m' },
+    { name: 'wait-timeout', kind: 'duration', help: "Fail if the node is not healthy after this time", default: '10m' },
   ],
 };
 
@@ -32,7 +32,7 @@ export function run(node, args) {
 
   node.progress('waiting until healthy');
   const now = node.waitHealthy(args.durationMs('wait-timeout'));
-  return done(`restarted, it runs ${now.version ?? 'an unknown release'} now`);
+  return done(`restarted, it runs ${now.version ?? 'an unknown version'} now`);
 }
 
 command(manifest, run);

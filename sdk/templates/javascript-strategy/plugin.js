@@ -5,9 +5,9 @@ import { Failure, strategy } from './quorate/index.js';
 const manifest = {
   name: 'biggest-rack-first',
   version: '0.1.0',
-  summary: 'One rack after the other, the one with the most waiting nodes first',
+  summary: 'One rack at a time, largest rack first',
   arguments: [
-    { name: 'at-most', kind: 'integer', help: 'Nodes of a rack that are out at the same time', default: '1' },
+    { name: 'at-most', kind: 'integer', help: 'Maximum nodes per rack that are unavailable at once', default: '1' },
   ],
 };
 
@@ -17,7 +17,7 @@ const manifest = {
  */
 export function propose(view, args) {
   const maxOut = args.integer('at-most') ?? 0;
-  if (maxOut < 1) throw new Failure('usage', '--at-most has to be 1 at least');
+  if (maxOut < 1) throw new Failure('usage', '--at-most must be at least 1');
 
   /** @type {Map<string, { name: string, begun: boolean, nodes: number[] }>} */
   const racks = new Map();
@@ -28,7 +28,7 @@ export function propose(view, args) {
     if (phase === 'waiting') one.nodes.push(id);
     else one.begun = true;
   }
-  // The map may change in the middle of a job: a rack that was begun is finished first.
+  // The topology can change during a job: finish the current rack first.
   const order = [...racks.values()].sort(
     (a, b) => Number(b.begun) - Number(a.begun) || b.nodes.length - a.nodes.length || (a.name < b.name ? -1 : 1),
   );

@@ -12,5 +12,5 @@ test('the rack with the most waiting nodes is first', () => {
 });
 
 test('none at a time is refused', () => {
-  assert.throws(() => propose({ cluster: 'test', nodes: [] }, new Args({ 'at-most': 0 })), /1 at least/);
+  assert.throws(() => propose({ cluster: 'test', nodes: [] }, new Args({ 'at-most': 0 })), /at least 1/);
 });

@@ -3,7 +3,7 @@
 set -eu
 cd "$(dirname "$0")"
 [ -d node_modules ] || {
-    echo "installing componentize-js into node_modules, once" >&2
+    echo "installing componentize-js into node_modules (first build only)" >&2
     npm install --silent
 }
 npm run --silent build

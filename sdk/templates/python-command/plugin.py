@@ -10,10 +10,13 @@ from quorate import Args, Done, Node, Outcome, Skipped, argument, command
     impact="down",
     programs=["service"],
     arguments=[
-        argument("unless-version", "text", "Skip nodes that run this release of Cassandra"),
+        argument("unless-version", "text", "Skip nodes that run this Cassandra version"),
         argument("service", "text", "The service to restart", default="cassandra"),
         argument(
-            "wait-timeout", "duration", "Fail where the node isn't healthy by then", default="10m"
+            "wait-timeout",
+            "duration",
+            "Fail if the node is not healthy after this time",
+            default="10m",
         ),
     ],
 )
@@ -30,4 +33,4 @@ def run(node: Node, args: Args) -> Outcome:
 
     node.progress("waiting until healthy")
     now = node.wait_healthy(args.duration_ms("wait-timeout"))
-    return Done(f"restarted, it runs {now.version or 'an unknown release'} now")
+    return Done(f"restarted, it runs {now.version or 'an unknown version'} now")

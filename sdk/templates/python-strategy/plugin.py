@@ -6,15 +6,17 @@ from quorate import Args, Failure, Group, StrategyNode, View, argument, strategy
 @strategy(
     name="biggest-rack-first",
     version="0.1.0",
-    summary="One rack after the other, the one with the most waiting nodes first",
+    summary="One rack at a time, largest rack first",
     arguments=[
-        argument("at-most", "integer", "Nodes of a rack that are out at the same time", default="1")
+        argument(
+            "at-most", "integer", "Maximum nodes per rack that are unavailable at once", default="1"
+        )
     ],
 )
 def propose(view: View, args: Args) -> list[Group]:
     at_most = args.integer("at-most") or 0
     if at_most < 1:
-        raise Failure("usage", "--at-most has to be 1 at least")
+        raise Failure("usage", "--at-most must be at least 1")
 
     racks: dict[tuple[str, str], list[StrategyNode]] = {}
     for node in view.nodes:
@@ -22,7 +24,7 @@ def propose(view: View, args: Args) -> list[Group]:
 
     def place(rack: tuple[str, str]) -> tuple[bool, int, tuple[str, str]]:
         waiting = sum(node.is_waiting for node in racks[rack])
-        # The map may change in the middle of a job: a rack that was begun is finished first.
+        # The topology can change during a job: finish the current rack first.
         return waiting == len(racks[rack]), -waiting, rack
 
     groups = (

@@ -3,7 +3,7 @@
 set -eu
 cd "$(dirname "$0")"
 [ -x .build/bin/componentize-py ] || {
-    echo "installing componentize-py into .build, once" >&2
+    echo "installing componentize-py into .build (first build only)" >&2
     python3 -m venv .build
     .build/bin/pip install --quiet componentize-py==0.25.1
 }

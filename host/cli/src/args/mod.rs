@@ -31,7 +31,7 @@ pub(crate) use notify::NotifyArgs;
 pub(crate) use order::{KeepArgs, OrderArgs};
 pub(crate) use plugin::{
     AddArgs, BuildArgs, ConsentArgs, InfoArgs, NewArgs, PluginArgs, PluginVerb, PushArgs, TestArgs,
-    UpdateArgs, WrapArgs,
+    UpdateArgs, UpdateSdkArgs, WrapArgs,
 };
 pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};

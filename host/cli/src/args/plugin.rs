@@ -12,110 +12,127 @@ pub(crate) struct PluginArgs {
 /// What can be done with plugins.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum PluginVerb {
-    /// Installs a command or a strategy: shows what it may do, and asks
+    /// Install a plugin after you approve its permissions
     Add(AddArgs),
-    /// Lists what is installed
+    /// List installed plugins
     List {
-        /// In which form
-        #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+        /// Output format
+        #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
         output: OutputFormat,
     },
-    /// Shows what a plugin is, what it may do, and who said so
+    /// Show a plugin's details and permissions
     Info(InfoArgs),
-    /// Removes a plugin; jobs that began with it go on
+    /// Remove a plugin (its running jobs continue)
     Remove {
-        /// Its name
+        /// Name of the plugin
         name: String,
     },
-    /// Takes plugins from their sources again; asks where one wants more than before
+    /// Update installed plugins from their sources
     Update(UpdateArgs),
-    /// Makes a project for a command or a strategy, with all that it needs
+    /// Create a project for a new command or strategy
     New(NewArgs),
-    /// Makes the component of a project
+    /// Build a project's plugin.wasm
     Build(BuildArgs),
-    /// Makes a component of a script, without any toolchain
+    /// Update a project's copy of the SDK
+    UpdateSdk(UpdateSdkArgs),
+    /// Package a script as a plugin (needs no compiler)
     Wrap(WrapArgs),
-    /// Puts a component into a registry
+    /// Upload a plugin to an OCI registry
     Push(PushArgs),
-    /// Has a component do its work on made-up nodes, and prints what it asks for; nothing is done
+    /// Dry-run a plugin on mock nodes
     Test(TestArgs),
-    /// Shows what a job had its nodes do, by which capability, and who granted that
+    /// Show what a job ran on the nodes, and who permitted it
     Why {
-        /// The job's id, or how it begins
+        /// Job id, a prefix of it, or `last`
         job: String,
-        /// In which form
-        #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+        /// Output format
+        #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
         output: OutputFormat,
     },
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct NewArgs {
-    /// The project's directory, which is made; its name is that of the plugin
+    /// Directory to create (a file for scripts); also names the plugin
     pub(crate) directory: String,
-    /// The language; a script is a file for ~/.quorate/commands
+    /// Language
     #[arg(long, value_parser = ["rust", "python", "javascript", "go", "script"])]
     pub(crate) lang: String,
-    /// What it is to be
+    /// Kind of plugin
     #[arg(long, default_value = "command", value_parser = ["command", "strategy"])]
     pub(crate) kind: String,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct BuildArgs {
-    /// The project's directory
+    /// Project directory
     #[arg(default_value = ".")]
     pub(crate) directory: String,
 }
 
 #[derive(Clone, Debug, Args)]
+pub(crate) struct UpdateSdkArgs {
+    /// Project directory
+    #[arg(default_value = ".", value_name = "DIR")]
+    pub(crate) directory: PathBuf,
+    /// Change nothing; exit with 1 if the SDK is outdated
+    #[arg(long, conflicts_with_all = ["force", "downgrade"])]
+    pub(crate) check: bool,
+    /// Replace edited SDK files, and save them as FILE.orig
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Replace a newer SDK with this older one
+    #[arg(long)]
+    pub(crate) downgrade: bool,
+}
+
+#[derive(Clone, Debug, Args)]
 pub(crate) struct WrapArgs {
-    /// The script
+    /// Script to package
     pub(crate) script: PathBuf,
-    /// Where the component goes [default: NAME.wasm]
+    /// File to write [default: NAME.wasm]
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct PushArgs {
-    /// The component
+    /// Plugin file
     pub(crate) file: String,
-    /// Where it goes: oci:HOST/NAME:TAG
+    /// Destination: oci:HOST/NAME:TAG
     pub(crate) to: String,
 }
 
 /// A component, and the cluster to try it on.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TestArgs {
-    /// The component: a file, a directory that holds one, or `oci:HOST/NAME:TAG` in a registry
+    /// Plugin file, script, project directory or oci:HOST/NAME:TAG
     pub(crate) file: String,
-    /// Data centers
+    /// Number of data centers
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     pub(crate) dcs: u16,
-    /// Racks of each data center
+    /// Racks per data center
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=5))]
     pub(crate) racks: u16,
-    /// Nodes of each rack
+    /// Nodes per rack
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=5))]
     pub(crate) nodes: u16,
-    /// The release that the nodes say they are
+    /// Cassandra version of the nodes
     #[arg(long, value_name = "VERSION", default_value = "5.0.4")]
     pub(crate) cassandra: String,
-    /// The state that the nodes are in, as `nodetool status` has it
+    /// Node state, as in `nodetool status`
     #[arg(long, value_name = "STATE", default_value = "UN")]
     pub(crate) state: String,
-    /// Have what begins so end with exit status 1, as it is printed: 'nodetool drain'. May be
-    /// repeated
+    /// Fail commands that begin with TEXT (repeatable)
     #[arg(long, value_name = "TEXT")]
     pub(crate) failing: Vec<String>,
-    /// Actions whose line begins so print what this file holds: 'nodetool listsnapshots=some.txt'
-    #[arg(long, value_name = "BEGIN=FILE")]
+    /// Use FILE as output of commands that begin with TEXT
+    #[arg(long, value_name = "TEXT=FILE")]
     pub(crate) printing: Vec<String>,
-    /// Each node has a file at this path, with what FILE holds. May be repeated
+    /// Put FILE on each mock node at PATH (repeatable)
     #[arg(long, value_name = "PATH=FILE")]
     pub(crate) node_file: Vec<String>,
-    /// Flags of the command; `NAME=VALUE` for a strategy
+    /// The command's flags, or NAME=VALUE for a strategy
     #[arg(last = true, value_name = "FLAGS")]
     pub(crate) words: Vec<String>,
 }
@@ -123,23 +140,22 @@ pub(crate) struct TestArgs {
 /// Who agrees.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ConsentArgs {
-    /// Grant these capabilities, and ask nobody: nodetool, shell, script, files. One that wants
-    /// others is refused
+    /// Grant only these, without asking: nodetool, shell, script, files
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
-    /// Ask nobody; grants nothing, and agrees to no change of what is installed
+    /// Never prompt; fail if something needs approval
     #[arg(short, long)]
     pub(crate) yes: bool,
-    /// The file of its signature [default: FILE.sig, where that is there]
+    /// Signature file [default: FILE.sig, if it exists]
     #[arg(long, value_name = "FILE")]
     pub(crate) signature: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct AddArgs {
-    /// The component: a file, or a directory that holds one
+    /// Plugin file, project directory or oci:HOST/NAME:TAG
     pub(crate) source: String,
-    /// Call it so here, and not by its own name
+    /// Install under this name
     #[arg(long = "as", value_name = "NAME")]
     pub(crate) name: Option<String>,
     #[command(flatten)]
@@ -150,10 +166,10 @@ pub(crate) struct AddArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct InfoArgs {
-    /// The name of an installed one, or a component that isn't installed, as `add` takes it
+    /// Name of an installed plugin, or a source as for `plugin add`
     pub(crate) plugin: String,
-    /// In which form
-    #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) limits: LimitArgs,
@@ -161,12 +177,12 @@ pub(crate) struct InfoArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct UpdateArgs {
-    /// Their names; all that are installed where none is given
+    /// Plugins to update [default: all]
     pub(crate) name: Vec<String>,
-    /// Take it from here, now and later
+    /// Use this source from now on
     #[arg(long, value_name = "SOURCE")]
     pub(crate) from: Option<String>,
-    /// Go back to a lower version, too
+    /// Allow an older version
     #[arg(long)]
     pub(crate) downgrade: bool,
     #[command(flatten)]

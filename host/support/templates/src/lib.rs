@@ -1,5 +1,21 @@
-//! The files of new plugin projects: a template from `sdk/templates`, the library for its language,
-//! and the contract. None of these is in a package registry, so each project includes its own copy.
+//! The files of plugin projects: a template from `sdk/templates`, the SDK for its language, and the
+//! contract. None of these is in a package registry, so each project includes its own copy, which
+//! [`SdkUpdate`] keeps current.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod embedded;
+mod go_module;
+mod project_io;
+mod sdk_error;
+mod sdk_lock;
+mod sdk_update;
+#[cfg(test)]
+mod sdk_update_tests;
+
+pub use embedded::SDK_VERSION;
+pub use sdk_error::SdkError;
+pub use sdk_lock::SDK_LOCK;
+pub use sdk_update::{SdkUpdate, UpdateOptions, UpdateReport};
 
 /// The languages in which there are templates.
 pub const LANGUAGES: [&str; 4] = ["go", "javascript", "python", "rust"];
@@ -7,8 +23,6 @@ pub const LANGUAGES: [&str; 4] = ["go", "javascript", "python", "rust"];
 /// The kinds of plugin, each with the name that its template uses.
 pub const KINDS: [(&str, &str); 2] =
     [("command", "hello-restart"), ("strategy", "biggest-rack-first")];
-
-include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 /// A file of a new project.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,45 +38,32 @@ pub struct ProjectFile {
 /// Returns the files of a project called `name`, in one of [`LANGUAGES`] and of one of [`KINDS`].
 /// Empty if there is no such template.
 pub fn project_files(language: &str, kind: &str, name: &str) -> Vec<ProjectFile> {
-    let Some((_, template_name)) = KINDS.iter().find(|(known, _)| *known == kind) else {
+    let template = format!("sdk/templates/{language}-{kind}/");
+    let template_name = KINDS.iter().find(|(known, _)| *known == kind).map(|(_, name)| name);
+    let (Some(template_name), Some(_)) = (template_name, embedded::files_in(&template).next())
+    else {
         return Vec::new();
     };
-    let template = format!("sdk/templates/{language}-{kind}/");
+    let usage = match kind {
+        "strategy" => format!("quorate restart -c CLUSTER --strategy {name} --dry-run"),
+        _ => format!("quorate {name} -c CLUSTER --dry-run"),
+    };
     let shared_dir = format!("sdk/templates/{language}/");
-    let files = FILES.iter().filter_map(|(from, bytes)| {
-        if let Some(path) = from.strip_prefix(&template).or(from.strip_prefix(&shared_dir)) {
-            let text = String::from_utf8_lossy(bytes).replace(template_name, name);
-            let is_executable = path.ends_with(".sh");
-            return Some(ProjectFile {
-                path: path.to_owned(),
-                bytes: text.into_bytes(),
-                is_executable,
-            });
-        }
-        let path = vendored_path(language, from)?;
-        Some(ProjectFile { path, bytes: bytes.to_vec(), is_executable: false })
+    let own = embedded::files_in(&template).chain(embedded::files_in(&shared_dir));
+    let own = own.map(|(path, bytes)| {
+        let text = String::from_utf8_lossy(bytes)
+            .replace(template_name, name)
+            .replace("{{name}}", name)
+            .replace("{{kind}}", kind)
+            .replace("{{usage}}", &usage);
+        ProjectFile { path: path.into(), bytes: text.into(), is_executable: path.ends_with(".sh") }
     });
-    match FILES.iter().any(|(from, _)| from.starts_with(&template)) {
-        true => files.collect(),
-        false => Vec::new(),
-    }
-}
-
-/// Returns the path of a repository file within a project of this language, or `None` if the
-/// project does not include it.
-fn vendored_path(language: &str, from: &str) -> Option<String> {
-    if language == "rust" {
-        // Two crates as they stand here, each with the manifest that it inherits from.
-        let is_part = ["Cargo.toml", "plugins/Cargo.toml"].contains(&from)
-            || from.starts_with("wit/")
-            || from.starts_with("sdk/rust/");
-        return is_part.then(|| format!("quorate/{from}"));
-    }
-    if let Some(file) = from.strip_prefix("wit/0.1/") {
-        return Some(format!("wit/deps/quorate-plugin/{file}"));
-    }
-    let file = from.strip_prefix("sdk/")?.strip_prefix(language)?.strip_prefix("/quorate/")?;
-    Some(format!("quorate/{file}"))
+    let mut sdk = embedded::sdk_files(language);
+    let lock = sdk_lock::render(&sdk);
+    sdk.push((SDK_LOCK.into(), lock.into()));
+    let sdk =
+        sdk.into_iter().map(|(path, bytes)| ProjectFile { path, bytes, is_executable: false });
+    own.chain(sdk).collect()
 }
 
 #[cfg(test)]
@@ -79,6 +80,8 @@ mod tests {
                 let library = files.iter().any(|file| file.path.starts_with("quorate/"));
                 let contract = files.iter().any(|file| file.path.ends_with("/shell.wit"));
                 assert!(library && contract, "{language} {kind}");
+                let readme = String::from_utf8_lossy(&at("README.md").unwrap().bytes);
+                assert!(readme.starts_with("# my-own\n") && !readme.contains("{{"), "{readme}");
                 let own = files.iter().filter(|file| !file.path.starts_with("quorate/"));
                 let text: String =
                     own.map(|file| String::from_utf8_lossy(&file.bytes).into_owned()).collect();

@@ -6,14 +6,14 @@ use quorate_sdk::{
 
 quorate_sdk::export_command!(manifest: manifest, run: run);
 
-/// What the command says of itself.
+/// Describes the command and its arguments.
 pub fn manifest() -> Manifest {
     let mut service = argument("service", ArgumentKind::Text, "The service to restart");
     service.default = Some("cassandra".into());
-    let help = "Fail where the node isn't healthy by then";
+    let help = "Fail if the node is not healthy after this time";
     let mut timeout = argument("wait-timeout", ArgumentKind::Duration, help);
     timeout.default = Some("10m".into());
-    let help = "Skip nodes that run this release of Cassandra";
+    let help = "Skip nodes that run this Cassandra version";
     let summary = "Drain a node, restart a service on it, wait until the node is healthy";
     Manifest {
         programs: vec!["service".into()],
@@ -22,7 +22,7 @@ pub fn manifest() -> Manifest {
     }
 }
 
-/// Runs on one node. The bounds on `H` are what the command may do.
+/// Runs on one node. The bounds on `H` are the command's permissions.
 pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let version = node.facts().version.as_deref();
     if let Some(version) = version
@@ -39,7 +39,7 @@ pub fn run<H: Host + Nodetool + Shell>(node: &Node<H>, args: &Args) -> Result<Ou
 
     node.progress("waiting until healthy");
     let now = node.wait(Healthy, args.duration_ms("wait-timeout")?)?.node.version;
-    let now = now.as_deref().unwrap_or("an unknown release");
+    let now = now.as_deref().unwrap_or("an unknown version");
     Ok(Outcome::done(format!("restarted, it runs {now} now")))
 }
 

@@ -6,12 +6,12 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 quorate_sdk::export_strategy!(manifest: manifest, propose: propose);
 
-/// What the strategy says of itself.
+/// Describes the strategy and its arguments.
 pub fn manifest() -> StrategyManifest {
-    let help = "Nodes of a rack that are out at the same time";
+    let help = "Maximum nodes per rack that are unavailable at once";
     let mut at_most = argument("at-most", ArgumentKind::Integer, help);
     at_most.default = Some("1".into());
-    let summary = "One rack after the other, the one with the most waiting nodes first";
+    let summary = "One rack at a time, largest rack first";
     StrategyManifest {
         arguments: vec![at_most],
         ..quorate_sdk::strategy_manifest("biggest-rack-first", "0.1.0", summary)
@@ -24,11 +24,11 @@ struct Rack {
     waiting: Vec<u32>,
 }
 
-/// From the targets of a job to groups of them.
+/// Splits the job's targets into groups, which run one after the other.
 pub fn propose(view: &StrategyView, args: &Args) -> Result<Proposal, Failure> {
     let at_most = args.integer("at-most")?.and_then(|most| u32::try_from(most).ok()).unwrap_or(0);
     if at_most < 1 {
-        return Err(Failure::usage("--at-most has to be 1 at least"));
+        return Err(Failure::usage("--at-most must be at least 1"));
     }
     let mut racks: BTreeMap<(&str, &str), Rack> = BTreeMap::new();
     for node in &view.nodes {
@@ -39,7 +39,7 @@ pub fn propose(view: &StrategyView, args: &Args) -> Result<Proposal, Failure> {
         }
     }
     let mut racks: Vec<Rack> = racks.into_values().collect();
-    // The map may change in the middle of a job: a rack that was begun is finished first.
+    // The topology can change during a job: finish the current rack first.
     racks.sort_by_key(|rack| (!rack.begun, Reverse(rack.waiting.len())));
     let groups = racks.into_iter().filter(|rack| !rack.waiting.is_empty()).map(|rack| Group {
         nodes: rack.waiting,

@@ -1,5 +1,5 @@
 //! `plugin build`: builds a project's component with the project's `build.sh`.
-use super::describe;
+use super::{describe, update_sdk::warn_if_outdated};
 use crate::{
     args::BuildArgs,
     ui::stdout_stderr::{eprint_line, print_line},
@@ -26,7 +26,7 @@ pub(super) fn warn_if_stale(component: &Path) {
     let sources = ["plugin.py", "plugin.js", "plugin.ts", "plugin.go", "src/lib.rs"];
     if let Some(source) = sources.iter().find(|s| changed(&project.join(s)) > Some(made)) {
         eprint_line(&format!(
-            "warning: {source} was changed since: `quorate plugin build` builds it"
+            "warning: {source} has changed since the last build: run `quorate plugin build`"
         ));
     }
 }
@@ -35,10 +35,11 @@ pub(super) fn warn_if_stale(component: &Path) {
 pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u8, EngineError> {
     let directory = Path::new(&args.directory);
     if !directory.join("build.sh").is_file() {
-        return Err(EngineError::usage("no build.sh is there")
+        return Err(EngineError::usage("cannot build the plugin: build.sh not found")
             .at(directory.display())
-            .hint("`quorate plugin new` makes a project that has one"));
+            .hint("create a project with `quorate plugin new`"));
     }
+    warn_if_outdated(directory);
     // The build's output goes straight to the operator.
     let status = Command::new("sh")
         .arg("./build.sh")
@@ -46,10 +47,14 @@ pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u
         .stdin(Stdio::null())
         .status()
         .await
-        .map_err(|error| EngineError::not_started(error).at(directory.display()))?;
+        .map_err(|error| {
+            EngineError::not_started(format!("cannot run build.sh: {error}"))
+                .at(directory.display())
+        })?;
     if !status.success() {
-        return Err(EngineError::not_started(format!("its build.sh ended with {status}"))
-            .at(directory.display()));
+        return Err(
+            EngineError::not_started(format!("build.sh failed ({status})")).at(directory.display())
+        );
     }
     let component = directory.join("plugin.wasm").display().to_string();
     print_line(&describe::offer_text(&plugins.fetch(&component, None)?));

@@ -11,6 +11,7 @@ mod remove;
 mod test;
 mod transcript;
 mod update;
+mod update_sdk;
 mod why;
 mod wrap;
 
@@ -35,6 +36,7 @@ pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, EngineError> {
         PluginVerb::Update(args) => update::update(&plugins, &args).await,
         PluginVerb::New(args) => new::new(&args),
         PluginVerb::Build(args) => build::build(&plugins, &args).await,
+        PluginVerb::UpdateSdk(args) => update_sdk::update_sdk(&args),
         PluginVerb::Wrap(args) => wrap::wrap(&args),
         PluginVerb::Push(args) => push(&plugins, &args),
         PluginVerb::Test(args) => test::test(&plugins, &args).await,
@@ -46,7 +48,7 @@ pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, EngineError> {
 async fn with_compile_message<T>(loaded: impl Future<Output = T>) -> T {
     let message = tokio::spawn(async {
         tokio::time::sleep(Duration::from_secs(2)).await;
-        eprint_line("compiling the component, which happens once for each build");
+        eprint_line("compiling the plugin (only once for each build)");
     });
     let loaded = loaded.await;
     message.abort();
@@ -56,6 +58,6 @@ async fn with_compile_message<T>(loaded: impl Future<Output = T>) -> T {
 /// Pushes a component to a registry, for others to install. Returns the exit code.
 fn push(plugins: &PluginManager, args: &PushArgs) -> Result<u8, EngineError> {
     let pushed = plugins.push(&args.file, &args.to)?;
-    print_line(&format!("pushed: quorate plugin add {pushed}"));
+    print_line(&format!("pushed; install it with: quorate plugin add {pushed}"));
     Ok(0)
 }

@@ -17,37 +17,43 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, EngineError> {
     let target = Path::new(&args.directory);
     let name = target.file_name().map(|name| name.to_string_lossy().into_owned());
     let name = PluginName::try_from(name.unwrap_or_default()).map_err(|what| {
-        EngineError::usage(what).hint("the directory's name is that of the plugin")
+        EngineError::usage(what)
+            .hint("choose another name: the last part of the path is the plugin's name")
     })?;
     if target.exists() {
-        return Err(EngineError::usage("it is there already").at(target.display()));
+        return Err(EngineError::usage(format!(
+            "cannot create {}: it already exists",
+            target.display()
+        )));
     }
-    let at = |error| EngineError::not_started(error).at(target.display());
+    let at =
+        |error| EngineError::not_started(format!("cannot create {}: {error}", target.display()));
     if args.lang == "script" {
         if args.kind != "command" {
-            return Err(EngineError::usage(
-                "a script is a command; a strategy needs another language",
-            ));
+            return Err(EngineError::usage("a strategy cannot be a script")
+                .hint("use --lang python, javascript, go or rust"));
         }
         if verb_names().contains(&*name) || is_reserved(&name, ComponentKind::Command) {
-            let what = format!("{name} is the name of a command that comes with quorate");
-            return Err(EngineError::usage(what).hint("the file's name is that of the command"));
+            let what = format!("{name} is the name of a built-in command");
+            return Err(EngineError::usage(what).hint("choose another file name"));
         }
-        write(target, SCRIPT.replace("NAME", &name).as_bytes(), true).map_err(at)?;
+        write(target, SCRIPT.as_bytes(), true).map_err(at)?;
+        let script = target.display();
+        print_line(&format!("created the script {script}. Next:"));
+        print_line(&format!("  test:     quorate plugin test {script}"));
         print_line(&format!(
-            "{} is a command once it lies in ~/.quorate/commands",
-            target.display()
+            "  install:  mkdir -p ~/.quorate/commands && cp {script} ~/.quorate/commands/"
         ));
-        print_line(&format!("  try it:  quorate plugin test {}", target.display()));
         return Ok(0);
     }
     for ProjectFile { path, bytes, is_executable } in project_files(&args.lang, &args.kind, &name) {
         write(&target.join(path), &bytes, is_executable).map_err(at)?;
     }
-    print_line(&format!("{} is a {} in {}. There:", target.display(), args.kind, args.lang));
-    print_line("  quorate plugin build               makes plugin.wasm");
-    print_line("  quorate plugin test plugin.wasm    shows what it would do, and does nothing");
-    print_line("  quorate plugin add plugin.wasm     installs it");
+    print_line(&format!("created the {} {name} (see its README.md). Next:", args.kind));
+    print_line(&format!("  cd {}", target.display()));
+    print_line("  quorate plugin build               # creates plugin.wasm");
+    print_line("  quorate plugin test plugin.wasm    # dry run on mock nodes");
+    print_line("  quorate plugin add plugin.wasm     # installs it");
     Ok(0)
 }
 
