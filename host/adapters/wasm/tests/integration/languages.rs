@@ -3,14 +3,18 @@
 
 use crate::support::{clear_build_env, engine, exited, facts, input, resident_bytes};
 use quorate_contract::{
-    Condition, Group, Manifest, NodeFacts, NodeState, StrategyManifest, StrategyNode, StrategyView,
-    Topology, WaitResult,
+    Argument, Condition, Group, Manifest, NodeFacts, NodeState, PlanContext, StrategyManifest,
+    StrategyNode, StrategyView, Topology, WaitResult,
 };
 use quorate_ports::{
     ActionKind, ActionOutcome, ActionRequest, BoxFuture, CallError, CapturedOutput, CommandHost,
-    HostCalls, LogLevel, Outcome, ProgressCount, StrategyHost,
+    FileCall, FileOperation, FileResponse, HostCalls, JobCall, LogLevel, Outcome, ProgressCount,
+    Secret, StrategyHost,
 };
-use quorate_wasm::{GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions, WasmStrategy};
+use quorate_templates::{SdkUpdate, UpdateOptions};
+use quorate_wasm::{
+    Capability, GuestLimits, WasmCommand, WasmEngine, WasmEngineOptions, WasmStrategy,
+};
 use serde_json::{Value, json};
 use std::{
     collections::VecDeque,
@@ -63,20 +67,38 @@ fn copy_over(project: &Path, directory: &Path) {
     }
 }
 
-/// A project's component, after its own tests. `tools` is the directory in which its build keeps
-/// what it installs; the second project takes that of the first.
-fn build_project(home: &Path, language: &str, kind: &str, tools: &str, tests: &[&str]) -> Vec<u8> {
-    let project = home.join(kind);
-    let (template, name) = match kind {
-        "strategy" => (kind, "biggest-rack-first"),
-        _ => ("command", "hello-restart"),
-    };
-    for file in quorate_templates::project_files(language, template, name) {
+/// Writes the files of a new project.
+fn create_project(project: &Path, language: &str, kind: &str, name: &str) {
+    for file in quorate_templates::project_files(language, kind, name) {
         let path = project.join(&file.path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&path, &file.bytes).unwrap();
         let mode = if file.is_executable { 0o755 } else { 0o644 };
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+    }
+}
+
+/// Replaces text in a file, which must contain it.
+fn replace_in(file: &Path, old: &str, new: &str) {
+    let text = fs::read_to_string(file).unwrap();
+    assert!(text.contains(old), "{} lacks {old}", file.display());
+    fs::write(file, text.replace(old, new)).unwrap();
+}
+
+/// Builds and loads the command of a project.
+async fn build_command(project: &Path, language: &str) -> Arc<WasmCommand> {
+    run_successfully(project, &["./build.sh"]);
+    let bytes = fs::read(project.join("plugin.wasm")).unwrap();
+    engine(GuestLimits::default()).load(language, bytes).await.unwrap()
+}
+
+/// A project's component, after its own tests. `tools` is the directory in which its build keeps
+/// what it installs; the second project takes that of the first.
+fn build_project(home: &Path, language: &str, kind: &str, tools: &str, tests: &[&str]) -> Vec<u8> {
+    let project = home.join(kind);
+    match kind {
+        "strategy" => create_project(&project, language, kind, "biggest-rack-first"),
+        _ => create_project(&project, language, "command", "hello-restart"),
     }
     if kind != "command" {
         std::os::unix::fs::symlink(home.join("command").join(tools), project.join(tools)).unwrap();
@@ -118,6 +140,16 @@ impl CaseHost {
         self.calls.lock().unwrap().push(call);
         self.answers.lock().unwrap().pop_front().unwrap_or_default()
     }
+
+    /// Like [`Self::answer`], but fails if the answer has an `error`.
+    fn try_answer(&self, call: String) -> Result<Value, CallError> {
+        let answer = self.answer(call);
+        let text = |name: &str| answer["error"][name].as_str().map(str::to_owned);
+        match text("code").zip(text("message")) {
+            Some((code, message)) => Err(CallError::Other { code, message }),
+            None => Ok(answer),
+        }
+    }
 }
 
 /// This test's components ask for nothing else.
@@ -149,7 +181,10 @@ impl HostCalls for CaseHost {
         let [stdout, stderr] = ["stdout", "stderr"].map(captured);
         let code = answer["exit"].as_i64().unwrap_or(0);
         let outcome = match (answer["lost"].as_str(), number("timed-out")) {
-            (Some(why), _) => Err(CallError::Lost(why.into()).with_output(stdout, stderr)),
+            (Some(why), _) => {
+                let lost = CallError::Other { code: "lost".into(), message: why.into() };
+                Err(lost.with_output(stdout, stderr))
+            }
             (None, Some(ms)) => Err(CallError::TimedOut(ms).with_output(stdout, stderr)),
             (None, None) => exited(code.try_into().unwrap(), "", "").map(|end| ActionOutcome {
                 stdout,
@@ -177,18 +212,44 @@ impl HostCalls for CaseHost {
     }
 
     fn refresh(&self, _: String) -> BoxFuture<'_, Result<NodeFacts, CallError>> {
-        unexpected("refresh")
+        let live = serde_json::from_value(self.answer("refresh".into())["live"].take()).unwrap();
+        Box::pin(std::future::ready(Ok(NodeFacts { live, ..facts("UN") })))
     }
 
     fn topology(&self) -> BoxFuture<'_, Result<Topology, CallError>> {
         unexpected("topology")
     }
 
-    fn job_call(
-        &self,
-        call: quorate_ports::JobCall,
-    ) -> BoxFuture<'_, Result<serde_json::Value, CallError>> {
-        panic!("no component of these tests asks for {call:?}")
+    fn files(&self, call: FileCall) -> BoxFuture<'_, Result<FileResponse, CallError>> {
+        let (path, encode) = (call.path, |options| serde_json::to_string(options).unwrap());
+        let call = match &call.operation {
+            FileOperation::Stat => format!("stat {path}"),
+            FileOperation::Read(max_bytes) => format!("read {path} {max_bytes}"),
+            FileOperation::Write(content, options) => {
+                format!("write {path} {:02x?} {}", content.expose(), encode(options))
+            }
+            FileOperation::Put(sha256, options) => {
+                format!("put {sha256} {path} {}", encode(options))
+            }
+            FileOperation::Copy(from, options) => format!("copy {from} {path} {}", encode(options)),
+            FileOperation::Remove(sha256) => format!("remove {path} {sha256}"),
+        };
+        let response = self.try_answer(call).map(|answer| FileResponse {
+            facts: serde_json::from_value(answer["facts"].clone()).unwrap(),
+            content: answer["content"].as_str().map(|text| Secret::new(text.as_bytes().to_vec())),
+        });
+        Box::pin(std::future::ready(response))
+    }
+
+    fn job_call(&self, call: JobCall) -> BoxFuture<'_, Result<Value, CallError>> {
+        let call = match call {
+            JobCall::Keyspaces => "keyspaces".into(),
+            JobCall::Ranges(keyspace) => format!("ranges {keyspace}"),
+            JobCall::Claim(claim) => format!("claim {}", serde_json::to_string(&claim).unwrap()),
+            JobCall::Release(rest_ms) => format!("release {rest_ms}"),
+            JobCall::Tunables => "tunables".into(),
+        };
+        Box::pin(std::future::ready(self.try_answer(call).map(|answer| answer["result"].clone())))
     }
 
     fn sleep(&self, ms: u64) -> BoxFuture<'_, ()> {
@@ -337,6 +398,79 @@ async fn javascript() {
 #[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
 async fn go() {
     check("go").await;
+}
+
+/// Runs the cases for files, replicas and tunables. Only `files` needs a permission.
+async fn check_interfaces(language: &str) {
+    let home = tempfile::tempdir().unwrap();
+    let project = home.path();
+    create_project(project, language, "command", "interfaces");
+    copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
+    if language != "rust" {
+        let world = project.join("wit/world.wit");
+        replace_in(&world, "  import quorate:plugin/nodetool@0.1.0;\n", "");
+        replace_in(&world, "plugin/shell@", "plugin/files@");
+    }
+    let command = build_command(project, language).await;
+    let table = fs::read(templates().join("interface-cases.json")).unwrap();
+    let table: Value = serde_json::from_slice(&table).unwrap();
+    assert_eq!(command.capabilities(), [Capability::Files]);
+    let arguments: Vec<Argument> = serde_json::from_value(table["arguments"].clone()).unwrap();
+    assert_eq!(command.manifest().arguments, arguments);
+    let plan = command.plan(PlanContext::default()).await.unwrap();
+    assert_eq!(json!(plan.stages), table["stages"]);
+    check_runs(language, &command, &table["cases"]).await;
+}
+
+#[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+async fn interfaces_in_rust() {
+    check_interfaces("rust").await;
+}
+
+#[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+async fn interfaces_in_python() {
+    check_interfaces("python").await;
+}
+
+#[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+async fn interfaces_in_javascript() {
+    check_interfaces("javascript").await;
+}
+
+#[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+async fn interfaces_in_go() {
+    check_interfaces("go").await;
+}
+
+/// With `text/template`, Go's linker keeps every exported method of `Node`. The build fails if one
+/// of them uses an interface that the world lacks, as the worlds of older projects do.
+#[tokio::test]
+#[ignore = "builds with the tools of the language; run by `.ci/nightly languages`"]
+async fn renamed_go_module_with_reflection_builds() {
+    let home = tempfile::tempdir().unwrap();
+    let project = home.path();
+    create_project(project, "go", "command", "hello-restart");
+    for file in ["go.mod", "plugin.go", "plugin_test.go"] {
+        replace_in(&project.join(file), "component", "example.org/hello");
+    }
+    SdkUpdate::for_project(project).unwrap().unwrap().apply(UpdateOptions::default()).unwrap();
+    let world = project.join("wit/world.wit");
+    replace_in(&world, "  import quorate:plugin/replicas@0.1.0;\n", "");
+    replace_in(&world, "plugin/tunables@", "plugin/script@");
+    let reflection = r#"package main
+        import ("io"; "text/template"; "example.org/hello/quorate")
+        func init() { template.Must(template.New("").Parse("")).Execute(io.Discard, &quorate.Node{}) }"#;
+    fs::write(project.join("reflection.go"), reflection).unwrap();
+    run_successfully(project, &["go", "test", "./..."]);
+    let command = build_command(project, "go").await;
+    assert_eq!(
+        command.capabilities(),
+        [Capability::Nodetool, Capability::Shell, Capability::Script]
+    );
 }
 
 /// The number of runs for the median, and of instances that wait at the same time.

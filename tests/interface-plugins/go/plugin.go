@@ -1,0 +1,74 @@
+// Uses files, replicas and tunables. `sdk/templates/interface-cases.json` has the expected calls.
+package main
+
+import (
+	"fmt"
+
+	"component/quorate"
+)
+
+var manifest = quorate.Manifest{
+	Name:    "interfaces",
+	Version: "0.1.0",
+	Summary: "Any",
+	Impact:  "none",
+	Arguments: []quorate.Argument{
+		{Name: "jar", Kind: "upload", Help: "Any"},
+		{Name: "rest", Kind: "duration", Help: "Any", Tunable: true},
+	},
+	Plan: func(quorate.Args, quorate.PlanContext) ([]quorate.Stage, error) {
+		return []quorate.Stage{{"name": "work", "claims": true}}, nil
+	},
+}
+
+// check ends the run with the error: the SDK reports a panic's *Failure with its code.
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
+	jar := args.Upload("jar")
+	if jar == nil {
+		return lockRanges(node, args)
+	}
+	files := quorate.FilesOf(node)
+	if must(files.Stat("/conf")) == nil {
+		return quorate.Skipped("no file")
+	}
+	old := must(files.Read("/conf", 1<<32))
+	options := quorate.WriteOptions{Replaces: old.Facts.SHA256, Backup: "/old"}
+	written := must(files.WriteAtomic("/conf", append(old.Bytes, 0xff), options))
+	must(files.Put(jar.SHA256, jar.Rest+"/"+jar.Name, quorate.WriteOptions{Mode: "644", Render: true}))
+	must(files.Copy("/conf", "/copy", quorate.WriteOptions{DryRun: true}))
+	check(files.Remove("/old", old.Facts.SHA256))
+	return quorate.Done(fmt.Sprintf("%s %d %s %d", old.Bytes, written.Size, written.Mode, written.ModifiedMS))
+}
+
+func lockRanges(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
+	replicas := quorate.ReplicasOf(node)
+	for _, keyspace := range must(replicas.Keyspaces()) {
+		for _, one := range must(replicas.Ranges(keyspace.Name)) {
+			claim := quorate.Claim{Nodes: one.Replicas, Gates: []string{"no-repair"}, PatienceMS: 5}
+			claimed := must(replicas.Claim(claim))
+			if len(claimed.Down) > 0 {
+				return quorate.Outcome{}, &quorate.Failure{Code: "down", Message: claimed.Down[0]}
+			}
+			for _, unmet := range claimed.Unmet {
+				node.Log("info", fmt.Sprintf("%s %s %s %d", one.Start, one.End, unmet.Node, *unmet.Value))
+			}
+			check(replicas.Release(*must(quorate.Tuned(node, args)).DurationMS("rest")))
+		}
+	}
+	return quorate.Done("boot " + must(node.Refresh()).Live.Boot)
+}
+
+func init() { quorate.Command(manifest, run) }
+
+func main() {}

@@ -1,0 +1,65 @@
+//! Uses files, replicas and tunables. `sdk/templates/interface-cases.json` has the expected calls.
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, Claim, Failure, Files, Host, Impact, Manifest, Node, Outcome,
+    PlanContext, PlanDocument, Replicas, Stage, Tunables, WriteOptions, argument,
+};
+
+quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+
+/// Describes the command.
+pub fn manifest() -> Manifest {
+    let rest = Argument { tunable: true, ..argument("rest", ArgumentKind::Duration, "Any") };
+    Manifest {
+        arguments: vec![argument("jar", ArgumentKind::Upload, "Any"), rest],
+        ..quorate_sdk::manifest("interfaces", "0.1.0", "Any", Impact::None)
+    }
+}
+
+/// Returns one stage with replica locks.
+pub fn plan(_: &PlanContext) -> Result<PlanDocument, Failure> {
+    Ok(PlanDocument { stages: vec![Stage { claims: true, ..Stage::new("work", "") }] })
+}
+
+/// Edits files if an upload is given, and locks ranges otherwise.
+pub fn run<H: Host + Files + Replicas + Tunables>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
+    let Some(jar) = args.upload("jar")? else { return lock_ranges(node) };
+    let (files, plain) = (node.host(), WriteOptions::default);
+    if files.stat("/conf")?.is_none() {
+        return Ok(Outcome::skipped("no file"));
+    }
+    let old = files.read("/conf", 1 << 32)?;
+    let replaces = old.facts.sha256.clone();
+    let options = WriteOptions { replaces, backup: Some("/old".into()), ..plain() };
+    let new = files.write_atomic("/conf", &[&old.bytes[..], &[0xff]].concat(), &options)?;
+    let path = format!("{}/{}", jar.rest.unwrap_or_default(), jar.name);
+    let options = WriteOptions { mode: Some("644".into()), render: true, ..plain() };
+    files.put(&jar.sha256, &path, &options)?;
+    files.copy("/conf", "/copy", &WriteOptions { dry_run: true, ..plain() })?;
+    files.remove("/old", &old.facts.sha256.unwrap_or_default())?;
+    let text = String::from_utf8_lossy(&old.bytes);
+    Ok(Outcome::done(format!("{text} {} {} {}", new.size, new.mode, new.modified_ms)))
+}
+
+fn lock_ranges<H: Host + Replicas + Tunables>(node: &Node<H>) -> Result<Outcome, Failure> {
+    let replicas = node.host();
+    for keyspace in replicas.keyspaces()? {
+        for range in replicas.ranges(&keyspace.name)? {
+            let gates = vec!["no-repair".into()];
+            let claimed =
+                replicas.claim(&Claim { nodes: range.replicas, gates, patience_ms: 5 })?;
+            if let Some(down) = claimed.down.first() {
+                return Err(Failure::new("down", down));
+            }
+            for unmet in claimed.unmet {
+                let value = unmet.value.unwrap_or_default();
+                node.info(&format!("{} {} {} {value}", range.start, range.end, unmet.node));
+            }
+            replicas.release(node.tuned()?.duration_ms("rest")?.unwrap_or_default())?;
+        }
+    }
+    let boot = node.refresh()?.live.and_then(|live| live.boot).unwrap_or_default();
+    Ok(Outcome::done(format!("boot {boot}")))
+}
