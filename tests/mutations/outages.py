@@ -23,6 +23,14 @@ OUTAGES = [
         by="runner/crashes/no_drain_follows_news_of_a_dead_neighbour",
     ),
     Mutation(
+        "down-node-stays-admitted",
+        "a node that was admitted as down is drained after it came back by itself",
+        "host/runner/src/host_calls/driver_link.rs",
+        "self.admitted_down.borrow().contains(&node)",
+        "self.admitted_down.borrow().contains(&NodeId(u32::MAX))",
+        by="scenarios/returning_node/returned_node_is_not_stopped_beside_a_dead_replica",
+    ),
+    Mutation(
         "held-run-and-dead-target-wait",
         "a run waits for a dead target, which waits for that run",
         ADMISSION,

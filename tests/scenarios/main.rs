@@ -52,6 +52,7 @@ mod procedure_helpers;
 mod reboots;
 mod released;
 mod repair;
+mod returning_node;
 mod ring_views;
 mod rolling_order;
 mod scripts;

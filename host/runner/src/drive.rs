@@ -141,6 +141,7 @@ pub async fn drive(
         health_waiters: BTreeMap::new(),
         suspects: watch::Sender::default(),
         must_ask: watch::Sender::default(),
+        admitted_down: watch::Sender::default(),
         is_idle: watch::Sender::default(),
         other_job_checks: other_job_actions::OtherJobChecks::new(fences),
         suspend_count: Arc::default(),
@@ -192,6 +193,8 @@ struct Driver {
     suspects: watch::Sender<Vec<NodeId>>,
     /// [`Job::needs_readmission`], for the runs.
     must_ask: watch::Sender<BTreeSet<NodeId>>,
+    /// [`Job::admitted_while_down`], for the runs.
+    admitted_down: watch::Sender<BTreeSet<NodeId>>,
     /// [`Job::is_idle`], for the task that holds the lease.
     is_idle: watch::Sender<bool>,
     other_job_checks: other_job_actions::OtherJobChecks,
@@ -435,6 +438,7 @@ impl Driver {
         let decided_at = self.now();
         // Publish before any await: runs and the lease task work concurrently with this loop.
         self.must_ask.send_replace(self.job.needs_readmission().clone());
+        self.admitted_down.send_replace(self.job.admitted_while_down().clone());
         self.publish_idleness();
         self.check_other_jobs();
         // This precedes any start, so that a node about to go down stops being a reporter.

@@ -471,6 +471,7 @@ impl Job {
             }
             JobEvent::ReadmitRequested(node) if self.phase(node) == Some(NodePhase::Running) => {
                 self.awaiting_readmission.insert(node);
+                self.external_outages.note_readmission_request(node);
             }
             JobEvent::WaitHealthy(_) | JobEvent::ReadmitRequested(_) => {}
             JobEvent::ContinuedWithoutGuard(node) => {

@@ -190,6 +190,7 @@ impl Driver {
             notes: self.messages.clone(),
             suspects: self.suspects.subscribe(),
             must_ask: self.must_ask.subscribe(),
+            admitted_down: self.admitted_down.subscribe(),
             slept: self.suspend_count.clone(),
         };
         let settings = NodeRunConfig {

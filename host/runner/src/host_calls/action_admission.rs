@@ -9,7 +9,7 @@ use super::{
     unsettled_actions::UnsettledActions,
 };
 use crate::action_io::output_capture::ActionObserver;
-use quorate_ports::{ActionListener, ActionRequest, CallError, OutputStream};
+use quorate_ports::{ActionKind, ActionListener, ActionRequest, CallError, OutputStream};
 use quorate_schedule::JobEvent;
 use std::sync::{Arc, OnceLock};
 
@@ -45,9 +45,15 @@ impl AdmissionControl {
     }
 
     /// Asks the guard again before an action if the run was interrupted, this machine was
-    /// suspended, or another node has gone out. A node that is drained or stopped continues at
-    /// once: waiting would keep it down. Returns `true` if the guard was asked; its answer expires.
-    pub(super) async fn ensure_admitted(&self) -> Result<bool, CallError> {
+    /// suspended, another node has gone out, or this node was down and may be back. A node that is
+    /// drained or stopped continues at once: waiting would keep it down. `kind` is `None` if the
+    /// run only terminates earlier actions.
+    ///
+    /// Returns `true` if the guard was asked; its answer expires.
+    pub(super) async fn ensure_admitted(
+        &self,
+        kind: Option<&ActionKind>,
+    ) -> Result<bool, CallError> {
         if self.requeue_reason().is_some() {
             self.requeue().await;
         }
@@ -55,10 +61,13 @@ impl AdmissionControl {
         let slept = self.link.suspends();
         self.state.begin_admission();
         let is_allowed = self.state.is_admitted(slept) && !self.link.must_ask(self.access.node);
-        if is_allowed || !self.settings.observes {
+        let was_down = self.link.was_admitted_down(self.access.node) || self.state.was_found_down();
+        let may_be_back = was_down && self.state.may_take_down(kind);
+        if is_allowed && !may_be_back || !self.settings.observes {
             return Ok(false);
         }
-        if !self.state.is_touched() {
+        // A requeue would only admit a node that is still down again.
+        if !is_allowed && !self.state.is_touched() {
             self.requeue().await;
         }
         let is_stopped = self.hold.wait_for_guard().await?;
@@ -67,7 +76,8 @@ impl AdmissionControl {
             false => self.state.admit(slept),
         }
         // Restart the time limit, so that the time spent on hold does not count against it.
-        if let Some(limit) = self.settings.limit {
+        let has_waited = !is_allowed || !is_stopped;
+        if let Some(limit) = self.settings.limit.filter(|_| has_waited) {
             self.state.extend_deadline(self.access.clock.now().saturating_add(limit));
         }
         Ok(!is_stopped)

@@ -120,7 +120,7 @@ impl ActionRunner {
         let is_left =
             self.handed_on.leftover().iter().any(|past| past.id.attempt < self.builder.attempt);
         if is_left
-            && self.admission.ensure_admitted().await.is_ok()
+            && self.admission.ensure_admitted(None).await.is_ok()
             && let Ok(target) = self.access.target().await
         {
             // If termination fails, the node stays lost.
@@ -211,7 +211,7 @@ impl ActionRunner {
         };
         let allowed = open.is_none()
             && !self.state.is_never_held(&work.kind)
-            && self.admission.ensure_admitted().await?;
+            && self.admission.ensure_admitted(Some(&work.kind)).await?;
         // A run that has timed out starts nothing more.
         let checked_at = self.access.clock.now();
         if self.access.is_timed_out() {

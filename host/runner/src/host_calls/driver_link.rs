@@ -43,6 +43,8 @@ pub(crate) struct DriverLink {
     pub(crate) suspects: watch::Receiver<Vec<NodeId>>,
     /// See [`quorate_schedule::Job::needs_readmission`].
     pub(crate) must_ask: watch::Receiver<BTreeSet<NodeId>>,
+    /// See [`quorate_schedule::Job::admitted_while_down`].
+    pub(crate) admitted_down: watch::Receiver<BTreeSet<NodeId>>,
     /// The number of times that this machine has been suspended.
     pub(crate) slept: Arc<AtomicU32>,
 }
@@ -71,6 +73,11 @@ impl DriverLink {
     /// Returns `true` if an outage began after this node's run was allowed, and the guard objects.
     pub(super) fn must_ask(&self, node: NodeId) -> bool {
         self.must_ask.borrow().contains(&node)
+    }
+
+    /// Returns `true` if the guard allowed this node's run only because the node was down.
+    pub(super) fn was_admitted_down(&self, node: NodeId) -> bool {
+        self.admitted_down.borrow().contains(&node)
     }
 
     /// Returns the number of suspends so far. A suspend voids every earlier admission.

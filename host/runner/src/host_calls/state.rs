@@ -112,6 +112,8 @@ pub(crate) struct RunState(Mutex<RunProgress>);
 struct RunProgress {
     contact: Contact,
     admission: Admission,
+    /// The run last continued without the guard, because Cassandra was found down.
+    was_found_down: bool,
     service: ServicePhase,
     /// The node's deadline, in milliseconds since 1970. `None`: there is no limit.
     deadline: Option<u64>,
@@ -154,6 +156,7 @@ impl RunState {
         Self(Mutex::new(RunProgress {
             contact: Contact::Untouched,
             admission: Admission::Granted { suspends },
+            was_found_down: false,
             service: ServicePhase::Running,
             deadline,
             last_seq: 0,
@@ -205,12 +208,14 @@ impl RunState {
 
     /// Notes that the job has readmitted the node, or granted its claim.
     pub(super) fn admit(&self, suspends: u32) {
-        self.lock().admission = Admission::Granted { suspends };
+        let mut run = self.lock();
+        (run.admission, run.was_found_down) = (Admission::Granted { suspends }, false);
     }
 
     /// Lets the run continue without the guard: holding a node that is down would keep it down.
     pub(super) fn admit_as_down(&self, suspends: u32) {
-        self.lock().admission = Admission::NodeDown { suspends };
+        let mut run = self.lock();
+        (run.admission, run.was_found_down) = (Admission::NodeDown { suspends }, true);
     }
 
     /// Voids a permission that grew too old before its action was sent.
@@ -307,6 +312,19 @@ impl RunState {
     /// Returns `true` if Cassandra was found down just before the present action.
     pub(super) fn is_admitted_as_down(&self) -> bool {
         matches!(self.lock().admission, Admission::NodeDown { .. })
+    }
+
+    /// Returns `true` if the run last continued without the guard, because Cassandra was down.
+    pub(super) fn was_found_down(&self) -> bool {
+        self.lock().was_found_down
+    }
+
+    /// Returns `true` if the action may take a serving Cassandra down: it begins a drain, or the run
+    /// has not reached its first stop. After that stop, it is the run that brings the node back.
+    pub(super) fn may_take_down(&self, kind: Option<&ActionKind>) -> bool {
+        let begins_drain = matches!(kind, Some(ActionKind::Nodetool(args))
+            if args.first().is_some_and(|it| it == "drain") || *args == ["disablebinary", "--force"]);
+        begins_drain || !matches!(self.lock().service, ServicePhase::PastStop { .. })
     }
 
     /// Returns `true` for an action that only puts the node back into service, or keeps clients

@@ -47,6 +47,8 @@ impl Job {
             // Observations of a retried node predate its command.
             self.watched.remove(&node);
             if self.record(Transition::Started { node, attempt, generation }, now) {
+                let is_down = self.policy.is_guarded() && self.state.down.contains(&node);
+                self.external_outages.note_admission(node, is_down);
                 self.effects.push_back(Effect::Start { node, attempt });
             }
         }
@@ -89,7 +91,7 @@ impl Job {
                 None => {
                     outages.mark_out(guard, node, OutCause::Job(NodePhase::Running));
                     self.awaiting_readmission.remove(&node);
-                    self.external_outages.readmit(node);
+                    self.external_outages.readmit(node, self.state.down.contains(&node));
                     self.readmitted_at.insert(node, now);
                     self.effects.push_back(Effect::Readmit(node));
                 }

@@ -1,5 +1,5 @@
-//! Outages that the guard did not know when it allowed a run: nodes that go down later, and nodes
-//! on which an action of another job still runs.
+//! What the guard did not know when it allowed a run: nodes that go down later, a down node that
+//! comes back, and nodes on which an action of another job still runs.
 use super::{Job, NodePhase, SchedulingState};
 use crate::{Guard, Strategy, Verdict, may_start};
 use alloc::{collections::BTreeSet, vec::Vec};
@@ -14,6 +14,8 @@ pub(super) struct ExternalOutages {
     affected: BTreeSet<NodeId>,
     /// Those of them that the guard would not allow now.
     needs_readmission: BTreeSet<NodeId>,
+    /// Running nodes that were allowed because they were down.
+    admitted_down: BTreeSet<NodeId>,
     /// Nodes on which an action of another job runs.
     occupied: BTreeSet<NodeId>,
     /// The nodes are being checked for such actions.
@@ -24,9 +26,26 @@ pub(super) struct ExternalOutages {
 
 impl ExternalOutages {
     /// Notes that the guard has allowed the node's run with all that is known now.
-    pub(super) fn readmit(&mut self, node: NodeId) {
+    pub(super) fn readmit(&mut self, node: NodeId, is_down: bool) {
         self.affected.remove(&node);
         self.needs_readmission.remove(&node);
+        self.note_admission(node, is_down);
+    }
+
+    /// Notes whether the node was down when its run was allowed.
+    pub(super) fn note_admission(&mut self, node: NodeId, is_down: bool) {
+        match is_down {
+            true => self.admitted_down.insert(node),
+            false => self.admitted_down.remove(&node),
+        };
+    }
+
+    /// Notes that a run asks for readmission. If its node has come back, the guard has never
+    /// judged the other outages around it, so they are as good as new.
+    pub(super) fn note_readmission_request(&mut self, node: NodeId) {
+        if self.admitted_down.contains(&node) {
+            self.affected.insert(node);
+        }
     }
 
     /// Returns `true` if a round queried at `queried_at` shows all that other jobs' actions did.
@@ -40,6 +59,13 @@ impl Job {
     /// next action: an outage began after their start, and the guard would not start them now.
     pub fn needs_readmission(&self) -> &BTreeSet<NodeId> {
         &self.external_outages.needs_readmission
+    }
+
+    /// Returns the running nodes that were allowed only because they were down. Such a node may
+    /// come back by itself; its run must then send [`super::JobEvent::ReadmitRequested`] before it
+    /// stops Cassandra.
+    pub fn admitted_while_down(&self) -> &BTreeSet<NodeId> {
+        &self.external_outages.admitted_down
     }
 
     /// Returns the nodes on which an action of another job runs.
@@ -78,6 +104,7 @@ impl Job {
         let (nodes, guards) = (&self.state.nodes, self.policy.is_guarded());
         let runs = |id: &NodeId| nodes.get(id).is_some_and(|run| run.phase == NodePhase::Running);
         self.external_outages.affected.retain(|id| guards && runs(id));
+        self.external_outages.admitted_down.retain(|id| guards && runs(id));
         self.external_outages.needs_readmission.clear();
         if !guards || new.is_empty() && self.external_outages.affected.is_empty() {
             return;
