@@ -16,6 +16,7 @@ import discovery
 import gates
 import logins
 import lookout
+import named_cluster
 import procedures
 import safety
 import scenarios
@@ -30,7 +31,7 @@ from quorate import Quorate
 from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
-NIGHTLY += safety.LONG
+NIGHTLY += safety.LONG + named_cluster.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

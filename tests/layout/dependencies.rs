@@ -20,7 +20,7 @@ const RULES: [(&str, &[&str]); 28] = [
     ("actions", &["ports", "ssh"]),
     ("store", ADAPTER_DEPENDENCIES),
     ("notify", &["ports", "spec", "tls"]),
-    ("catalog", &["bundled", "contract", "ports", "ssh"]),
+    ("catalog", &["bundled", "contract", "ports", "spec", "ssh"]),
     // Bytes by their digests: it knows neither plugins nor clusters.
     ("registry", &["tls"]),
     ("tls", &[]),

@@ -80,7 +80,9 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
         |error: &EngineError| unusable.push(format!("{}: {}", error.at, error.message));
     for error in listed.unreadable.into_iter().map(EngineError::from) {
         if let Some(name) = &in_doubt {
-            return Err(error.hint(format!("a script `{name}` there would come before quorate's")));
+            return Err(
+                error.hint(format!("a script named `{name}` there would override quorate's own"))
+            );
         }
         report(&error);
     }
@@ -107,14 +109,14 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
         }
     }
     for own in all.iter_mut().filter(|own| hidden.iter().any(|it| it.name == own.name)) {
-        own.summary.push_str(" (yours; hides quorate's)");
+        own.summary.push_str(" (yours; overrides quorate's)");
     }
     Ok(CommandCatalog { manifests: all, unusable })
 }
 
 /// Returns the error for an installed command whose name a newer quorate uses itself.
 pub(crate) fn shadowed_error(name: &str, entry: &LockEntry) -> EngineError {
-    let what = format!("the plugin {name} can't be used: quorate has a command of that name");
+    let what = format!("cannot use the plugin {name}: quorate has a command with that name");
     let again = format!("quorate plugin add {} --as ANOTHER", entry.source);
     EngineError::not_started(what).hint(format!("quorate plugin remove {name}")).hint(again)
 }

@@ -30,7 +30,7 @@ pub(crate) fn from_matches(
     let job: JobArgs = parse_group(matches)?;
     let limits: LimitArgs = parse_group(matches)?;
     let passwords = passwords(&ssh.password, &nodetool.call);
-    let mut spec = Spec::new(manifest.name.clone(), targets(parse_group(matches)?));
+    let mut spec = new_spec(&manifest.name, parse_group(matches)?);
     spec.targets.data_centers.clone_from(&order.dc_filter);
     spec.addressing = reach(parse_group(matches)?);
     spec.login = login(ssh);
@@ -63,7 +63,7 @@ pub(crate) fn from_matches(
         strategy: order.strategy,
         strategy_args: order.strategy_arg,
         max_concurrency: order.max_concurrency,
-        stop_after: order.stop_after,
+        stop_after: order.stop_after.or(order.canary.then_some(1)),
         yes_through: order.yes_through,
         max_failures: order.max_failures,
         node_done_pause_ms: order.node_done_pause,
@@ -102,7 +102,7 @@ fn read_command_arguments(spec: &mut Spec, manifest: &Manifest, matches: &ArgMat
 
 /// Builds the spec and passwords for a verb that only inspects clusters.
 pub(crate) fn for_survey(args: &SurveyArgs) -> (Spec, Passwords) {
-    let mut spec = Spec::new("", targets(args.hosts.clone()));
+    let mut spec = new_spec("", args.hosts.clone());
     spec.addressing = reach(args.reach.clone());
     spec.guarantee = guarded(&args.kept);
     spec.login = login(args.ssh.clone());
@@ -112,15 +112,16 @@ pub(crate) fn for_survey(args: &SurveyArgs) -> (Spec, Passwords) {
     (spec, passwords(&args.ssh.password, given))
 }
 
-fn targets(hosts: HostArgs) -> Targets {
-    Targets {
+fn new_spec(command: &str, hosts: HostArgs) -> Spec {
+    let targets = Targets {
         seeds: hosts.seed_host,
         hosts: hosts.host,
         host_file: hosts.host_file,
         inventory: hosts.inventory,
         inventory_group: hosts.inventory_group,
         data_centers: Vec::new(),
-    }
+    };
+    Spec { cluster: hosts.cluster.into_selection(), ..Spec::new(command, targets) }
 }
 
 fn reach(reach: AddressingArgs) -> Addressing {
@@ -160,9 +161,10 @@ fn login(ssh: SshArgs) -> LoginSettings {
 /// Returns the source of the SSH password. A password on the command line is requested from the
 /// client like any other.
 pub(crate) fn password_source(args: &PasswordArgs) -> Option<PasswordSource> {
-    match &args.ssh_password_file {
-        Some(path) => Some(PasswordSource::File(path.clone())),
-        None => {
+    match (&args.ssh_password_file, &args.ssh_password_from) {
+        (Some(path), _) => Some(PasswordSource::File(path.clone())),
+        (None, Some(from)) => Some(PasswordSource::Reference(from.clone())),
+        (None, None) => {
             (args.ask_ssh_password || args.ssh_password.is_some()).then_some(PasswordSource::Prompt)
         }
     }
@@ -172,12 +174,13 @@ pub(crate) fn password_source(args: &PasswordArgs) -> Option<PasswordSource> {
 pub(crate) fn nodetool_options(args: &NodetoolCallArgs) -> NodetoolSettings {
     let in_file = args.jmx_password_file.clone().map(JmxPassword::File);
     let on_nodes = || args.jmx_passwordfile.clone().map(JmxPassword::OnNodes);
+    let referenced = || args.jmx_password_from.clone().map(JmxPassword::Reference);
     let given = || args.jmx_password.as_ref().map(|_| JmxPassword::Prompt);
     NodetoolSettings {
         command: args.nodetool.clone(),
         port: args.jmx_port,
         user: args.jmx_username.clone(),
-        password: in_file.or_else(on_nodes).or_else(given),
+        password: in_file.or_else(on_nodes).or_else(referenced).or_else(given),
         args: args.jmx_args.clone(),
         ..NodetoolSettings::default()
     }
@@ -195,12 +198,13 @@ pub(crate) fn passwords(ssh: &PasswordArgs, call: &NodetoolCallArgs) -> Password
 /// The current directory is unknown or not UTF-8.
 pub(crate) fn run_locally(spec: &mut Spec, nodetool: bool) -> Result<(), EngineError> {
     let directory = std::env::current_dir().map_err(|error| {
-        EngineError::usage(format!(
-            "the directory that commands would start in can't be named: {error}"
-        ))
+        EngineError::usage(format!("cannot read the current directory: {error}"))
     })?;
     let directory = directory.into_os_string().into_string().map_err(|path| {
-        EngineError::usage(format!("commands can't start in {}: it isn't UTF-8", path.display()))
+        EngineError::usage(format!(
+            "cannot run commands in {}: its name is not UTF-8",
+            path.display()
+        ))
     })?;
     spec.site = ExecutionSite::Local { directory, nodetool };
     Ok(())
@@ -215,7 +219,9 @@ mod tests {
 
     /// Flags that a spec does not hold: display options, ignored cstar flags, aliases, passwords
     /// and defaults.
-    const FLAGS_NOT_IN_SPEC: [&str; 19] = [
+    const FLAGS_NOT_IN_SPEC: [&str; 21] = [
+        "dry_run",
+        "canary",
         "verbose",
         "plain",
         "detach",
@@ -316,6 +322,8 @@ mod tests {
              --notify-url-file /url --notify-after 30m",
             "run --seed-host a --between 'Sat,Sun UTC' --between '22:00-06:00 Asia/Kolkata' \
              --not-between '2031-12-24..2031-12-26 Europe/Berlin'",
+            "run -c prod --without sudo --jmx-username ops --jmx-password-from env:J --ssh-password-from 'exec:pass db' \
+             --cql-password-from file:/c",
             "par 'ssh {} reboot' --seed-host a --local-nodetool",
             "par --seed-host a -- ssh {} reboot",
         ];

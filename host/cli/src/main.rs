@@ -10,6 +10,7 @@ mod control;
 mod error_output;
 mod exit_code;
 mod flags_to_spec;
+mod help;
 mod invoked_name;
 mod logging;
 mod manifest_flags;
@@ -17,10 +18,11 @@ mod manifest_flags;
 mod released_tests;
 mod terminal_client;
 mod ui;
+mod usage_errors;
 mod verbs;
 mod version;
 
-use args::{Cli, DetachArgs, DisplayArgs, IgnoredCommandArgs, Verb};
+use args::{Cli, DetachArgs, DisplayArgs, DryRunArgs, IgnoredCommandArgs, Verb};
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use clock::now;
 use command_catalog::CommandCatalog;
@@ -32,9 +34,9 @@ use std::{ffi::OsString, process::ExitCode};
 use terminal_client::Passwords;
 use ui::stdout_stderr::{eprint_line, print_line};
 use verbs::{
-    cancel, cleanup_jobs, command, compile, completions, continue_, demo, doctor, explain, health,
-    jobs, logs, man, par, pause, plan, plugin, resume, set, show, skip, stop, successor, topology,
-    watch as watch_,
+    cancel, cleanup_jobs, cluster, command, compile, completions, continue_, demo, doctor, explain,
+    health, jobs, logs, man, par, pause, plan, plugin, resume, set, show, skip, stop, successor,
+    topology, watch as watch_,
 };
 
 /// How long this process waits at exit for tasks that are still running.
@@ -44,7 +46,7 @@ fn main() -> ExitCode {
     raise_descriptor_limit();
     // Before anything is started.
     if let Err(error) = control::signals::install_handlers() {
-        eprint_line(&format!("error: signals can't be heard: {error}"));
+        eprint_line(&format!("error: cannot install signal handlers: {error}"));
         return ExitCode::from(error_output::ExitStatus::NotStarted as u8);
     }
     // Use at least two threads, so that one slow task does not block everything on a single CPU.
@@ -53,7 +55,7 @@ fn main() -> ExitCode {
     let runtime = match runtime.worker_threads(threads).enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            eprint_line(&format!("error: the runtime can't be started: {error}"));
+            eprint_line(&format!("error: cannot start the async runtime: {error}"));
             return ExitCode::from(error_output::ExitStatus::NotStarted as u8);
         }
     };
@@ -94,6 +96,7 @@ fn raise_descriptor_limit() {
 async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     let program = ProgramName::from_args(&words);
     let words = par::move_line_first(program, program.normalize_args(words));
+    let words = usage_errors::join_jvm_options(words);
     let own = Cli::command();
     let first_word = words.get(1).and_then(|word| word.to_str()).unwrap_or_default();
     // Load components only if a command, or the list of commands, is needed.
@@ -104,9 +107,12 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     };
     let tree = with_commands(own, program, &plugins);
     let is_json = wants_json(&words);
-    let matches = match tree.clone().try_get_matches_from(words) {
+    if help::is_options_request(&words) {
+        return completions::print_bytes(help::options_page(help::page_width()).as_bytes());
+    }
+    let matches = match tree.clone().try_get_matches_from(&words) {
         Ok(matches) => matches,
-        Err(error) => return Ok(report_clap_error(&error, is_json)),
+        Err(error) => return report_clap_error(&error, tree, &words, is_json),
     };
     logging::init(&matches)?;
     let named = |name: &str| {
@@ -125,15 +131,22 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Some((name, matches)) => {
             if let Some(plugin) = named(name) {
                 let (spec, passwords, show) = parse_command_args(name, plugin, matches)?;
-                return command::run(spec, passwords, show).await;
+                let mode = DryRunArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
+                return match mode.dry_run {
+                    true => plan::plan(spec, passwords, show).await,
+                    false => command::run(spec, passwords, show).await,
+                };
             }
         }
         None => {}
     }
-    match Cli::from_arg_matches(&matches).map_err(EngineError::usage)?.verb {
+    let invalid =
+        |error: clap::Error| EngineError::usage(error.to_string().trim_start_matches("error: "));
+    match Cli::from_arg_matches(&matches).map_err(invalid)?.verb {
         Verb::Demo(args) => demo::demo(args).await,
+        Verb::Cluster(args) => cluster::cluster(*args).await,
         Verb::Jobs(args) => jobs::jobs(args).await,
-        Verb::Show { job, output } => show::show(&job, output),
+        Verb::Show(args) => show::show(&args),
         Verb::Watch(args) => watch_::watch(args).await,
         Verb::Successor(args) => successor::take_over(args.job).await,
         Verb::Compile(args) => compile::compile(&args),
@@ -165,7 +178,7 @@ fn with_commands(
     let own = own.mut_subcommands(logging::with_verbose_flag);
     let mut cli = own.name(program.name()).subcommand_required(true).arg_required_else_help(true);
     let mut plan = clap::Command::new("plan")
-        .about("Says what a command would do: the waves, what limits them, the warnings; starts nothing")
+        .about("Show what a command would do, and change nothing")
         .subcommand_required(true)
         .subcommand_value_name("COMMAND");
     for plugin in &plugins.manifests {
@@ -176,28 +189,42 @@ fn with_commands(
             plan = plan.subcommand(par::subcommand(plugin));
             cli = cli.subcommand(match program {
                 ProgramName::Cstarpar => par::cstarpar_command(plugin)
-                    .override_usage("cstarpar COMMAND [OPTIONS] --seed-host <HOST>..."),
+                    .override_usage("cstarpar COMMAND --seed-host HOST [OPTIONS]"),
                 _ => par::subcommand(plugin),
             });
         }
     }
     if !plugins.unusable.is_empty() {
         cli =
-            cli.after_help(format!("Scripts that can't be run:\n{}", plugins.unusable.join("\n")));
+            cli.after_help(format!("Scripts that cannot be run:\n{}", plugins.unusable.join("\n")));
     }
     cli.subcommand(plan)
 }
 
 /// Prints a usage error or the requested help. Returns the exit code.
-fn report_clap_error(refused: &clap::Error, is_json: bool) -> u8 {
-    if is_json && refused.use_stderr() {
-        let text = refused.render().to_string();
+fn report_clap_error(
+    refused: &clap::Error,
+    mut tree: clap::Command,
+    words: &[OsString],
+    is_json: bool,
+) -> Result<u8, EngineError> {
+    use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand};
+    let (path, command) = help::find_command(&mut tree, words);
+    let text = match refused.kind() {
+        DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand => {
+            help::command_page(&path, command, help::page_width())
+        }
+        _ => usage_errors::render(refused, command, words),
+    };
+    if !refused.use_stderr() {
+        return completions::print_bytes(text.as_bytes());
+    }
+    if is_json {
         let text = text.trim_start_matches("error: ").trim_end();
         print_line(&error_output::json(&EngineError::usage(text), now()));
     }
-    // Nothing more can be done if printing fails.
-    let _ = refused.print();
-    if refused.use_stderr() { error_output::ExitStatus::Usage as u8 } else { 0 }
+    eprint_line(text.trim_end());
+    Ok(error_output::ExitStatus::Usage as u8)
 }
 
 /// Reads the spec, passwords and display options for a job of this command.
@@ -208,6 +235,10 @@ fn parse_command_args(
 ) -> Result<(Spec, Passwords, DisplayArgs), EngineError> {
     let cstar = IgnoredCommandArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
     cstar.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
+    let unfit = manifest_flags::WITHOUT_CANARY.iter().find(|(unfit, _)| *unfit == name);
+    if let Some((_, why)) = unfit.filter(|_| matches.get_flag("canary")) {
+        return Err(EngineError::usage(format!("`{name}` has no --canary: {why}")));
+    }
     let (mut spec, passwords) = flags_to_spec::from_matches(command, matches)?;
     if name == par::NAME {
         par::apply_par_args(&mut spec, matches)?;

@@ -1,21 +1,45 @@
 //! Builds the clap subcommand of a command from its manifest.
 use crate::args::{
-    AddressingArgs, CqlArgs, DetachArgs, DisplayArgs, HostArgs, IgnoredCommandArgs, JobArgs,
-    LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs, OrderArgs, SshArgs, VariablesArgs,
+    AddressingArgs, CqlArgs, DetachArgs, DisplayArgs, DryRunArgs, HostArgs, IgnoredCommandArgs,
+    JobArgs, LeaseArgs, LimitArgs, NodetoolArgs, NotifyArgs, OrderArgs, SshArgs, VariablesArgs,
     parse_duration,
 };
 use clap::{Arg, ArgAction, Args, Command};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_schedule::Policy;
 
+/// The heading of a command's own arguments.
+pub(crate) const OWN_HEADING: &str = "Command";
+
+/// Flags that quorate got after the plugin contract was released. A new plugin may still have
+/// arguments with these names.
+const LATER_FLAGS: [&str; 7] = [
+    "canary",
+    "cluster",
+    "cql-password-from",
+    "dry-run",
+    "jmx-password-from",
+    "ssh-password-from",
+    "without",
+];
+
+/// The bundled commands that `--canary` does not fit, each with the reason.
+pub(crate) const WITHOUT_CANARY: [(&str, &str); 5] = [
+    ("backup", "a backup takes its snapshots on all nodes at once"),
+    ("restore", "a restore is complete only with all nodes"),
+    ("snapshot", "snapshots are taken on all nodes at once"),
+    ("status", "it changes nothing"),
+    ("upgrade", "an upgrade always does one node first, and then pauses"),
+];
+
 /// Builds a command's subcommand: its own arguments and the flags that all commands have.
 pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let mut command = Command::new(manifest.name.clone()).version(manifest.version.clone());
     command = AddressingArgs::augment_args(HostArgs::augment_args(command));
     for argument in &manifest.arguments {
-        command = command.arg(to_clap_arg(argument).help_heading("Command"));
+        command = command.arg(to_clap_arg(argument).help_heading(OWN_HEADING));
     }
-    command = VariablesArgs::augment_args(command);
+    command = DryRunArgs::augment_args(VariablesArgs::augment_args(command));
     command =
         LeaseArgs::augment_args(with_order_defaults(OrderArgs::augment_args(command), manifest));
     command = SshArgs::augment_args(command);
@@ -27,6 +51,9 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     command = NotifyArgs::augment_args(command);
     // Otherwise the doc comment of an argument group would become the command's description.
     command = DisplayArgs::augment_args(command).about(manifest.summary.clone()).long_about(None);
+    if WITHOUT_CANARY.iter().any(|(name, _)| *name == manifest.name) {
+        command = command.mut_arg("canary", |arg| arg.hide(true));
+    }
     manifest.arguments.iter().fold(command, rename_conflicting_flag)
 }
 
@@ -102,8 +129,9 @@ pub(crate) fn argument_conflict(manifest: &Manifest) -> Option<String> {
                 arg.get_id() == name || arg.get_long() == Some(name) || aliases(arg).contains(&name)
             })
     };
-    let argument = manifest.arguments.iter().find(|argument| taken(&argument.name))?;
-    Some(format!("its argument --{0} is one that every command has", argument.name))
+    let is_later = |name: &str| LATER_FLAGS.contains(&name.replace('_', "-").as_str());
+    let argument = manifest.arguments.iter().find(|it| taken(&it.name) && !is_later(&it.name))?;
+    Some(format!("its argument --{0} has the name of one of quorate's own flags", argument.name))
 }
 
 fn to_clap_arg(argument: &Argument) -> Arg {
@@ -123,7 +151,13 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     }
     match argument.kind {
         ArgumentKind::Flag => return arg.action(ArgAction::SetTrue),
-        ArgumentKind::Text => arg = arg.value_name("TEXT").allow_negative_numbers(true),
+        // Scripts have no switches: `--dry-run` stands for `--dry-run yes`.
+        ArgumentKind::Text if matches!(argument.default.as_deref(), Some("yes" | "no")) => {
+            arg = arg.value_name("yes|no").num_args(0..=1).default_missing_value("yes");
+        }
+        ArgumentKind::Text => {
+            arg = arg.value_name(value_name(&argument.name)).allow_negative_numbers(true);
+        }
         ArgumentKind::File | ArgumentKind::Upload => arg = arg.value_name("FILE"),
         ArgumentKind::Duration => {
             arg = arg
@@ -133,7 +167,7 @@ fn to_clap_arg(argument: &Argument) -> Arg {
         ArgumentKind::Integer => {
             arg = arg.value_name("N").value_parser(|text: &str| match text.parse::<i64>() {
                 Ok(_) => Ok(text.to_owned()),
-                Err(_) => Err("a whole number is wanted"),
+                Err(_) => Err("expected a whole number"),
             });
         }
     }
@@ -145,9 +179,42 @@ fn to_clap_arg(argument: &Argument) -> Arg {
     arg
 }
 
+/// Returns the placeholder for the value of a text argument, going by the argument's name.
+fn value_name(name: &str) -> &'static str {
+    match name.rsplit('-').next().unwrap_or(name) {
+        "command" | "service" | "upload" | "download" | "install" => "COMMAND",
+        "name" | "table" | "label" | "cluster" | "sstable" => "NAME",
+        "dir" | "into" => "DIR",
+        "link" | "location" => "PATH",
+        "set" => "KEY=VALUE",
+        "unset" => "KEY",
+        "jvm" => "OPTION",
+        "to" => "VERSION",
+        "tag" => "TAG",
+        "url" => "URL",
+        "days" | "jobs" => "N",
+        _ => "VALUE",
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn new_plugin_may_use_names_of_later_flags() {
+        for name in LATER_FLAGS.into_iter().chain(["c"]) {
+            let manifest = serde_json::json!({
+                "name": "clear", "version": "1.0.0", "summary": "s", "impact": "none",
+                "arguments": [{"name": name, "help": "h", "kind": "flag"}],
+            });
+            let manifest: Manifest = serde_json::from_value(manifest).unwrap();
+            assert_eq!(argument_conflict(&manifest), None);
+            let flag = if name == "c" { "-c".to_owned() } else { format!("--{name}") };
+            let matches = subcommand(&manifest).try_get_matches_from(["clear", &flag]).unwrap();
+            assert!(matches.get_flag(&arg_id(name)), "{name}");
+        }
+    }
 
     #[test]
     fn installed_command_keeps_argument_named_like_flag() {

@@ -79,7 +79,9 @@ pub(crate) fn home() -> Result<Home, EngineError> {
         Some(path) => PathBuf::from(path),
         None => env::home_dir()
             .filter(|path| !path.as_os_str().is_empty())
-            .ok_or_else(|| EngineError::not_started("no home directory is known").hint("set HOME"))?
+            .ok_or_else(|| {
+                EngineError::not_started("cannot find your home directory").hint("set HOME")
+            })?
             .join(".quorate"),
     };
     Ok(Home::open(&root)?)
@@ -138,8 +140,8 @@ impl Client for SurveyClient {
             SecretRequest::SshPassword => match &self.passwords.ssh {
                 Some(given) => {
                     self.report(
-                        "--ssh-password: everybody on this machine can read it in the list of processes, and it \
-                         stays in the shell's history; --ssh-password-file and --ask-ssh-password don't have that",
+                        "warning: other local users can see --ssh-password in `ps`; \
+                         use --ssh-password-from or --ask-ssh-password instead",
                     );
                     Some(given.clone())
                 }
@@ -148,8 +150,8 @@ impl Client for SurveyClient {
             SecretRequest::JmxPassword(user) => match &self.passwords.jmx {
                 Some(given) => {
                     self.report(
-                        "others on this machine see --jmx-password in the list of processes; \
-                         --jmx-password-file, or no flag and a question, are better",
+                        "warning: other local users can see --jmx-password in `ps`; \
+                         use --jmx-password-from, or omit the flag to get a prompt",
                     );
                     Some(given.clone())
                 }
@@ -195,7 +197,10 @@ impl Client for TerminalClient {
                 return true;
             }
             warnings.iter().for_each(|text| print_line(&format!("warning: {text}")));
-            print_line(&format!("starting in {} seconds; Ctrl-C ends it", COUNTDOWN.as_secs()));
+            print_line(&format!(
+                "beginning in {} seconds; press Ctrl-C to cancel",
+                COUNTDOWN.as_secs()
+            ));
             let mut signals = SignalReceiver::new();
             tokio::time::timeout(COUNTDOWN, signals.next()).await.is_err()
         })
@@ -259,7 +264,7 @@ impl Client for TerminalClient {
                 return print_line(&detached_json(view, now(), pid).to_string());
             }
             print_line(&with_invoked_name(&format!(
-                "job {job} goes on in the background, as process {pid}: `quorate watch {job}` shows it"
+                "job {job} continues in the background as process {pid}: see `quorate watch {job}`"
             )));
             return logout_warnings(job).iter().for_each(|line| self.report(line));
         }
@@ -279,12 +284,14 @@ impl Client for TerminalClient {
 
     fn on_not_started(&self, clusters: &[String], why: NotStartedReason) {
         let why = match why {
-            NotStartedReason::StopAfter => ", by --stop-after",
-            NotStartedReason::Requested => ", on request",
+            NotStartedReason::StopAfter => " because of --stop-after",
+            NotStartedReason::Requested => " at your request",
             NotStartedReason::Failed => "",
         };
         match self.show.output {
-            OutputFormat::Text => print_line(&format!("not started{why}: {}", clusters.join(", "))),
+            OutputFormat::Text => {
+                print_line(&format!("clusters not begun{why}: {}", clusters.join(", ")))
+            }
             OutputFormat::Json => print_line(&not_started_json(now(), clusters).to_string()),
         }
     }

@@ -2,7 +2,9 @@
 //! passwords.
 
 pub(crate) mod cql_options;
+pub(crate) mod job_credentials;
 pub(crate) mod nodetool_jmx_options;
 pub(crate) mod open_adapters;
 pub(crate) mod passwords;
+mod secret_sources;
 pub(crate) mod stored_spec;

@@ -146,13 +146,13 @@ impl std::error::Error for EngineError {
 impl From<StoreError> for EngineError {
     fn from(error: StoreError) -> Self {
         let hint = match &error {
-            StoreError::NoSuchJob(_) => "`quorate jobs` lists them",
-            StoreError::Busy { .. } => "one process runs a job at a time",
-            StoreError::Exists(_) => "`quorate cleanup-jobs` removes old ones",
-            StoreError::Removing(_) => "`quorate cleanup-jobs` ends a removal that was cut short",
-            StoreError::OwnershipLost(_) => "`quorate jobs` shows where it is",
+            StoreError::NoSuchJob(_) => "`quorate jobs` lists the jobs",
+            StoreError::Busy { .. } => "only one process can run a job",
+            StoreError::Exists(_) => "`quorate cleanup-jobs` removes old jobs",
+            StoreError::Removing(_) => "run `quorate cleanup-jobs` to finish the removal",
+            StoreError::OwnershipLost(_) => "`quorate jobs` shows its state",
             StoreError::Unavailable { .. } => {
-                "another process holds the database, or there is no room: it is there again afterwards"
+                "check for a full disk, or another process that locks the database; then try again"
             }
             StoreError::Ambiguous { .. }
             | StoreError::OutputsTaken { .. }

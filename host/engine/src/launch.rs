@@ -74,16 +74,14 @@ impl Session {
 /// the number of clusters.
 fn check_parallel_limits(request: &LaunchRequest, clusters: usize) -> Result<(), EngineError> {
     if request.spec.order.stop_after.is_some() {
-        let what = "--stop-after counts nodes over clusters in turn, not in parallel";
-        return Err(EngineError::usage(what).hint("leave --cluster-parallel out"));
+        let what = "--stop-after cannot be used with clusters in parallel";
+        return Err(EngineError::usage(what).hint("remove --cluster-parallel"));
     }
     match request.spec.order.max_concurrency {
         Some(max_concurrency) if (max_concurrency as usize) < clusters => {
-            let what = format!(
-                "-j {max_concurrency} can't be shared out to {clusters} clusters in parallel"
-            );
-            Err(EngineError::usage(what)
-                .hint("--cluster-serial runs them one after the other; or allow more nodes"))
+            let what =
+                format!("-j {max_concurrency} is too low for {clusters} clusters in parallel");
+            Err(EngineError::usage(what).hint("raise -j, or add --cluster-serial"))
         }
         _ => Ok(()),
     }
@@ -138,11 +136,11 @@ async fn confirm_outages(
     let warnings: Vec<String> = costly.flat_map(|job| &job.warnings).cloned().collect();
     if request.spec.guarantee.strict {
         return Err(EngineError::not_started(format!("--strict: {}", warnings.join("; ")))
-            .hint("raise the replication, lower --keep, or name the keyspace in --accept-outage"));
+            .hint("raise the replication factor, lower --keep, or pass --accept-outage KEYSPACE"));
     }
     match session.caller.confirm_outage(&warnings).await {
         true => Ok(()),
-        false => Err(EngineError::not_started("ended on request")),
+        false => Err(EngineError::not_started("cancelled; nothing was changed")),
     }
 }
 
@@ -271,8 +269,10 @@ impl ClusterLauncher<'_> {
                 }
                 Ok(new)
             }
-            _ => Err(EngineError::not_started("the ring isn't the one that was read before")
-                .at(&old.seed)),
+            _ => Err(EngineError::not_started(
+                "this host now belongs to another cluster than when the command began",
+            )
+            .at(&old.seed)),
         }
     }
 
@@ -291,21 +291,21 @@ impl ClusterLauncher<'_> {
                 }
                 Ok(_) => return Err(id_taken_error(&created.job)),
                 Err(error) => {
-                    let hint = "one process runs a job at a time";
+                    let hint = "only one process can run a job";
                     return Err(EngineError::not_started(error).hint(hint));
                 }
             }
         };
         ensure_no_outputs(&self.session.home, &created.job).map_err(|error| {
-            let hint = "it has no journal any more: remove them, or choose another id";
+            let hint = "remove those files, or choose another job id";
             EngineError::not_started(error).hint(hint)
         })?;
         if let Some(dir) = &self.request.spec.output_directory {
             let nodes = created.targets.iter().map(|id| &created.hosts[id.index()].key);
             redirect_outputs(&self.session.home, &created.job, dir, nodes).map_err(|error| {
                 let hint = match &error {
-                    StoreError::OutputsTaken { .. } => "name a directory without them",
-                    _ => "name a directory that you can write to",
+                    StoreError::OutputsTaken { .. } => "choose an empty directory",
+                    _ => "choose a directory that you can write to",
                 };
                 EngineError::not_started(format!("--output-directory: {error}")).hint(hint)
             })?;

@@ -9,6 +9,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod access;
+mod clusters;
 mod control;
 mod error;
 mod execute;
@@ -21,6 +22,7 @@ mod prepare;
 mod recover;
 mod session;
 
+pub use clusters::manage::{ClusterChange, ClusterManager, SavedCluster};
 pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
 pub use control::export_import::{ExportRequest, TransferredJob};
 pub use control::send_instruction::InstructionDelivery;
@@ -46,6 +48,7 @@ pub use session::secret_request::SecretRequest;
 pub use session::system_clock::SystemClock;
 
 pub use quorate_actions::{check_lease_dir, check_remote_dir};
+pub use quorate_catalog::clusters::ClusterScope;
 pub use quorate_catalog::plugins::{
     LockEntry, PermissionDiff, PluginManifest, PluginName, PluginRevision, SIGNATURE_NAMESPACE,
     Version, diff_permissions,

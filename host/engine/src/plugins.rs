@@ -25,8 +25,9 @@ use crate::{
     session::operator::current_operator,
 };
 use load_authorization::denied_error;
+use quorate_catalog::CatalogError;
 use quorate_catalog::plugins::{
-    ListedPlugin, LockEntry, NewPlugin, PermissionRequest, PluginError, PluginManifest, PluginName,
+    ListedPlugin, LockEntry, NewPlugin, PermissionRequest, PluginManifest, PluginName,
     PluginPolicies, PluginStore, Signature, Version,
 };
 use quorate_catalog::scripts::ScriptDirectories;
@@ -347,8 +348,8 @@ impl PluginManager {
 }
 
 /// A failure of the plugin store or of a policy file.
-impl From<PluginError> for EngineError {
-    fn from(error: PluginError) -> Self {
+impl From<CatalogError> for EngineError {
+    fn from(error: CatalogError) -> Self {
         Self::not_started(&error.message).at(&error.at).hints(&error.hints).with_source(error)
     }
 }

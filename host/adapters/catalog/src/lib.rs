@@ -1,7 +1,12 @@
-//! The commands and strategies that operators add to this machine: installed plugins, and scripts
-//! in the commands directories. A file counts only if no other user could have written it.
+//! What operators add to this machine: installed plugins, scripts in the commands directories, and
+//! named clusters. A file counts only if no other user could have written it.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod clusters;
+mod error;
 mod file_trust;
 pub mod plugins;
 pub mod scripts;
+mod trusted_io;
+
+pub use error::CatalogError;

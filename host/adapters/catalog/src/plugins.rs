@@ -11,7 +11,6 @@
 mod allowed_signers;
 mod datetime;
 mod digest;
-mod error;
 mod lock_file;
 mod manifest;
 mod name;
@@ -20,7 +19,6 @@ mod permission_diff;
 mod plugin_store;
 mod policy_file;
 mod signature;
-mod trusted_io;
 
 #[cfg(test)]
 mod permission_decision_tests;
@@ -30,7 +28,6 @@ mod plugin_store_tests;
 mod signature_tests;
 
 pub use digest::ComponentDigest;
-pub use error::PluginError;
 pub use lock_file::LockEntry;
 pub use manifest::PluginManifest;
 pub use name::PluginName;

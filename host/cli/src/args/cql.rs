@@ -1,53 +1,65 @@
 //! Flags that say whether and how nodes are queried over CQL.
-use super::parse_duration;
+use super::{parse_duration, secret_reference::SecretReferenceParser};
 use clap::{
     Args,
     builder::{PossibleValuesParser, TypedValueParser},
 };
-use quorate_spec::{CqlSettings, QueryVia, TlsVerify};
+use quorate_spec::{CqlSettings, QueryVia, SecretReference, TlsVerify};
 use std::path::PathBuf;
 
 /// How CQL ports are reached. A job that goes on may be given all of it again.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "CQL")]
 pub(crate) struct CqlArgs {
-    /// What asks the nodes; who is up always comes from nodetool [default: auto, which is CQL where
-    /// it answers]
-    #[arg(long, value_parser = choice_parser([QueryVia::Auto, QueryVia::CqlOnly, QueryVia::NodetoolOnly], QueryVia::name))]
+    /// Query nodes by CQL or nodetool [default: auto]
+    ///
+    /// auto uses CQL if it answers. Whether a node is up or down always comes from nodetool.
+    #[arg(long, value_name = "HOW", value_parser = choice_parser(QueryVia::ALL, QueryVia::name))]
     via: Option<QueryVia>,
-    /// Connect to the CQL ports from this machine, instead of through each node's SSH
+    /// Connect to CQL ports directly, not through SSH
     #[arg(long)]
     cql_direct: bool,
-    /// The CQL port of the nodes [default: 9042 on the seed, then as the seed tells]
+    /// CQL port [default: 9042, then as the seed reports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     cql_port: Option<u16>,
-    /// After this long a CQL port counts as mute [default: 5s]
+    /// CQL timeout [default: 5s]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     cql_timeout: Option<u64>,
-    /// The role; its password comes from the next flag, QUORATE_CQL_PASSWORD, or a question
+    /// CQL role
+    ///
+    /// Its password comes from one of the next two flags, from QUORATE_CQL_PASSWORD, or from a
+    /// prompt.
     #[arg(long, value_name = "NAME")]
     cql_username: Option<String>,
-    /// A file whose first line is the role's password
+    /// Local file with the CQL password on its first line
     #[arg(long, value_name = "FILE")]
     cql_password_file: Option<PathBuf>,
-    /// Take login, port and TLS from this cqlshrc, where no flag gives them
+    /// Read the CQL password from `file:PATH`, `env:NAME` or `exec:COMMAND`
+    #[arg(long, value_name = "SOURCE", value_parser = SecretReferenceParser, conflicts_with = "cql_password_file")]
+    cql_password_from: Option<SecretReference>,
+    /// Read the CQL login, port and TLS settings from this cqlshrc
+    ///
+    /// Flags override the file.
     #[arg(long, value_name = "FILE")]
     cqlshrc: Option<PathBuf>,
-    /// The CQL ports want TLS; each of the next flags implies this one
+    /// Use TLS for CQL
+    ///
+    /// Each of the next four flags implies this one.
     #[arg(long)]
     cql_tls: bool,
-    /// The authorities that sign the nodes' certificates, in PEM [default: this machine's]
+    /// CA certificates for CQL, in PEM [default: the system's]
     #[arg(long, value_name = "FILE")]
     cql_ca: Option<PathBuf>,
-    /// The client's certificate, in PEM
+    /// Client certificate for CQL, in PEM
     #[arg(long, value_name = "FILE")]
     cql_cert: Option<PathBuf>,
-    /// The key of the client's certificate, in PEM
+    /// Key of the client certificate, in PEM
     #[arg(long, value_name = "FILE")]
     cql_key: Option<PathBuf>,
-    /// Whether a certificate has to name its node (full) or only be signed (ca) [default: ca
-    /// through SSH with --cql-ca, else full]
-    #[arg(long, value_name = "HOW", value_parser = choice_parser([TlsVerify::Full, TlsVerify::Ca], TlsVerify::name))]
+    /// Check the certificate's signature (ca), or also its host name (full)
+    ///
+    /// The default is ca with --cql-ca through SSH, and otherwise full.
+    #[arg(long, value_name = "HOW", value_parser = choice_parser(TlsVerify::ALL, TlsVerify::name))]
     cql_verify: Option<TlsVerify>,
 }
 
@@ -68,6 +80,7 @@ impl From<CqlArgs> for CqlSettings {
             timeout_ms: args.cql_timeout,
             user: args.cql_username,
             password_file: args.cql_password_file,
+            password_from: args.cql_password_from,
             cqlshrc: args.cqlshrc,
             tls: args.cql_tls,
             ca: args.cql_ca,

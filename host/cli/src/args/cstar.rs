@@ -35,15 +35,13 @@ impl IgnoredCommandArgs {
         let mut notes = Vec::new();
         if self.ssh_pause_time.is_some_and(|seconds| seconds > 0.0) {
             notes.push(
-                "--ssh-pause-time changes nothing here: so many logins at a time as --ssh-handshakes says are made, \
-                 without pauses"
+                "--ssh-pause-time has no effect: use --ssh-handshakes to limit concurrent logins"
                     .into(),
             );
         }
         if let Some(library) = &self.ssh_lib {
-            notes.push(format!(
-                "--ssh-lib {library} changes nothing here: there is one way to log in"
-            ));
+            notes
+                .push(format!("--ssh-lib {library} has no effect: quorate has its own SSH client"));
         }
         notes
     }
@@ -61,7 +59,7 @@ impl IgnoredJobArgs {
         ];
         let given = given.into_iter().filter(|(_, given)| *given);
         given
-            .map(|(flag, _)| format!("{flag} changes nothing here: a job keeps what it began with"))
+            .map(|(flag, _)| format!("{flag} has no effect: a job keeps its original settings"))
             .collect()
     }
 }

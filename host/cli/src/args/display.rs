@@ -5,17 +5,22 @@ use clap::{Args, ValueEnum};
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct DisplayArgs {
-    /// Say more; twice: everything, and log to stderr (-vv info, -vvv debug, -vvvv trace)
+    /// Show the nodes' output; repeat for a debug log
+    ///
+    /// -vv shows every event and logs at level info to standard error, -vvv at debug, -vvvv at
+    /// trace.
     #[arg(short, long, action = clap::ArgAction::Count)]
     pub(crate) verbose: u8,
-    /// One plain line per event, also on a terminal
+    /// Print one line per event instead of the live board
     #[arg(long)]
     pub(crate) plain: bool,
-    /// In which form: `json` prints an object per event (or one object) and nothing else
-    #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
+    /// Output format
+    ///
+    /// json prints one object per line, and nothing else on standard output.
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
-    /// Colours
-    #[arg(long, value_enum, default_value_t = ColourMode::Auto)]
+    /// When to use colours
+    #[arg(long, value_enum, value_name = "WHEN", default_value_t = ColourMode::Auto)]
     pub(crate) color: ColourMode,
     /// See [`DetachArgs`].
     #[arg(skip)]
@@ -26,7 +31,9 @@ pub(crate) struct DisplayArgs {
 #[derive(Clone, Copy, Debug, Default, Args)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct DetachArgs {
-    /// Leave the job running in the background once it has begun; `quorate watch` shows it
+    /// Run the job in the background
+    ///
+    /// `quorate watch` shows it.
     #[arg(long)]
     pub(crate) detach: bool,
 }
@@ -36,9 +43,9 @@ pub(crate) enum ColourMode {
     /// On a terminal, unless NO_COLOR is set
     #[default]
     Auto,
-    /// Yes
+    /// Always
     Always,
-    /// No
+    /// Never
     Never,
 }
 

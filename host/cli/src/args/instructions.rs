@@ -6,24 +6,26 @@ use quorate_schedule::{FailureBudget, JobSetting, Windows};
 /// One job.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct JobArg {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CancelArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// End the commands that run, where they are; says how that leaves each node
+    /// Also kill running commands, and report the state of each node
     #[arg(long)]
     pub(crate) kill: bool,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SkipArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// The node: one that waits isn't run, one whose command runs is waited for no more
+    /// The node
+    ///
+    /// A waiting node is not run. A running one is no longer waited for.
     pub(crate) node: String,
 }
 
@@ -32,29 +34,29 @@ pub(crate) struct SkipArgs {
     .args(["max_concurrency", "max_failures", "node_done_pause", "between", "not_between", "any_time",
            "tunables", "yes_through", "soak"]))]
 pub(crate) struct SetArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// An argument that the job's command calls tunable: intensity=0.3
+    /// An argument of the command that may change, such as intensity=0.3
     #[arg(value_name = "NAME=VALUE")]
     pub(crate) tunables: Vec<String>,
-    /// Pass the plan's pauses and points of no return, up to and including this stage
+    /// Approve all pauses and irreversible stages up to this stage
     #[arg(long, value_name = "STAGE")]
     yes_through: Option<String>,
-    /// The length of the soak that comes next
+    /// Length of the next soak (the wait between two stages)
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     soak: Option<u64>,
-    /// Most nodes at a time
+    /// Work on at most N nodes at a time
     #[arg(short = 'j', long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     max_concurrency: Option<u32>,
-    /// Go on after so many failures (`3` or `10%`)
+    /// Failed nodes to tolerate before the job stops
     #[arg(long, value_name = "N|N%", value_parser = parse_failure_budget)]
     max_failures: Option<FailureBudget>,
-    /// Pause between a node and its successor
-    #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", value_parser = parse_duration)]
+    /// Wait this long after each node
+    #[arg(long, value_name = "TIME", alias = "node-done-pause-time", value_parser = parse_duration)]
     node_done_pause: Option<u64>,
     #[command(flatten)]
     windows: WindowArgs,
-    /// Drop all windows of the job; --between and --not-between replace them all
+    /// Remove all of the job's time windows
     #[arg(long, conflicts_with_all = ["between", "not_between"])]
     any_time: bool,
 }

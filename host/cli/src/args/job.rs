@@ -6,10 +6,10 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Output")]
 pub(crate) struct JobArgs {
-    /// Outputs of this job go to DIR/NODE/{out,err,status} [default: ~/.quorate/jobs/JOB]
+    /// Write the nodes' output to DIR/NODE/{out,err,status} [default: ~/.quorate/jobs/JOB]
     #[arg(long, value_name = "DIR")]
     pub(crate) output_directory: Option<PathBuf>,
-    /// The job's id, for those who keep track elsewhere: letters, digits, `-`, `_` and `.`
+    /// Choose the job's id: letters, digits, `-`, `_` and `.`
     #[arg(long, value_name = "ID", value_parser = parse_job_id)]
     pub(crate) enforced_job_id: Option<String>,
 }

@@ -4,14 +4,16 @@ use quorate_spec::LeaseOptions;
 
 /// How the job stands to jobs of others.
 #[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Other jobs")]
+#[command(next_help_heading = "Cluster lock")]
 pub(crate) struct LeaseArgs {
-    /// Take the lease on the cluster from this job, which then starts no further node; those that
-    /// run go on to their end. Jobs of --impact none, and `par`, need no lease
+    /// Take the cluster lock from this job
+    ///
+    /// That job finishes its running nodes and begins no others.
     #[arg(long, value_name = "JOB")]
     pub(crate) steal_lease: Option<String>,
-    /// Go on where too few of the nodes answer that the lease lies on; whoever reaches those could
-    /// run another job at the same time
+    /// Continue even if too few lock-holding nodes are reachable
+    ///
+    /// Someone who can reach the other nodes could then run a second job at the same time.
     #[arg(long)]
     pub(crate) accept_missing_leases: bool,
 }

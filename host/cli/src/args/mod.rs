@@ -1,8 +1,11 @@
 //! The clap definition of the command line, without the arguments that commands declare themselves.
+mod cluster;
 mod cql;
 mod cstar;
 mod demo;
 mod display;
+mod dry_run;
+mod host_access;
 mod hosts;
 mod instructions;
 mod job;
@@ -12,16 +15,21 @@ mod nodetool;
 mod notify;
 mod order;
 mod plugin;
+mod secret_reference;
+mod setting_flags;
 mod shorthand;
 mod ssh;
 mod verbs;
 mod windows;
 
+pub(crate) use cluster::{ClusterArgs, ClusterEditArgs, ClusterVerb};
 pub(crate) use cql::CqlArgs;
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
 pub(crate) use demo::DemoArgs;
 pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, OutputFormat};
-pub(crate) use hosts::{AddressingArgs, HostArgs, VariablesArgs};
+pub(crate) use dry_run::DryRunArgs;
+pub(crate) use host_access::{AddressingArgs, VariablesArgs};
+pub(crate) use hosts::HostArgs;
 pub(crate) use instructions::{CancelArgs, JobArg, SetArgs, SkipArgs};
 pub(crate) use job::JobArgs;
 pub(crate) use jobs::{ExportArgs, ImportArgs, JobsArgs, JobsVerb, ShowArgs};
@@ -44,8 +52,7 @@ use crate::invoked_name::{COMPILER_VERB, SUCCESSOR_VERB};
 use clap::{Args, Parser, Subcommand};
 pub(crate) use quorate_spec::parse_duration;
 
-/// Runs operations on Apache Cassandra clusters: one node to ask, the whole ring discovered, and no
-/// two nodes that share a range taken at a time.
+/// Run operations on Apache Cassandra clusters over SSH, without losing quorum
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version = crate::version::VERSION, max_term_width = 100)]
 pub(crate) struct Cli {
@@ -56,19 +63,15 @@ pub(crate) struct Cli {
 /// What quorate does beside running commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// A simulated cluster in this process, and a rolling restart of it
+    /// Try quorate on a simulated cluster
     Demo(DemoArgs),
-    /// Lists jobs, or takes one to another machine
+    /// Save a cluster's settings under a name
+    Cluster(Box<ClusterArgs>),
+    /// List, export or import jobs
     Jobs(JobsArgs),
-    /// Shows a job: where each of its nodes is
-    Show {
-        /// The job's id, or how it begins
-        job: String,
-        /// In which form
-        #[arg(long, value_enum, value_name = "FORM", default_value_t = OutputFormat::Text)]
-        output: OutputFormat,
-    },
-    /// Shows jobs while they run, also in another terminal; keys as on the board of the job itself
+    /// Show a job's details, nodes and timeline
+    Show(ShowArgs),
+    /// Show the live board of running jobs
     Watch(WatchArgs),
     /// Takes a job over from the process that started this one.
     #[command(hide = true, name = SUCCESSOR_VERB)]
@@ -77,46 +80,45 @@ pub(crate) enum Verb {
     /// itself.
     #[command(hide = true, name = COMPILER_VERB)]
     Compile(CompileArgs),
-    /// Prints what nodes printed
+    /// Print the nodes' output
     Logs(LogsArgs),
-    /// Says why a node of a job waits, or where it is
+    /// Explain why a node is waiting
     Explain(ExplainArgs),
-    /// Shows the ring: nodes, keyspaces, how many more nodes may go out; starts nothing
+    /// Show nodes, keyspaces and failure tolerance
     Topology(Box<TopologyArgs>),
-    /// Looks at every node and says what would be in the way of a job, with the cure; starts
-    /// nothing
+    /// Run preflight checks and suggest fixes
     Doctor(Box<DoctorArgs>),
-    /// Says how well every node is: its CQL port, who sees it as up, its work; starts nothing
+    /// Check the health of every node
     Health(Box<HealthArgs>),
-    /// Goes on with a job: runs what wasn't started
+    /// Continue a stopped, failed or interrupted job
     Continue(Box<ContinueArgs>),
-    /// Starts no further node of a job until `resume`; ends nothing
+    /// Pause a job; running nodes finish
     Pause(JobArg),
-    /// Has a job that was paused start nodes again
+    /// Resume a paused job
     Resume(JobArg),
-    /// Has a job start no further node and end, as Ctrl-C does; `continue` runs the rest
+    /// Stop a job after its running nodes finish
     Stop(JobArg),
-    /// Ends a job for good: no further node is started, now or by `continue`
+    /// Stop a job permanently
     Cancel(CancelArgs),
-    /// Changes the limits of a job while it runs, or a tunable argument of its command
+    /// Change the limits of a job while it runs
     Set(SetArgs),
-    /// Leaves one node of a job out
+    /// Skip one node of a job
     Skip(SkipArgs),
-    /// Removes what is kept of old jobs that have ended
+    /// Delete the records of old jobs
     CleanupJobs(CleanupArgs),
-    /// Installs further commands and strategies, and shows what they may do
+    /// Install, write and inspect plugins
     Plugin(PluginArgs),
-    /// Prints a script that completes command lines, for a shell
+    /// Print a shell completion script
     Completions(CompletionsArgs),
-    /// Prints the manual page, or writes one for each command
+    /// Print or write the man pages
     Man(ManArgs),
 }
 
 /// How far a component may go.
 #[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Command")]
+#[command(next_help_heading = "Plugins")]
 pub(crate) struct LimitArgs {
-    /// A limit of the command's component, such as cpu-ms=5000
+    /// Change a resource limit of the plugin, such as cpu-ms=5000
     #[arg(long, value_name = "NAME=VALUE")]
     pub(crate) plugin_limit: Vec<String>,
 }

@@ -1,14 +1,15 @@
 //! Flags that say how nodetool is called on the nodes.
-use super::parse_duration;
+use super::{parse_duration, secret_reference::SecretReferenceParser};
 use clap::Args;
 use quorate_ports::Secret;
+use quorate_spec::SecretReference;
 use std::{convert::Infallible, path::PathBuf};
 
 /// How nodetool is called on the nodes.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Nodetool")]
 pub(crate) struct NodetoolArgs {
-    /// After this long a nodetool that only reads is given up
+    /// Timeout of nodetool queries
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     pub(crate) nodetool_timeout: u64,
     #[command(flatten)]
@@ -19,28 +20,36 @@ pub(crate) struct NodetoolArgs {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 #[command(next_help_heading = "Nodetool")]
 pub(crate) struct NodetoolCallArgs {
-    /// nodetool's name or path on the nodes, or a command line that ends in it, quoted as for a
-    /// shell: 'docker exec cassandra nodetool' [default: nodetool]
+    /// How to run nodetool on the nodes [default: nodetool]
+    ///
+    /// A name, a path, or a command such as 'docker exec cassandra nodetool'.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) nodetool: Option<String>,
-    /// The port that JMX listens on [default: nodetool's own]
+    /// JMX port [default: nodetool's]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) jmx_port: Option<u16>,
-    /// The JMX user; its password is asked for unless one of the next flags says where it is
+    /// JMX user
+    ///
+    /// Its password comes from one of the next flags, or from a prompt.
     #[arg(long, value_name = "NAME")]
     pub(crate) jmx_username: Option<String>,
-    /// A file here with the JMX password; it reaches nodetool in a file that only the login can
-    /// read
+    /// Read the JMX password from `file:PATH`, `env:NAME` or `exec:COMMAND`
+    #[arg(long, value_name = "SOURCE", value_parser = SecretReferenceParser,
+          conflicts_with_all = ["jmx_password_file", "jmx_passwordfile", "jmx_password"])]
+    pub(crate) jmx_password_from: Option<SecretReference>,
+    /// Local file with the JMX password
+    ///
+    /// nodetool gets the password in a temporary file that only the SSH user can read.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["jmx_passwordfile", "jmx_password"])]
     pub(crate) jmx_password_file: Option<PathBuf>,
-    /// A file on every node with JMX users and passwords, for nodetool's -pwf
+    /// JMX password file on the nodes, for nodetool's -pwf
     #[arg(long, value_name = "PATH", conflicts_with = "jmx_password")]
     pub(crate) jmx_passwordfile: Option<String>,
-    /// The JMX password itself: others on this machine see it in the list of processes
+    /// JMX password (unsafe: other local users can see it in `ps`)
     #[arg(long, value_name = "PASSWORD", value_parser = parse_secret)]
     pub(crate) jmx_password: Option<Secret>,
-    /// More words for nodetool, before its command, quoted as for a shell: '--ssl -Dname=value'
-    #[arg(long, value_name = "WORDS", allow_hyphen_values = true, visible_aliases = ["jmx-addlargs", "addl-jmx-args"])]
+    /// Extra arguments for nodetool, such as '--ssl -Dname=value'
+    #[arg(long, value_name = "ARGS", allow_hyphen_values = true, aliases = ["jmx-addlargs", "addl-jmx-args"])]
     pub(crate) jmx_args: Option<String>,
 }
 

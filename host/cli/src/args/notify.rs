@@ -5,22 +5,23 @@ use std::{convert::Infallible, path::PathBuf};
 
 /// Who is told of a job without watching it.
 #[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Notices")]
+#[command(next_help_heading = "Notifications")]
 pub(crate) struct NotifyArgs {
-    /// Run this here, through `sh -c`, when nodes fail, when the job is held for long, and when it
-    /// ends; the notice is JSON on its standard input, its words are $QUORATE_TEXT. May be given
-    /// several times
+    /// Run this local command when nodes fail, or the job is blocked or ends
+    ///
+    /// It runs through `sh -c`, with the notification as JSON on standard input and as text in
+    /// $QUORATE_TEXT. May be repeated.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) notify: Vec<String>,
-    /// Send the notice there, by POST. Others on this machine see it in the list of processes. May
-    /// be given several times
+    /// POST notifications to this URL
+    ///
+    /// Other local users can see the URL in `ps`. May be repeated.
     #[arg(long, value_name = "URL", value_parser = accept_address)]
     pub(crate) notify_url: Vec<WebAddress>,
-    /// The same for an address that is secret: a file that holds it, read whenever there is
-    /// something to tell
+    /// POST notifications to the secret URL in this file
     #[arg(long, value_name = "FILE")]
     pub(crate) notify_url_file: Vec<PathBuf>,
-    /// How long a node is held until that is told [default: 10m]
+    /// Notify when a node is blocked this long [default: 10m]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(crate) notify_after: Option<u64>,
 }

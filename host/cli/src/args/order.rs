@@ -2,85 +2,98 @@
 use super::{ShorthandArgs, parse_duration, windows::WindowArgs};
 use clap::{Args, ValueEnum};
 use quorate_ring::Keyspace;
-use quorate_schedule::{FailureBudget, Gate, Impact, MaxOut, UnknownConsistency};
-use quorate_spec::KeepLevel;
+use quorate_schedule::{FailureBudget, Gate, Impact, MaxOut};
+use quorate_spec::{KeepLevel, parse_max_out};
 
 /// In which order, and how many at a time.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Order")]
 pub(crate) struct OrderArgs {
-    /// Who may run together: one, topology, quorum, all, or a component (rack, canary,
-    /// longest-first)
+    /// Which nodes run together
+    ///
+    /// one, topology, quorum, all, or a plugin such as rack, canary or longest-first. The quorum
+    /// check applies to all but `all`.
     #[arg(long, value_name = "STRATEGY")]
     pub(crate) strategy: Option<String>,
-    /// An argument of the strategy's component; may be repeated
+    /// Argument for the strategy plugin
+    ///
+    /// May be repeated.
     #[arg(long, value_name = "NAME=VALUE")]
     pub(crate) strategy_arg: Vec<String>,
-    /// Clusters at the same time, where the hosts belong to several
+    /// Work on several clusters at the same time
     #[arg(long, conflicts_with = "cluster_serial")]
     pub(crate) cluster_parallel: bool,
-    /// Clusters one after the other; the first that doesn't end well is the last
+    /// Work on one cluster at a time, and stop at the first that fails
     #[arg(long)]
     pub(crate) cluster_serial: bool,
-    /// Data centers at the same time
+    /// Work on all data centers at the same time
     #[arg(long, conflicts_with = "dc_serial")]
     pub(crate) dc_parallel: bool,
-    /// Data centers one after the other
+    /// Work on one data center at a time
     #[arg(long)]
     pub(crate) dc_serial: bool,
     #[command(flatten)]
     pub(crate) shorthand: ShorthandArgs,
-    /// Only this data center; may be repeated
+    /// Only these data centers
     #[arg(long, value_name = "DC", value_delimiter = ',')]
     pub(crate) dc_filter: Vec<String>,
-    /// Most nodes at a time
+    /// Work on at most N nodes at a time
     #[arg(short = 'j', long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) max_concurrency: Option<u32>,
-    /// Start no more than so many nodes; `continue` runs the rest
+    /// Stop after N nodes; `continue` runs the rest
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) stop_after: Option<u32>,
-    /// Pass the plan's pauses and points of no return, up to and including this stage
+    /// Do one node, then stop; `continue` runs the rest
+    #[arg(long, conflicts_with = "stop_after")]
+    pub(crate) canary: bool,
+    /// Approve all pauses and irreversible stages up to this stage
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
-    /// Go on after so many failures (`3` or `10%`)
+    /// Failed nodes to tolerate before the job stops
     #[arg(long, value_name = "N|N%", default_value = "0", value_parser = parse_failure_budget)]
     pub(crate) max_failures: FailureBudget,
-    /// Pause between a node and its successor
-    #[arg(long, value_name = "TIME", visible_alias = "node-done-pause-time", default_value = "0s", value_parser = parse_duration)]
+    /// Wait this long after each node
+    #[arg(long, value_name = "TIME", alias = "node-done-pause-time", default_value = "0s", value_parser = parse_duration)]
     pub(crate) node_done_pause: u64,
     #[command(flatten)]
     pub(crate) windows: WindowArgs,
-    /// Skip targets that are down; they still count as out
+    /// Skip nodes that are down
+    ///
+    /// They still count as unavailable in the quorum check.
     #[arg(long)]
     pub(crate) ignore_down_nodes: bool,
-    /// Also run on targets that have been down longer than gc_grace_seconds; if they start, deleted
-    /// rows may come back
+    /// Also run on nodes that have been down longer than gc_grace_seconds
+    ///
+    /// Starting such a node can bring deleted rows back.
     #[arg(long)]
     pub(crate) allow_long_down: bool,
     #[command(flatten)]
     pub(crate) guarantee: GuaranteeArgs,
-    /// What the command does to its node [default: as the command says]
-    #[arg(long, value_enum)]
+    /// What the command does to a node [default: the command's own]
+    #[arg(long, value_enum, value_name = "IMPACT")]
     pub(crate) impact: Option<ImpactName>,
-    /// What else must hold before a node counts as back: new-process, schema-agreed,
-    /// 'pending-compactions<20', 'latency<250ms'; and on its neighbours before it goes, too:
-    /// no-repair, no-streams, 'hints<1' (which makes --stable 12s at least)
-    #[arg(long, value_name = "GATE")]
+    /// Add a health check
+    ///
+    /// Checks of the node itself: new-process, schema-agreed, 'pending-compactions<20',
+    /// 'latency<250ms'. Checks that also apply to the other replicas, before work on the node
+    /// begins: no-repair, no-streams, 'hints<1' (which raises --stable to at least 12s).
+    #[arg(long, help_heading = "Health checks", value_name = "CHECK")]
     pub(crate) gate: Vec<Gate>,
-    /// Leave out a gate of the command; with --force also serving, sees-others, schema, streams
-    #[arg(long, value_name = "NAME")]
+    /// Turn off one of the command's health checks
+    ///
+    /// With --force, also serving, sees-others, schema or streams.
+    #[arg(long, help_heading = "Health checks", value_name = "NAME")]
     pub(crate) no_gate: Vec<String>,
-    /// Time for a node from its start to its confirmation; then it has failed and stays out
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    /// Fail a node that is not done and healthy within this time
+    #[arg(long, help_heading = "Health checks", value_name = "TIME", value_parser = parse_duration)]
     pub(crate) timeout: Option<u64>,
-    /// How long a node must be healthy before it counts as back
-    #[arg(long, value_name = "TIME", default_value = "5s", value_parser = parse_duration)]
+    /// How long a node must stay healthy to count as done
+    #[arg(long, help_heading = "Health checks", value_name = "TIME", default_value = "5s", value_parser = parse_duration)]
     pub(crate) stable: u64,
-    /// Pause between two rounds of observation while a node is waited for
-    #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_duration)]
+    /// Interval between status polls
+    #[arg(long, help_heading = "Health checks", value_name = "TIME", default_value = "2s", value_parser = parse_duration)]
     pub(crate) round_pause: u64,
-    /// Allow what would otherwise be refused: strategy `all`, or a lower --impact, for a command
-    /// that takes nodes down
+    /// Allow --strategy all, or a lower --impact, for a command that takes nodes down
     #[arg(long)]
     pub(crate) force: bool,
 }
@@ -98,75 +111,55 @@ impl OrderArgs {
 
 /// What must go on working meanwhile.
 #[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Guarantee")]
+#[command(next_help_heading = "Quorum check")]
 pub(crate) struct GuaranteeArgs {
     #[command(flatten)]
     pub(crate) kept: KeepArgs,
-    /// Refuse to start where a keyspace bears no node out in any order
+    /// Refuse the job if a keyspace cannot tolerate one unavailable node
     #[arg(long)]
     pub(crate) strict: bool,
-    /// Most nodes of a data center out at a time, whatever the cause [default: its largest rack, or
-    /// 40% of it]
-    #[arg(long, value_name = "N|N%", value_parser = max_out)]
+    /// Maximum of unavailable nodes per data center [default: its largest rack, or 40%]
+    #[arg(long, value_name = "N|N%", value_parser = parse_max_out)]
     pub(crate) max_out: Option<MaxOut>,
-    /// Go on beside a node that joins, leaves or moves where it isn't known which ranges it takes
+    /// Continue while a node joins, leaves or moves, even if its new ranges are unknown
     #[arg(long)]
     pub(crate) allow_topology_change: bool,
 }
 
 /// At which level, for which keyspaces.
 #[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Guarantee")]
+#[command(next_help_heading = "Quorum check")]
 pub(crate) struct KeepArgs {
-    /// The consistency level that requests must go on succeeding at: ONE, LOCAL_ONE, LOCAL_QUORUM
-    /// or QUORUM; KEYSPACE=LEVEL for one keyspace, which is guarded then whatever it is [default:
-    /// LOCAL_QUORUM]
-    #[arg(long, value_name = "[KEYSPACE=]LEVEL", value_delimiter = ',', value_parser = keep)]
+    /// Consistency level to protect [default: LOCAL_QUORUM]
+    ///
+    /// ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM. KEYSPACE=LEVEL sets it for one keyspace, which is
+    /// then always protected.
+    #[arg(long, value_name = "[KEYSPACE=]LEVEL", value_delimiter = ',')]
     pub(crate) keep: Vec<KeepLevel>,
-    /// Guard only this keyspace; may be repeated
-    #[arg(long, visible_alias = "key-space", value_name = "KEYSPACE", value_delimiter = ',')]
+    /// Limit the quorum check to these keyspaces
+    ///
+    /// This does not limit the work; see --keyspace-name.
+    #[arg(long, alias = "key-space", value_name = "KEYSPACE", value_delimiter = ',')]
     pub(crate) keyspace: Vec<String>,
-    /// How a keyspace is replicated, where Cassandra before 4.0 doesn't tell it:
-    /// KEYSPACE:DC=N[,DC=N], or KEYSPACE=N for SimpleStrategy; may be repeated
+    /// Replication of a keyspace, for Cassandra before 4.0
+    ///
+    /// KEYSPACE:DC=N[,DC=N], or KEYSPACE=N for SimpleStrategy. May be repeated.
     #[arg(long, value_name = "KEYSPACE:DC=N,…", value_parser = rf)]
     pub(crate) rf: Vec<Keyspace>,
-    /// Say nothing of a keyspace that bears no node out; may be repeated
+    /// Do not warn that this keyspace is unavailable while a node is down
     #[arg(long, value_name = "KEYSPACE", value_delimiter = ',')]
     pub(crate) accept_outage: Vec<String>,
-}
-
-fn keep(text: &str) -> Result<KeepLevel, String> {
-    let (keyspace, level) = match text.rsplit_once('=') {
-        Some((keyspace, level)) => (Some(keyspace.to_owned()), level),
-        None => (None, text),
-    };
-    let level = level.parse().map_err(|error: UnknownConsistency| error.to_string())?;
-    Ok(KeepLevel { keyspace, level })
 }
 
 fn rf(text: &str) -> Result<Keyspace, String> {
     quorate_ring::parse::replication_from_flag(text)
 }
 
-fn max_out(text: &str) -> Result<MaxOut, String> {
-    let wrong = "a number of nodes, 1 at least, or a percentage such as 40%";
-    match text.strip_suffix('%') {
-        Some(percent) => match percent.parse() {
-            Ok(percent @ 1..=100) => Ok(MaxOut::Percent(percent)),
-            _ => Err(wrong.into()),
-        },
-        None => match text.parse() {
-            Ok(nodes @ 1..) => Ok(MaxOut::Nodes(nodes)),
-            _ => Err(wrong.into()),
-        },
-    }
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ImpactName {
-    /// The node serves as before
+    /// The node is not affected
     None,
-    /// The node serves, slower
+    /// The node keeps serving, but more slowly
     Load,
     /// The node stops serving
     Down,
@@ -183,11 +176,11 @@ impl From<ImpactName> for Impact {
 }
 
 pub(super) fn parse_failure_budget(text: &str) -> Result<FailureBudget, String> {
-    let wrong = |_| "a number of nodes, or a percentage such as 10%".to_owned();
+    let wrong = |_| "expected a number of nodes, or a percentage such as 10%".to_owned();
     match text.strip_suffix('%') {
         Some(percent) => match percent.parse().map_err(wrong)? {
             percent @ 0..=100 => Ok(FailureBudget::Percent(percent)),
-            _ => Err("at most 100%".into()),
+            _ => Err("the maximum is 100%".into()),
         },
         None => text.parse().map(FailureBudget::Nodes).map_err(wrong),
     }

@@ -6,19 +6,19 @@ use clap::Args;
 #[command(next_help_heading = "Order")]
 #[group(multiple = false, conflicts_with_all = ["strategy", "dc_parallel", "dc_serial"])]
 pub(crate) struct ShorthandArgs {
-    /// As --strategy one --dc-serial
+    /// Same as --strategy one --dc-serial
     #[arg(long)]
     pub(crate) one: bool,
-    /// As --strategy one --dc-parallel
+    /// Same as --strategy one --dc-parallel
     #[arg(long)]
     pub(crate) one_per_dc: bool,
-    /// As --strategy topology --dc-serial
+    /// Same as --strategy topology --dc-serial
     #[arg(long)]
     pub(crate) topology: bool,
-    /// As --strategy topology --dc-parallel
+    /// Same as --strategy topology --dc-parallel
     #[arg(long)]
     pub(crate) topology_per_dc: bool,
-    /// As --strategy all --dc-parallel
+    /// Same as --strategy all --dc-parallel
     #[arg(long)]
     pub(crate) all: bool,
 }

@@ -1,41 +1,49 @@
 //! Flags for SSH logins, sudo and the directories used on the nodes.
+use super::secret_reference::SecretReferenceParser;
 use clap::Args;
+use quorate_spec::SecretReference;
 use std::path::PathBuf;
 
 /// How to log in.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "SSH")]
 pub(crate) struct SshArgs {
-    /// An ssh_config to read instead of ~/.ssh/config
+    /// Read this ssh_config instead of ~/.ssh/config
     #[arg(short = 'F', long = "ssh-config", value_name = "FILE")]
     pub(crate) ssh_config: Option<PathBuf>,
-    /// Log in as this user
+    /// SSH user
     #[arg(long, value_name = "USER")]
     pub(crate) ssh_username: Option<String>,
-    /// A private key to log in with
+    /// SSH private key
+    ///
+    /// May be repeated.
     #[arg(long, value_name = "FILE")]
     pub(crate) ssh_identity_file: Vec<PathBuf>,
-    /// Reach the nodes through these jump hosts, one after the other: `[USER@]HOST[:PORT],…`;
-    /// `none`: through no one, whatever the ssh_config says
+    /// Connect through jump hosts, as `ssh -J` does
+    ///
+    /// The form is `[USER@]HOST[:PORT],…`. `none` turns off the jump hosts of the ssh_config.
     #[arg(short = 'J', long, value_name = "HOSTS", value_parser = parse_jump_hosts)]
     pub(crate) ssh_jump: Option<String>,
     #[command(flatten)]
     pub(crate) password: PasswordArgs,
-    /// Most SSH handshakes at a time
+    /// Maximum number of SSH handshakes at a time
     #[arg(long, value_name = "N", default_value_t = 64)]
     pub(crate) ssh_handshakes: usize,
-    /// Where actions keep their state on the nodes [default: ~/.quorate]
+    /// Directory for quorate's state on the nodes [default: ~/.quorate]
     #[arg(long, value_name = "DIR", value_parser = remote_dir)]
     pub(crate) remote_dir: Option<String>,
-    /// Where jobs of all accounts see each other on the nodes: a directory that all may write to,
-    /// and the same for every operator [default: /tmp]
+    /// Directory for the cluster lock files on the nodes [default: /tmp]
+    ///
+    /// It must be writable by all users, and the same for every operator.
     #[arg(long, value_name = "DIR", value_parser = lease_dir)]
     pub(crate) lease_dir: Option<String>,
-    /// Run everything on the nodes under sudo, as root or as USER; sudo must not ask for a password
+    /// Use sudo on the nodes, as root or as USER
+    ///
+    /// sudo must not ask for a password.
     #[arg(long, value_name = "USER", num_args = 0..=1, require_equals = true, alias = "use-sudo")]
     pub(crate) sudo: Option<Option<String>>,
-    /// More words for sudo, such as '-g cassandra'
-    #[arg(long, value_name = "WORDS", requires = "sudo", allow_hyphen_values = true)]
+    /// Extra arguments for sudo, such as '-g cassandra'
+    #[arg(long, value_name = "ARGS", requires = "sudo", allow_hyphen_values = true)]
     pub(crate) sudo_args: Option<String>,
 }
 
@@ -56,14 +64,18 @@ fn lease_dir(text: &str) -> Result<String, String> {
 #[command(next_help_heading = "SSH")]
 #[group(id = "password", multiple = false)]
 pub(crate) struct PasswordArgs {
-    /// Log in with this password where keys don't lead in; others can see it in the list of
-    /// processes
+    /// SSH password (unsafe: other local users can see it in `ps`)
+    ///
+    /// A password is used only if key authentication fails.
     #[arg(long, value_name = "PASSWORD")]
     pub(crate) ssh_password: Option<String>,
-    /// Log in with the password in the first line of this file, which must be for you alone
+    /// Read the SSH password from `file:PATH`, `env:NAME` or `exec:COMMAND`
+    #[arg(long, value_name = "SOURCE", value_parser = SecretReferenceParser)]
+    pub(crate) ssh_password_from: Option<SecretReference>,
+    /// Local file with the SSH password on its first line
     #[arg(long, value_name = "FILE")]
     pub(crate) ssh_password_file: Option<PathBuf>,
-    /// Ask for the password to log in with
+    /// Prompt for the SSH password
     #[arg(long)]
     pub(crate) ask_ssh_password: bool,
 }

@@ -18,7 +18,7 @@ pub(crate) struct CompileArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct WatchArgs {
-    /// The jobs' ids, or how they begin; without one: every job that runs on this machine
+    /// Job ids, prefixes of them, or `last` [default: all of your running jobs]
     pub(crate) job: Vec<String>,
     #[command(flatten)]
     pub(crate) show: DisplayArgs,
@@ -26,11 +26,11 @@ pub(crate) struct WatchArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct LogsArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
     /// Only this node
     pub(crate) node: Option<String>,
-    /// Go on as long as the job runs; without a node, each line begins with that of its node
+    /// Keep printing while the job runs
     #[arg(short, long)]
     pub(crate) follow: bool,
 }
@@ -54,10 +54,10 @@ pub(crate) struct SurveyArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TopologyArgs {
-    /// In which form
-    #[arg(long, value_enum, default_value_t = TopologyFormat::Text)]
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = TopologyFormat::Text)]
     pub(crate) output: TopologyFormat,
-    /// The ranges of this keyspace instead, each with its replicas
+    /// List the token ranges of this keyspace, with their replicas
     #[arg(long, value_name = "KEYSPACE")]
     pub(crate) ranges: Option<String>,
     #[command(flatten)]
@@ -78,12 +78,11 @@ pub(crate) enum TopologyFormat {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DoctorArgs {
-    /// Check that this command can stop and start Cassandra, as jobs do before they drain a node
-    /// [default: service cassandra {verb}]
+    /// Check that this command can stop and start Cassandra [default: service cassandra {verb}]
     #[arg(long, value_name = "COMMAND")]
     pub(crate) service: Option<String>,
-    /// In which form
-    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
     #[command(flatten)]
     pub(crate) look: SurveyArgs,
@@ -91,19 +90,19 @@ pub(crate) struct DoctorArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct HealthArgs {
-    /// In which form
-    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
-    /// A CQL port that takes so long to answer is SLOW
+    /// Report a node as slow if CQL takes this long
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = super::parse_duration)]
     pub(crate) max_latency: u64,
-    /// Leave out what takes a nodetool on every node, such as the pending compactions
+    /// Skip the checks that run nodetool on every node
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Look again and again, as --quick does, until Ctrl-C
+    /// Repeat the --quick checks until Ctrl-C
     #[arg(long)]
     pub(crate) watch: bool,
-    /// Pause between two looks
+    /// Interval of --watch
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = super::parse_duration, requires = "watch")]
     pub(crate) interval: u64,
     #[command(flatten)]
@@ -112,60 +111,67 @@ pub(crate) struct HealthArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
     /// The node
     pub(crate) node: String,
-    /// In which form
-    #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
+    /// Output format
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ContinueArgs {
-    /// The job's id, or how it begins
+    /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// Start no more than so many nodes this time, beside those that were cut off: 0 starts none
+    /// Begin at most N more nodes; 0 only finishes interrupted ones
     #[arg(long, value_name = "N")]
     pub(crate) stop_after: Option<u32>,
-    /// Pass the plan's pauses and points of no return, up to and including this stage
+    /// Approve all pauses and irreversible stages up to this stage
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
-    /// Run nodes that failed again, each as any other: when the guard lets it
+    /// Retry the nodes that failed
     #[arg(long)]
     pub(crate) retry_failed: bool,
-    /// Run nodes again of which it isn't known what their command did there, from the command's
-    /// beginning; what still runs of it is ended first
+    /// Retry the nodes whose result is unknown
+    ///
+    /// The command runs again from its beginning. Anything that still runs of it is killed first.
     #[arg(long)]
     pub(crate) retry_lost: bool,
-    /// Run this node again, which failed, was skipped, or was lost; also while the job runs. What
-    /// still runs of it there is ended first. May be repeated
+    /// Retry this failed, skipped or unknown node
+    ///
+    /// This also works while the job runs. Anything that still runs of the command there is killed
+    /// first. May be repeated.
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     pub(crate) retry: Vec<String>,
-    /// From now on, stop and start Cassandra with this command; {verb} becomes stop or start
+    /// Change the command that stops and starts Cassandra
+    ///
+    /// {verb} becomes stop or start.
     #[arg(long, value_name = "COMMAND")]
     pub(crate) service: Option<String>,
-    /// From now on, run everything on the nodes under sudo, as root or as USER
+    /// Use sudo from now on, as root or as USER
     #[arg(long, value_name = "USER", num_args = 0..=1, require_equals = true, alias = "use-sudo")]
     pub(crate) sudo: Option<Option<String>>,
-    /// More words for sudo, such as '-g cassandra'
-    #[arg(long, value_name = "WORDS", requires = "sudo", allow_hyphen_values = true)]
+    /// Extra arguments for sudo, such as '-g cassandra'
+    #[arg(long, value_name = "ARGS", requires = "sudo", allow_hyphen_values = true)]
     pub(crate) sudo_args: Option<String>,
-    /// This time, start nodes that have been down longer than gc_grace_seconds; deleted rows may
-    /// come back
+    /// Also run on nodes that are down longer than gc_grace_seconds
+    ///
+    /// Starting such a node can bring deleted rows back.
     #[arg(long)]
     pub(crate) allow_long_down: bool,
-    /// Go on with a job that was cancelled
+    /// Continue a cancelled job
     #[arg(long)]
     pub(crate) reopen: bool,
-    /// Take the job from the process that has it: one that sleeps, or hangs, and does nothing more
+    /// Take the job from a process that hangs or is suspended
     #[arg(long)]
     pub(crate) take_over: bool,
-    /// Refuse a job that was made longer ago: days, or a number with d or h
+    /// Refuse a job that is older than this, such as 7d or 12h
     #[arg(long, value_name = "AGE", value_parser = parse_age_ms)]
     pub(crate) max_job_age: Option<u64>,
-    /// How nodes are reached by now that aren't reached as before: lines `NODE HOST`, or a JSON
-    /// object, as when the job began; it remembers them
+    /// New SSH addresses for nodes that moved
+    ///
+    /// The file has lines `NODE HOST`, or is a JSON object. The job remembers them.
     #[arg(long, value_name = "FILE")]
     pub(crate) host_map: Option<PathBuf>,
     #[command(flatten)]
@@ -190,13 +196,13 @@ pub(crate) struct ContinueArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CleanupArgs {
-    /// Jobs that ended longer ago are removed: days, or a number with d or h
+    /// Remove jobs that ended longer ago than this, such as 7d or 12h
     #[arg(long, value_name = "AGE", default_value = "7", value_parser = parse_age_ms)]
     pub(crate) max_job_age: u64,
-    /// Say what would be removed, and remove nothing
+    /// List the jobs, and remove nothing
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Leave the nodes alone: remove only what is kept here
+    /// Remove only local files; do not connect to the nodes
     #[arg(long)]
     pub(crate) local: bool,
     /// cstar takes it, and it counts nothing here either.
@@ -209,7 +215,7 @@ pub(crate) struct CleanupArgs {
     jmx_passwordfile: Option<String>,
     #[arg(long, hide = true, allow_hyphen_values = true)]
     jmx_addlargs: Option<String>,
-    /// Name each node that couldn't be reached; log to stderr with -vv (info), -vvv, -vvvv
+    /// List each unreachable node; repeat for a debug log
     #[arg(short, long, action = clap::ArgAction::Count)]
     pub(crate) verbose: u8,
     #[command(flatten)]
@@ -228,7 +234,7 @@ fn parse_age_ms(text: &str) -> Result<u64, String> {
     match digits.parse::<u64>() {
         // A thousand years.
         Ok(number @ 0..=9_000_000) => Ok(number * hours * 3_600_000),
-        _ => Err("an age is a number of days, or a number with d or h, such as 12h".into()),
+        _ => Err("expected a number of days, or a number with d or h, such as 12h".into()),
     }
 }
 
@@ -249,8 +255,7 @@ pub(crate) enum ShellName {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ManArgs {
-    /// Write the page of each command into this directory, which is made if the one that it would
-    /// be in is there; without it, the first page is printed
+    /// Write all pages into this directory [default: print the main page]
     pub(crate) dir: Option<PathBuf>,
 }
 

@@ -4,12 +4,15 @@ use quorate_schedule::{Window, Windows};
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct WindowArgs {
-    /// Start nodes only at these times, such as 'Sat,Sun 22:00-06:00 Europe/Berlin'; what runs goes
-    /// to its end; may be repeated
+    /// Begin nodes only in this time window
+    ///
+    /// For example 'Sat,Sun 22:00-06:00 Europe/Berlin'. Running nodes finish. May be repeated.
     #[arg(long, value_name = "WINDOW")]
     between: Vec<Window>,
-    /// Start no node at these times, such as 'Mon-Fri 08:00-18:00 Europe/Berlin' or
-    /// '2031-12-24..2031-12-26 UTC'; may be repeated
+    /// Begin no node in this time window
+    ///
+    /// For example 'Mon-Fri 08:00-18:00 Europe/Berlin' or '2031-12-24..2031-12-26 UTC'. May be
+    /// repeated.
     #[arg(long, value_name = "WINDOW")]
     not_between: Vec<Window>,
 }

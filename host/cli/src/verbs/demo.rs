@@ -61,6 +61,8 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     say(&format!("$ {} {}", invoked_path(), line.join(" ")));
     line.insert(0, "quorate".into());
     line.extend(display_flags(&args.show));
+    // The demo never uses the cluster of `QUORATE_CLUSTER`.
+    line.push(format!("--cluster={}", quorate_spec::NO_CLUSTER));
     // Run exactly the printed command line. While its job runs, signals go to that job and not to
     // this listener.
     let code = tokio::select! {

@@ -4,7 +4,7 @@ use crate::{
     clock::now,
     error_output::ExitStatus,
     flags_to_spec,
-    terminal_client::SurveyClient,
+    terminal_client::{SurveyClient, home},
     ui::stdout_stderr::print_line,
     verbs::topology::reject_job_only_flags,
 };
@@ -15,7 +15,8 @@ use quorate_views::DoctorView;
 pub(crate) async fn doctor(args: DoctorArgs) -> Result<u8, EngineError> {
     reject_job_only_flags(&args.look, "table")?;
     let (spec, passwords) = flags_to_spec::for_survey(&args.look);
-    let survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
+    let survey =
+        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     let mut fine = true;
     for (index, cluster) in survey.clusters().enumerate() {
         if index > 0 && args.output == OutputFormat::Text {

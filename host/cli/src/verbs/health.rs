@@ -5,7 +5,7 @@ use crate::{
     control::signals::SignalReceiver,
     error_output::{self, ExitStatus},
     flags_to_spec,
-    terminal_client::SurveyClient,
+    terminal_client::{SurveyClient, home},
     ui::stdout_stderr::{has_reader, print_line, print_raw},
     verbs::topology::reject_job_only_flags,
 };
@@ -22,11 +22,12 @@ pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
     reject_job_only_flags(&args.look, "table")?;
     if args.interval < 1000 {
         return Err(EngineError::usage(
-            "--interval: 1s at least, since each look runs nodetool on some nodes",
+            "--interval must be at least 1s, because each check runs nodetool on some nodes",
         ));
     }
     let (spec, passwords) = flags_to_spec::for_survey(&args.look);
-    let mut survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
+    let mut survey =
+        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     let (mut code, text) = check_clusters(&survey, &args).await?;
     if !args.watch {
         print_line(&text);

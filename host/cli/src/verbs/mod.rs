@@ -2,6 +2,7 @@
 //! `compile` and `successor` are internal.
 pub(crate) mod cancel;
 pub(crate) mod cleanup_jobs;
+pub(crate) mod cluster;
 pub(crate) mod command;
 pub(crate) mod compile;
 pub(crate) mod completions;

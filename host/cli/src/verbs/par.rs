@@ -31,12 +31,12 @@ pub(crate) fn cstarpar_command(run: &Manifest) -> Command {
         .value_name("COMMAND")
         .conflicts_with_all(["command", "script", "argv"].map(manifest_flags::arg_id))
         .help_heading("Command")
-        .help("A command line in one word, split as a shell would and run without one: 'ssh {} reboot'");
+        .help("Command in quotes; {} is the node's address");
     let nodetool = Arg::new(LOCAL_NODETOOL)
         .long(LOCAL_NODETOOL)
         .action(ArgAction::SetTrue)
-        .help_heading("Nodetool")
-        .help("Run nodetool here as well, with -h and the node's address: no node is logged in to");
+        .help_heading("Command")
+        .help("Run nodetool locally too, with -h; use no SSH");
     manifest_flags::subcommand(&par_manifest(run))
         .arg(line)
         .mut_arg(manifest_flags::arg_id("argv"), |arg| arg.index(2))
@@ -47,14 +47,12 @@ pub(crate) fn cstarpar_command(run: &Manifest) -> Command {
 fn par_manifest(run: &Manifest) -> Manifest {
     let mut manifest = run.clone();
     manifest.name = NAME.into();
-    manifest.summary = "Run a command here, on this machine, once for each node".into();
+    manifest.summary = "Run a local command once for each node".into();
     for argument in &mut manifest.arguments {
         let help = match argument.name.as_str() {
-            "command" => {
-                "A command line for sh -c, which finds the node in $NODE_ADDRESS, $NODE_DC, …"
-            }
-            "script" => "A script to run here, the words after -- are its arguments",
-            "argv" => "A program and its arguments, run as they are but for {}, the node's address",
+            "command" => "Shell command; see $NODE_ADDRESS, $NODE_DC, …",
+            "script" => "Local script; its arguments follow --",
+            "argv" => "Program and arguments; {} is the node's address",
             _ => continue,
         };
         argument.help = help.into();

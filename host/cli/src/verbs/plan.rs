@@ -25,7 +25,7 @@ pub(crate) async fn plan(
         let JobPreview { created, waves, warnings, strategy_lines } = &plan;
         for (level, text) in strategy_lines {
             if *level != LogLevel::Debug || verbose {
-                eprint_line(&format!("the strategy: {text}"));
+                eprint_line(&format!("strategy: {text}"));
             }
         }
         let view =

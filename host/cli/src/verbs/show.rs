@@ -8,13 +8,8 @@ use quorate_engine::EngineError;
 use quorate_store::JobLock;
 use quorate_views::{Timeline, TimelineExtent, job_json, job_report};
 
-/// Prints a job with its latest events. Returns the exit code.
-pub(crate) fn show(prefix: &str, output: OutputFormat) -> Result<u8, EngineError> {
-    show_job(&ShowArgs { job: prefix.to_owned(), timeline: false, output })
-}
-
 /// Prints a job. Returns the exit code.
-pub(crate) fn show_job(args: &ShowArgs) -> Result<u8, EngineError> {
+pub(crate) fn show(args: &ShowArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(&args.job)?;
     let running = JobLock::is_held(&session.home, &job)?;

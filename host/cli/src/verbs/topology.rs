@@ -2,7 +2,7 @@
 use crate::{
     args::{SurveyArgs, TopologyArgs, TopologyFormat},
     flags_to_spec,
-    terminal_client::SurveyClient,
+    terminal_client::{SurveyClient, home},
     ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{Caller, ClusterSurvey, EngineError};
@@ -15,26 +15,29 @@ pub(crate) fn reject_job_only_flags(args: &SurveyArgs, shown: &str) -> Result<()
     match args.reach.resolve_hostnames {
         false => Ok(()),
         true => Err(EngineError::usage(format!(
-            "--resolve-hostnames is for jobs: the {shown} shows addresses, as nodetool does"
+            "--resolve-hostnames only applies to jobs: the {shown} shows addresses, as nodetool does"
         ))
-        .hint("leave it out")),
+        .hint("remove the flag")),
     }
 }
 
 /// Prints the clusters. Returns the exit code.
 pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, EngineError> {
     if args.ranges.is_some() && args.output == TopologyFormat::Svg {
-        return Err(EngineError::usage("--ranges is printed as text or JSON"));
+        return Err(EngineError::usage("--ranges cannot be used with --output svg"));
     }
     reject_job_only_flags(&args.look, "topology")?;
     let (spec, passwords) = flags_to_spec::for_survey(&args.look);
-    let survey = ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), &spec).await?;
+    let survey =
+        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
     if survey.clusters().len() > 1 && args.output == TopologyFormat::Svg {
-        return Err(EngineError::usage("a picture shows one cluster, the hosts belong to several"));
+        return Err(EngineError::usage(
+            "--output svg shows one cluster, but the hosts belong to several",
+        ));
     }
     for (index, cluster) in survey.clusters().enumerate() {
         for why in &cluster.skipped_seeds {
-            eprint_line(&format!("quorate: a seed was passed over: {why}"));
+            eprint_line(&format!("quorate: skipped a seed host: {why}"));
         }
         for note in &cluster.notes {
             eprint_line(&format!("quorate: {note}"));
@@ -81,15 +84,15 @@ fn print_ranges(
     let keyspace = keyspace.ok_or_else(|| {
         let names: Vec<&str> = topology.keyspaces.iter().map(|ks| ks.name.as_str()).collect();
         EngineError::usage(format!("--ranges: there is no keyspace {name}"))
-            .hint(format!("there are: {}", names.join(", ")))
+            .hint(format!("keyspaces: {}", names.join(", ")))
     })?;
     let elsewhere = match &keyspace.replication {
-        Replication::Local => "every node has one of its own (LocalStrategy)",
-        Replication::Meta(_) => "the members of the metadata service hold it (MetaStrategy)",
+        Replication::Local => "each node has its own copy (LocalStrategy)",
+        Replication::Meta(_) => "it is stored by the metadata service (MetaStrategy)",
         _ => "",
     };
     if !elsewhere.is_empty() {
-        let what = format!("--ranges: {name} isn't placed by tokens, it has no ranges");
+        let what = format!("--ranges: {name} has no token ranges");
         return Err(EngineError::usage(format!("{what}: {elsewhere}")));
     }
     match output {

@@ -334,6 +334,19 @@ pub struct JobDefinition {
     /// operator gave them.
     #[serde(default)]
     pub addresses: BTreeMap<String, String>,
+    /// The operator who created the job, as `USER@HOST`; `None` in older journals.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operator: Option<String>,
+}
+
+impl JobDefinition {
+    /// Returns the name of the saved cluster that the job was started with.
+    pub fn cluster_name(&self) -> Option<&str> {
+        match self.spec.as_ref()? {
+            StoredSpec::Known(spec) => Some(&spec.cluster.as_ref()?.name),
+            StoredSpec::Newer(_) => None,
+        }
+    }
 }
 
 /// The command of a job.

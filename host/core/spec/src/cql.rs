@@ -1,5 +1,6 @@
 //! Settings for querying nodes over CQL. They name the password's source and never hold the
 //! password.
+use crate::SecretReference;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -18,6 +19,9 @@ pub enum QueryVia {
 }
 
 impl QueryVia {
+    /// All values.
+    pub const ALL: [Self; 3] = [Self::Auto, Self::CqlOnly, Self::NodetoolOnly];
+
     /// Returns the value as `--via` takes it.
     pub fn name(self) -> &'static str {
         match self {
@@ -39,6 +43,9 @@ pub enum TlsVerify {
 }
 
 impl TlsVerify {
+    /// All values.
+    pub const ALL: [Self; 2] = [Self::Full, Self::Ca];
+
     /// Returns the value as `--cql-verify` takes it.
     pub fn name(self) -> &'static str {
         match self {
@@ -64,6 +71,9 @@ pub struct CqlSettings {
     pub user: Option<String>,
     /// A file whose first line is the role's password.
     pub password_file: Option<PathBuf>,
+    /// The source of the role's password, instead of `password_file`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password_from: Option<SecretReference>,
     /// A `cqlshrc` that supplies the settings not given here.
     pub cqlshrc: Option<PathBuf>,
     /// Use TLS. Each of the following fields implies it.
@@ -83,13 +93,18 @@ impl CqlSettings {
     pub fn or_fallback(self, other: Self) -> Self {
         // Another role has another password.
         let same_role = self.user.is_none() || self.user == other.user;
+        let (password_file, password_from) = match (self.password_file, self.password_from) {
+            (None, None) if same_role => (other.password_file, other.password_from),
+            own => own,
+        };
         Self {
             via: self.via.or(other.via),
             direct: self.direct || other.direct,
             port: self.port.or(other.port),
             timeout_ms: self.timeout_ms.or(other.timeout_ms),
             user: self.user.or(other.user),
-            password_file: self.password_file.or(other.password_file.filter(|_| same_role)),
+            password_file,
+            password_from,
             cqlshrc: self.cqlshrc.or(other.cqlshrc),
             tls: self.tls || other.tls,
             ca: self.ca.or(other.ca),
@@ -101,7 +116,8 @@ impl CqlSettings {
 
     /// Every path that the settings name.
     pub fn paths_mut(&mut self) -> impl Iterator<Item = &mut PathBuf> {
-        let Self { password_file, cqlshrc, ca, cert, key, .. } = self;
-        [password_file, cqlshrc, ca, cert, key].into_iter().flatten()
+        let Self { password_file, password_from, cqlshrc, ca, cert, key, .. } = self;
+        let referenced = password_from.as_mut().and_then(SecretReference::path_mut);
+        [password_file, cqlshrc, ca, cert, key].into_iter().flatten().chain(referenced)
     }
 }

@@ -5,6 +5,8 @@
 //! and never holds one. The code that runs it checks whether its nodes, keyspaces and files exist.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod cluster;
+mod cluster_settings;
 mod cql;
 mod duration;
 mod execution_site;
@@ -12,17 +14,25 @@ mod lease;
 mod login;
 mod notify;
 mod order_and_limits;
+mod secret_reference;
 mod targets;
 mod to_command_line;
 mod validation;
 
+pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name};
+pub use cluster_settings::{
+    SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS, find_setting,
+};
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;
 pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};
-pub use order_and_limits::{GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings};
+pub use order_and_limits::{
+    GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings, parse_max_out,
+};
+pub use secret_reference::SecretReference;
 pub use targets::{Addressing, Targets};
 pub use to_command_line::shell_quote;
 pub use validation::{SpecError, check_job_id};
@@ -68,6 +78,9 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "ExecutionSite::is_node")]
     #[serde(rename = "place")]
     pub site: ExecutionSite,
+    /// The named cluster whose saved settings fill in what the request leaves out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<ClusterSelection>,
     /// Which clusters, and which of their nodes.
     #[serde(default)]
     pub targets: Targets,
@@ -138,6 +151,7 @@ impl Spec {
             words: Vec::new(),
             local_command_line: None,
             site: ExecutionSite::Node,
+            cluster: None,
             targets,
             addressing: Addressing::default(),
             login: LoginSettings::default(),
@@ -171,10 +185,12 @@ impl Spec {
         ];
         let password = match &mut self.login.password {
             Some(PasswordSource::File(path)) => Some(path),
+            Some(PasswordSource::Reference(reference)) => reference.path_mut(),
             Some(PasswordSource::Prompt) | None => None,
         };
         let jmx = match &mut self.nodetool.password {
             Some(JmxPassword::File(path)) => Some(path),
+            Some(JmxPassword::Reference(reference)) => reference.path_mut(),
             Some(JmxPassword::Prompt | JmxPassword::OnNodes(_)) | None => None,
         };
         let named = targets.into_iter().chain(others).flatten();

@@ -1,5 +1,6 @@
 //! Settings for logging in to nodes and for calling nodetool there. They name the sources of
 //! secrets and never hold one.
+use crate::SecretReference;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -12,6 +13,8 @@ pub enum PasswordSource {
     Prompt,
     /// The first line of this file.
     File(PathBuf),
+    /// A file, a variable or a command.
+    Reference(SecretReference),
 }
 
 /// How nodes are logged in to.
@@ -87,6 +90,8 @@ pub enum JmxPassword {
     File(PathBuf),
     /// A file on every node, for nodetool's `-pwf`.
     OnNodes(String),
+    /// A local file, a variable or a command.
+    Reference(SecretReference),
 }
 
 /// How nodetool is called.

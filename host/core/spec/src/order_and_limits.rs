@@ -1,8 +1,8 @@
 //! Settings for the order of nodes, the guarantee to keep, and time limits.
 use quorate_ring::{Keyspace, KeyspaceName, Replication};
-use quorate_schedule::{Consistency, FailureBudget, MaxOut, Windows};
+use quorate_schedule::{Consistency, FailureBudget, MaxOut, UnknownConsistency, Windows};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, str::FromStr};
 
 /// The order of nodes, and how many run at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,6 +72,35 @@ pub struct KeepLevel {
     pub keyspace: Option<String>,
     /// The level.
     pub level: Consistency,
+}
+
+/// Parses `[KEYSPACE=]LEVEL`.
+impl FromStr for KeepLevel {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (keyspace, level) = match text.rsplit_once('=') {
+            Some((keyspace, level)) => (Some(keyspace.to_owned()), level),
+            None => (None, text),
+        };
+        let level = level.parse().map_err(|error: UnknownConsistency| error.to_string())?;
+        Ok(Self { keyspace, level })
+    }
+}
+
+/// Parses the value of `--max-out`: `N` or `N%`.
+///
+/// # Errors
+/// A description of valid values.
+pub fn parse_max_out(text: &str) -> Result<MaxOut, String> {
+    let parsed = match text.strip_suffix('%') {
+        Some(percent) => {
+            percent.parse().ok().filter(|it| (1..=100).contains(it)).map(MaxOut::Percent)
+        }
+        None => text.parse().ok().filter(|nodes| *nodes > 0).map(MaxOut::Nodes),
+    };
+    parsed
+        .ok_or_else(|| "expected a number of nodes (at least 1) or a percentage such as 40%".into())
 }
 
 /// What must go on working while nodes are out.

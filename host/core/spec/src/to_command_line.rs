@@ -156,6 +156,10 @@ impl Spec {
 
     fn add_target_flags(&self, line: &mut LineBuilder) {
         let (targets, reach) = (&self.targets, &self.addressing);
+        if let Some(cluster) = &self.cluster {
+            line.value("--cluster", Some(cluster.name.clone()));
+            line.values("--without", cluster.without.iter().cloned());
+        }
         line.list("--seed-host", &targets.seeds);
         line.list("--host", &targets.hosts);
         line.value("--host-file", targets.host_file.as_ref().map(path_text));
@@ -239,6 +243,7 @@ impl Spec {
         line.value("--cql-timeout", cql.timeout_ms.map(duration_text));
         line.value("--cql-username", cql.user.clone());
         line.value("--cql-password-file", cql.password_file.as_ref().map(path_text));
+        line.value("--cql-password-from", cql.password_from.clone().map(String::from));
         line.value("--cqlshrc", cql.cqlshrc.as_ref().map(path_text));
         line.flag("--cql-tls", cql.tls);
         line.value("--cql-ca", cql.ca.as_ref().map(path_text));
@@ -257,6 +262,9 @@ impl Spec {
         match &login.password {
             None => {}
             Some(PasswordSource::Prompt) => line.flag("--ask-ssh-password", true),
+            Some(PasswordSource::Reference(from)) => {
+                line.value("--ssh-password-from", Some(from.to_string()))
+            }
             Some(PasswordSource::File(file)) => {
                 line.value("--ssh-password-file", Some(path_text(file)))
             }
@@ -279,6 +287,9 @@ impl Spec {
         line.value("--jmx-username", nodetool.user.clone());
         match &nodetool.password {
             None | Some(JmxPassword::Prompt) => {}
+            Some(JmxPassword::Reference(from)) => {
+                line.value("--jmx-password-from", Some(from.to_string()))
+            }
             Some(JmxPassword::File(file)) => {
                 line.value("--jmx-password-file", Some(path_text(file)))
             }

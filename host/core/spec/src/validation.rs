@@ -44,7 +44,7 @@ impl Spec {
         {
             return Err(spec_error(
                 "no host given",
-                "pass --seed-host, --host, --host-file or --inventory",
+                "pass -c NAME, --seed-host, --host, --host-file or --inventory",
             ));
         }
         if targets.inventory_group.is_some() && targets.inventory.is_none() {

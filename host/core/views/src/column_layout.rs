@@ -1,7 +1,7 @@
 //! Aligns text in columns.
 
 /// Renders rows with aligned cells. Each line ends with a newline.
-pub(crate) fn table(lines: &[impl AsRef<[String]>]) -> String {
+pub fn table(lines: &[impl AsRef<[String]>]) -> String {
     let lines: Vec<&[String]> = lines.iter().map(AsRef::as_ref).collect();
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max();
     let columns = lines.first().map_or(0, |head| head.len());

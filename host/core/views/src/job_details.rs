@@ -37,7 +37,16 @@ fn header_text(view: &JobView, running: bool) -> String {
     let command = command_line(view).unwrap_or_else(|| view.definition.command.summary.clone());
     let _ = writeln!(text, "job      {}", view.definition.job);
     let _ = writeln!(text, "created  {} UTC", date_time(view.created_at));
-    let _ = writeln!(text, "cluster  {}", view.definition.topology.cluster);
+    if let Some(operator) = &view.definition.operator {
+        let _ = writeln!(text, "user     {operator}");
+    }
+    let saved = view.definition.cluster_name().map(|name| format!(" (saved as {name})"));
+    let _ = writeln!(
+        text,
+        "cluster  {}{}",
+        view.definition.topology.cluster,
+        saved.unwrap_or_default()
+    );
     let _ = writeln!(text, "command  {command}");
     let _ = writeln!(
         text,
@@ -131,6 +140,7 @@ pub fn job_json(view: &JobView, running: bool) -> Value {
     if let Some(line) = command_line(view) {
         value["line"] = json!(line);
     }
+    value["user"] = json!(view.definition.operator);
     value["percent"] = json!(reported_percent(view));
     if !view.job.policy().stages.is_empty() {
         value["stages"] = stages_json(view);

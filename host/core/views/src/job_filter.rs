@@ -8,7 +8,7 @@ pub struct JobFilter {
     pub states: Vec<String>,
     /// The name of its command.
     pub command: Option<String>,
-    /// The name of its cluster.
+    /// The name of its cluster: Cassandra's, or the saved one.
     pub cluster: Option<String>,
     /// The earliest time of creation, in milliseconds since 1970.
     pub since: Option<u64>,
@@ -20,7 +20,9 @@ impl JobFilter {
         let (definition, state) = (&row.view.definition, job_state_word(row.view, row.running));
         // The summary starts with the name as it was typed: `par` uses the component of `run`.
         let command = definition.command.summary.split(' ').next();
-        let is_cluster = |name: &str| name == definition.topology.cluster.as_str();
+        let is_cluster = |name: &str| {
+            name == definition.topology.cluster.as_str() || definition.cluster_name() == Some(name)
+        };
         (self.states.is_empty() || self.states.iter().any(|wanted| wanted == state))
             && self.command.as_deref().is_none_or(|name| Some(name) == command)
             && self.cluster.as_deref().is_none_or(is_cluster)

@@ -35,6 +35,7 @@ pub use board_symbols::{NodeCell, node_cell};
 
 pub use cluster_warnings::{findings, transient_findings};
 pub use colour::Palette;
+pub use column_layout::table;
 pub use doctor::{DoctorView, issue_line};
 pub use event_lines::{event_line, journal_status_line, waiting_lines};
 pub use folded_output::FoldedOutput;

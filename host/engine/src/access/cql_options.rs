@@ -32,7 +32,7 @@ pub(crate) fn build_options(
             return Ok(None);
         }
         ExecutionSite::Local { nodetool: true, .. } => {
-            let what = "with --local-nodetool no SSH leads to the CQL ports";
+            let what = "--local-nodetool opens no SSH connection, so CQL cannot be tunnelled";
             return Err(EngineError::usage(what).hint("add --cql-direct"));
         }
         ExecutionSite::Local { .. } | ExecutionSite::Node => {
@@ -49,7 +49,7 @@ pub(crate) fn build_options(
     caller.handover.set_cql(&spec);
     let timeout_ms = spec.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
     if !(1..=30_000).contains(&timeout_ms) {
-        return Err(EngineError::usage("--cql-timeout: 1ms to 30s"));
+        return Err(EngineError::usage("--cql-timeout must be between 1ms and 30s"));
     }
     let reporter = caller.clone();
     Ok(Some(CqlOptions {
@@ -65,13 +65,13 @@ pub(crate) fn build_options(
 
 fn build_tls(spec: &CqlSettings) -> Result<Option<ClientTls>, EngineError> {
     if spec.cert.is_some() != spec.key.is_some() {
-        return Err(EngineError::usage("--cql-cert and --cql-key go together"));
+        return Err(EngineError::usage("--cql-cert and --cql-key must be given together"));
     }
     if !spec.tls && spec.ca.is_none() && spec.cert.is_none() && spec.verify.is_none() {
         return Ok(None);
     }
     if spec.verify == Some(TlsVerify::Ca) && spec.ca.is_none() {
-        let what = "--cql-verify ca needs --cql-ca: public authorities sign for anybody";
+        let what = "--cql-verify ca needs --cql-ca, or any publicly signed certificate would pass";
         return Err(EngineError::usage(what));
     }
     // Through SSH, the host key has already authenticated the machine.
@@ -89,18 +89,23 @@ fn read_credentials(
     in_cqlshrc: Option<Secret>,
 ) -> Result<Option<CqlCredentials>, EngineError> {
     let Some(user) = &spec.user else {
-        let alone = |_| Err(EngineError::usage("--cql-password-file needs --cql-username"));
-        return spec.password_file.as_ref().map_or(Ok(None), alone);
+        return match (&spec.password_file, &spec.password_from) {
+            (Some(_), _) => Err(EngineError::usage("--cql-password-file needs --cql-username")),
+            (_, Some(_)) => Err(EngineError::usage("--cql-password-from needs --cql-username")),
+            (None, None) => Ok(None),
+        };
     };
     let request = SecretRequest::CqlPassword(user);
-    let password = match (caller.handover.inherited_secret(request), &spec.password_file) {
-        (Some(inherited), _) => inherited,
-        (None, Some(path)) => passwords::read_password_file("--cql-password-file", path)?,
-        (None, None) => in_cqlshrc.or_else(|| caller.secret(request)).ok_or_else(|| {
+    let inherited = caller.handover.inherited_secret(request);
+    let password = match (inherited, &spec.password_file, &spec.password_from) {
+        (Some(inherited), ..) => inherited,
+        (None, _, Some(from)) => passwords::read_reference("--cql-password-from", from)?,
+        (None, Some(path), None) => passwords::read_password_file("--cql-password-file", path)?,
+        (None, None, None) => in_cqlshrc.or_else(|| caller.secret(request)).ok_or_else(|| {
             EngineError::not_started(format!(
-                "nobody can be asked here for the CQL password of {user}"
+                "cannot ask for the CQL password of {user}: no terminal"
             ))
-            .hint(format!("name a file with --cql-password-file, or set {CQL_PASSWORD_VARIABLE}"))
+            .hint(format!("pass --cql-password-file FILE or --cql-password-from SOURCE, or set {CQL_PASSWORD_VARIABLE}"))
         })?,
     };
     caller.handover.set_secret(request, &password);

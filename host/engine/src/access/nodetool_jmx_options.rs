@@ -1,9 +1,9 @@
 //! Builds the nodetool command line and the JMX login from a spec. Passwords are read here, once,
 //! and never stored on disk.
-use crate::{Caller, EngineError, SecretRequest};
+use crate::{Caller, EngineError, SecretRequest, access::passwords::read_reference};
 use quorate_nodetool::{JmxPassword, JmxUser, NodetoolCall};
 use quorate_ports::Secret;
-use quorate_spec::{ExecutionSite, JmxPassword as From, NodetoolSettings};
+use quorate_spec::{ExecutionSite, JmxPassword as From, NodetoolSettings, SecretReference};
 use std::{fs::File, io::Read, os::unix::fs::PermissionsExt, path::Path};
 
 /// A larger file is not a password file.
@@ -24,17 +24,22 @@ pub(crate) fn build_call(
     Ok(NodetoolCall { program, extra_args, port: spec.port, user, runs_locally })
 }
 
+/// Checks `--nodetool` and `--jmx-args` without reading a password.
+pub(crate) fn check_arguments(spec: &NodetoolSettings) -> Result<(), EngineError> {
+    parse_program(spec.command.as_deref()).and(parse_jmx_args(spec)).map(drop)
+}
+
 /// Splits `--nodetool` into the words that precede nodetool's own arguments.
 fn parse_program(given: Option<&str>) -> Result<Vec<String>, EngineError> {
     let Some(line) = given else { return Ok(vec!["nodetool".into()]) };
     let words = shlex::split(line)
-        .ok_or_else(|| EngineError::usage("--nodetool: a quote is opened and not closed"))?;
+        .ok_or_else(|| EngineError::usage("--nodetool: a closing quote is missing"))?;
     reject_inline_password("--nodetool", &words)?;
     let no_program = |word: &String| word.is_empty() || word.starts_with(['-', '~']);
     if words.first().is_none_or(no_program) {
-        let what = format!("--nodetool {line:?} can't be a program on the nodes");
+        let what = format!("--nodetool {line:?} does not begin with a program");
         return Err(EngineError::usage(what).hint(
-            "give its name, or its whole path there, or a command line that ends in it: 'docker exec cassandra nodetool'",
+            "give a name, an absolute path, or a command such as 'docker exec cassandra nodetool'",
         ));
     }
     Ok(words)
@@ -57,7 +62,7 @@ fn is_wrapped(program: &[String]) -> bool {
 fn parse_jmx_args(spec: &NodetoolSettings) -> Result<Vec<String>, EngineError> {
     let Some(text) = &spec.args else { return Ok(Vec::new()) };
     let words = shlex::split(text)
-        .ok_or_else(|| EngineError::usage("--jmx-args: a quote is opened and not closed"))?;
+        .ok_or_else(|| EngineError::usage("--jmx-args: a closing quote is missing"))?;
     reject_inline_password("--jmx-args", &words)?;
     Ok(words)
 }
@@ -72,9 +77,9 @@ fn reject_inline_password(flag: &str, words: &[String]) -> Result<(), EngineErro
     };
     if words.iter().any(is_password) {
         let what =
-            format!("{flag}: a password in an argument list is seen by everybody on the node");
+            format!("{flag} contains a password, which every user of the node could see in `ps`");
         return Err(
-            EngineError::usage(what).hint("--jmx-username NAME with --jmx-password-file FILE")
+            EngineError::usage(what).hint("use --jmx-username NAME with --jmx-password-file FILE")
         );
     }
     Ok(())
@@ -91,14 +96,13 @@ fn jmx_user(
             Some(From::Prompt) => "--jmx-password",
             Some(From::File(_)) => "--jmx-password-file",
             Some(From::OnNodes(_)) => "--jmx-passwordfile",
+            Some(From::Reference(_)) => "--jmx-password-from",
         };
-        return Err(EngineError::usage(format!(
-            "{flag} needs --jmx-username: nodetool asks no password of nobody"
-        )));
+        return Err(EngineError::usage(format!("{flag} needs --jmx-username")));
     };
     if name.is_empty() || name.contains(char::is_whitespace) {
         return Err(EngineError::usage(format!(
-            "--jmx-username {name:?}: nodetool's password files hold no such name"
+            "--jmx-username {name:?}: the name must not be empty or contain spaces"
         )));
     }
     if let Some(From::OnNodes(path)) = &spec.password {
@@ -107,21 +111,22 @@ fn jmx_user(
     }
     if is_wrapped(program) {
         let what = format!(
-            "--nodetool '{}' hands over to another program, and a password from here reaches nodetool in a file that \
-             only the login can read, on the node itself",
+            "cannot pass the JMX password to --nodetool '{}': it may run as another user or in a container, \
+             where it cannot read quorate's temporary password file",
             program.join(" ")
         );
-        return Err(EngineError::usage(what).hint(
-            "--jmx-passwordfile PATH names a file where that nodetool runs: inside the container, or readable by its user",
-        ));
+        return Err(EngineError::usage(what)
+            .hint("use --jmx-passwordfile PATH with a file that this nodetool can read"));
     }
-    let (secret, origin) = match &spec.password {
-        Some(From::File(path))
-            if caller.handover.inherited_secret(SecretRequest::JmxPassword(name)).is_none() =>
-        {
+    let is_inherited = caller.handover.inherited_secret(SecretRequest::JmxPassword(name)).is_some();
+    let (secret, origin) = match spec.password.as_ref().filter(|_| !is_inherited) {
+        Some(From::File(path) | From::Reference(SecretReference::File(path))) => {
             (read_password_file(path, name)?, format!("--jmx-password-file {}", path.display()))
         }
-        None | Some(From::File(_) | From::Prompt | From::OnNodes(_)) => {
+        Some(From::Reference(from)) => {
+            (read_reference("--jmx-password-from", from)?, "--jmx-password-from".to_owned())
+        }
+        None | Some(From::Prompt | From::OnNodes(_)) => {
             (ask_password(caller, name)?, format!("--jmx-username {name}"))
         }
     };
@@ -129,20 +134,20 @@ fn jmx_user(
     let unusable = match secret.expose() {
         [] => "is empty",
         bytes if bytes.iter().any(|byte| byte.is_ascii_whitespace() || *byte == 0x0b) => {
-            "holds white space"
+            "contains white space"
         }
         _ => return Ok(Some(JmxUser { name: name.clone(), password: JmxPassword::Given(secret) })),
     };
     Err(EngineError::usage(format!("{origin}: the password of {name} {unusable}"))
-        .hint("nodetool reads passwords from files whose words end at white space"))
+        .hint("nodetool cannot read such a password from a file; change the password"))
 }
 
 fn ask_password(caller: &Caller, name: &str) -> Result<Secret, EngineError> {
     caller.secret(SecretRequest::JmxPassword(name)).ok_or_else(|| {
         EngineError::usage(format!(
-            "--jmx-username {name}: no password was given, and nobody can be asked here"
+            "cannot ask for the JMX password of {name}: no terminal"
         ))
-        .hint("--jmx-password-file FILE reads it from a file here, --jmx-passwordfile PATH from one on the nodes")
+        .hint("pass --jmx-password-from SOURCE, --jmx-password-file FILE (local) or --jmx-passwordfile PATH (on the nodes)")
     })
 }
 
@@ -156,7 +161,7 @@ fn read_password_file(path: &Path, name: &str) -> Result<Secret, EngineError> {
     let metadata = file.metadata().map_err(|error| wrong(error.to_string()))?;
     let mode = metadata.permissions().mode() & 0o777;
     if metadata.is_file() && mode & 0o077 != 0 {
-        return Err(wrong(format!("its mode {mode:o} lets others read it"))
+        return Err(wrong(format!("other users can read it (mode {mode:o})"))
             .hint(format!("chmod 600 {}", path.display())));
     }
     let mut bytes = Vec::new();
@@ -164,7 +169,8 @@ fn read_password_file(path: &Path, name: &str) -> Result<Secret, EngineError> {
     // Overwritten on drop, like everything that holds the password.
     let bytes = Secret::new(bytes);
     read.map_err(|error| wrong(error.to_string()))?;
-    let text = std::str::from_utf8(bytes.expose()).map_err(|_| wrong("it isn't text".into()))?;
+    let text =
+        std::str::from_utf8(bytes.expose()).map_err(|_| wrong("it is not a text file".into()))?;
     if text.len() as u64 > MAX_PASSWORD_FILE_BYTES {
         return Err(wrong("it is too large for a password file".into()));
     }
@@ -181,9 +187,8 @@ fn read_password_file(path: &Path, name: &str) -> Result<Secret, EngineError> {
         return Ok(Secret::new(*word));
     }
     let own = lines.iter().find(|words| words[0] == name && words.len() == 2);
-    own.map(|words| Secret::new(words[1])).ok_or_else(|| {
-        wrong(format!("it holds neither one password alone nor a line `{name} PASSWORD`"))
-    })
+    own.map(|words| Secret::new(words[1]))
+        .ok_or_else(|| wrong(format!("expected only a password, or a line `{name} PASSWORD`")))
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
-//! Obtains passwords from the handover state, a file or a prompt.
+//! Obtains passwords from the handover state, a file, a reference or a prompt.
+use super::secret_sources;
 use crate::{Caller, EngineError, SecretRequest};
 use quorate_ports::Secret;
-use quorate_spec::PasswordSource;
+use quorate_spec::{PasswordSource, SecretReference};
 use std::{fs::File, io::Read, os::unix::fs::PermissionsExt, path::Path};
 use zeroize::Zeroizing;
 
@@ -32,6 +33,11 @@ pub(crate) fn ssh_password(
             caller.handover.set_secret(SecretRequest::SshPassword, &read);
             return Ok(Some(read));
         }
+        (Some(PasswordSource::Reference(reference)), _) => {
+            let read = read_reference("--ssh-password-from", reference)?;
+            caller.handover.set_secret(SecretRequest::SshPassword, &read);
+            return Ok(Some(read));
+        }
         (None, PasswordNeed::IfNamed) => return Ok(None),
         (Some(PasswordSource::Prompt), _) | (None, PasswordNeed::Required) => {}
     }
@@ -39,12 +45,23 @@ pub(crate) fn ssh_password(
         return Ok(Some(password));
     }
     let what = match needed {
-        PasswordNeed::IfNamed => "--ask-ssh-password: nobody can be asked here",
+        PasswordNeed::IfNamed => "cannot ask for the SSH password: no terminal",
         PasswordNeed::Required => {
-            "the job logged in to its nodes with a password, which isn't written down, and nobody can be asked for it here"
+            "the job needs the SSH password again, and there is no terminal to ask for it"
         }
     };
-    Err(EngineError::not_started(what).hint("name a file with --ssh-password-file"))
+    Err(EngineError::not_started(what)
+        .hint("pass --ssh-password-file FILE or --ssh-password-from SOURCE"))
+}
+
+/// Reads the password that `flag` refers to.
+pub(crate) fn read_reference(flag: &str, from: &SecretReference) -> Result<Secret, EngineError> {
+    let read = match from {
+        SecretReference::File(path) => return read_password_file(flag, path),
+        SecretReference::Env(name) => secret_sources::from_variable(name),
+        SecretReference::Exec(line) => secret_sources::from_command(line),
+    };
+    read.map_err(|why| EngineError::not_started(format!("{flag}: {why}")))
 }
 
 /// Reads the first line of a file that other users cannot read.
@@ -56,7 +73,7 @@ pub(crate) fn read_password_file(flag: &str, path: &Path) -> Result<Secret, Engi
     let metadata = file.metadata().map_err(|error| wrong(error.to_string()))?;
     let mode = metadata.permissions().mode() & 0o777;
     if metadata.is_file() && mode & 0o077 != 0 {
-        return Err(wrong(format!("its mode {mode:o} lets others read it"))
+        return Err(wrong(format!("other users can read it (mode {mode:o})"))
             .hint(format!("chmod 600 {}", path.display())));
     }
     let mut text = Zeroizing::new(String::with_capacity(MAX_FILE_BYTES as usize + 1));
@@ -65,7 +82,7 @@ pub(crate) fn read_password_file(flag: &str, path: &Path) -> Result<Secret, Engi
         .map_err(|error| wrong(error.to_string()))?;
     let line = text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default();
     if line.is_empty() || text.len() as u64 > MAX_FILE_BYTES {
-        return Err(wrong("its first line is not a password".into()));
+        return Err(wrong("expected a password on the first line, and at most 4 kB".into()));
     }
     Ok(Secret::new(line.as_bytes()))
 }

@@ -19,27 +19,33 @@ pub(crate) fn stored_spec(created: &JobDefinition) -> Result<Option<&Spec>, Engi
         None => Ok(None),
         Some(StoredSpec::Known(spec)) if spec.format == SPEC_FORMAT => Ok(Some(spec)),
         Some(StoredSpec::Known(_) | StoredSpec::Newer(_)) => {
-            let what = "the job was asked for in a way that this version doesn't know";
-            Err(EngineError::unreadable(what).hint("continue it with the quorate that began it"))
+            let what = "the job was created by a newer version of quorate";
+            Err(EngineError::unreadable(what).hint("continue it with that version"))
         }
     }
 }
 
-/// Returns the job's SSH login. A password is always given as [`PasswordSource::Prompt`], whatever
-/// its original source was.
+/// Returns the job's SSH login. A password file becomes [`PasswordSource::Prompt`], since it may
+/// have been a pipe, unless a named cluster is used.
 ///
 /// # Errors
 /// The legacy fields of an older job cannot be read.
 pub(crate) fn stored_login(created: &JobDefinition) -> Result<LoginSettings, EngineError> {
     if let Some(spec) = stored_spec(created)? {
-        let password = spec.login.password.as_ref().map(|_| PasswordSource::Prompt);
+        let password = spec.login.password.clone().map(|source| match source {
+            PasswordSource::File(path) if spec.cluster.is_some() && path.is_file() => {
+                PasswordSource::File(path)
+            }
+            PasswordSource::File(_) | PasswordSource::Prompt => PasswordSource::Prompt,
+            PasswordSource::Reference(_) => source,
+        });
         return Ok(LoginSettings { password, ..spec.login.clone() });
     }
     let legacy = &created.ssh;
-    let handshakes =
-        first_value(legacy, "handshakes").map(|n| n.parse()).transpose().map_err(|_| {
-            EngineError::not_started("the job's journal holds no usable number of handshakes")
-        })?;
+    let handshakes = first_value(legacy, "handshakes")
+        .map(|n| n.parse())
+        .transpose()
+        .map_err(|_| EngineError::not_started("invalid --ssh-handshakes in the job's journal"))?;
     Ok(LoginSettings {
         config: first_value(legacy, "config").map(PathBuf::from),
         user: first_value(legacy, "user"),
@@ -87,10 +93,10 @@ pub(crate) fn stored_nodetool(
 fn legacy_nodetool(legacy: &LegacyOptions) -> Result<NodetoolSettings, EngineError> {
     let port = first_value(legacy, "port").map(|port| port.parse()).transpose();
     let port =
-        port.map_err(|_| EngineError::not_started("the job's journal holds no usable JMX port"))?;
+        port.map_err(|_| EngineError::not_started("invalid JMX port in the job's journal"))?;
     let command = legacy.get("program").map(|words| {
         shlex::try_join(words.iter().map(String::as_str))
-            .map_err(|_| EngineError::not_started("the job's journal holds no usable nodetool"))
+            .map_err(|_| EngineError::not_started("invalid --nodetool in the job's journal"))
     });
     let in_file = first_value(legacy, "password-file").map(|path| JmxPassword::File(path.into()));
     let password =

@@ -268,14 +268,15 @@ async fn remove_node_files(
             left.entry(*node).or_default().insert(action.nonce);
         }
     }
-    let transport = stored_login(&view.definition).and_then(|mut login| {
+    let transport = session.with_current_credentials(&view.definition).and_then(|current| {
+        let mut login = stored_login(&current)?;
         let on_nodes = matches!(view.definition.execution_site, ExecutionSite::Node);
-        if on_nodes && login.password.is_some() && password.is_none() {
+        if on_nodes && login.password == Some(PasswordSource::Prompt) && password.is_none() {
             // Do not prompt for a password just to clean up.
             let what = "the job used an SSH password; give it with --ssh-password-file";
             return Err(EngineError::unreadable(what));
         }
-        login.password = password.cloned();
+        login.password = password.cloned().or(login.password.filter(|_| on_nodes));
         open_transport(
             session,
             &open_ssh(&session.caller, &login, PasswordNeed::IfNamed)?,

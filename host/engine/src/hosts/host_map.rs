@@ -48,6 +48,11 @@ impl NodeIdentifiers {
         plain.or_else(|| self.addresses.iter().find_map(|ip| topology.by_address(Address(*ip))))
     }
 
+    /// Returns `true` if `address` is one of the node's.
+    pub(crate) fn has_address(&self, address: &str) -> bool {
+        address.parse().is_ok_and(|ip: IpAddr| self.addresses.contains(&ip))
+    }
+
     /// Returns `true` if the addresses belong to several nodes, so that SSH could reach any of
     /// them.
     pub(crate) fn is_ambiguous(&self, topology: &Topology) -> bool {

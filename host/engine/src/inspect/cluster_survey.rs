@@ -6,10 +6,11 @@ use crate::{
         open_adapters::{ClusterAccess, QueryOptions, open_ssh},
         passwords::PasswordNeed,
     },
+    clusters::named_cluster::NamedCluster,
     hosts::{ansible_inventory::connection_variables::LoginFlags, host_map::HostMap},
     preflight::{PreflightContext, lease_check, open_file_limit::prepare_connections},
     prepare::{
-        cluster_discovery::{TargetCluster, read_clusters},
+        cluster_discovery::{ClusterReader, TargetCluster},
         policy::build_guarantee,
         targets::{default_host, named_hosts, resolve_targets, seed_hosts},
     },
@@ -23,6 +24,7 @@ use quorate_schedule::{
     pick_observers, preflight_issues,
 };
 use quorate_spec::{ExecutionSite, GuaranteeSettings, Spec};
+use quorate_store::Home;
 use quorate_views::{concurrent_activity, counted, findings, transient_findings};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -40,6 +42,8 @@ pub struct ClusterSurvey {
     host_map: HostMap,
     guarantee: GuaranteeSettings,
     lease_dir: Option<String>,
+    /// The `--service` of the named cluster.
+    service: Option<String>,
     clusters: Vec<TargetCluster>,
 }
 
@@ -70,14 +74,33 @@ pub struct HealthReport {
 }
 
 impl ClusterSurvey {
-    /// Reads the clusters of the spec's targets. The spec's command is ignored.
+    /// Reads the clusters of the spec's targets. The spec's command is ignored. `home` is called
+    /// only if the spec selects a named cluster.
     ///
     /// # Errors
     /// A host cannot be read, or a ring cannot be parsed.
-    pub async fn read(caller: &Caller, spec: &Spec) -> Result<Self, EngineError> {
+    pub async fn read(
+        caller: &Caller,
+        mut spec: Spec,
+        home: impl FnOnce() -> Result<Home, EngineError>,
+    ) -> Result<Self, EngineError> {
+        let cluster = match spec.cluster {
+            Some(_) => NamedCluster::selected_by(home()?.root(), &spec)?,
+            None => None,
+        };
+        cluster.iter().try_for_each(|cluster| cluster.apply_to_survey(&mut spec))?;
+        Self::connect(caller, &spec, cluster.as_ref()).await
+    }
+
+    /// Reads the clusters of a spec that already has the settings of `expected`.
+    pub(crate) async fn connect(
+        caller: &Caller,
+        spec: &Spec,
+        expected: Option<&NamedCluster>,
+    ) -> Result<Self, EngineError> {
         spec.validate()?;
         if spec.addressing.resolve_hostnames || !spec.targets.data_centers.is_empty() {
-            let what = "a look calls nodes by their addresses, and leaves out no data center";
+            let what = "--resolve-hostnames and --dc-filter only apply to jobs";
             return Err(EngineError::usage(what));
         }
         let login_flags = LoginFlags::from_login(&spec.login);
@@ -93,8 +116,10 @@ impl ClusterSurvey {
         let ClusterAccess { logins, cluster, .. } =
             ClusterAccess::new(caller, ssh.clone(), ssh, query_options)?;
         let given = spec.guarantee.replications();
-        let clusters =
-            read_clusters(caller, &logins, &*cluster, &seeds, &named, &given, &host_map).await?;
+        let (given, map) = (&given, &host_map);
+        let reader =
+            ClusterReader { caller, logins: &logins, cluster: &*cluster, given, map, expected };
+        let clusters = reader.read_clusters(&seeds, &named).await?;
         let (guarantee, lease_dir) = (spec.guarantee.clone(), spec.login.lease_dir.clone());
         Ok(Self {
             caller: caller.clone(),
@@ -103,6 +128,7 @@ impl ClusterSurvey {
             host_map,
             guarantee,
             lease_dir,
+            service: expected.and_then(|cluster| cluster.service(spec)),
             clusters,
         })
     }
@@ -195,7 +221,7 @@ impl ClusterSurvey {
         let others = concurrent_activity(topology, &keys, &health.nodes, now);
         let mut notes = [transient_findings(topology), others, notes.clone()].concat();
         if quick && self.cluster.cql().is_none() {
-            notes.push("no node was asked whether it accepts clients: that needs CQL, or a look that isn't quick".into());
+            notes.push("did not check whether nodes accept clients: that needs CQL, or a run without --quick and --watch".into());
         }
         Ok(HealthReport { keys, health, notes })
     }
@@ -212,6 +238,17 @@ impl ClusterSurvey {
         }
     }
 
+    /// Checks the form of a `--service` command.
+    pub(crate) fn check_service(text: &str) -> Result<(), EngineError> {
+        match text.contains("{verb}") && shlex::split(text).is_some() {
+            true => Ok(()),
+            false => Err(EngineError::usage(format!(
+                "--service '{text}' lacks {{verb}} or a closing quote"
+            ))
+            .hint("for example: --service 'systemctl {verb} cassandra'")),
+        }
+    }
+
     /// Runs a thorough preflight on the named nodes of the cluster at `index`, or on all. `now` is
     /// milliseconds since 1970. `service` is the value of `--service`, if one was given.
     ///
@@ -224,17 +261,13 @@ impl ClusterSurvey {
         now: u64,
         service: Option<&str>,
     ) -> Result<DoctorReport, EngineError> {
-        let is_usable = |text: &&str| text.contains("{verb}") && shlex::split(text).is_some();
-        if let Some(text) = service.filter(|text| !is_usable(text)) {
-            return Err(EngineError::usage(format!(
-                "--service '{text}' lacks {{verb}} or a closing quote"
-            )));
-        }
+        let service = service.or(self.service.as_deref());
+        service.map_or(Ok(()), Self::check_service)?;
         let discovered = &self.clusters[index].discovered;
         let topology = &discovered.topology;
         let (hosts, nodes) = self.selected_nodes(index).await?;
         let node_count = counted(nodes.len(), "node");
-        self.caller.report(&format!("looking at {node_count} of {}", topology.cluster));
+        self.caller.report(&format!("checking {node_count} of {}", topology.cluster));
         let context = PreflightContext {
             caller: &self.caller,
             logins: &self.logins,
@@ -255,7 +288,7 @@ impl ClusterSurvey {
         unsettled.extend(second.findings());
         notes.extend(discovered.notes.iter().cloned());
         let passed = discovered.skipped_seeds.iter();
-        notes.extend(passed.map(|why| format!("a seed was passed over: {why}")));
+        notes.extend(passed.map(|why| format!("skipped a seed host: {why}")));
         notes.extend(
             lease_check::lease_notes(&self.logins, self.lease_dir.clone(), topology, &hosts).await,
         );

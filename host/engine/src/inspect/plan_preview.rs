@@ -77,18 +77,18 @@ async fn check_second_view(
 }
 
 fn disputed_ring_error(disputes: &[RingDispute]) -> EngineError {
-    let what = "no plan can be drawn while nodes show different rings, and no job starts a node";
+    let what = "cannot make a plan: the nodes disagree about the ring, and a job would wait until they agree";
     let mut causes: Vec<String> =
         disputes.iter().take(MAX_LISTED_DISPUTES).map(RingDispute::describe).collect();
     if disputes.len() > MAX_LISTED_DISPUTES {
-        causes.push(format!("and so it is with {} more", disputes.len() - MAX_LISTED_DISPUTES));
+        causes.push(format!("and {} more", disputes.len() - MAX_LISTED_DISPUTES));
     }
     let hints: BTreeSet<String> =
         disputes.iter().map(RingDispute::hint).take(MAX_LISTED_DISPUTES).collect();
     EngineError::not_started(what)
         .causes(causes)
         .hints(hints)
-        .hint("--seed-host with another node reads the ring from there")
+        .hint("to read the ring from another node, pass it as --seed-host")
 }
 
 /// Computes the waves of one cluster.
@@ -105,7 +105,7 @@ async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPrev
     let answer = strategy.propose(strategy_view(&created, &created.hosts, &mut job)).await;
     let proposal = answer.proposal.inspect_err(|_| {
         // There is no preview to carry these lines, so report them now.
-        answer.lines.iter().for_each(|(_, text)| caller.report(&format!("the strategy: {text}")));
+        answer.lines.iter().for_each(|(_, text)| caller.report(&format!("strategy: {text}")));
     })?;
     let groups = proposal_groups(proposal);
     let (waves, proposed) =

@@ -7,6 +7,7 @@ use crate::{
         open_adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
         passwords::PasswordNeed,
     },
+    clusters::named_cluster::NamedCluster,
     execute::notifier_setup,
     hosts::{
         ansible_inventory::connection_variables::LoginFlags, host_map::HostMap,
@@ -15,7 +16,7 @@ use crate::{
     plugins::{bundled_lookup, parse_resource_limits::parse_plugin_limits},
     preflight::lease_check::LeaseSettings,
     prepare::{
-        cluster_discovery::{TargetCluster, check_data_centers, read_clusters},
+        cluster_discovery::{ClusterReader, TargetCluster, check_data_centers},
         command_arguments, gate_selection,
         host_variables::{HostVariables, NodeVariables},
         policy::{self, ClusterPolicy, PolicyDraft},
@@ -23,6 +24,7 @@ use crate::{
         targets::{default_host, filter_data_centers, named_hosts, resolve_targets, seed_hosts},
         upload_arguments,
     },
+    session::operator::current_operator,
 };
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
@@ -52,6 +54,7 @@ const RESTART_WORDS: [&str; 3] = ["reboot", "restart", "shutdown"];
 /// A validated spec, with the command and the files that it names already loaded.
 pub(crate) struct LaunchRequest {
     pub(crate) spec: Spec,
+    cluster: Option<NamedCluster>,
     /// The hosts to query for the topology.
     seeds: Vec<String>,
     /// The hosts to run on; empty means all.
@@ -71,12 +74,18 @@ impl LaunchRequest {
     ///
     /// # Errors
     /// Options are invalid or conflict, or a file cannot be read.
-    pub(crate) async fn new(session: &Session, spec: Spec) -> Result<Self, EngineError> {
-        spec.validate()?;
-        session.check_windows(&spec.order.windows)?;
+    pub(crate) async fn new(session: &Session, mut spec: Spec) -> Result<Self, EngineError> {
+        let cluster = NamedCluster::selected_by(session.home.root(), &spec)?;
+        if cluster.is_none() {
+            spec.validate()?;
+        }
+        let command = session.components.load_command(&spec.command, &spec.limits.plugin).await?;
+        if let Some(cluster) = &cluster {
+            cluster.apply_to_job(&mut spec, command.manifest())?;
+            spec.validate()?;
+        }
         let caller = &session.caller;
         let given = LoginFlags::from_login(&spec.login);
-        let command = session.components.load_command(&spec.command, &spec.limits.plugin).await?;
         let mut request = Self {
             host_map: HostMap::read(caller, &spec.targets, &spec.addressing, given)?,
             variables: HostVariables::read(caller, spec.hosts_variables.as_deref())?,
@@ -86,6 +95,7 @@ impl LaunchRequest {
             nodetool_call: NodetoolCall::default(),
             uploads: quorate_runner::Uploads::default(),
             command,
+            cluster,
             spec,
         };
         request.uploads =
@@ -93,14 +103,19 @@ impl LaunchRequest {
         if matches!(request.spec.site, ExecutionSite::Local { nodetool: true, .. })
             && request.spec.login.sudo.is_some()
         {
-            let what = "--sudo is for what runs on nodes; with --local-nodetool nothing does";
+            let what = "--sudo has no effect with --local-nodetool: nothing runs on the nodes";
             return Err(EngineError::usage(what));
         }
         request.check_keyspace_flag()?;
         // The cluster is not known yet.
         let plan =
             request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
-        request.draft_policy(session, &request.validate_stages(plan)?).await?;
+        let draft = request.draft_policy(session, &request.validate_stages(plan)?).await?;
+        // A saved maintenance window does not delay a question such as `status`.
+        if let Some(cluster) = request.cluster.as_ref().filter(|_| draft.affects_nodes()) {
+            cluster.apply_windows(&mut request.spec)?;
+        }
+        session.check_windows(&request.spec.order.windows)?;
         request.spec.output_directory.as_deref().map_or(Ok(()), check_output_directory)?;
         // Last, because it may prompt the operator.
         request.nodetool_call =
@@ -122,12 +137,13 @@ impl LaunchRequest {
         if !misleads {
             return Ok(());
         }
-        let what =
-            format!("--keyspace names what the guard keeps: `{name}` would work on all keyspaces");
+        let what = format!(
+            "--keyspace only limits the quorum check: `{name}` would still work on all keyspaces"
+        );
         Err(EngineError::usage(what).hint(if has_own {
-            "--keyspace-name limits the work"
+            "use --keyspace-name to work on one keyspace"
         } else {
-            "leave it out"
+            "remove --keyspace"
         }))
     }
 
@@ -187,8 +203,8 @@ impl LaunchRequest {
     fn restart_warning(&self) -> Option<String> {
         let is_local = matches!(self.spec.site, ExecutionSite::Local { .. });
         (is_local && self.spec.gates.is_empty() && mentions_restart(&self.arguments)).then(|| {
-            "the command seems to take nodes down and back, and whether they went isn't looked at: \
-             --gate new-process waits until each has another process"
+            "the command seems to restart nodes, but quorate will not check that they restarted; \
+             add --gate new-process to wait for that"
                 .into()
         })
     }
@@ -247,23 +263,22 @@ pub(crate) async fn prepare_jobs_from(
     named: &[String],
 ) -> Result<Vec<PreparedJob>, EngineError> {
     let given = request.spec.guarantee.replications();
-    let clusters = read_clusters(
-        &session.caller,
-        &access.logins,
-        &*access.cluster,
-        seeds,
-        named,
-        &given,
-        &request.host_map,
-    )
-    .await?;
+    let reader = ClusterReader {
+        caller: &session.caller,
+        logins: &access.logins,
+        cluster: &*access.cluster,
+        given: &given,
+        map: &request.host_map,
+        expected: request.cluster.as_ref(),
+    };
+    let clusters = reader.read_clusters(seeds, named).await?;
     check_data_centers(&clusters, &request.spec.targets.data_centers)?;
     let mut prepared = Vec::new();
     for found in clusters {
         prepared.extend(prepare_job(request, session, access, found).await?);
     }
     if prepared.is_empty() {
-        return Err(EngineError::not_started("no node is left to run on"));
+        return Err(EngineError::not_started("no node matches the selection"));
     }
     enforce_id(request, session, &mut prepared)?;
     Ok(prepared)
@@ -302,7 +317,7 @@ async fn prepare_job(
         request.spec.guarantee.strict && guard.groups_with_unknown_rf().iter().any(is_unaccepted);
     let causes_outage = policy.is_guarded()
         && (unsure || guard.groups_tolerating_no_outage().iter().any(is_unaccepted));
-    warnings.extend(found.skipped_seeds.iter().map(|why| format!("a seed was passed over: {why}")));
+    warnings.extend(found.skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}")));
     warnings.extend(found.notes);
     if policy.observes() {
         warnings.extend(request.restart_warning());
@@ -340,6 +355,7 @@ async fn prepare_job(
         nodetool: BTreeMap::new(),
         variables: request.variables.names(),
         addresses: request.host_map.entries_to_store(),
+        operator: Some(current_operator()),
     };
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     let seed = found.seed.host;
@@ -398,9 +414,9 @@ fn enforce_id(
 ) -> Result<(), EngineError> {
     let Some(id) = request.spec.job.clone().map(JobId) else { return Ok(()) };
     let [only] = prepared else {
-        let what = format!("--enforced-job-id: {id} can't be the id of {} jobs", prepared.len());
+        let what = format!("--enforced-job-id: {} jobs cannot share the id {id}", prepared.len());
         return Err(EngineError::usage(what)
-            .hint("each cluster has a job of its own: start them one by one"));
+            .hint("each cluster has its own job; run the command once per cluster"));
     };
     request.check_id_is_free(session)?;
     only.created.job = id;
@@ -409,8 +425,8 @@ fn enforce_id(
 
 /// Builds the error for a requested id that another job has.
 pub(crate) fn id_taken_error(id: &JobId) -> EngineError {
-    EngineError::not_started(format!("--enforced-job-id: there is a job {id} already"))
-        .hint(format!("quorate show {id}; `quorate cleanup-jobs` removes old ones"))
+    EngineError::not_started(format!("--enforced-job-id: job {id} already exists"))
+        .hint(format!("see `quorate show {id}`; `quorate cleanup-jobs` removes old jobs"))
 }
 
 /// Checks that the longest existing part of the path is a directory.
@@ -418,10 +434,9 @@ fn check_output_directory(dir: &Path) -> Result<(), EngineError> {
     match dir.ancestors().find(|part| part.exists()) {
         Some(part) if !part.is_dir() => {
             let (dir, part) = (dir.display(), part.display());
-            let what = format!("--output-directory {dir}: {part} isn't a directory");
-            Err(EngineError::usage(what).hint(
-                "outputs go to DIR/NODE/{out,err,status}: name a directory, or one to be made",
-            ))
+            let what = format!("--output-directory {dir}: {part} is not a directory");
+            Err(EngineError::usage(what)
+                .hint("name a directory; quorate creates it and writes DIR/NODE/{out,err,status}"))
         }
         _ => Ok(()),
     }
@@ -436,8 +451,8 @@ fn shared_ranges_warning(
     let (keyspace, one, other) = guard.find_shared_range(targets)?;
     let name = |id: NodeId| topology.node(id).address;
     Some(format!(
-        "strategy all runs nodes together that share ranges, {} and {} of {keyspace} among them: \
-         if the command takes them down, requests fail",
+        "--strategy all runs on replicas of the same data at once, such as {} and {} in {keyspace}; \
+         requests fail if the command takes them down",
         name(one),
         name(other)
     ))

@@ -2,9 +2,14 @@
 //! nothing of one is used for another.
 use crate::{
     Caller, EngineError,
-    hosts::host_map::{HostMap, NodeIdentifiers},
+    clusters::named_cluster::NamedCluster,
+    hosts::{
+        host_map::{HostMap, NodeIdentifiers},
+        reverse_dns::use_dns_names,
+    },
     prepare::targets::default_host,
 };
+use quorate_catalog::clusters::KnownNode;
 use quorate_ports::{Cluster, CqlNode, LoginTransport, NodeHost, NodeKey, ReplicationOverrides};
 use quorate_ring::{Address, HostId, find_disputes};
 use quorate_runner::{DiscoverError, Discovery, cross_check, discover};
@@ -33,59 +38,136 @@ impl TargetCluster {
     }
 }
 
-/// Reads each cluster that a seed belongs to, once. Without seeds, the named hosts are queried.
-/// `given` (`--rf`) applies to all clusters.
-///
-/// # Errors
-/// A seed cannot be read and belongs to no cluster that was read; a ring cannot be parsed; two
-/// rings share only some of their nodes.
-pub(crate) async fn read_clusters(
-    caller: &Caller,
-    logins: &Arc<dyn LoginTransport>,
-    cluster: &dyn Cluster,
-    seeds: &[String],
-    named: &[String],
-    given: &ReplicationOverrides,
-    map: &HostMap,
-) -> Result<Vec<TargetCluster>, EngineError> {
-    let transport = &**logins;
-    let seed_candidates = if seeds.is_empty() { named } else { seeds };
-    let names: Vec<_> = seed_candidates.iter().take(3).map(String::as_str).collect();
-    caller.report(&format!("reading the ring from {}", names.join(", ")));
-    let mut found: Vec<TargetCluster> = Vec::new();
-    let mut failed: Vec<(&String, NodeIdentifiers, DiscoverError)> = Vec::new();
-    for seed in seed_candidates {
-        map.check_usable(seed)?;
-        // A name without an address is unreachable too, which `discover` reports below.
-        let known = map.identify(transport, seed).await.unwrap_or_default();
-        if found.iter().any(|cluster| cluster.contains(&known)) {
-            continue;
-        }
-        let target =
-            NodeHost { key: NodeKey(seed.clone()), host: map.ssh_host(seed, &known).to_owned() };
-        match discover(cluster, &[target], given).await {
-            Ok(mut discovered) => {
-                let others = choose_witnesses(logins, map, &discovered, &known).await;
-                let checked = cross_check(cluster, &mut discovered, &others, given).await;
-                checked.map_err(|error| EngineError::not_started(&error).hint(error.hint))?;
-                add_cluster(&mut found, discovered)?;
+/// Reads the clusters of one request.
+pub(crate) struct ClusterReader<'a> {
+    pub(crate) caller: &'a Caller,
+    pub(crate) logins: &'a Arc<dyn LoginTransport>,
+    pub(crate) cluster: &'a dyn Cluster,
+    /// The replications of `--rf`, which apply to all clusters.
+    pub(crate) given: &'a ReplicationOverrides,
+    pub(crate) map: &'a HostMap,
+    /// The named cluster to which all seeds must belong.
+    pub(crate) expected: Option<&'a NamedCluster>,
+}
+
+impl ClusterReader<'_> {
+    /// Reads each cluster that a seed belongs to, once. Without seeds, the named hosts are queried.
+    ///
+    /// # Errors
+    /// A seed cannot be read and belongs to no cluster that was read; a ring cannot be parsed; two
+    /// rings share only some of their nodes; a ring is not the expected cluster's.
+    pub(crate) async fn read_clusters(
+        &self,
+        seeds: &[String],
+        named: &[String],
+    ) -> Result<Vec<TargetCluster>, EngineError> {
+        let (transport, map) = (&**self.logins, self.map);
+        let seed_candidates = if seeds.is_empty() { named } else { seeds };
+        let names: Vec<_> = seed_candidates.iter().take(3).map(String::as_str).collect();
+        self.caller.report(&format!("reading the ring from {}", names.join(", ")));
+        let mut found: Vec<TargetCluster> = Vec::new();
+        let mut failed: Vec<(&String, NodeIdentifiers, DiscoverError)> = Vec::new();
+        for seed in seed_candidates {
+            map.check_usable(seed)?;
+            // A name without an address is unreachable too, which `discover` reports below.
+            let known = map.identify(transport, seed).await.unwrap_or_default();
+            if found.iter().any(|cluster| cluster.contains(&known)) {
+                continue;
             }
-            Err(error @ DiscoverError::NoSeed(_)) => failed.push((seed, known, error)),
-            Err(error) => return Err(EngineError::not_started(&error).hint(error.hint())),
+            let host = map.ssh_host(seed, &known).to_owned();
+            match self.read_from(NodeHost { key: NodeKey(seed.clone()), host }, &known).await? {
+                Ok(discovered) => add_cluster(&mut found, discovered)?,
+                Err(error) => failed.push((seed, known, error)),
+            }
+        }
+        if let Some(expected) = self.expected {
+            if found.is_empty() {
+                let tried: Vec<_> = failed.iter().map(|(_, known, _)| known).collect();
+                found.extend(self.read_from_known_nodes(expected, &tried).await?);
+            }
+            self.verify(expected, &found)?;
+        }
+        for (seed, known, error) in failed {
+            // A saved seed may have left the ring since.
+            let is_its = |it: &&mut TargetCluster| self.expected.is_some() || it.contains(&known);
+            match found.iter_mut().find(is_its) {
+                Some(cluster) => cluster.discovered.skipped_seeds.push(error.to_string()),
+                None => return Err(unreadable_seed_error(seed, &found, &error)),
+            }
+        }
+        if !seeds.is_empty() || found.len() > 1 {
+            assign_hosts_to_clusters(transport, &mut found, named, map).await?;
+        } else if let Some(only) = found.first_mut() {
+            only.named_hosts = named.to_vec();
+        }
+        Ok(found)
+    }
+
+    /// Reads the ring from one node. The inner error means that the node does not answer.
+    async fn read_from(
+        &self,
+        node: NodeHost,
+        known: &NodeIdentifiers,
+    ) -> Result<Result<Discovery, DiscoverError>, EngineError> {
+        match discover(self.cluster, &[node], self.given).await {
+            Ok(mut discovered) => {
+                let others = choose_witnesses(self.logins, self.map, &discovered, known).await;
+                let checked = cross_check(self.cluster, &mut discovered, &others, self.given).await;
+                checked.map_err(|error| EngineError::not_started(&error).hint(error.hint))?;
+                Ok(Ok(discovered))
+            }
+            Err(error @ DiscoverError::NoSeed(_)) => Ok(Err(error)),
+            Err(error) => Err(EngineError::not_started(&error).hint(error.hint())),
         }
     }
-    for (seed, known, error) in failed {
-        match found.iter_mut().find(|cluster| cluster.contains(&known)) {
-            Some(cluster) => cluster.discovered.skipped_seeds.push(error.to_string()),
-            None => return Err(unreadable_seed_error(seed, &found, &error)),
+
+    /// Reads a named cluster from the nodes that it had when it was last seen, except for those
+    /// that were `tried`. Returns `None` if none of them shows its ring.
+    async fn read_from_known_nodes(
+        &self,
+        expected: &NamedCluster,
+        tried: &[&NodeIdentifiers],
+    ) -> Result<Option<TargetCluster>, EngineError> {
+        for KnownNode { host_id, address } in expected.fallback_nodes() {
+            if tried.iter().any(|seed| seed.has_address(address)) {
+                continue;
+            }
+            let Ok(known) = self.map.identify(&**self.logins, address).await else { continue };
+            let mut hosts = [NodeHost { key: NodeKey(address.clone()), host: address.clone() }];
+            if expected.resolves_hostnames() {
+                use_dns_names(&mut hosts).await;
+            }
+            let [mut node] = hosts;
+            let mapped = self.map.ssh_host(host_id, &known);
+            if mapped != host_id {
+                node.host = mapped.to_owned();
+            }
+            self.caller.report(&format!("no seed host answered; trying {}", node.host));
+            // The address may belong to a node of another cluster by now.
+            if let Ok(discovered) = self.read_from(node, &known).await?
+                && expected.recognises(&discovered.topology)
+            {
+                return Ok(Some(TargetCluster { discovered, named_hosts: Vec::new() }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Checks that what was found is the named cluster, and no other.
+    fn verify(&self, expected: &NamedCluster, found: &[TargetCluster]) -> Result<(), EngineError> {
+        match found {
+            [] => Ok(()),
+            [TargetCluster { discovered: Discovery { seed, topology, .. }, .. }] => {
+                expected.verify_ring(self.caller, &seed.host, topology)
+            }
+            [one, other, ..] => {
+                let (one, other) = (&one.discovered.seed.host, &other.discovered.seed.host);
+                let what = format!("the seed hosts {one} and {other} are in different clusters");
+                Err(EngineError::not_started(what)
+                    .hint("a named cluster is one ring; correct its seeds"))
+            }
         }
     }
-    if !seeds.is_empty() || found.len() > 1 {
-        assign_hosts_to_clusters(transport, &mut found, named, map).await?;
-    } else if let Some(only) = found.first_mut() {
-        only.named_hosts = named.to_vec();
-    }
-    Ok(found)
 }
 
 /// Chooses two other nodes whose system tables can confirm the seed's.
@@ -128,7 +210,7 @@ fn add_cluster(found: &mut Vec<TargetCluster>, discovered: Discovery) -> Result<
             first_dispute_text(&other.discovered, &new.discovered)
         );
         return Err(EngineError::not_started(what).hint(format!(
-            "look at both: ssh {one} nodetool status; ssh {another} nodetool status"
+            "compare them: ssh {one} nodetool status; ssh {another} nodetool status"
         )));
     }
     found.push(new);
@@ -153,8 +235,9 @@ fn unreadable_seed_error(
         return EngineError::not_started(error).hint(error.hint());
     }
     let names: Vec<_> = found.iter().map(TargetCluster::name).collect();
-    let what = format!("{error}; and {seed} is no node of {}", names.join(" or "));
-    EngineError::not_started(what).hint(format!("leave {seed} out, or see to it first"))
+    let what = format!("{error}; {seed} is not a node of {}", names.join(" or "));
+    EngineError::not_started(what)
+        .hint(format!("fix {seed} first, or remove it from the command line"))
 }
 
 /// Assigns each named host to its cluster. If hosts are named, drops the clusters that have none of
@@ -169,9 +252,9 @@ async fn assign_hosts_to_clusters(
         let known = map.identify(logins, host).await?;
         let Some(cluster) = found.iter_mut().find(|cluster| cluster.contains(&known)) else {
             let clusters: Vec<_> = found.iter().map(TargetCluster::name).collect();
-            let what = format!("{host} isn't a node of {}", clusters.join(" or "));
+            let what = format!("{host} is not a node of {}", clusters.join(" or "));
             return Err(EngineError::not_started(what)
-                .hint("name nodes by the addresses that `nodetool status` shows"));
+                .hint("use the addresses that `nodetool status` shows"));
         };
         cluster.named_hosts.push(host.clone());
     }
@@ -194,7 +277,7 @@ pub(crate) fn check_data_centers(
         Some(name) => {
             let names: Vec<_> = known.iter().map(String::as_str).collect();
             Err(EngineError::not_started(format!("there is no data center {name}"))
-                .hint(format!("there are: {}", names.join(", "))))
+                .hint(format!("data centers: {}", names.join(", "))))
         }
     }
 }

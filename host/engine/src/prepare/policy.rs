@@ -18,6 +18,14 @@ pub(crate) struct PolicyDraft {
     host: Option<Arc<dyn StrategyHost>>,
 }
 
+impl PolicyDraft {
+    /// Returns `true` if any stage loads a node, takes it down, or claims replicas.
+    pub(crate) fn affects_nodes(&self) -> bool {
+        self.policy.impact != schedule::Impact::None
+            || self.policy.stages.iter().any(|stage| stage.planned.claims)
+    }
+}
+
 /// The final policy for one cluster, and the strategy's component if it has one.
 pub(crate) struct ClusterPolicy {
     pub(crate) policy: Policy,

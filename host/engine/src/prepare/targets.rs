@@ -47,7 +47,7 @@ pub(crate) fn named_hosts(
         }
         if named.len() == before {
             let location = path.display();
-            return Err(EngineError::usage(format!("--host-file: {location} names no host")));
+            return Err(EngineError::usage(format!("--host-file: {location} contains no host")));
         }
     }
     if let Some(path) = &targets.inventory
@@ -91,14 +91,15 @@ pub(crate) async fn resolve_targets(
     for name in named {
         let identifiers = map.identify(logins, name).await?;
         let Some(node) = identifiers.find_node(topology) else {
-            let what = format!("{identifiers} isn't a node of {}", topology.cluster);
+            let what = format!("{identifiers} is not a node of {}", topology.cluster);
             return Err(EngineError::not_started(what)
-                .hint("name nodes by the addresses that `nodetool status` shows"));
+                .hint("use the addresses that `nodetool status` shows"));
         };
         if identifiers.is_ambiguous(topology) && !map.has_entry_for(node, hosts) {
-            let what = format!("{identifiers} stands for several nodes of {}", topology.cluster);
-            return Err(EngineError::usage(what)
-                .hint("name nodes by the addresses that `nodetool status` shows"));
+            let what = format!("{identifiers} resolves to several nodes of {}", topology.cluster);
+            return Err(
+                EngineError::usage(what).hint("use the addresses that `nodetool status` shows")
+            );
         }
         if !map.has_entry_for(node, hosts) && !is_host_id(name) {
             hosts[node.index()].host.clone_from(name);

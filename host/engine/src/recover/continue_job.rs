@@ -135,7 +135,12 @@ impl Session {
                 return self.instruct_running_job(&job, request).await;
             }
             Err(busy @ StoreError::Busy { .. }) => {
-                return Err(request.busy_error(&job, &busy));
+                return Err(match self.view(&job).is_ok_and(|view| view.job.paused().is_some()) {
+                    true => EngineError::unreadable(format!("job {job} is paused"))
+                        .hint(format!("quorate resume {job}"))
+                        .hint(format!("if its process hangs: quorate continue {job} --take-over")),
+                    false => request.busy_error(&job, &busy),
+                });
             }
             lock => lock?,
         };
@@ -327,7 +332,7 @@ impl Session {
         let age = self.clock.now().saturating_sub(view.created_at);
         if let Some(max_age) = request.max_age_ms.filter(|max_age| age > *max_age) {
             let (age, max_age) = (duration(age), duration(max_age));
-            let what = format!("job {job} was made {age} ago, --max-job-age allows {max_age}");
+            let what = format!("job {job} is {age} old, and --max-job-age allows {max_age}");
             return Err(EngineError::unreadable(what));
         }
         let retry = RetryOptions { failed: request.retry_failed, lost: request.retry_lost };
@@ -373,10 +378,17 @@ impl Session {
             Some(error) => self.caller.report(&block_new_starts(&mut recovery, error)?),
             None => {}
         }
-        let access = access.map_or_else(|| self.open_job_access(request, &view.definition), Ok)?;
+        let current = self.with_current_credentials(&view.definition)?;
+        let access = access.map_or_else(|| self.open_job_access(request, &current), Ok)?;
+        // A named cluster gives the file again, unless the process before has passed its text on.
+        let saved =
+            stored_spec(&current)?.filter(|spec| spec.cluster.is_some() && !request.same_run);
+        let variables_file = request
+            .hosts_variables
+            .clone()
+            .or_else(|| saved?.hosts_variables.clone().filter(|path| path.is_file()));
         let ClusterAccess { logins, cluster, .. } = &access;
-        let variables =
-            host_variables(self, request.hosts_variables.as_deref(), &view, &**logins).await?;
+        let variables = host_variables(self, variables_file.as_deref(), &view, &**logins).await?;
         let again = NodeSearch {
             session: self,
             logins,
@@ -432,7 +444,8 @@ impl Session {
         let mut login = stored_login(created)?;
         let needed =
             if login.password.is_some() { PasswordNeed::Required } else { PasswordNeed::IfNamed };
-        login.password.clone_from(&request.password);
+        let saved = login.password.filter(|source| *source != PasswordSource::Prompt);
+        login.password = request.password.clone().or(saved);
         let logins = open_ssh(&self.caller, &login, needed)?;
         self.caller.handover.set_nodetool(&request.nodetool);
         let nodetool = stored_nodetool(created, &request.nodetool)?;
@@ -515,9 +528,8 @@ async fn host_variables(
     let inherited = session.caller.handover.inherited_variables();
     if let (None, None, Some(name)) = (file, &inherited, view.definition.variables.first()) {
         let job = &view.definition.job;
-        let what = format!(
-            "job {job} gives single nodes variables, {name} among them; their values aren't kept"
-        );
+        let what =
+            format!("job {job} uses host variables such as {name}, whose values are not stored");
         return Err(EngineError::usage(what).hint("add --hosts-variables FILE again"));
     }
     let variables = match (file, inherited) {
@@ -526,8 +538,8 @@ async fn host_variables(
     };
     let names = variables.names();
     if let Some(name) = view.definition.variables.iter().find(|name| !names.contains(*name)) {
-        let what = format!("--hosts-variables gives no node {name}, which some had before");
-        return Err(EngineError::usage(what).hint("a command would run without it"));
+        let what = format!("--hosts-variables no longer sets {name}, which the job used before");
+        return Err(EngineError::usage(what).hint("add it to the file again"));
     }
     let of_nodes = variables.by_node(transport, view.job.topology(), &view.roster.hosts).await?;
     // Unused hosts may belong to other clusters of the original request.

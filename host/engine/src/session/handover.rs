@@ -135,7 +135,7 @@ impl HandoverState {
         pipe.take(MAX_BYTES).read_to_end(&mut bytes)?;
         // The error's own text may quote what is secret.
         let mut data: HandoverData = serde_json::from_slice(&bytes)
-            .map_err(|_| io::Error::other("it isn't what the process before passes on"))?;
+            .map_err(|_| io::Error::other("invalid data from the previous process"))?;
         data.is_inherited = true;
         Ok(Self(Arc::new(Mutex::new(data))))
     }
@@ -152,7 +152,7 @@ fn secret_key(request: SecretRequest<'_>) -> String {
 
 impl fmt::Debug for HandoverState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Heritage(…)")
+        f.write_str("HandoverState(…)")
     }
 }
 

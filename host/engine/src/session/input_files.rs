@@ -38,13 +38,13 @@ impl InputFiles {
         let read = match path == Path::new("-") {
             true => match standard_input() {
                 Some(input) => read_bounded(input, MAX_FILE_BYTES),
-                None => Err(io::Error::other("there is no standard input here")),
+                None => Err(io::Error::other("standard input is not available")),
             },
             false => File::open(path).and_then(|file| read_bounded(file, MAX_FILE_BYTES)),
         };
         let bytes = read.map_err(|error| wrong(format!(": {error}")))?;
         let text = decode_text(&bytes).map_err(|(line, what)| {
-            wrong(format!(":{line}: {what}")).hint("write the file as UTF-8")
+            wrong(format!(":{line}: {what}")).hint("save the file as UTF-8")
         })?;
         Ok(cache.entry(path.to_owned()).or_insert(text.into()).clone())
     }

@@ -1,6 +1,10 @@
 //! Reads a file of allowed signers, in the format of `ssh-keygen -Y verify` and git, and finds the
 //! signer of a signature in it.
-use crate::plugins::{PluginError, Signature, datetime, signature, trusted_io::read_trusted};
+use crate::{
+    CatalogError,
+    plugins::{Signature, datetime, signature},
+    trusted_io::read_trusted,
+};
 use quorate_ports::UnixMs;
 use quorate_ssh::list_matches_with_case;
 use ssh_key::PublicKey;
@@ -35,15 +39,16 @@ impl AllowedSigners {
     ///
     /// # Errors
     /// The file is missing or writable by others, or a line cannot be parsed.
-    pub(crate) fn read(path: &Path) -> Result<Self, PluginError> {
-        let text = read_trusted(path)?
-            .ok_or_else(|| PluginError::in_file(path, "the allowed-signers file does not exist"))?;
+    pub(crate) fn read(path: &Path) -> Result<Self, CatalogError> {
+        let text = read_trusted(path)?.ok_or_else(|| {
+            CatalogError::in_file(path, "the allowed-signers file does not exist")
+        })?;
         let mut signers = Vec::new();
         for (index, line) in text.lines().enumerate() {
             let line = line.trim();
             if !line.is_empty() && !line.starts_with('#') {
                 let signer = Signer::parse(index + 1, line);
-                signers.push(signer.map_err(|what| PluginError::at_line(path, index + 1, what))?);
+                signers.push(signer.map_err(|what| CatalogError::at_line(path, index + 1, what))?);
             }
         }
         Ok(Self { path: path.to_owned(), signers })

@@ -1,6 +1,7 @@
 //! Parses and renders `plugins.lock`: the list of installed plugins, which the operator may read,
 //! edit and keep under version control.
-use crate::plugins::{ComponentDigest, PluginError, PluginName, datetime};
+use crate::CatalogError;
+use crate::plugins::{ComponentDigest, PluginName, datetime};
 use quorate_ports::{ComponentKind, UnixMs};
 use semver::Version;
 use serde::{Deserialize, Serialize};
@@ -68,9 +69,9 @@ struct LockFile {
 pub(crate) fn read(
     path: &Path,
     text: &str,
-) -> Result<BTreeMap<PluginName, LockEntry>, PluginError> {
+) -> Result<BTreeMap<PluginName, LockEntry>, CatalogError> {
     let file: LockFile = toml::from_str(text).map_err(|error| {
-        PluginError::from_toml(path, text, &error).hint(
+        CatalogError::from_toml(path, text, &error).hint(
             "fix that line, or remove the whole entry and run `quorate plugin add SOURCE` \
                  again",
         )
@@ -131,7 +132,7 @@ by = "anna@bastion"
 at = 2026-12-20T20:15:00Z
 "#;
 
-    fn read(text: &str) -> Result<BTreeMap<PluginName, LockEntry>, PluginError> {
+    fn read(text: &str) -> Result<BTreeMap<PluginName, LockEntry>, CatalogError> {
         super::read(Path::new("plugins.lock"), text)
     }
 

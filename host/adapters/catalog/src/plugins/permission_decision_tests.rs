@@ -1,5 +1,6 @@
 //! Tests of policies and grants against plugins' requests.
-use crate::plugins::{GrantedPermissions, PermissionRequest, PluginError, PluginPolicies};
+use crate::CatalogError;
+use crate::plugins::{GrantedPermissions, PermissionRequest, PluginPolicies};
 use std::{collections::BTreeSet, fs, path::Path};
 use tempfile::TempDir;
 
@@ -10,7 +11,7 @@ fn words(text: &str) -> BTreeSet<String> {
 }
 
 /// Reads policies from these texts, in this order: the machine's first.
-fn policies(texts: &[&str]) -> Result<PluginPolicies, PluginError> {
+fn policies(texts: &[&str]) -> Result<PluginPolicies, CatalogError> {
     let dir = TempDir::new().unwrap();
     let names: Vec<_> = (0..texts.len()).map(|n| dir.path().join(format!("{n}.toml"))).collect();
     names.iter().zip(texts).for_each(|(name, text)| fs::write(name, text).unwrap());

@@ -4,7 +4,10 @@
 //! `plugins.lock` is the authority. An installation writes it last and a removal writes it first,
 //! so that it never names a missing file.
 use crate::plugins::{
-    ComponentDigest, LockEntry, PluginError, PluginManifest, PluginName, Signature, lock_file,
+    ComponentDigest, LockEntry, PluginManifest, PluginName, Signature, lock_file,
+};
+use crate::{
+    CatalogError,
     trusted_io::{TEMP_SUFFIX, read_stored, read_trusted, write_atomically},
 };
 use quorate_ports::ComponentKind;
@@ -51,7 +54,7 @@ pub struct ListedPlugin {
     /// Its entry in `plugins.lock`.
     pub entry: LockEntry,
     /// Its manifest, or the reason why it is unusable.
-    pub manifest: Result<PluginManifest, PluginError>,
+    pub manifest: Result<PluginManifest, CatalogError>,
 }
 
 /// An installed plugin with its verified component.
@@ -78,7 +81,7 @@ impl PluginStore {
     ///
     /// # Errors
     /// `plugins.lock` is unreadable or invalid.
-    pub fn entries(&self) -> Result<BTreeMap<PluginName, LockEntry>, PluginError> {
+    pub fn entries(&self) -> Result<BTreeMap<PluginName, LockEntry>, CatalogError> {
         match read_trusted(&self.lock_file)? {
             Some(text) => lock_file::read(&self.lock_file, &text),
             None => Ok(BTreeMap::new()),
@@ -90,7 +93,7 @@ impl PluginStore {
     ///
     /// # Errors
     /// As [`PluginStore::entries`], or the file of manifests cannot be read.
-    pub fn list(&self) -> Result<Vec<ListedPlugin>, PluginError> {
+    pub fn list(&self) -> Result<Vec<ListedPlugin>, CatalogError> {
         let (entries, manifests) = loop {
             let entries = self.entries()?;
             let manifests = self.read_manifests()?;
@@ -112,7 +115,7 @@ impl PluginStore {
         name: &str,
         entry: &LockEntry,
         manifests: &Manifests,
-    ) -> Result<PluginManifest, PluginError> {
+    ) -> Result<PluginManifest, CatalogError> {
         let described = match manifests.get(&entry.sha256) {
             Some(manifest) => PluginManifest::from_json(entry.kind, manifest).map_err(|error| {
                 format!("this version of quorate cannot read its manifest: {error}")
@@ -125,8 +128,8 @@ impl PluginStore {
         described.map_err(|what| self.unusable_error(name, what))
     }
 
-    fn unusable_error(&self, name: &str, what: impl std::fmt::Display) -> PluginError {
-        PluginError::in_file(&self.lock_file, format!("cannot use the plugin {name}: {what}"))
+    fn unusable_error(&self, name: &str, what: impl std::fmt::Display) -> CatalogError {
+        CatalogError::in_file(&self.lock_file, format!("cannot use the plugin {name}: {what}"))
             .hint(format!("run `quorate plugin update {name}` to fetch it again"))
     }
 
@@ -139,7 +142,7 @@ impl PluginStore {
         &self,
         name: &str,
         kind: ComponentKind,
-    ) -> Result<Option<StoredPlugin>, PluginError> {
+    ) -> Result<Option<StoredPlugin>, CatalogError> {
         let Some(entry) = self.entry(name, kind)? else { return Ok(None) };
         let path = self.component_path(&entry.sha256);
         let bytes = match read_stored(&path)? {
@@ -157,7 +160,7 @@ impl PluginStore {
             let what = format!(
                 "its .wasm file was changed after it was installed (SHA-256 is now {actual})"
             );
-            return Err(PluginError {
+            return Err(CatalogError {
                 at: path.display().to_string(),
                 ..self.unusable_error(name, what)
             });
@@ -168,12 +171,12 @@ impl PluginStore {
             Err(error) => Err(error.to_string()),
         });
         let signature = signature.transpose();
-        let signature = signature.map_err(|what| PluginError::in_file(&path, what))?;
+        let signature = signature.map_err(|what| CatalogError::in_file(&path, what))?;
         let manifest = self.manifest_of(name, &entry, &self.read_manifests()?)?;
         Ok(Some(StoredPlugin { entry, manifest, bytes, signature }))
     }
 
-    fn entry(&self, name: &str, kind: ComponentKind) -> Result<Option<LockEntry>, PluginError> {
+    fn entry(&self, name: &str, kind: ComponentKind) -> Result<Option<LockEntry>, CatalogError> {
         let is_it =
             |(known, entry): &(PluginName, LockEntry)| **known == *name && entry.kind == kind;
         Ok(self.entries()?.into_iter().find(is_it).map(|(_, entry)| entry))
@@ -194,10 +197,10 @@ impl PluginStore {
     ///
     /// # Errors
     /// The name is taken, or a file cannot be written.
-    pub fn add(&self, new: NewPlugin<'_>) -> Result<(), PluginError> {
+    pub fn add(&self, new: NewPlugin<'_>) -> Result<(), CatalogError> {
         self.modify_locked(|installed| match installed.contains_key(new.name) {
             true => {
-                Err(PluginError::new(format!("{} is already installed", new.name)).hint(format!(
+                Err(CatalogError::new(format!("{} is already installed", new.name)).hint(format!(
                     "run `quorate plugin update {0}` to update it, or `quorate plugin remove {0}` \
                      to remove it",
                     new.name
@@ -212,10 +215,10 @@ impl PluginStore {
     ///
     /// # Errors
     /// The entry has changed since, or a file cannot be written.
-    pub fn replace(&self, old: &LockEntry, new: NewPlugin<'_>) -> Result<(), PluginError> {
+    pub fn replace(&self, old: &LockEntry, new: NewPlugin<'_>) -> Result<(), CatalogError> {
         self.modify_locked(|installed| match installed.get(new.name) {
             Some(entry) if entry == old => self.put(installed, new),
-            _ => Err(PluginError::new(format!(
+            _ => Err(CatalogError::new(format!(
                 "the plugin {} was changed or removed while this command was running",
                 new.name
             ))
@@ -227,7 +230,7 @@ impl PluginStore {
     ///
     /// # Errors
     /// No plugin has this name, or a file cannot be written.
-    pub fn remove(&self, name: &str) -> Result<LockEntry, PluginError> {
+    pub fn remove(&self, name: &str) -> Result<LockEntry, CatalogError> {
         self.modify_locked(|installed| {
             let known = installed.keys().find(|known| ***known == *name).cloned();
             known
@@ -237,17 +240,17 @@ impl PluginStore {
     }
 
     /// Builds the error for a name that is not installed.
-    pub fn not_installed_error(name: &str) -> PluginError {
-        PluginError::new(format!("the plugin {name} is not installed"))
+    pub fn not_installed_error(name: &str) -> CatalogError {
+        CatalogError::new(format!("the plugin {name} is not installed"))
             .hint("run `quorate plugin list` to see the installed plugins")
     }
 
     /// Changes the entries while it holds the store's lock, and writes `plugins.lock`.
     fn modify_locked<T>(
         &self,
-        change: impl FnOnce(&mut BTreeMap<PluginName, LockEntry>) -> Result<T, PluginError>,
-    ) -> Result<T, PluginError> {
-        let fault = |error| PluginError::in_file(&self.dir, error);
+        change: impl FnOnce(&mut BTreeMap<PluginName, LockEntry>) -> Result<T, CatalogError>,
+    ) -> Result<T, CatalogError> {
+        let fault = |error| CatalogError::in_file(&self.dir, error);
         DirBuilder::new().recursive(true).mode(0o700).create(&self.dir).map_err(fault)?;
         let path = self.dir.join("lock");
         let mut options = OpenOptions::new();
@@ -259,7 +262,7 @@ impl PluginStore {
         let referenced: BTreeSet<ComponentDigest> =
             installed.values().map(|entry| entry.sha256.clone()).collect();
         let text = lock_file::render(installed)
-            .map_err(|error| PluginError::in_file(&self.lock_file, error))?;
+            .map_err(|error| CatalogError::in_file(&self.lock_file, error))?;
         write_atomically(&self.lock_file, text.as_bytes(), 0o644)?;
         self.remove_unreferenced(&referenced)?;
         Ok(changed)
@@ -269,7 +272,7 @@ impl PluginStore {
         &self,
         installed: &mut BTreeMap<PluginName, LockEntry>,
         new: NewPlugin<'_>,
-    ) -> Result<(), PluginError> {
+    ) -> Result<(), CatalogError> {
         let digest = &new.entry.sha256;
         write_atomically(&self.component_path(digest), new.bytes, 0o600)?;
         // An existing signature belongs to the same bytes, so it stays valid.
@@ -279,7 +282,7 @@ impl PluginStore {
         let mut manifests = self.read_manifests()?;
         let manifest = new.manifest.to_json();
         let manifest = manifest.map_err(|error| {
-            PluginError::new(format!("cannot store the plugin's manifest: {error}"))
+            CatalogError::new(format!("cannot store the plugin's manifest: {error}"))
         })?;
         manifests.insert(digest.clone(), manifest);
         self.write_manifests(&manifests)?;
@@ -291,14 +294,14 @@ impl PluginStore {
     fn remove_unreferenced(
         &self,
         referenced: &BTreeSet<ComponentDigest>,
-    ) -> Result<(), PluginError> {
+    ) -> Result<(), CatalogError> {
         let mut manifests = self.read_manifests()?;
         let before = manifests.len();
         manifests.retain(|digest, _| referenced.contains(digest));
         if manifests.len() != before {
             self.write_manifests(&manifests)?;
         }
-        let fault = |error| PluginError::in_file(&self.dir, error);
+        let fault = |error| CatalogError::in_file(&self.dir, error);
         for entry in fs::read_dir(&self.dir).map_err(fault)? {
             let path = entry.map_err(fault)?.path();
             let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
@@ -316,19 +319,19 @@ impl PluginStore {
         Ok(())
     }
 
-    fn read_manifests(&self) -> Result<Manifests, PluginError> {
+    fn read_manifests(&self) -> Result<Manifests, CatalogError> {
         let path = self.manifests_path();
         let Some(text) = read_trusted(&path)? else { return Ok(Manifests::new()) };
         serde_json::from_str(&text).map_err(|error| {
-            PluginError::in_file(&path, error)
+            CatalogError::in_file(&path, error)
                 .hint("remove this file, then run `quorate plugin update` to create it again")
         })
     }
 
-    fn write_manifests(&self, manifests: &Manifests) -> Result<(), PluginError> {
+    fn write_manifests(&self, manifests: &Manifests) -> Result<(), CatalogError> {
         let path = self.manifests_path();
         let text =
-            serde_json::to_vec(manifests).map_err(|error| PluginError::in_file(&path, error))?;
+            serde_json::to_vec(manifests).map_err(|error| CatalogError::in_file(&path, error))?;
         write_atomically(&path, &text, 0o600)
     }
 
@@ -356,10 +359,10 @@ impl Drop for StoreLock {
     }
 }
 
-fn remove_file(path: &Path) -> Result<(), PluginError> {
+fn remove_file(path: &Path) -> Result<(), CatalogError> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(PluginError::in_file(path, error))
+            Err(CatalogError::in_file(path, error))
         }
         _ => Ok(()),
     }

@@ -1,6 +1,7 @@
 //! Tests of the plugin store, including modified files.
+use crate::CatalogError;
 use crate::plugins::{
-    ComponentDigest, LockEntry, NewPlugin, PluginError, PluginManifest, PluginName, PluginStore,
+    ComponentDigest, LockEntry, NewPlugin, PluginManifest, PluginName, PluginStore,
 };
 use quorate_ports::ComponentKind;
 use serde_json::json;
@@ -35,7 +36,7 @@ fn entry(bytes: &[u8]) -> LockEntry {
     }
 }
 
-fn add(store: &PluginStore, local_name: &str, bytes: &[u8]) -> Result<(), PluginError> {
+fn add(store: &PluginStore, local_name: &str, bytes: &[u8]) -> Result<(), CatalogError> {
     let (name, manifest) = (name(local_name), test_manifest(local_name));
     let entry = entry(bytes);
     store.add(NewPlugin { name: &name, entry: &entry, manifest: &manifest, bytes, signature: None })

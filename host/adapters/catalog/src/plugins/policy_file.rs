@@ -1,7 +1,6 @@
 //! Reads the policy files that limit what plugins may do on this machine.
-use crate::plugins::{
-    PluginError, Signature, allowed_signers::AllowedSigners, trusted_io::read_trusted,
-};
+use crate::plugins::{Signature, allowed_signers::AllowedSigners};
+use crate::{CatalogError, trusted_io::read_trusted};
 use quorate_ports::UnixMs;
 use serde::Deserialize;
 use std::{
@@ -85,17 +84,17 @@ impl PluginPolicies {
     ///
     /// # Errors
     /// A file is unreadable, invalid or writable by others. Nothing is allowed then.
-    pub fn read(home: &Path) -> Result<Self, PluginError> {
+    pub fn read(home: &Path) -> Result<Self, CatalogError> {
         Self::from_paths(&[Path::new(SYSTEM_POLICY_PATH), &home.join("policy.toml")])
     }
 
     /// Reads those of `paths` that exist.
-    pub(crate) fn from_paths(paths: &[&Path]) -> Result<Self, PluginError> {
+    pub(crate) fn from_paths(paths: &[&Path]) -> Result<Self, CatalogError> {
         let read = |path: &&Path| PolicyFile::read(path).transpose();
         let files: Result<_, _> = paths.iter().filter_map(read).collect();
         let hint =
             "all plugins and scripts are disabled until you fix this; built-in commands still work";
-        Ok(Self { files: files.map_err(|error: PluginError| error.hint(hint))? })
+        Ok(Self { files: files.map_err(|error: CatalogError| error.hint(hint))? })
     }
 
     /// Returns the signer of `signature`, from any policy that names signers.
@@ -119,10 +118,10 @@ impl PluginPolicies {
 }
 
 impl PolicyFile {
-    fn read(path: &Path) -> Result<Option<Self>, PluginError> {
+    fn read(path: &Path) -> Result<Option<Self>, CatalogError> {
         let Some(text) = read_trusted(path)? else { return Ok(None) };
         let file: PolicyToml =
-            toml::from_str(&text).map_err(|error| PluginError::from_toml(path, &text, &error))?;
+            toml::from_str(&text).map_err(|error| CatalogError::from_toml(path, &text, &error))?;
         let signers = file.allowed_signers;
         let all = RuleToml {
             capabilities: file.capabilities,
@@ -138,7 +137,7 @@ impl PolicyFile {
         Ok(Some(Self {
             path: path.to_owned(),
             global: all.into_rule(path, None)?,
-            clusters: file.cluster.into_iter().map(rule).collect::<Result<_, PluginError>>()?,
+            clusters: file.cluster.into_iter().map(rule).collect::<Result<_, CatalogError>>()?,
             plugin_clusters: file
                 .plugin
                 .into_iter()
@@ -150,12 +149,12 @@ impl PolicyFile {
 
 impl RuleToml {
     /// Builds the rule. `signers` is the file's default, for a section that names none.
-    fn into_rule(self, path: &Path, signers: Option<&Path>) -> Result<PolicyRule, PluginError> {
+    fn into_rule(self, path: &Path, signers: Option<&Path>) -> Result<PolicyRule, CatalogError> {
         let signers = self.allowed_signers.as_deref().or(signers);
         if self.require_signature && signers.is_none() {
             let what = "require-signature needs allowed-signers: set it to a file that lists \
                         the trusted keys";
-            return Err(PluginError::in_file(path, what));
+            return Err(CatalogError::in_file(path, what));
         }
         // A relative path starts in the policy file's directory.
         let directory = path.parent().unwrap_or(Path::new("/"));

@@ -194,7 +194,10 @@ impl Ini {
         if self.mode & 0o077 == 0 {
             return Ok(());
         }
-        let error = self.error(format!("its mode {:o} lets others read its password", self.mode));
+        let error = self.error(format!(
+            "it contains a password, and other users can read it (mode {:o})",
+            self.mode
+        ));
         Err(error.hint(format!("chmod 600 {}", self.path.display())))
     }
 

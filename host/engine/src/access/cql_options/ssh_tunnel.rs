@@ -21,18 +21,18 @@ impl Dialer for SshTunnel {
                 Err(TunnelError::Disconnected(kind)) => return Err(unreachable_error(kind)),
                 Err(TunnelError::Prohibited(_)) => (
                     CqlErrorKind::Refused,
-                    format!("its sshd refuses a tunnel to the CQL port {name}:{port}"),
-                    "sshd needs AllowTcpForwarding local; or use --cql-direct",
+                    format!("sshd refuses a tunnel to the CQL port {name}:{port}"),
+                    "set `AllowTcpForwarding local` in sshd_config, or use --cql-direct",
                 ),
                 Err(TunnelError::Failed(_)) => (
                     CqlErrorKind::Closed,
                     format!("the CQL port {name}:{port} is closed"),
-                    "--cql-port names another port",
+                    "if Cassandra uses another port, pass --cql-port",
                 ),
                 Err(TunnelError::TimedOut) => (
                     CqlErrorKind::Unreachable,
-                    format!("no tunnel to the CQL port {name}:{port} opens in time"),
-                    "--cql-timeout gives it longer",
+                    format!("timed out opening a tunnel to the CQL port {name}:{port}"),
+                    "raise --cql-timeout",
                 ),
             };
             Err(CqlError { kind, message, hint: hint.into() })

@@ -1,10 +1,10 @@
-//! The error type of the plugin store and of policy files.
+//! The error type of the plugin store, policy files and cluster files.
 use std::{fmt::Display, path::Path};
 
-/// An unusable file, or a failed operation on a plugin.
+/// An unusable file, or a failed operation on one.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
-pub struct PluginError {
+pub struct CatalogError {
     /// The description of the failure.
     pub message: String,
     /// The file, with its line if that is known; empty if no location is useful.
@@ -13,7 +13,7 @@ pub struct PluginError {
     pub hints: Vec<String>,
 }
 
-impl PluginError {
+impl CatalogError {
     pub(crate) fn new(what: impl Display) -> Self {
         Self { message: what.to_string(), at: String::new(), hints: Vec::new() }
     }

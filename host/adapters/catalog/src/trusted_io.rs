@@ -1,6 +1,6 @@
 //! Trusted reads of the files that decide what may run, and atomic writes.
+use crate::CatalogError;
 use crate::file_trust::TrustError;
-use crate::plugins::PluginError;
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, Read, Write},
@@ -15,8 +15,8 @@ pub(crate) const TEMP_SUFFIX: &str = ".new";
 ///
 /// # Errors
 /// The file is unreadable, or others can write to it, replace it, or redirect a link on its path.
-pub(crate) fn read_trusted(path: &Path) -> Result<Option<String>, PluginError> {
-    let fault = |error: io::Error| PluginError::in_file(path, error);
+pub(crate) fn read_trusted(path: &Path) -> Result<Option<String>, CatalogError> {
+    let fault = |error: io::Error| CatalogError::in_file(path, error);
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         there => there.map_err(fault)?,
@@ -30,14 +30,14 @@ pub(crate) fn read_trusted(path: &Path) -> Result<Option<String>, PluginError> {
 ///
 /// # Errors
 /// The file is unreadable or not a regular file, or others can write to it or to its directory.
-pub(crate) fn read_stored(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
-    let fault = |error: io::Error| PluginError::in_file(path, error);
+pub(crate) fn read_stored(path: &Path) -> Result<Option<Vec<u8>>, CatalogError> {
+    let fault = |error: io::Error| CatalogError::in_file(path, error);
     let metadata = match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         metadata => metadata.map_err(fault)?,
     };
     if !metadata.is_file() {
-        return Err(PluginError::in_file(
+        return Err(CatalogError::in_file(
             path,
             "an installed plugin file was replaced by something that is not a regular file",
         )
@@ -48,17 +48,18 @@ pub(crate) fn read_stored(path: &Path) -> Result<Option<Vec<u8>>, PluginError> {
     Ok(Some(bytes))
 }
 
-fn open_regular(path: &Path) -> Result<File, PluginError> {
+/// Opens a regular file that only this user or root can have written.
+pub(crate) fn open_regular(path: &Path) -> Result<File, CatalogError> {
     let file =
         crate::file_trust::open_trusted(path).map_err(|fault| untrusted_error(path, &fault))?;
-    match file.metadata().map_err(|error| PluginError::in_file(path, error))?.is_file() {
+    match file.metadata().map_err(|error| CatalogError::in_file(path, error))?.is_file() {
         true => Ok(file),
-        false => Err(PluginError::in_file(path, "not a regular file")),
+        false => Err(CatalogError::in_file(path, "not a regular file")),
     }
 }
 
-fn untrusted_error(path: &Path, fault: &TrustError) -> PluginError {
-    let error = PluginError::in_file(path, fault);
+fn untrusted_error(path: &Path, fault: &TrustError) -> CatalogError {
+    let error = CatalogError::in_file(path, fault);
     match fault.fix_command() {
         Some(fix) => error
             .hint(format!("this file controls what runs on your nodes; protect it with: {fix}")),
@@ -67,8 +68,8 @@ fn untrusted_error(path: &Path, fault: &TrustError) -> PluginError {
 }
 
 /// Writes a file atomically and durably. Only one process may write the same file at a time.
-pub(crate) fn write_atomically(path: &Path, bytes: &[u8], mode: u32) -> Result<(), PluginError> {
-    let fault = |error: io::Error| PluginError::in_file(path, error);
+pub(crate) fn write_atomically(path: &Path, bytes: &[u8], mode: u32) -> Result<(), CatalogError> {
+    let fault = |error: io::Error| CatalogError::in_file(path, error);
     // The file may be a link into a repository; keep the link.
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     let new = temp_path(&path);

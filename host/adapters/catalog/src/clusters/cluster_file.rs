@@ -1,0 +1,376 @@
+//! The TOML file of a named cluster. Edits keep the operator's comments and order.
+//!
+//! No error quotes a value or a line of the file, since somebody may have written a password there.
+use crate::{CatalogError, trusted_io::open_regular};
+use quorate_spec::{
+    ClusterSpec, SETTINGS, SecretReference, SettingKind, SettingValue, find_setting,
+};
+use std::{
+    collections::BTreeMap,
+    io::Read,
+    ops::Range,
+    path::{Path, PathBuf},
+};
+use toml_edit::{Document, DocumentMut, Item, Key, Table, TableLike, Value};
+
+/// The format that this version writes and reads.
+const FORMAT: i64 = 1;
+
+/// The size limit of a file.
+const MAX_BYTES: u64 = 1 << 20;
+
+/// Flags whose values are secret, each with the key to use instead.
+const SECRET_FLAGS: [(&str, &str); 4] = [
+    ("ssh-password", "ssh-password-from"),
+    ("jmx-password", "jmx-password-from"),
+    ("cql-password", "cql-password-from"),
+    ("notify-url", "notify-url-file"),
+];
+
+/// A cluster's file: valid TOML, whose settings are not checked yet.
+#[derive(Clone, Debug)]
+pub struct ClusterFile {
+    path: PathBuf,
+    document: DocumentMut,
+}
+
+impl ClusterFile {
+    /// Creates a file without settings. Writes nothing.
+    pub fn empty(path: PathBuf) -> Self {
+        let mut document = DocumentMut::new();
+        document["format"] = toml_edit::value(FORMAT);
+        Self { path, document }
+    }
+
+    /// Reads a file that only this user or root can have written.
+    ///
+    /// # Errors
+    /// The file is unreadable, writable by others, too large, or not TOML.
+    pub fn read(path: PathBuf) -> Result<Self, CatalogError> {
+        let mut bytes = Vec::new();
+        let read = open_regular(&path)?.take(MAX_BYTES + 1).read_to_end(&mut bytes);
+        read.map_err(|error| CatalogError::in_file(&path, error))?;
+        if bytes.len() as u64 > MAX_BYTES {
+            return Err(CatalogError::in_file(&path, "the cluster file is larger than 1 MiB"));
+        }
+        Self::from_bytes(path, &bytes)
+    }
+
+    fn from_bytes(path: PathBuf, bytes: &[u8]) -> Result<Self, CatalogError> {
+        let not_utf8 = |at: usize, what: &str| {
+            CatalogError::at_line(&path, line_at(bytes, at), what).hint("save the file as UTF-8")
+        };
+        if let Some(at) = bytes.iter().position(|byte| *byte == 0) {
+            return Err(not_utf8(at, "the cluster file is UTF-16, or not text"));
+        }
+        let text = std::str::from_utf8(bytes)
+            .map_err(|error| not_utf8(error.valid_up_to(), "this line is not UTF-8"))?;
+        let text = text.trim_start_matches('\u{feff}');
+        let document = text.parse().map_err(|error: toml_edit::TomlError| {
+            let what = format!("invalid TOML: {}", error.message().replace('\n', "; "));
+            let line = line_at(text.as_bytes(), error.span().map_or(0, |span| span.start));
+            CatalogError::at_line(&path, line, what)
+                .hint("write each setting as key = \"value\", with straight quotes")
+        })?;
+        Ok(Self { path, document })
+    }
+
+    /// Returns the file's path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the file's text.
+    pub fn text(&self) -> String {
+        self.document.to_string()
+    }
+
+    /// Sets the value under a path of keys, such as `["labels", "team"]`.
+    pub fn set(&mut self, keys: &[&str], value: &SettingValue) {
+        let Some((key, tables)) = keys.split_last() else { return };
+        let mut value = match value {
+            SettingValue::Switch(is_on) => Value::from(*is_on),
+            SettingValue::Number(number) => Value::from(*number),
+            SettingValue::Text(text) => Value::from(text),
+            SettingValue::List(texts) => texts.iter().collect(),
+        };
+        let mut item = self.document.as_item_mut();
+        for name in tables {
+            item = &mut item[*name];
+            if !item.is_table_like() {
+                let mut table = Table::new();
+                table.set_implicit(true);
+                *item = Item::Table(table);
+            }
+        }
+        if let Some(old) = item.get(*key).and_then(Item::as_value) {
+            value.decor_mut().clone_from(old.decor());
+        }
+        item[*key] = Item::Value(value);
+    }
+
+    /// Removes the value under a path of keys. Returns `false` if there was none.
+    pub fn unset(&mut self, keys: &[&str]) -> bool {
+        let Some((key, tables)) = keys.split_last() else { return false };
+        let root: &mut dyn TableLike = self.document.as_table_mut();
+        let table =
+            tables.iter().try_fold(root, |table, it| table.get_mut(it)?.as_table_like_mut());
+        table.and_then(|table| table.remove(key)).is_some()
+    }
+
+    /// Returns the checked settings. `~/` in a path becomes `user_home`, and a relative path is
+    /// taken from the file's directory.
+    ///
+    /// # Errors
+    /// A key is unknown, or a value is invalid. The error names the line.
+    pub fn to_spec(&self, user_home: Option<&Path>) -> Result<ClusterSpec, CatalogError> {
+        let text = self.text();
+        let parsed = Document::parse(text.as_str());
+        let parsed = parsed.map_err(|error| CatalogError::in_file(&self.path, error.message()))?;
+        let reader = TableReader { path: &self.path, text: &text };
+        let root = parsed.as_table();
+        if root.get("format").is_some_and(|format| format.as_integer() != Some(FORMAT)) {
+            let what = format!("unknown format; this version of quorate reads format = {FORMAT}");
+            return Err(reader.error(root, "format", what));
+        }
+        let mut spec = ClusterSpec::default();
+        for (key, _) in root {
+            match key {
+                "format" => {}
+                "labels" => spec.labels = reader.labels(reader.table(root, key)?)?,
+                "arguments" => {
+                    let commands = reader.table(root, key)?;
+                    for (command, _) in commands.iter() {
+                        let values = reader.values(reader.table(commands, command)?)?;
+                        spec.arguments.insert(command.to_owned(), values);
+                    }
+                }
+                _ => {
+                    let setting = find_setting(key).ok_or_else(|| reader.unknown_key(root, key))?;
+                    let value =
+                        self.resolve_paths(setting.kind, reader.value(root, key)?, user_home);
+                    let value = value.map_err(|why| reader.error(root, key, why))?;
+                    spec.settings.insert(key.to_owned(), value);
+                }
+            }
+        }
+        spec.validate().map_err(|(key, why)| match key {
+            Some(key) => reader.error(root, key, why),
+            None => CatalogError::in_file(&self.path, why),
+        })?;
+        Ok(spec)
+    }
+
+    fn resolve_paths(
+        &self,
+        kind: SettingKind,
+        value: SettingValue,
+        user_home: Option<&Path>,
+    ) -> Result<SettingValue, &'static str> {
+        let resolve = |text: &str| {
+            let path = match text.strip_prefix("~/") {
+                _ if text == "-" => return Err("standard input cannot be saved; name a file"),
+                // `ssh-config` takes `none`; an empty value is refused later.
+                _ if text == "none" || text.trim().is_empty() => PathBuf::from(text),
+                Some(rest) => {
+                    user_home.ok_or("cannot expand ~ because HOME is not set")?.join(rest)
+                }
+                None => self.path.with_file_name("").join(text),
+            };
+            Ok(path.display().to_string())
+        };
+        Ok(match (kind, value) {
+            (SettingKind::Path | SettingKind::Paths, SettingValue::Text(text)) => {
+                SettingValue::Text(resolve(&text)?)
+            }
+            (SettingKind::Paths, SettingValue::List(all)) => {
+                SettingValue::List(all.iter().map(|it| resolve(it)).collect::<Result<_, _>>()?)
+            }
+            (SettingKind::Secret, SettingValue::Text(text)) => match text.parse() {
+                Ok(SecretReference::File(path)) => {
+                    SettingValue::Text(format!("file:{}", resolve(&path.to_string_lossy())?))
+                }
+                _ => SettingValue::Text(text),
+            },
+            (_, value) => value,
+        })
+    }
+}
+
+/// Returns the number of the line that holds the byte at `offset`.
+fn line_at(bytes: &[u8], offset: usize) -> usize {
+    bytes.iter().take(offset).filter(|byte| **byte == b'\n').count() + 1
+}
+
+/// Reads values from the tables of one file, and names the line in each error.
+struct TableReader<'a> {
+    path: &'a Path,
+    text: &'a str,
+}
+
+impl TableReader<'_> {
+    fn error(&self, table: &dyn TableLike, key: &str, why: impl std::fmt::Display) -> CatalogError {
+        let what = format!("{}: {why}", key.escape_debug());
+        match table.key(key).and_then(Key::span) {
+            Some(Range { start, .. }) => {
+                CatalogError::at_line(self.path, line_at(self.text.as_bytes(), start), what)
+            }
+            None => CatalogError::in_file(self.path, what),
+        }
+    }
+
+    fn unknown_key(&self, table: &dyn TableLike, key: &str) -> CatalogError {
+        let flag = key.trim_start_matches('-').to_ascii_lowercase().replace('_', "-");
+        if let Some((_, instead)) = SECRET_FLAGS.iter().find(|(secret, _)| *secret == flag) {
+            return self
+                .error(table, key, "secrets cannot be saved in a cluster file")
+                .hint(format!("remove the line, and use {instead}"));
+        }
+        let known = SETTINGS.iter().map(|setting| setting.key).chain(["arguments", "labels"]);
+        let nearest = known.map(|known| (strsim::damerau_levenshtein(known, &flag), known)).min();
+        self.error(table, key, "unknown key").hint(match nearest {
+            Some((0..=3, known)) => format!("did you mean {known}?"),
+            _ => "the keys are the names of the flags in `quorate help options`".into(),
+        })
+    }
+
+    fn table<'t>(
+        &self,
+        table: &'t dyn TableLike,
+        key: &str,
+    ) -> Result<&'t dyn TableLike, CatalogError> {
+        let found = table.get(key).and_then(Item::as_table_like);
+        found.ok_or_else(|| {
+            self.error(table, key, "expected a table, such as [labels] or [arguments.backup]")
+        })
+    }
+
+    fn value(&self, table: &dyn TableLike, key: &str) -> Result<SettingValue, CatalogError> {
+        let value = match table.get(key).and_then(Item::as_value) {
+            Some(Value::Boolean(is_on)) => Some(SettingValue::Switch(*is_on.value())),
+            Some(Value::Integer(number)) => Some(SettingValue::Number(*number.value())),
+            Some(Value::Float(number)) => Some(SettingValue::Text(number.value().to_string())),
+            Some(Value::String(text)) => Some(SettingValue::Text(text.value().clone())),
+            Some(Value::Array(items)) => {
+                let texts = items.iter().map(|item| item.as_str().map(str::to_owned));
+                texts.collect::<Option<_>>().map(SettingValue::List)
+            }
+            Some(Value::Datetime(_) | Value::InlineTable(_)) | None => None,
+        };
+        value.ok_or_else(|| {
+            self.error(
+                table,
+                key,
+                "expected a string, a number, true, false or an array of strings",
+            )
+        })
+    }
+
+    fn values(
+        &self,
+        table: &dyn TableLike,
+    ) -> Result<BTreeMap<String, SettingValue>, CatalogError> {
+        let read = |(key, _): (&str, _)| {
+            self.check_not_misplaced(table, key)?;
+            Ok((key.to_owned(), self.value(table, key)?))
+        };
+        table.iter().map(read).collect()
+    }
+
+    fn labels(&self, table: &dyn TableLike) -> Result<BTreeMap<String, String>, CatalogError> {
+        let label = |(key, value): (String, SettingValue)| match value {
+            SettingValue::Text(text) if find_setting(&key).is_none() => Ok((key, text)),
+            SettingValue::Text(_) => Err(self.misplaced(table, &key)),
+            _ => Err(self.error(table, &key, "expected a string")),
+        };
+        self.values(table)?.into_iter().map(label).collect()
+    }
+
+    /// Refuses a setting that was appended to the file, and so became part of its last table.
+    fn check_not_misplaced(&self, table: &dyn TableLike, key: &str) -> Result<(), CatalogError> {
+        match find_setting(key).is_some() && !quorate_spec::SHARED_ARGUMENTS.contains(&key) {
+            true => Err(self.misplaced(table, key)),
+            false => Ok(()),
+        }
+    }
+
+    fn misplaced(&self, table: &dyn TableLike, key: &str) -> CatalogError {
+        self.error(table, key, "this setting is inside a [table], where it has no effect")
+            .hint("move the line above the first line that begins with [")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn file(bytes: &[u8]) -> Result<ClusterFile, CatalogError> {
+        ClusterFile::from_bytes("/c/prod.toml".into(), bytes)
+    }
+
+    fn spec(bytes: &[u8]) -> Result<ClusterSpec, CatalogError> {
+        file(bytes)?.to_spec(Some(Path::new("/home/ann")))
+    }
+
+    #[test]
+    fn line_endings_and_byte_order_mark_do_not_matter() {
+        let clean = "# ours\nseed-host = [\"n1\"]\nsudo = true\n\n[labels]\nteam = \"db\"\n";
+        let expected = spec(clean.as_bytes()).unwrap();
+        assert_eq!(expected.labels["team"], "db");
+        let crlf = clean.replace('\n', "\r\n");
+        for saved in [&crlf, &format!("\u{feff}{crlf}"), clean.trim_end()] {
+            assert_eq!(spec(saved.as_bytes()).as_ref(), Ok(&expected), "{saved:?}");
+        }
+    }
+
+    #[test]
+    fn errors_name_the_line_and_quote_no_value() {
+        for (line, message, hint) in [
+            (&b"ssh-usernme = \"hunter2\""[..], "ssh-usernme: unknown key", "ssh-username?"),
+            (b"jmx_port = 7199", "unknown key", "jmx-port?"),
+            (b"jmx-password = \"hunter2\"", "secrets cannot", "jmx-password-from"),
+            (b"ssh-password-from = \"hunter2\"", "expected file:PATH", ""),
+            (b"ssh-username = hunter2", "invalid TOML", "quotes"),
+            (b"ssh-username = \xe2\x80\x9chunter2\xe2\x80\x9d", "invalid TOML", "straight"),
+            (b"seed-host = \"hunter2\"", "duplicate", ""),
+            (b"cql-port = true", "expected a number", ""),
+            (b"sudo = \"true\"", "without quotes", ""),
+            (b"notify = [1]", "array of strings", ""),
+            (b"format = 2", "unknown format", ""),
+            (b"labels = \"hunter2\"", "expected a table", ""),
+            (b"labels.sudo = true", "inside a [table]", "move the line"),
+            (b"arguments.backup.ssh-jump = \"hunter2\"", "inside a [table]", "move the line"),
+            (b"# K\xf6ln", "not UTF-8", "UTF-8"),
+        ] {
+            let error = spec(&[b"\xef\xbb\xbf# c\r\nseed-host = \"n1\"\r\n", line].concat());
+            let error = error.unwrap_err();
+            assert_eq!(error.at, "/c/prod.toml:3", "{error:?}");
+            assert!(error.message.contains(message), "{error:?}");
+            assert!(error.hints.concat().contains(hint), "{error:?}");
+            assert!(!format!("{error:?}").contains("hunter2"), "{error:?}");
+        }
+        assert!(spec(b"\xff\xfes\0").unwrap_err().message.contains("UTF-16"));
+    }
+
+    #[test]
+    fn paths_do_not_depend_on_the_working_directory() {
+        let text = "seed-host = 'n1'\nssh-config = 'none'\nssh-identity-file = ['~/k', 'k', '/k']\n\
+                    ssh-password-from = 'file:~/pw'";
+        let settings = spec(text.as_bytes()).unwrap().settings;
+        assert_eq!(settings["ssh-config"].texts(), ["none"]);
+        assert_eq!(settings["ssh-identity-file"].texts(), ["/home/ann/k", "/c/k", "/k"]);
+        assert_eq!(settings["ssh-password-from"].texts(), ["file:/home/ann/pw"]);
+    }
+
+    #[test]
+    fn edits_keep_comments() {
+        let mut file = file(b"# ours\nseed-host = 'n1' # rack 1\nstrict = true\n").unwrap();
+        file.set(&["seed-host"], &SettingValue::Text("n2".into()));
+        file.set(&["arguments", "backup", "tool"], &SettingValue::Text("a \"b\"".into()));
+        file.set(&["sudo"], &SettingValue::Switch(true));
+        assert!(file.unset(&["strict"]) && !file.unset(&["labels", "x"]));
+        let expected = "# ours\nseed-host = \"n2\" # rack 1\nsudo = true\n\n[arguments.backup]\n\
+                        tool = 'a \"b\"'\n";
+        assert_eq!(file.text(), expected);
+    }
+}

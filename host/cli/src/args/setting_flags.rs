@@ -1,0 +1,152 @@
+//! The flags of `cluster add` and `cluster set`: a copy of each flag that a cluster can save.
+use super::{
+    cql::CqlArgs, nodetool::NodetoolArgs, notify::NotifyArgs, order::OrderArgs, ssh::SshArgs,
+};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
+use quorate_spec::{SETTINGS, SecretReference, Setting, SettingKind, SettingValue};
+use std::{collections::BTreeMap, path::Path};
+
+/// Flags whose values are secret, each with the flag to use instead.
+const SECRET_FLAGS: [(&str, &str); 3] = [
+    ("ssh-password", "--ssh-password-from file:PATH, env:NAME or exec:COMMAND"),
+    ("jmx-password", "--jmx-password-from file:PATH, env:NAME or exec:COMMAND"),
+    ("notify-url", "--notify-url-file FILE"),
+];
+
+/// The settings that were given, by key. Paths are absolute, or begin with `~/`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SettingFlags(pub(crate) BTreeMap<String, SettingValue>);
+
+/// Returns the flags of jobs from which the settings' flags are copied.
+fn originals() -> Command {
+    let flag = |name: &'static str, value: &'static str, help: &'static str| {
+        Arg::new(name).long(name).value_name(value).help(help)
+    };
+    let seeds = flag("seed-host", "HOST", "Any nodes of the cluster, separated by commas");
+    let command = Command::new("").next_help_heading("Hosts").args([
+        seeds.value_delimiter(',').num_args(1..).action(clap::ArgAction::Append),
+        flag("inventory", "FILE", "Ansible inventory that says how to reach the nodes"),
+        flag("service", "COMMAND", "How to stop and start Cassandra; {verb} is stop or start"),
+        flag("conf-dir", "DIR", "Directory of cassandra.yaml on the nodes"),
+    ]);
+    let groups = [
+        super::host_access::AddressingArgs::augment_args,
+        super::host_access::VariablesArgs::augment_args,
+        SshArgs::augment_args,
+        NodetoolArgs::augment_args,
+        CqlArgs::augment_args,
+        OrderArgs::augment_args,
+        NotifyArgs::augment_args,
+    ];
+    groups.into_iter().fold(command, |command, add| add(command))
+}
+
+/// Copies a flag without its default and its relations, which the saved settings may satisfy.
+fn copy_flag(key: &'static str, from: &Arg) -> Arg {
+    let mut arg = Arg::new(key)
+        .long(key)
+        .short(from.get_short())
+        .action(from.get_action().clone())
+        .help(from.get_help().cloned().unwrap_or_default())
+        .long_help(
+            from.get_long_help().cloned().map_or(clap::builder::Resettable::Reset, Into::into),
+        )
+        .help_heading(from.get_help_heading().unwrap_or_default().to_owned());
+    if from.get_action().takes_values() {
+        arg = arg
+            .value_names(from.get_value_names().unwrap_or_default().to_vec())
+            .value_parser(from.get_value_parser().clone())
+            .num_args(from.get_num_args().unwrap_or_default())
+            .value_delimiter(from.get_value_delimiter())
+            .require_equals(from.is_require_equals_set())
+            .allow_hyphen_values(from.is_allow_hyphen_values_set());
+    }
+    arg
+}
+
+impl Args for SettingFlags {
+    fn augment_args(command: Command) -> Command {
+        let originals = originals();
+        let copies = SETTINGS.iter().filter_map(|setting| {
+            let mut all = originals.get_arguments();
+            Some(copy_flag(setting.key, all.find(|arg| arg.get_long() == Some(setting.key))?))
+        });
+        let refused = SECRET_FLAGS.map(|(flag, _)| Arg::new(flag).long(flag).hide(true));
+        command.args(copies).args(refused)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+/// Makes a path independent of the working directory.
+fn saved_path(text: &str) -> Result<String, String> {
+    if ["-", "none"].contains(&text) || text.starts_with("~/") {
+        return Ok(text.to_owned());
+    }
+    let path = std::path::absolute(Path::new(text)).map_err(|error| error.to_string())?;
+    if path.starts_with("/dev") && !path.is_file() || path.starts_with("/proc") {
+        return Err("a pipe cannot be saved; name a regular file".into());
+    }
+    path.into_os_string().into_string().map_err(|_| "the path is not UTF-8".into())
+}
+
+fn to_value(setting: &Setting, texts: Vec<String>) -> Result<SettingValue, String> {
+    let first = texts.first().cloned().unwrap_or_default();
+    Ok(match setting.kind {
+        SettingKind::Switch => SettingValue::Switch(true),
+        SettingKind::SwitchOrText if texts.is_empty() => SettingValue::Switch(true),
+        SettingKind::SwitchOrText | SettingKind::Text => SettingValue::Text(first),
+        SettingKind::Number => SettingValue::Number(first.parse().map_err(|_| "too large")?),
+        SettingKind::List => SettingValue::List(texts),
+        SettingKind::Path => SettingValue::Text(saved_path(&first)?),
+        SettingKind::Paths => {
+            SettingValue::List(texts.iter().map(|it| saved_path(it)).collect::<Result<_, _>>()?)
+        }
+        SettingKind::Secret => SettingValue::Text(match first.parse()? {
+            SecretReference::File(path) => format!("file:{}", saved_path(&path.to_string_lossy())?),
+            SecretReference::Env(_) | SecretReference::Exec(_) => first,
+        }),
+    })
+}
+
+impl FromArgMatches for SettingFlags {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let invalid = |key: &str, why: &str| {
+            clap::Error::raw(ErrorKind::ValueValidation, format!("--{key}: {why}"))
+        };
+        let is_given =
+            |key: &str| matches.value_source(key) == Some(clap::parser::ValueSource::CommandLine);
+        if let Some((flag, instead)) = SECRET_FLAGS.iter().find(|(flag, _)| is_given(flag)) {
+            return Err(invalid(flag, &format!("secrets are never saved; use {instead}")));
+        }
+        let mut settings = BTreeMap::new();
+        for setting in SETTINGS.iter().filter(|setting| is_given(setting.key)) {
+            let raw = matches.get_raw(setting.key).into_iter().flatten();
+            let texts: Option<Vec<String>> = raw.map(|it| it.to_str().map(str::to_owned)).collect();
+            let texts = texts.ok_or_else(|| invalid(setting.key, "the value is not UTF-8"))?;
+            let value = to_value(setting, texts).map_err(|why| invalid(setting.key, &why))?;
+            settings.insert(setting.key.to_owned(), value);
+        }
+        Ok(Self(settings))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_setting_has_a_flag() {
+        let command = SettingFlags::augment_args(Command::new("add"));
+        for Setting { key, .. } in SETTINGS {
+            assert!(command.get_arguments().any(|arg| arg.get_long() == Some(key)), "{key}");
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Help that fits one screen: a command's summary, examples, own flags and the most common others.
+//! `quorate help options` has the rest.
+mod examples;
+mod flag_table;
+#[cfg(test)]
+mod reference_tests;
+
+pub(crate) use examples::examples;
+
+use crate::manifest_flags::{self, OWN_HEADING};
+use clap::{Arg, Command};
+use flag_table::{Row, flag_row, section};
+use quorate_contract::Manifest;
+use std::{ffi::OsString, io::IsTerminal};
+
+/// The width of help, unless the terminal is narrower.
+const MAX_WIDTH: usize = 100;
+
+/// The verbs and bundled commands by task. Any other command is the operator's own.
+const TASKS: [(&str, &[&str]); 6] = [
+    ("Set up and check", &["demo", "cluster", "doctor", "health", "status", "topology", "plan"]),
+    ("Change nodes", &["restart", "reboot", "configure", "upgrade", "run", "par", "flatten"]),
+    (
+        "Repair and back up",
+        &["repair", "backup", "restore", "snapshot", "clear-snapshots", "scrub"],
+    ),
+    ("Maintain SSTables", &["cleanup", "compact", "flush", "upgradesstables", "change-compaction"]),
+    (
+        "Follow and control jobs",
+        &[
+            "jobs", "show", "watch", "logs", "explain", "pause", "resume", "stop", "continue",
+            "set", "skip", "cancel",
+        ],
+    ),
+    ("Manage quorate", &["plugin", "cleanup-jobs", "completions", "man"]),
+];
+
+/// The shared flags that a command's help shows, in this order.
+const COMMON_FLAGS: [&str; 11] = [
+    "cluster",
+    "seed-host",
+    "host",
+    "dc-filter",
+    "sudo",
+    "dry-run",
+    "canary",
+    "max-concurrency",
+    "detach",
+    "verbose",
+    "output",
+];
+
+/// The shared flags that the help of `cluster add` and `cluster set` shows.
+const COMMON_SETTINGS: [&str; 12] = [
+    "seed-host",
+    "ssh-username",
+    "ssh-identity-file",
+    "ssh-jump",
+    "sudo",
+    "service",
+    "nodetool",
+    "jmx-username",
+    "jmx-password-from",
+    "cql-username",
+    "cql-password-from",
+    "cql-ca",
+];
+
+/// Returns the width at which help is wrapped.
+pub(crate) fn page_width() -> usize {
+    let size = std::io::stdout().is_terminal().then(crossterm::terminal::size);
+    size.and_then(Result::ok)
+        .map_or(MAX_WIDTH, |(width, _)| usize::from(width).clamp(60, MAX_WIDTH))
+}
+
+/// Returns `true` for `quorate help options`.
+pub(crate) fn is_options_request(words: &[OsString]) -> bool {
+    matches!(words, [_, help, options] if help == "help" && options == "options")
+}
+
+/// Returns the innermost command that a command line names, and the words that lead to it.
+pub(crate) fn find_command<'a>(
+    tree: &'a mut Command,
+    words: &[OsString],
+) -> (Vec<String>, &'a Command) {
+    tree.build();
+    let (mut path, mut command) = (vec![tree.get_name().to_owned()], &*tree);
+    for word in words.iter().skip(1).filter(|word| *word != "help") {
+        match command.find_subcommand(word) {
+            Some(found) => {
+                path.push(found.get_name().to_owned());
+                command = found;
+            }
+            None if word.to_string_lossy().starts_with("-v") => {}
+            None => break,
+        }
+    }
+    (path, command)
+}
+
+fn visible_arguments(command: &Command) -> impl Iterator<Item = &Arg> {
+    let mut all: Vec<&Arg> = command.get_arguments().collect();
+    all.retain(|arg| !arg.is_hide_set() && !matches!(arg.get_id().as_str(), "help" | "version"));
+    all.sort_by_key(|arg| (!arg.is_positional(), arg.get_display_order()));
+    all.into_iter()
+}
+
+fn is_own(arg: &Arg) -> bool {
+    arg.get_help_heading().is_none_or(|heading| heading == OWN_HEADING)
+}
+
+fn summary(command: &Command) -> String {
+    command.get_about().map(ToString::to_string).unwrap_or_default()
+}
+
+fn subcommand_rows(command: &Command) -> Vec<Row> {
+    let visible =
+        command.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help");
+    visible.map(|it| (it.get_name().to_owned(), summary(it))).collect()
+}
+
+/// Returns how the command is typed, with its required arguments.
+fn usage(path: &[String], command: &Command) -> String {
+    let mut words: Vec<String> = path.to_vec();
+    // cstarpar has one command, and does not name it.
+    if words[0] == "cstarpar" {
+        words.truncate(1);
+    }
+    let spelling = |arg: &Arg| flag_row(arg).0.trim_start().to_owned();
+    let arguments = || visible_arguments(command);
+    words.extend(arguments().filter(|it| it.is_positional() && !it.is_last_set()).map(spelling));
+    if arguments().any(|arg| arg.get_id() == "seed_host") {
+        words.push("(-c NAME | --seed-host HOST)".into());
+    }
+    words
+        .extend(arguments().filter(|it| !it.is_positional() && it.is_required_set()).map(spelling));
+    if command.has_subcommands() {
+        words.push(
+            if command.is_subcommand_required_set() { "COMMAND" } else { "[COMMAND]" }.into(),
+        );
+    }
+    words.push("[OPTIONS]".into());
+    words.extend(arguments().filter(|arg| arg.is_last_set()).map(spelling));
+    words.join(" ")
+}
+
+/// Returns the help of `command`, to which the words of `path` lead.
+pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> String {
+    let (program, verb) = (&path[0], path[1..].join(" "));
+    let head = format!("{}\n\nUsage: {}\n", summary(command), usage(path, command));
+    let mut page = head;
+    let examples = examples(&verb, command);
+    if !examples.is_empty() {
+        page.push_str(&format!("\nExamples:\n  {}\n", examples.join("\n  ")));
+    }
+    if verb.is_empty() {
+        return page + &task_sections(program, command, width);
+    }
+    let (own, shared): (Vec<&Arg>, Vec<&Arg>) =
+        visible_arguments(command).partition(|it| is_own(it));
+    let names: &[&str] =
+        if verb.starts_with("cluster ") { &COMMON_SETTINGS } else { &COMMON_FLAGS };
+    let find = |name: &&str| shared.iter().find(|arg| arg.get_long() == Some(name));
+    let common: Vec<Row> = match shared.len() <= names.len() {
+        true => shared.iter().map(|arg| flag_row(arg)).collect(),
+        false => names.iter().filter_map(find).map(|arg| flag_row(arg)).collect(),
+    };
+    page.push_str(&section("Commands", &subcommand_rows(command), width));
+    page.push_str(&section("Options", &Vec::from_iter(own.into_iter().map(flag_row)), width));
+    page.push_str(&section("Common options", &common, width));
+    if common.len() < shared.len() {
+        page.push_str("\nAll other options (SSH, JMX, CQL, order, quorum): quorate help options\n");
+    }
+    page
+}
+
+fn task_sections(program: &str, tree: &Command, width: usize) -> String {
+    let mut rows = subcommand_rows(tree);
+    let longest = TASKS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max();
+    let aligned = |(name, text): Row| (format!("{name:0$}", longest.unwrap_or_default()), text);
+    let mut page = String::new();
+    for (task, names) in TASKS {
+        let take = |name: &&str| Some(rows.remove(rows.iter().position(|row| row.0 == *name)?));
+        let taken: Vec<Row> = names.iter().filter_map(take).map(aligned).collect();
+        // Without a blank line, so that all tasks fit one screen.
+        page.push_str(&section(task, &taken, width)[usize::from(!page.is_empty())..]);
+    }
+    let own: Vec<Row> = rows.into_iter().map(aligned).collect();
+    page.push_str(&section("Your plugins and scripts", &own, width));
+    page.push_str(&format!(
+        "\nMore: {program} COMMAND --help, {program} help options, {program} --version\n"
+    ));
+    page.extend(tree.get_after_help().map(|text| format!("\n{text}\n")));
+    page
+}
+
+/// Returns the flags that all commands share, by heading.
+fn shared_flags() -> Vec<(String, Vec<Arg>)> {
+    let mut command = manifest_flags::subcommand(&Manifest {
+        name: "command".into(),
+        version: String::new(),
+        summary: String::new(),
+        arguments: Vec::new(),
+        strategy: None,
+        cluster_parallel: false,
+        dc_parallel: false,
+        impact: quorate_contract::Impact::Down,
+        gates: Vec::new(),
+        programs: Vec::new(),
+        variables: Vec::new(),
+        minimum_host: None,
+        lighter_stages: Vec::new(),
+    });
+    command.build();
+    let mut groups: Vec<(String, Vec<Arg>)> = Vec::new();
+    for arg in visible_arguments(&command) {
+        let heading = arg.get_help_heading().unwrap_or_default();
+        match groups.iter_mut().find(|(known, _)| known == heading) {
+            Some((_, flags)) => flags.push(arg.clone()),
+            None => groups.push((heading.to_owned(), vec![arg.clone()])),
+        }
+    }
+    groups
+}
+
+/// Returns the page of `quorate help options`.
+pub(crate) fn options_page(width: usize) -> String {
+    let mut page = "Options of all commands that run on nodes\n\n\
+                    `quorate cluster add` saves the options that describe a cluster.\n\
+                    A TIME is a number with ms, s, m or h. A command may have its own default order.\n"
+        .to_owned();
+    for (heading, flags) in shared_flags() {
+        let rows: Vec<Row> = flags.iter().map(flag_table::long_flag_row).collect();
+        page.push_str(&section(&heading, &rows, width));
+    }
+    page
+}

@@ -1,0 +1,111 @@
+//! Checks the help of every verb, and generates `docs/reference/flags.md`.
+use super::{examples::EXAMPLES, flag_table::long_flag_row, *};
+use crate::{
+    args::Cli, command_catalog::CommandCatalog, invoked_name::ProgramName, usage_errors,
+    with_commands,
+};
+use clap::CommandFactory;
+use std::{fmt::Write, fs, path::Path};
+
+fn tree() -> Command {
+    let manifests = quorate_engine::bundled_manifests().unwrap();
+    let commands = CommandCatalog { manifests, unusable: Vec::new() };
+    let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
+    tree.build();
+    tree
+}
+
+/// Returns `command` and all visible commands below it, with their paths.
+fn walk<'a>(path: &[String], command: &'a Command) -> Vec<(Vec<String>, &'a Command)> {
+    let path = [path, &[command.get_name().to_owned()]].concat();
+    let below = command.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help");
+    let below: Vec<_> = below.flat_map(|it| walk(&path, it)).collect();
+    [(path, command)].into_iter().chain(below).collect()
+}
+
+#[test]
+fn every_help_fits_one_screen() {
+    let tree = tree();
+    let mut faults = Vec::new();
+    for (path, command) in walk(&[], &tree) {
+        let (name, page) = (path.join(" "), command_page(&path, command, 80));
+        if page.lines().count() > 60 {
+            faults.push(format!("{name}: {} lines at 80 columns", page.lines().count()));
+        }
+        if !page.contains("\nExamples:\n  quorate ") {
+            faults.push(format!("{name}: no example"));
+        }
+        if summary(command).chars().count() > 72 {
+            faults.push(format!("{name}: long summary"));
+        }
+        let undescribed = visible_arguments(command).filter(|arg| arg.get_help().is_none());
+        faults.extend(undescribed.map(|arg| format!("{name}: {} has no help", arg.get_id())));
+    }
+    assert_eq!(faults, [""; 0]);
+}
+
+#[test]
+fn every_bundled_command_belongs_to_a_task() {
+    let page = command_page(&["quorate".into()], &tree(), 80);
+    assert!(!page.contains("Your plugins"), "{page}");
+}
+
+#[test]
+fn examples_parse_and_are_shown() {
+    let tree = tree();
+    let pages = walk(&[], &tree).into_iter().map(|(path, it)| command_page(&path, it, 80));
+    let pages: String = pages.collect();
+    let mut faults = Vec::new();
+    for example in EXAMPLES {
+        let words = shlex::split(&format!("quorate {example}")).unwrap();
+        let words = words.iter().take_while(|word| !["|", "<", ">"].contains(&word.as_str()));
+        let words = usage_errors::join_jvm_options(words.map(OsString::from).collect());
+        if let Err(error) = tree.clone().try_get_matches_from(words) {
+            faults.push(format!("{example}: {error}"));
+        }
+        if !pages.contains(example) {
+            faults.push(format!("{example}: not shown"));
+        }
+    }
+    assert_eq!(faults, [""; 0]);
+}
+
+fn markdown_table<'a>(flags: impl Iterator<Item = &'a Arg>) -> String {
+    let row = |(spelling, text): Row| {
+        let text = text.replace('<', "&lt;").replace('*', "\\*");
+        format!("| `{}` | {} |\n", spelling.replace('|', "\\|"), text.replace('|', "\\|"))
+    };
+    match flags.map(long_flag_row).map(row).collect::<String>() {
+        rows if rows.is_empty() => rows,
+        rows => format!("\n| flag | meaning |\n| --- | --- |\n{rows}"),
+    }
+}
+
+#[test]
+fn flag_reference_is_current() {
+    let mut page = "# Flags\n\n\
+        <!-- Generated: UPDATE_EXPECTED=1 cargo test --workspace flag_reference -->\n\n\
+        Every command that runs on nodes takes the [shared flags](#shared-flags) and its own. \
+        A `TIME` is a number with `ms`,\n`s`, `m` or `h`. A command may have its own default order.\n\n\
+        ## Shared flags\n"
+        .to_owned();
+    for (heading, flags) in shared_flags() {
+        write!(page, "\n### {heading}\n{}", markdown_table(flags.iter())).unwrap();
+    }
+    page.push_str("\n## Commands\n");
+    let tree = tree();
+    let mut commands = walk(&[], &tree);
+    commands.retain(|(path, _)| path.len() == 2 || path.len() > 2 && path[1] != "plan");
+    commands.sort_by(|one, other| one.0.cmp(&other.0));
+    for (path, command) in commands {
+        let own = visible_arguments(command).filter(|it| is_own(it) && it.get_id() != "verbose");
+        let (name, table) = (path[1..].join(" "), markdown_table(own));
+        write!(page, "\n### {name}\n\n{}.\n{table}", summary(command)).unwrap();
+    }
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/flags.md");
+    if std::env::var_os("UPDATE_EXPECTED").is_some() {
+        fs::write(&path, &page).unwrap();
+    }
+    let stored = fs::read_to_string(path).unwrap();
+    assert!(stored == page, "run: UPDATE_EXPECTED=1 cargo test --workspace flag_reference");
+}

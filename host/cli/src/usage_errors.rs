@@ -1,0 +1,96 @@
+//! Words clap's usage errors for operators, and adds hints for common mistakes.
+use clap::{
+    Command,
+    error::{ContextKind, ContextValue, ErrorKind},
+};
+use std::ffi::OsString;
+
+/// Flags that operators know from other tools, each with the flags that they may mean here. The
+/// first that the command has is suggested.
+const USUAL_FLAGS: [(&[&str], &[&str]); 10] = [
+    (&["--dc", "--datacenter", "--data-center"], &["dc-filter"]),
+    (&["--user", "--username", "-u", "-l"], &["ssh-username"]),
+    (&["--key", "--identity-file", "-i"], &["ssh-identity-file"]),
+    (&["--password", "-p"], &["ssh-password-from"]),
+    (&["--seed", "--seeds"], &["seed-host"]),
+    (&["--node", "--nodes", "--hosts", "-H"], &["host", "seed-host"]),
+    (&["--jump", "--bastion"], &["ssh-jump"]),
+    (&["--parallel", "--concurrency"], &["max-concurrency"]),
+    (&["--become"], &["sudo"]),
+    (&["--check", "-n"], &["dry-run"]),
+];
+
+/// Joins `--jvm -Xmx8G` into one word, which clap would otherwise read as two flags. Other values
+/// that begin with a dash stay apart: in `--jvm --dry-run`, the value was forgotten.
+pub(crate) fn join_jvm_options(words: Vec<OsString>) -> Vec<OsString> {
+    let mut joined: Vec<OsString> = Vec::new();
+    for word in words {
+        let is_option =
+            ["-X", "-D", "-javaagent"].iter().any(|it| word.to_string_lossy().starts_with(it));
+        let is_ours = !joined.iter().any(|earlier| earlier == "--");
+        match joined.last_mut().filter(|last| **last == "--jvm" && is_option && is_ours) {
+            Some(flag) => flag.extend([OsString::from("="), word]),
+            None => joined.push(word),
+        }
+    }
+    joined
+}
+
+/// Returns the text of a usage error of `command`.
+pub(crate) fn render(error: &clap::Error, command: &Command, words: &[OsString]) -> String {
+    let text = error.render().to_string();
+    let hint = match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(flag)) if error.kind() == ErrorKind::UnknownArgument => {
+            unknown_flag_hint(flag, command, words)
+        }
+        _ => None,
+    };
+    match hint {
+        Some(hint) => format!("{}\n hint: {hint}\n", text.lines().next().unwrap_or_default()),
+        None if error.kind() == ErrorKind::ValueValidation => plain_number_error(&text),
+        None => text,
+    }
+}
+
+fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Option<String> {
+    let find = |long: &str| command.get_arguments().find(|arg| arg.get_long() == Some(long));
+    let words: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
+    let at = words.iter().position(|word| flag.starts_with('-') && word.starts_with(flag))?;
+    let before = words[..at].last().and_then(|word| find(word.strip_prefix("--")?));
+    if let Some(arg) = before.filter(|arg| arg.get_num_args().is_some_and(|n| n.min_values() > 0)) {
+        let long = arg.get_long()?;
+        return Some(format!("if the value of --{long} begins with a dash, write --{long}=VALUE"));
+    }
+    let takes_job = command.get_positionals().any(|arg| arg.get_id() == "job");
+    if takes_job && ["-c", "--cluster", "--seed-host"].contains(&flag) {
+        return Some(format!("a job remembers its cluster; remove {flag} and its value"));
+    }
+    if command.get_positionals().any(|arg| arg.get_id() == "tunables") {
+        let name = flag.trim_start_matches('-');
+        return Some(format!(
+            "to change an argument of the job's command: quorate set JOB {name}=VALUE\n       \
+             `quorate set --help` lists the flags"
+        ));
+    }
+    let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
+    meant.iter().find(|long| find(long).is_some()).map(|long| format!("did you mean --{long}?"))
+}
+
+/// Replaces Rust's descriptions of invalid numbers.
+fn plain_number_error(text: &str) -> String {
+    let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
+    let Some((start, why)) = first.rsplit_once("': ") else { return text.to_owned() };
+    let range = why.split_once(" is not in ").and_then(|(_, range)| range.split_once(".."));
+    let why = match range.map(|(min, max)| (min, max.trim_start_matches('='))) {
+        Some((min, "" | "4294967295")) => format!("expected {min} or more"),
+        Some((min, max)) => format!("expected a number from {min} to {max}"),
+        None => match why {
+            "invalid digit found in string" | "cannot parse integer from empty string" => {
+                "expected a whole number".into()
+            }
+            "number too large to fit in target type" => "the number is too large".into(),
+            other => other.into(),
+        },
+    };
+    format!("{start}': {why}\n{rest}")
+}

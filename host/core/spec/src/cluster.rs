@@ -1,0 +1,276 @@
+//! Named clusters: saved settings that stand in for the flags of a request.
+use crate::{
+    Spec, Targets,
+    cluster_settings::{SETTINGS, Setting, SettingValue, find_setting},
+};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The name that selects no cluster.
+pub const NO_CLUSTER: &str = "none";
+
+/// The part of a [`Spec`] that belongs to a cluster. It names secrets and holds none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
+pub struct ClusterSpec {
+    /// The values by [`Setting::key`].
+    pub settings: BTreeMap<String, SettingValue>,
+    /// Arguments of single commands, by command and then by name.
+    pub arguments: BTreeMap<String, BTreeMap<String, SettingValue>>,
+    /// The operator's own labels.
+    pub labels: BTreeMap<String, String>,
+}
+
+/// A request's choice of a named cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", default, deny_unknown_fields)]
+pub struct ClusterSelection {
+    /// The cluster's name.
+    pub name: String,
+    /// The settings for which the request has a flag. A `Spec` alone cannot tell a flag with the
+    /// default value from a missing one.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub overrides: BTreeSet<String>,
+    /// The saved settings that the request ignores (`--without`).
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub without: BTreeSet<String>,
+}
+
+impl ClusterSelection {
+    /// Returns `true` if the request replaces or ignores the saved value of `setting`.
+    fn replaces(&self, setting: &Setting) -> bool {
+        self.without.contains(setting.key)
+            || setting.parent.is_some_and(|parent| self.without.contains(parent))
+            || !setting.adds_up && self.overrides.iter().any(|flag| setting.is_replaced_by(flag))
+    }
+}
+
+/// Checks that `name` can name a cluster. It becomes a file name.
+///
+/// # Errors
+/// A description of valid names.
+pub fn check_cluster_name(name: &str) -> Result<(), String> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    let begins_well = name.starts_with(|c: char| c.is_ascii_alphanumeric());
+    match begins_well && name.len() <= 64 && name.chars().all(is_allowed) {
+        true if name == NO_CLUSTER => Err(format!("`{NO_CLUSTER}` is reserved for \"no cluster\"")),
+        true => Ok(()),
+        false => {
+            Err("use up to 64 letters, digits, `-`, `_` and `.`, with a letter or digit first"
+                .into())
+        }
+    }
+}
+
+impl ClusterSpec {
+    /// Checks every setting, and their combination.
+    ///
+    /// # Errors
+    /// The key at fault, if there is one, and the problem.
+    pub fn validate(&self) -> Result<(), (Option<&str>, String)> {
+        let seeds = vec!["seed".to_owned()];
+        let mut spec = Spec::new("", Targets { seeds, ..Targets::default() });
+        for (key, value) in &self.settings {
+            let fault = |why: String| (Some(key.as_str()), why);
+            let setting = find_setting(key).ok_or_else(|| fault("unknown key".into()))?;
+            setting.apply(value, &mut spec).map_err(fault)?;
+            spec.validate().map_err(|error| fault(error.message))?;
+            if !self.is_set(key) {
+                continue;
+            }
+            let is_rival = |other: &&str| other != key && self.is_set(other);
+            if let Some(other) = setting.alternatives.iter().copied().find(is_rival) {
+                return Err(fault(format!("cannot be used together with {other}")));
+            }
+            if let Some(parent) = setting.parent.filter(|parent| !self.is_set(parent)) {
+                return Err(fault(format!("needs {parent} too")));
+            }
+        }
+        match self.settings.get("seed-host").is_some_and(|seeds| !seeds.texts().is_empty()) {
+            true => Ok(()),
+            false => Err((None, "seed-host is missing: name at least one node".into())),
+        }
+    }
+
+    fn is_set(&self, key: &str) -> bool {
+        self.settings.get(key).is_some_and(|value| *value != SettingValue::Switch(false))
+    }
+
+    /// Fills `spec` with the saved settings that `is_wanted` accepts and the request does not
+    /// replace. Commands' arguments are left to the caller, who knows the command.
+    ///
+    /// # Errors
+    /// A value is invalid; see [`validate`](Self::validate).
+    pub fn apply(
+        &self,
+        spec: &mut Spec,
+        is_wanted: impl Fn(&Setting) -> bool,
+    ) -> Result<(), String> {
+        let selection = spec.cluster.clone().unwrap_or_default();
+        for setting in SETTINGS.iter().filter(|it| is_wanted(it) && !selection.replaces(it)) {
+            let Some(value) = self.settings.get(setting.key) else { continue };
+            // Never try one account's password on another.
+            if setting.user.is_some_and(|user| self.names_other_user(user, spec)) {
+                continue;
+            }
+            setting.apply(value, spec).map_err(|why| format!("{}: {why}", setting.key))?;
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the user of `spec` under this key is not the saved one.
+    fn names_other_user(&self, key: &str, spec: &Spec) -> bool {
+        let given = match key {
+            "ssh-username" => &spec.login.user,
+            "jmx-username" => &spec.nodetool.user,
+            _ => &spec.cql.user,
+        };
+        self.settings.get(key).is_some_and(|saved| saved.texts().first() != given.as_ref())
+    }
+
+    /// Replaces the credentials that a job took from this cluster with those saved now.
+    ///
+    /// The SSH user, sudo and the directories on the nodes stay. They decide where the job's
+    /// actions keep their claims, and an action whose claim is not found could run twice.
+    ///
+    /// # Errors
+    /// A value is invalid; see [`validate`](Self::validate).
+    pub fn refresh_credentials(&self, spec: &mut Spec) -> Result<(), String> {
+        let selection = spec.cluster.clone().unwrap_or_default();
+        let saved_user = self.settings.get("ssh-username").map(SettingValue::texts);
+        let is_same_user =
+            saved_user.as_ref().and_then(|it| it.first()) == spec.login.user.as_ref();
+        let is_renewed = |setting: &Setting| {
+            setting.reset.is_some() && (is_same_user || !setting.key.contains("ssh-"))
+        };
+        let renewed = SETTINGS.iter().filter(|it| is_renewed(it) && !selection.replaces(it));
+        renewed.filter_map(|setting| setting.reset).for_each(|reset| reset(spec));
+        self.apply(spec, is_renewed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{JmxPassword, SecretReference};
+    use SettingValue::{List, Number, Switch, Text};
+
+    fn cluster(settings: &[(&str, SettingValue)]) -> ClusterSpec {
+        let seed = [("seed-host", Text("n1".into()))];
+        let all = seed.iter().chain(settings);
+        let settings = all.map(|(key, value)| ((*key).to_owned(), value.clone())).collect();
+        ClusterSpec { settings, ..ClusterSpec::default() }
+    }
+
+    fn request(overrides: &[&str], without: &[&str]) -> Spec {
+        let set = |keys: &[&str]| keys.iter().map(|key| (*key).to_owned()).collect();
+        let selection =
+            ClusterSelection { name: "p".into(), overrides: set(overrides), without: set(without) };
+        Spec { cluster: Some(selection), ..Spec::new("restart", Targets::default()) }
+    }
+
+    fn logins() -> ClusterSpec {
+        cluster(&[
+            ("ssh-username", Text("ops".into())),
+            ("ssh-identity-file", Text("/old".into())),
+            ("ssh-handshakes", Number(8)),
+            ("sudo", Switch(true)),
+            ("sudo-args", Text("-g db".into())),
+            ("jmx-username", Text("jmx".into())),
+            ("jmx-password-from", Text("env:OLD".into())),
+        ])
+    }
+
+    fn from_env(name: &str) -> Option<JmxPassword> {
+        Some(JmxPassword::Reference(SecretReference::Env(name.into())))
+    }
+
+    #[test]
+    fn flag_with_default_value_overrides_setting() {
+        let (mut plain, mut flagged) = (request(&[], &[]), request(&["ssh-handshakes"], &[]));
+        logins().apply(&mut plain, |_| true).unwrap();
+        logins().apply(&mut flagged, |_| true).unwrap();
+        assert_eq!((plain.login.max_handshakes, flagged.login.max_handshakes), (8, 64));
+        assert_eq!(plain.login.sudo.unwrap().args, ["-g", "db"]);
+        assert_eq!(plain.nodetool.password, from_env("OLD"));
+    }
+
+    #[test]
+    fn without_drops_setting_and_its_dependents() {
+        let mut spec = request(&[], &["sudo", "jmx-username"]);
+        logins().apply(&mut spec, |_| true).unwrap();
+        assert_eq!((spec.login.sudo, spec.nodetool.password), (None, None));
+    }
+
+    #[test]
+    fn saved_password_is_only_for_saved_user() {
+        for (user, password) in [("jmx", from_env("OLD")), ("other", None)] {
+            let mut spec = request(&["jmx-username"], &[]);
+            spec.nodetool.user = Some(user.into());
+            logins().apply(&mut spec, |_| true).unwrap();
+            assert_eq!(spec.nodetool.password, password);
+        }
+    }
+
+    #[test]
+    fn any_password_flag_overrides_saved_reference() {
+        let mut spec = request(&["jmx-password"], &[]);
+        spec.nodetool.password = Some(JmxPassword::Prompt);
+        logins().apply(&mut spec, |_| true).unwrap();
+        assert_eq!(spec.nodetool.password, Some(JmxPassword::Prompt));
+    }
+
+    #[test]
+    fn blackouts_add_up_and_windows_do_not() {
+        let saved = List(vec!["Sat UTC".into()]);
+        let mut spec = request(&["between", "not-between"], &[]);
+        spec.order.windows.between.push("Mon UTC".parse().unwrap());
+        spec.order.windows.not_between.push("Tue UTC".parse().unwrap());
+        let cluster = cluster(&[("between", saved.clone()), ("not-between", saved)]);
+        cluster.apply(&mut spec, |_| true).unwrap();
+        let windows = spec.order.windows;
+        assert_eq!((windows.between.len(), windows.not_between.len()), (1, 2));
+    }
+
+    #[test]
+    fn refresh_renews_credentials_but_not_the_account() {
+        let mut spec = request(&[], &[]);
+        logins().apply(&mut spec, |_| true).unwrap();
+        let mut changed = logins();
+        changed.settings.insert("ssh-identity-file".into(), Text("/new".into()));
+        changed.settings.insert("jmx-password-from".into(), Text("env:NEW".into()));
+        changed.settings.retain(|key, _| !key.starts_with("sudo"));
+        let mut same_user = spec.clone();
+        changed.refresh_credentials(&mut same_user).unwrap();
+        assert_eq!(same_user.login.identity_files, [std::path::Path::new("/new")]);
+        assert_eq!(same_user.nodetool.password, from_env("NEW"));
+        assert_eq!(same_user.login.sudo, spec.login.sudo);
+
+        changed.settings.insert("ssh-username".into(), Text("root".into()));
+        let mut other_user = spec.clone();
+        changed.refresh_credentials(&mut other_user).unwrap();
+        assert_eq!(other_user.login, spec.login);
+    }
+
+    #[test]
+    fn validate_names_the_key() {
+        assert_eq!(logins().validate(), Ok(()));
+        for (key, value, why) in [
+            ("jmx-port", Number(70_000), "between 1 and 65535"),
+            ("jmx-port", List(vec![]), "a number"),
+            ("cql-tls", Text("yes".into()), "true or false"),
+            ("stable", Text("1w".into()), "duration"),
+            ("sudo-args", Text("-g db".into()), "needs sudo"),
+            ("keep", Text("ALL".into()), "LOCAL_QUORUM"),
+            ("ssh-handshakes", Number(0), "ssh-handshakes"),
+        ] {
+            let cluster = cluster(&[(key, value)]);
+            let (at, message) = cluster.validate().unwrap_err();
+            assert!(at == Some(key) && message.contains(why), "{key}: {message}");
+        }
+        let both =
+            [("ssh-password-from", Text("env:A".into())), ("ask-ssh-password", Switch(true))];
+        assert!(cluster(&both).validate().unwrap_err().1.contains("together"));
+        assert!(ClusterSpec::default().validate().unwrap_err().1.contains("seed-host"));
+    }
+}

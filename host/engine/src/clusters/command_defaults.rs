@@ -1,0 +1,112 @@
+//! Fills in the arguments that a named cluster saves for commands.
+use quorate_contract::{Argument, ArgumentKind, Manifest};
+use quorate_spec::{ArgumentValue, ClusterSpec, SHARED_ARGUMENTS, SettingValue, Spec};
+use std::path::Path;
+
+/// Adds the saved arguments of this command to `spec`, unless the request gives them itself or
+/// gives one that conflicts.
+///
+/// # Errors
+/// The command has no such argument, or the value does not fit it.
+pub(super) fn apply_arguments(
+    cluster: &ClusterSpec,
+    spec: &mut Spec,
+    manifest: &Manifest,
+) -> Result<(), String> {
+    let find = |name: &str| manifest.arguments.iter().find(|it| it.name == name && !it.trailing);
+    let mut saved = Vec::new();
+    for name in SHARED_ARGUMENTS {
+        saved.extend(find(name).zip(cluster.settings.get(name)));
+    }
+    // Later, so that a command's own value wins.
+    for (name, value) in cluster.arguments.get(&manifest.name).into_iter().flatten() {
+        let unknown = || format!("[arguments.{0}]: `{0}` has no flag --{name}", manifest.name);
+        saved.push((find(name).ok_or_else(unknown)?, value));
+    }
+    let mut given: Vec<String> = spec.arguments.keys().cloned().collect();
+    let trailing = manifest.arguments.iter().filter(|it| it.trailing && !spec.words.is_empty());
+    given.extend(trailing.map(|it| it.name.clone()));
+    let without = spec.cluster.as_ref().map(|it| it.without.clone()).unwrap_or_default();
+    for (argument, value) in saved {
+        let is_replaced_by = |name: &String| {
+            let other = manifest.arguments.iter().find(|it| it.name == *name);
+            *name == argument.name
+                || argument.conflicts.contains(name)
+                || other.is_some_and(|other| other.conflicts.contains(&argument.name))
+        };
+        if !given.iter().any(is_replaced_by) && !without.contains(&argument.name) {
+            let value = to_argument(argument, value).map_err(|why| {
+                format!("saved --{} of `{}`: {why}", argument.name, manifest.name)
+            })?;
+            spec.arguments.insert(argument.name.clone(), value);
+        }
+    }
+    Ok(())
+}
+
+fn to_argument(argument: &Argument, value: &SettingValue) -> Result<ArgumentValue, &'static str> {
+    let is_file = matches!(argument.kind, ArgumentKind::File | ArgumentKind::Upload);
+    match (argument.kind == ArgumentKind::Flag, value) {
+        _ if argument.secret => Err("it is a secret, and secrets cannot be saved"),
+        (true, SettingValue::Switch(is_on)) => Ok(ArgumentValue::Flag(*is_on)),
+        (true, _) => Err("expected true or false"),
+        (false, SettingValue::Switch(_)) => Err("expected a string"),
+        (false, _) if is_file && !value.texts().iter().all(|it| Path::new(it).is_absolute()) => {
+            Err("expected an absolute path")
+        }
+        (false, _) => Ok(ArgumentValue::Texts(value.texts())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_spec::Targets;
+    use serde_json::json;
+
+    fn applied(saved: serde_json::Value, given: &[&str]) -> Result<serde_json::Value, String> {
+        let manifest = json!({"name": "up", "version": "1", "summary": "s", "impact": "down", "arguments": [
+            {"name": "service", "help": "h", "kind": "text"},
+            {"name": "url", "help": "h", "kind": "text"},
+            {"name": "tarball", "help": "h", "kind": "upload", "conflicts": ["url"]},
+            {"name": "token", "help": "h", "kind": "text", "secret": true},
+            {"name": "fast", "help": "h", "kind": "flag"},
+        ]});
+        let cluster =
+            json!({"settings": {"service": "shared", "conf-dir": "/c"}, "arguments": saved});
+        let mut spec = Spec::new("up", Targets::default());
+        for name in given {
+            spec.arguments.insert((*name).into(), ArgumentValue::Texts(vec!["given".into()]));
+        }
+        let cluster = serde_json::from_value(cluster).unwrap();
+        apply_arguments(&cluster, &mut spec, &serde_json::from_value(manifest).unwrap())?;
+        Ok(json!(spec.arguments))
+    }
+
+    #[test]
+    fn flags_win_over_command_values_and_these_over_shared_ones() {
+        let saved =
+            || json!({"up": {"service": "own", "url": "u", "fast": true}, "other": {"x": 1}});
+        assert_eq!(applied(json!({}), &[]), Ok(json!({"service": ["shared"]})));
+        assert_eq!(
+            applied(saved(), &[]),
+            Ok(json!({"service": ["own"], "url": ["u"], "fast": true}))
+        );
+        assert_eq!(
+            applied(saved(), &["service", "tarball"]),
+            Ok(json!({"service": ["given"], "tarball": ["given"], "fast": true}))
+        );
+    }
+
+    #[test]
+    fn rejects_arguments_that_do_not_fit() {
+        for (saved, why) in [
+            (json!({"ulr": "u"}), "has no flag --ulr"),
+            (json!({"token": "t"}), "secrets cannot be saved"),
+            (json!({"fast": "yes"}), "true or false"),
+            (json!({"tarball": "a.tgz"}), "absolute path"),
+        ] {
+            assert!(applied(json!({"up": saved}), &[]).unwrap_err().contains(why), "{why}");
+        }
+    }
+}

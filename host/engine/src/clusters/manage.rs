@@ -1,0 +1,245 @@
+//! Adds, changes, lists and removes named clusters.
+use super::named_cluster::{
+    NamedCluster, check_has_one_name, checked_settings, read_file, ring_of, unknown_cluster_error,
+};
+use crate::{Caller, ClusterSurvey, EngineError, access::nodetool_jmx_options};
+use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore, KnownRing};
+use quorate_contract::Manifest;
+use quorate_spec::{ClusterSpec, SettingValue, Spec, Targets, check_cluster_name, find_setting};
+use quorate_store::Home;
+use std::{collections::BTreeSet, path::PathBuf};
+
+/// The named clusters of one user.
+#[derive(Clone, Debug)]
+pub struct ClusterManager {
+    store: ClusterStore,
+}
+
+/// The contents of a cluster's files.
+#[derive(Clone, Debug)]
+pub struct SavedCluster {
+    /// Its name.
+    pub name: String,
+    /// Its file.
+    pub path: PathBuf,
+    /// The text of that file.
+    pub text: String,
+    /// Its settings.
+    pub spec: ClusterSpec,
+    /// Its nodes as they were last seen; `None` if it was never reached.
+    pub ring: Option<KnownRing>,
+}
+
+/// Changes to a cluster, and how they are checked.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterChange {
+    /// The values to save.
+    pub values: ClusterSpec,
+    /// The keys to remove: `KEY`, `labels.KEY` or `arguments.COMMAND.NAME`.
+    pub unset: Vec<String>,
+    /// Save without connecting to the cluster.
+    pub skip_check: bool,
+    /// Accept a ring that shares no host id with the remembered one.
+    pub accept_new_ring: bool,
+    /// The available commands, against which saved arguments are checked.
+    pub commands: Vec<Manifest>,
+}
+
+impl ClusterManager {
+    /// Opens the clusters of this home directory and of the team.
+    pub fn new(home: &Home) -> Self {
+        Self { store: ClusterStore::new(home.root()) }
+    }
+
+    /// Returns the names of all clusters.
+    ///
+    /// # Errors
+    /// A directory cannot be listed.
+    pub fn names(&self) -> Result<BTreeSet<String>, EngineError> {
+        Ok(self.store.names()?)
+    }
+
+    /// Reads a cluster.
+    ///
+    /// # Errors
+    /// It does not exist, or its file is invalid.
+    pub fn get(&self, name: &str) -> Result<SavedCluster, EngineError> {
+        let file = read_file(&self.store, name)?;
+        let (spec, ring) = (checked_settings(&file)?, self.store.known_ring(name)?);
+        Ok(SavedCluster {
+            name: name.into(),
+            path: file.path().into(),
+            text: file.text(),
+            spec,
+            ring,
+        })
+    }
+
+    /// Checks and saves a new cluster. With `replace`, it takes the place of one with that name.
+    ///
+    /// # Errors
+    /// The name is taken, a setting is invalid, or the cluster cannot be read. Nothing is saved.
+    pub async fn add(
+        &self,
+        caller: &Caller,
+        name: &str,
+        scope: ClusterScope,
+        replace: bool,
+        change: ClusterChange,
+    ) -> Result<SavedCluster, EngineError> {
+        check_cluster_name(name)
+            .map_err(|why| EngineError::usage(format!("invalid cluster name: {why}")))?;
+        let existing = self.store.scope_of(name)?;
+        if let Some(found) = existing.filter(|_| !replace) {
+            return Err(EngineError::usage(format!("a cluster named {name} already exists"))
+                .at(self.store.path(name, found).display())
+                .hint(format!("change it with `quorate cluster set {name}`, or add --replace")));
+        }
+        if existing == Some(ClusterScope::User) && scope == ClusterScope::Team {
+            return Err(EngineError::usage(format!(
+                "your own cluster {name} would hide the team's"
+            ))
+            .hint(format!("first run: quorate cluster remove {name}")));
+        }
+        let file = ClusterFile::empty(self.store.path(name, scope));
+        self.save(caller, name, file, ClusterChange { accept_new_ring: true, ..change }).await
+    }
+
+    /// Checks and saves changes to a cluster.
+    ///
+    /// # Errors
+    /// As [`add`](Self::add).
+    pub async fn set(
+        &self,
+        caller: &Caller,
+        name: &str,
+        change: ClusterChange,
+    ) -> Result<SavedCluster, EngineError> {
+        self.save(caller, name, read_file(&self.store, name)?, change).await
+    }
+
+    /// Removes a cluster's files from this machine. Returns the path of its settings.
+    ///
+    /// # Errors
+    /// It does not exist in this scope, or cannot be removed.
+    pub fn remove(&self, name: &str, scope: ClusterScope) -> Result<PathBuf, EngineError> {
+        let found = self.store.scope_of(name)?;
+        let found = found.ok_or_else(|| unknown_cluster_error(&self.store, name))?;
+        let path = self.store.path(name, scope);
+        if (found, scope) == (ClusterScope::Team, ClusterScope::User) {
+            return Err(EngineError::usage(format!("{name} is a team cluster"))
+                .at(self.store.path(name, found).display())
+                .hint("add --team to remove it for all users of this machine"));
+        }
+        self.store.remove(&self.store.lock()?, name, scope)?;
+        Ok(path)
+    }
+
+    async fn save(
+        &self,
+        caller: &Caller,
+        name: &str,
+        mut file: ClusterFile,
+        change: ClusterChange,
+    ) -> Result<SavedCluster, EngineError> {
+        let on_disk = || std::fs::read(file_path(&self.store, name)?).ok();
+        let (before, old_text) = (on_disk(), file.text());
+        edit(&mut file, &change)?;
+        // The line numbers are those of a text that was never saved.
+        let saved = checked_settings(&file).map_err(|error| match file.text() == old_text {
+            true => error,
+            false => EngineError::usage(error.message).hints(error.hints),
+        })?;
+        let ring = if change.accept_new_ring { None } else { self.store.known_ring(name)? };
+        let path = file.path().to_owned();
+        let cluster = NamedCluster { name: name.into(), path, saved, ring, store: None };
+        let spec = check_offline(&cluster, &change)?;
+        let ring = match change.skip_check {
+            true => None,
+            false => Some(read_ring(caller, cluster, spec).await?),
+        };
+        let lock = self.store.lock()?;
+        if on_disk() != before {
+            let what = format!("cluster {name} was changed meanwhile; nothing was saved");
+            return Err(EngineError::not_started(what).hint("run the command again"));
+        }
+        ring.iter().try_for_each(|ring| check_has_one_name(&self.store, name, ring))?;
+        if file.text() != old_text {
+            self.store.save(&lock, &file)?;
+        }
+        match ring {
+            Some(ring) => self.store.save_ring(&lock, name, &ring)?,
+            None if change.accept_new_ring => self.store.forget_ring(&lock, name)?,
+            None => {}
+        }
+        self.get(name)
+    }
+}
+
+fn file_path(store: &ClusterStore, name: &str) -> Option<PathBuf> {
+    Some(store.path(name, store.scope_of(name).ok()??))
+}
+
+fn edit(file: &mut ClusterFile, change: &ClusterChange) -> Result<(), EngineError> {
+    for key in &change.unset {
+        let parts = if key.starts_with("labels.") { 2 } else { 3 };
+        if !file.unset(&key.splitn(parts, '.').collect::<Vec<_>>()) {
+            return Err(EngineError::usage(format!("--unset: the cluster has no key '{key}'"))
+                .hint("write KEY, labels.KEY or arguments.COMMAND.NAME"));
+        }
+    }
+    let ClusterSpec { settings, arguments, labels } = &change.values;
+    for setting in quorate_spec::SETTINGS {
+        let Some(value) = settings.get(setting.key) else { continue };
+        // A new source of a password takes the place of the old one.
+        for other in setting.alternatives.iter().filter(|it| !settings.contains_key(**it)) {
+            file.unset(&[other]);
+        }
+        file.set(&[setting.key], value);
+    }
+    if let Some(key) = settings.keys().find(|key| find_setting(key).is_none()) {
+        return Err(EngineError::usage(format!("unknown setting '{key}'")));
+    }
+    for (command, values) in arguments {
+        values.iter().for_each(|(name, value)| file.set(&["arguments", command, name], value));
+    }
+    for (key, text) in labels {
+        file.set(&["labels", key], &SettingValue::Text(text.clone()));
+    }
+    Ok(())
+}
+
+/// Makes the checks that need no connection. Returns the spec for reading the cluster.
+fn check_offline(cluster: &NamedCluster, change: &ClusterChange) -> Result<Spec, EngineError> {
+    let empty = || Spec::new("", Targets::default());
+    for command in change.values.arguments.keys() {
+        let manifest = change.commands.iter().find(|it| it.name == *command);
+        let unknown = || EngineError::usage(format!("--arg: there is no command '{command}'"));
+        cluster.apply_to_job(&mut empty(), manifest.ok_or_else(unknown)?)?;
+    }
+    let mut spec = empty();
+    cluster.apply_to_survey(&mut spec)?;
+    nodetool_jmx_options::check_arguments(&spec.nodetool)?;
+    cluster.service(&spec).as_deref().map_or(Ok(()), ClusterSurvey::check_service)?;
+    Ok(spec)
+}
+
+/// Connects to the cluster with its settings, and returns its nodes.
+async fn read_ring(
+    caller: &Caller,
+    cluster: NamedCluster,
+    mut spec: Spec,
+) -> Result<KnownRing, EngineError> {
+    // A saved CQL login must work; a job would only warn, and use nodetool instead.
+    if spec.cql.user.is_some() || spec.cql.cqlshrc.is_some() {
+        spec.cql.via.get_or_insert(quorate_spec::QueryVia::CqlOnly);
+    }
+    let survey = ClusterSurvey::connect(caller, &spec, Some(&cluster)).await;
+    let survey =
+        survey.map_err(|it| it.hint("nothing was saved; --no-check saves without connecting"))?;
+    let found = survey.clusters().next();
+    let found = found.ok_or_else(|| EngineError::not_started("no seed host answered"))?;
+    found.skipped_seeds.iter().for_each(|why| caller.report(&format!("warning: {why}")));
+    survey.policy(&found.topology)?;
+    Ok(ring_of(&found.topology))
+}

@@ -1,0 +1,198 @@
+//! A named cluster in a request: its saved settings, and the check that a ring is this cluster's.
+use super::command_defaults::apply_arguments;
+use crate::{Caller, EngineError};
+use quorate_catalog::clusters::{ClusterFile, ClusterStore, KnownNode, KnownRing};
+use quorate_contract::Manifest;
+use quorate_ring::Topology;
+use quorate_schedule::pick_observers;
+use quorate_spec::{ClusterSpec, Setting, Spec, WINDOW_SETTINGS, find_setting};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+/// The number of remembered nodes that are tried if no seed answers.
+const MAX_FALLBACK_NODES: usize = 6;
+
+/// A named cluster whose file has been read and checked.
+#[derive(Clone, Debug)]
+pub(crate) struct NamedCluster {
+    pub(super) name: String,
+    pub(super) path: PathBuf,
+    pub(super) saved: ClusterSpec,
+    /// The ring as it was last seen.
+    pub(super) ring: Option<KnownRing>,
+    /// The store in which a changed ring is saved. `None` while the cluster is not saved itself.
+    pub(super) store: Option<ClusterStore>,
+}
+
+/// Reads the file of the cluster with this name, without checking its settings.
+pub(super) fn read_file(store: &ClusterStore, name: &str) -> Result<ClusterFile, EngineError> {
+    match store.scope_of(name)? {
+        Some(scope) => Ok(ClusterFile::read(store.path(name, scope))?),
+        None => Err(unknown_cluster_error(store, name)),
+    }
+}
+
+pub(super) fn unknown_cluster_error(store: &ClusterStore, name: &str) -> EngineError {
+    let names = Vec::from_iter(store.names().unwrap_or_default());
+    let saved = (!names.is_empty()).then(|| format!("saved clusters: {}", names.join(", ")));
+    EngineError::usage(format!("there is no cluster named '{}'", name.escape_debug()))
+        .hints(saved)
+        .hint("to save a cluster: quorate cluster add NAME --seed-host HOST")
+}
+
+/// Checks a file's settings.
+pub(super) fn checked_settings(file: &ClusterFile) -> Result<ClusterSpec, EngineError> {
+    Ok(file.to_spec(std::env::home_dir().as_deref())?)
+}
+
+/// Returns the nodes of `topology`, with some of those that are up, from different racks, first.
+pub(super) fn ring_of(topology: &Topology) -> KnownRing {
+    let is_down = |id: &_| !topology.node(*id).status.is_up_normal();
+    let down: BTreeSet<_> = topology.ids().filter(is_down).collect();
+    let first = pick_observers(topology, &down, 0, MAX_FALLBACK_NODES);
+    let rest = topology.ids().filter(|id| !first.contains(id));
+    let known = first.iter().copied().chain(rest).filter_map(|id| {
+        let node = topology.node(id);
+        let host_id = node.host_id.as_ref()?.to_string();
+        Some(KnownNode { host_id, address: node.address.to_string() })
+    });
+    KnownRing::new(topology.cluster.to_string(), known.collect())
+}
+
+/// Refuses a ring that is already saved under another name than `name`.
+pub(super) fn check_has_one_name(
+    store: &ClusterStore,
+    name: &str,
+    ring: &KnownRing,
+) -> Result<(), EngineError> {
+    for other in store.names()?.iter().filter(|other| *other != name) {
+        // A damaged file is reported when its own cluster is used.
+        let Ok(Some(known)) = store.known_ring(other) else { continue };
+        if let Some(node) = ring.shared_node(&known) {
+            let what = format!(
+                "the seeds of cluster {name} lead to the cluster that is saved as {other}: \
+                 both have the node {}",
+                node.address
+            );
+            return Err(EngineError::not_started(what)
+                .hint(format!("check --seed-host, or use -c {other}"))
+                .hint(format!(
+                    "to give it another name, first run: quorate cluster remove {other}"
+                )));
+        }
+    }
+    Ok(())
+}
+
+impl NamedCluster {
+    /// Loads the cluster that `spec` selects; `None` if it selects none. `home` is quorate's.
+    ///
+    /// # Errors
+    /// The cluster does not exist, or its file is invalid.
+    pub(crate) fn selected_by(home: &Path, spec: &Spec) -> Result<Option<Self>, EngineError> {
+        let Some(selection) = &spec.cluster else { return Ok(None) };
+        if let Some(key) = selection.without.iter().find(|key| find_setting(key).is_none()) {
+            return Err(EngineError::usage(format!("--without: unknown setting '{key}'"))
+                .hint(format!("`quorate cluster show {}` lists the settings", selection.name)));
+        }
+        let (store, name) = (ClusterStore::new(home), selection.name.clone());
+        let file = read_file(&store, &name)?;
+        let (saved, ring) = (checked_settings(&file)?, store.known_ring(&name)?);
+        Ok(Some(Self { name, path: file.path().to_owned(), saved, ring, store: Some(store) }))
+    }
+
+    fn apply(&self, spec: &mut Spec, is_wanted: fn(&Setting) -> bool) -> Result<(), EngineError> {
+        self.saved.apply(spec, is_wanted).map_err(|why| self.error(why))
+    }
+
+    fn error(&self, why: String) -> EngineError {
+        EngineError::usage(why).at(self.path.display())
+    }
+
+    /// Fills in the settings of a job of this command, except for its windows.
+    pub(crate) fn apply_to_job(
+        &self,
+        spec: &mut Spec,
+        manifest: &Manifest,
+    ) -> Result<(), EngineError> {
+        self.apply(spec, |setting| !WINDOW_SETTINGS.contains(&setting.key))?;
+        apply_arguments(&self.saved, spec, manifest).map_err(|why| self.error(why))
+    }
+
+    /// Fills in the saved windows.
+    pub(crate) fn apply_windows(&self, spec: &mut Spec) -> Result<(), EngineError> {
+        self.apply(spec, |setting| WINDOW_SETTINGS.contains(&setting.key))
+    }
+
+    /// Fills in the settings of a request that only inspects the cluster.
+    pub(crate) fn apply_to_survey(&self, spec: &mut Spec) -> Result<(), EngineError> {
+        self.apply(spec, |setting| setting.key != "resolve-hostnames")
+    }
+
+    /// Replaces the credentials that a job took from this cluster with those saved now.
+    pub(crate) fn refresh_credentials(&self, spec: &mut Spec) -> Result<(), EngineError> {
+        self.saved.refresh_credentials(spec).map_err(|why| self.error(why))
+    }
+
+    /// Returns the saved `--service`, unless `spec` ignores it.
+    pub(crate) fn service(&self, spec: &Spec) -> Option<String> {
+        let is_ignored = spec.cluster.as_ref().is_some_and(|it| it.without.contains("service"));
+        self.saved.settings.get("service").filter(|_| !is_ignored)?.texts().pop()
+    }
+
+    /// Returns `true` if nodes are reached by their DNS names.
+    pub(crate) fn resolves_hostnames(&self) -> bool {
+        let saved = self.saved.settings.get("resolve-hostnames");
+        saved == Some(&quorate_spec::SettingValue::Switch(true))
+    }
+
+    /// Returns the remembered nodes to try if no seed answers.
+    pub(crate) fn fallback_nodes(&self) -> impl Iterator<Item = &KnownNode> {
+        self.ring.iter().flat_map(|ring| &ring.nodes).take(MAX_FALLBACK_NODES)
+    }
+
+    /// Returns `true` if `topology` shares a host id with the remembered ring, or none is
+    /// remembered.
+    pub(crate) fn recognises(&self, topology: &Topology) -> bool {
+        self.ring.as_ref().is_none_or(|known| known.shared_node(&ring_of(topology)).is_some())
+    }
+
+    /// Checks that `topology`, which `seed` showed, is this cluster, and remembers its nodes.
+    ///
+    /// # Errors
+    /// It is another cluster.
+    pub(crate) fn verify_ring(
+        &self,
+        caller: &Caller,
+        seed: &str,
+        topology: &Topology,
+    ) -> Result<(), EngineError> {
+        let name = &self.name;
+        if !self.recognises(topology) {
+            let what = format!(
+                "{seed} is not in cluster {name}: its ring (\"{}\") has none of the saved host ids",
+                topology.cluster
+            );
+            return Err(EngineError::not_started(what)
+                .hint("check --seed-host, -c and the variable QUORATE_CLUSTER")
+                .hint(format!(
+                    "if {name} was rebuilt: quorate cluster set {name} --accept-new-ring"
+                )));
+        }
+        let (Some(store), ring) = (&self.store, ring_of(topology)) else { return Ok(()) };
+        if self.ring.is_none() {
+            check_has_one_name(store, name, &ring)?;
+        }
+        if self.ring.as_ref() != Some(&ring)
+            && let Err(error) = store.lock().and_then(|lock| store.save_ring(&lock, name, &ring))
+        {
+            caller.report(&format!(
+                "warning: cannot save the nodes of {name}: {}: {error}",
+                error.at
+            ));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,67 @@
+//! Help pages, hints for mistyped flags, `--dry-run` and `--canary`.
+use crate::test_env::TestEnv;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn help_is_short_and_names_the_rest() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let page = env.run_cli(&["restart", "--help"]).await.code(0).assert_stdout("--no-drain").out;
+    assert!(page.contains("quorate help options") && !page.contains("--jmx-port"), "{page}");
+    for words in [&["help", "restart"][..], &["restart", "-h"], &["restart", "-c", "x", "--help"]] {
+        assert_eq!(env.run_cli(words).await.code(0).out, page);
+    }
+    env.run_cli(&["help", "options"]).await.code(0).assert_stdout("--jmx-port");
+    env.run_cli(&["cluster", "add", "-h"]).await.code(0).assert_stdout("--jmx-password-from");
+    env.run_cli(&[]).await.code(2).assert_stderr("Follow and control jobs:");
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn usage_errors_say_what_to_type() {
+    let env = TestEnv::new(1, 1, 1).await;
+    for (line, text) in [
+        ("restart --dc dc1", "did you mean --dc-filter?"),
+        ("doctor --user ann", "did you mean --ssh-username?"),
+        ("set last --intensity 0.5", "quorate set JOB intensity=VALUE"),
+        ("continue last -c prod", "a job remembers its cluster"),
+        ("configure --jvm --add-opens", "write --jvm=VALUE"),
+        ("configure --stop-after 0", "expected 1 or more"),
+        ("restart -j many", "expected a whole number"),
+        ("health --jmx-port 0", "expected a number from 1 to 65535"),
+        ("snapshot --seed-host a --canary", "has no --canary"),
+        ("restart", "pass -c NAME, --seed-host"),
+    ] {
+        let words: Vec<&str> = line.split(' ').collect();
+        env.run_cli(&words).await.code(2).assert_stderr(text);
+    }
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dry_run_prints_the_plan_and_canary_does_one_node() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let mut words = vec!["plan".to_owned()];
+    words.extend(env.job_args("restart", &[]));
+    let plan = env.run_cli(&words.iter().map(String::as_str).collect::<Vec<_>>()).await.code(0);
+    assert_eq!(env.run_job("restart", &["--dry-run"]).await.code(0).out, plan.out);
+    env.run_cli(&["show", "last"]).await.code(3);
+
+    let count = || (0..3).filter(|node| env.sim.home(*node).join("ran").exists()).count();
+    let words = ["--canary", "--impact", "none", "--strategy", "all", "--", "touch", "ran"];
+    env.run_job("run", &words).await.code(4);
+    assert_eq!(count(), 1);
+    env.run_cli(&["continue", "last"]).await.code(0);
+    assert_eq!(count(), 3);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn switches_and_jvm_options_need_no_equals_sign() {
+    let env = TestEnv::installed(quorate_sim::SimSpec::default().version).await;
+    env.run_job("clear-snapshots", &["--days", "1", "--dry-run"]).await.code(0);
+    env.run_cli(&["show", "last"]).await.code(0).assert_stdout("--dry-run yes");
+    env.run_job("configure", &["--jvm", "-Dcassandra.x=1", "--dry-run"])
+        .await
+        .code(0)
+        .assert_stdout("+-Dcassandra.x=1");
+    env.shutdown().await;
+}
