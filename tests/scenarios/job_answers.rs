@@ -1,5 +1,6 @@
 //! A job that only reads prints what its nodes printed; other jobs name `logs`.
 use crate::test_env::{TestEnv, wait_for_exit};
+use quorate_sim::SimRelease;
 use std::{fs, os::unix::fs::symlink};
 
 /// A command whose output doesn't occur in its own text, which the job's first line repeats.
@@ -58,5 +59,14 @@ async fn job_with_impact_only_names_logs() {
     output.assert_stdout(&hint);
     let silent = env.run_job("run", &["--command", "true"]).await.code(0);
     assert!(!silent.out.contains("quorate logs"), "{}", silent.out);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn configure_dry_run_prints_one_diff() {
+    let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    let output = env.run_job("configure", &["--set", "concurrent_reads=64", "--dry-run"]).await;
+    let output = output.code(0).assert_stdout("==> all 3 nodes <==\n");
+    assert_eq!(output.out.matches("\n+concurrent_reads: 64").count(), 1, "{}", output.out);
     env.shutdown().await;
 }
