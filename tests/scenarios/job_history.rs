@@ -107,3 +107,16 @@ async fn repair_shows_percentage_and_no_output() {
     assert!(!output.out.contains("==>"), "{}", output.out);
     env.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn full_timeline_has_user_and_remote_commands() {
+    let env = TestEnv::new(1, 3, 1).await;
+    env.run_job("run", &["--impact", "none", "--", "echo", "hello"]).await.code(0);
+    let user = json_of(&env, "show last").await["user"].as_str().unwrap().to_owned();
+    assert!(user.contains('@'), "{user}");
+    let full = env.run_cli(&["show", "last", "--timeline"]).await.code(0);
+    assert_eq!(full.out.matches(" running `echo hello`\n").count(), 3, "{}", full.out);
+    full.assert_stdout(&format!("\nuser     {user}\n"))
+        .assert_stdout(" ended with exit status 0\n");
+    env.shutdown().await;
+}
