@@ -239,7 +239,10 @@ mod tests {
         }
         for text in ["", "\n", "monitor s3cr#t\n", "ops s3 cr#t\n", "s3cr#t\nother\n"] {
             let error = call_with_password_file(text, 0o600).unwrap_err().to_string();
-            assert!(error.contains("neither one password") && !error.contains("cr#t"), "{error}");
+            assert!(
+                error.contains("expected only a password") && !error.contains("cr#t"),
+                "{error}"
+            );
         }
     }
 
@@ -263,18 +266,18 @@ mod tests {
                 "--jmx-passwordfile needs",
             ),
             (with(|a| a.user = Some("a b".into())), "\"a b\""),
-            (with(|a| a.args = Some("-u x -pw s3cret".into())), "--jmx-args: a password"),
-            (with(|a| a.args = Some("--password=s3cret".into())), "--jmx-args: a password"),
-            (with(|a| a.args = Some("'x".into())), "a quote"),
-            (with(|a| a.command = Some("~/nodetool".into())), "whole path"),
-            (with(|a| a.command = Some("-x nodetool".into())), "whole path"),
-            (with(|a| a.command = Some(" ".into())), "whole path"),
-            (with(|a| a.command = Some("docker exec 'cassandra nodetool".into())), "a quote"),
+            (with(|a| a.args = Some("-u x -pw s3cret".into())), "--jmx-args contains a password"),
+            (with(|a| a.args = Some("--password=s3cret".into())), "--jmx-args contains a password"),
+            (with(|a| a.args = Some("'x".into())), "closing quote"),
+            (with(|a| a.command = Some("~/nodetool".into())), "absolute path"),
+            (with(|a| a.command = Some("-x nodetool".into())), "absolute path"),
+            (with(|a| a.command = Some(" ".into())), "absolute path"),
+            (with(|a| a.command = Some("docker exec 'cassandra nodetool".into())), "closing quote"),
             (
                 with(|a| a.command = Some("docker exec c nodetool -u x -pw s3cret".into())),
-                "--nodetool: a password",
+                "--nodetool contains a password",
             ),
-            (with(|a| a.user = Some("ops".into())), "holds white space"),
+            (with(|a| a.user = Some("ops".into())), "contains white space"),
         ] {
             assert!(error.contains(text) && !error.contains("s3cret"), "{error}");
         }
