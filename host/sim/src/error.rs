@@ -4,11 +4,11 @@
 #[derive(Debug, thiserror::Error)]
 pub enum SimError {
     /// The spec contradicts itself.
-    #[error("the simulated cluster can't be built: {0}")]
+    #[error("cannot build the simulated cluster: {0}")]
     Spec(String),
     /// No addresses for all nodes could be had.
     #[error(
-        "no free loopback addresses for {nodes} nodes after {attempts} attempts; the last one failed with: {last}"
+        "no free loopback addresses for {nodes} nodes after {attempts} attempts; last error: {last}"
     )]
     Addresses {
         /// How many were needed.
@@ -27,10 +27,10 @@ pub enum SimError {
         source: std::io::Error,
     },
     /// A key could not be made or written.
-    #[error("the simulation can't make an SSH key: {0}")]
+    #[error("the simulation cannot create an SSH key: {0}")]
     Key(String),
     /// What was waited for did not come.
-    #[error("waited {waited_ms} ms in vain; the last happenings: {last}")]
+    #[error("timed out after {waited_ms} ms; last events: {last}")]
     Timeout {
         /// How long.
         waited_ms: u128,
@@ -38,7 +38,7 @@ pub enum SimError {
         last: String,
     },
     /// Processes that could not be ended.
-    #[error("these processes of the simulation could not be ended: {0:?}")]
+    #[error("cannot stop these processes of the simulation: {0:?}")]
     Processes(Vec<u32>),
 }
 

@@ -1,11 +1,35 @@
 //! Controls for tests of procedures: files, releases, repairs and held calls.
+use std::{fs, path::PathBuf};
+
 use crate::disk::NodeDisk;
+use crate::error::SimError;
 use crate::held_calls::HeldCalls;
 use crate::repair_history::{self, RepairRecord};
 use crate::sim::Sim;
 use crate::sim_spec::SimRelease;
 
+/// Installs a release on a node: the name of the one jar says which release starts.
+const INSTALL_SCRIPT: &str = r#"#!/bin/sh
+# Installs Cassandra $VERSION on a simulated node.
+set -eu
+cd "$CASSANDRA_HOME/lib"
+rm -f apache-cassandra-*.jar
+echo classes >"apache-cassandra-$VERSION.jar"
+"#;
+
 impl Sim {
+    /// Writes a script for `upgrade --install-script`, and returns its path. The file is removed
+    /// with the simulation.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn install_script(&self) -> Result<PathBuf, SimError> {
+        let path = self.world.root.join("install-cassandra.sh");
+        fs::write(&path, INSTALL_SCRIPT)
+            .map_err(SimError::io("cannot write the install script"))?;
+        Ok(path)
+    }
+
     /// A node's installation.
     ///
     /// # Panics

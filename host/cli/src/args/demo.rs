@@ -1,32 +1,59 @@
 //! Arguments of `demo`.
 use super::DisplayArgs;
-use clap::Args;
+use clap::{Args, ValueEnum};
+use quorate_sim::SimRelease;
 
 /// The demo cluster.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DemoArgs {
-    /// The cluster's name; clusters of different names have different nodes, so that one run can
-    /// take several
+    /// Name of the simulated cluster; each name gives different nodes
     #[arg(long, default_value = "demo")]
     pub(crate) name: String,
-    /// Data centers
+    /// Number of data centers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=8))]
     pub(crate) dcs: u16,
-    /// Racks of each data center
+    /// Racks per data center
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=20))]
     pub(crate) racks: u16,
-    /// Nodes of each rack
+    /// Nodes per rack
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) nodes: u16,
-    /// Replicas in each data center
+    /// Replication factor in each data center
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=7))]
     pub(crate) rf: u16,
-    /// Tokens of each node
+    /// Tokens per node
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) vnodes: u16,
-    /// Leave the cluster up and say what to type next
+    /// Cassandra version to simulate
+    #[arg(long, value_enum, value_name = "VERSION", default_value_t = DemoVersion::V4_1)]
+    pub(crate) cassandra_version: DemoVersion,
+    /// Keep the cluster running, and print commands to try on it
     #[arg(long)]
     pub(crate) keep_running: bool,
     #[command(flatten)]
     pub(crate) show: DisplayArgs,
+}
+
+/// The Cassandra versions that the simulator imitates.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum DemoVersion {
+    #[value(name = "3.11.17", alias = "3.11")]
+    V3_11,
+    #[value(name = "4.0.17", alias = "4.0")]
+    V4_0,
+    #[value(name = "4.1.9", alias = "4.1")]
+    V4_1,
+    #[value(name = "5.0.4", alias = "5.0")]
+    V5_0,
+}
+
+impl From<DemoVersion> for SimRelease {
+    fn from(version: DemoVersion) -> Self {
+        match version {
+            DemoVersion::V3_11 => Self::V3_11_17,
+            DemoVersion::V4_0 => Self::V4_0_17,
+            DemoVersion::V4_1 => Self::V4_1_9,
+            DemoVersion::V5_0 => Self::V5_0_4,
+        }
+    }
 }

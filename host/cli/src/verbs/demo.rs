@@ -10,7 +10,7 @@ use crate::{
 };
 use clap::ValueEnum;
 use quorate_engine::EngineError;
-use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimSpec};
+use quorate_sim::{CqlSpec, KeyspaceSpec, Sim, SimRelease, SimSpec};
 use quorate_views::counted;
 use std::ffi::OsString;
 
@@ -18,7 +18,7 @@ use std::ffi::OsString;
 pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     if args.rf > args.racks * args.nodes {
         return Err(EngineError::usage(format!(
-            "--rf {} needs as many nodes in a data center; each has {}",
+            "--rf {} is too high: each data center has only {}",
             args.rf,
             counted((args.racks * args.nodes).into(), "node")
         )));
@@ -29,6 +29,7 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
         .name
         .bytes()
         .fold(0, |seed: u64, byte| seed.wrapping_mul(31).wrapping_add(byte.into()));
+    spec.version = args.cassandra_version.into();
     spec.cql = Some(CqlSpec::default());
     // Without files of their own, the nodes' shells would find a real Cassandra of this machine.
     spec.data_directories = if args.keep_running { 2 } else { 0 };
@@ -46,7 +47,8 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     // With JSON output, standard output belongs to the job.
     let say = if args.show.output == OutputFormat::Json { eprint_line } else { print_line };
     say(&format!(
-        "A simulated cluster: {} x {} x {}, an SSH server each, in this process.",
+        "Simulating Cassandra {} in this process: {} x {} x {}, each with an SSH server.",
+        sim.spec().version,
         counted(args.dcs.into(), "data center"),
         counted(args.racks.into(), "rack"),
         counted(args.nodes.into(), "node")
@@ -71,11 +73,15 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     };
     let losses = sim.quorum_losses();
     say(&verdict(&losses));
+    let mut kept = Ok(());
     if args.keep_running && !stop_requested() {
-        print_suggestions(&sim, say);
-        signals.next().await;
+        kept = print_suggestions(&sim, say);
+        if kept.is_ok() {
+            signals.next().await;
+        }
     }
     sim.stop().await.map_err(EngineError::lost)?;
+    kept?;
     match (code, losses.is_empty()) {
         (0, false) => Ok(ExitStatus::NodeFailed as u8),
         _ => Ok(code),
@@ -98,11 +104,13 @@ fn display_flags(show: &DisplayArgs) -> Vec<String> {
 /// Describes the quorum losses that the simulator found with its own placement oracle.
 fn verdict(losses: &[String]) -> String {
     match losses.first() {
-        None => "The simulator watched every token range: none ever lost its LOCAL_QUORUM.".into(),
+        None => "The simulator checked every token range: LOCAL_QUORUM was never lost.".into(),
         Some(first) if losses.len() == 1 => {
-            format!("The simulator saw a loss of a quorum: {first}")
+            format!("The simulator saw a quorum loss: {first}")
         }
-        Some(first) => format!("The simulator saw {} losses of a quorum: {first}", losses.len()),
+        Some(first) => {
+            format!("The simulator saw {} quorum losses; the first: {first}", losses.len())
+        }
     }
 }
 
@@ -111,21 +119,57 @@ fn invoked_path() -> String {
     std::env::args().next().unwrap_or_else(|| "quorate".into())
 }
 
-/// Prints example commands for a cluster that stays up.
-fn print_suggestions(sim: &Sim, say: fn(&str)) {
-    let (seed, config) = (sim.seed(), sim.ssh_config().display().to_string());
-    let program = invoked_path();
-    say("");
-    say("The cluster stays up until Ctrl-C or SIGTERM. In another terminal, type for example:");
-    for words in [
-        "run HOSTS -v --impact none --command 'nodetool version'",
-        "restart HOSTS --strategy one --stop-after 2",
-        "configure HOSTS --set concurrent_reads=64 --canary",
-        "repair HOSTS --keyspace-name shop --segments 1",
-        "jobs",
-    ] {
-        let hosts = format!("--seed-host {seed} -F {config}");
-        say(&format!("  {program} {}", words.replace("HOSTS", &hosts)));
+/// Returns the name under which the cluster is saved. It always begins with `demo`, so that
+/// `--replace` cannot overwrite a real cluster that has the simulated one's name.
+fn saved_name(cluster: &str) -> String {
+    match cluster {
+        "demo" => cluster.into(),
+        _ => format!("demo-{}", cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "-")),
     }
+}
+
+/// Returns the version that an upgrade leads to, or `None` for the newest.
+fn next_version(version: SimRelease) -> Option<SimRelease> {
+    match version {
+        SimRelease::V3_11_17 => Some(SimRelease::V4_0_17),
+        SimRelease::V4_0_17 => Some(SimRelease::V4_1_9),
+        SimRelease::V4_1_9 => Some(SimRelease::V5_0_4),
+        SimRelease::V5_0_4 => None,
+    }
+}
+
+/// Quotes a word for the operator's shell. Paths contain no NUL, the only unquotable character.
+fn quoted(word: &str) -> String {
+    shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
+}
+
+/// Prints example commands for a cluster that stays up. They work when pasted in this order.
+fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
+    let script = sim.install_script().map_err(EngineError::lost)?;
+    let (seed, config) = (sim.seed(), quoted(&sim.ssh_config().to_string_lossy()));
+    let (program, name) = (quoted(&invoked_path()), saved_name(&sim.spec().cluster_name));
+    let suggest = |words: &str| say(&format!("  {program} {words}"));
+    say("");
+    say("The cluster stays up until you press Ctrl-C. In another terminal, save it under a name:");
+    suggest(&format!("cluster add {name} --replace --seed-host {seed} -F {config}"));
+    say("Then try:");
+    suggest(&format!("status -c {name}"));
+    suggest(&format!("restart -c {name} --strategy one --stop-after 2"));
+    suggest(&format!("configure -c {name} --set concurrent_reads=64 --dry-run"));
+    suggest(&format!("configure -c {name} --set concurrent_reads=64 --canary"));
+    suggest(&format!("repair -c {name} --keyspace-name shop --segments 1"));
+    suggest("jobs");
     say(&format!("  ssh -F {config} {seed} nodetool status"));
+    match next_version(sim.spec().version) {
+        Some(to) => {
+            let script = quoted(&script.to_string_lossy());
+            say("Rehearse an upgrade. It stops after the first node, until you continue it:");
+            suggest(&format!("upgrade -c {name} --to {to} --any-java --install-script {script}"));
+            suggest("continue last");
+        }
+        None => say("To rehearse an upgrade, start the demo with an older --cassandra-version."),
+    }
+    say("When you have finished, remove the saved name:");
+    suggest(&format!("cluster remove {name}"));
+    Ok(())
 }
