@@ -3,13 +3,16 @@
 
 mod addressing;
 mod backup;
+mod backup_listing;
 mod bundled_scripts;
 mod clusters;
 mod completions_and_man;
 mod configure;
+mod configure_dry_run;
 mod cql;
 mod cql_logins;
 mod cstar;
+mod demo_upgrade;
 mod doctor;
 mod errors;
 mod export_import;
