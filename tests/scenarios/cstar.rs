@@ -108,7 +108,7 @@ async fn accepts_every_cstar_flag() {
     for flag in &COMMAND {
         let output = call_as(&env, "cstarpar", &[*flag, &["--help"]].concat()).await;
         assert_eq!(output.code, 0, "{flag:?}: {}", output.err);
-        output.assert_stdout("Usage: cstarpar COMMAND");
+        output.assert_stdout("Usage: cstarpar [COMMAND]");
     }
     env.shutdown().await;
 }

@@ -117,7 +117,7 @@ async fn failed_preflight_refuses_job() {
     let output = output
         .assert_stderr("4 of 6 nodes failed the preflight checks")
         .assert_stderr(&format!("{}: nodetool isn't in the PATH of", address(&env, 1)))
-        .assert_stderr(&format!("{}: port ", address(&env, 4)))
+        .assert_stderr(&format!("{}: cannot connect to ", address(&env, 4)))
         .assert_stderr("nothing was touched")
         .assert_stderr("hint:")
         .assert_stderr("--remote-dir");

@@ -25,7 +25,7 @@ const KILL_POINTS: [(&str, &str); 18] = [
     ("upgrade --back", "check back:help settle"),
     ("repair", "check repair:repair repair:repair"),
     ("backup", "snapshot:snapshot upload:help upload:clearsnapshot"),
-    ("restore", "check download tables:snapshot load:import clear"),
+    ("restore", "check download tables:snapshot statements load:import clear"),
     ("scrub --mode online", "online:scrub"),
     ("scrub --mode offline", "check offline:sstablescrub"),
     ("scrub --mode delete", "check delete:stop delete:repair"),

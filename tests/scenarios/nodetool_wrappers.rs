@@ -69,7 +69,7 @@ async fn seed_with_banner_still_gives_reason_and_hint() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unqueryable_node_is_held_with_output_and_hint() {
     for (text, output, hint) in [
-        ("Picked up JAVA_TOOL_OPTIONS: x\nwho knows\n", "who knows", "read nodetool's full error"),
+        ("Picked up JAVA_TOOL_OPTIONS: x\nwho knows\n", "who knows", "to see the full error"),
         ("sudo: a password is required\n", "sudo: a password is required", "NOPASSWD"),
         ("Error: No such container: cassandra\n", "No such container", "docker ps"),
         // A wrapper that tries one port after the other: where the second answers, something runs

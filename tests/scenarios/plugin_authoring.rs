@@ -69,7 +69,10 @@ async fn new_script_is_tested_wrapped_installed_and_run() {
     let (script, wrapped) = (script.to_str().unwrap(), env.home.path().join("tidy.wasm"));
     let wrapped = wrapped.to_str().unwrap();
     plugin(&env, &["new", script, "--lang", "script"]).await.code(0);
-    plugin(&env, &["new", script, "--lang", "script"]).await.code(2).assert_stderr("there already");
+    plugin(&env, &["new", script, "--lang", "script"])
+        .await
+        .code(2)
+        .assert_stderr("it already exists");
     plugin(&env, &["test", script, "--", "--days", "3"])
         .await
         .code(0)
@@ -100,7 +103,7 @@ async fn new_creates_project_in_each_language() {
         assert!(text.contains(&format!("first-{language}")), "{text}");
     }
     let nowhere = env.home.path().to_str().unwrap();
-    plugin(&env, &["build", nowhere]).await.code(2).assert_stderr("no build.sh is there");
+    plugin(&env, &["build", nowhere]).await.code(2).assert_stderr("build.sh not found");
     plugin(&env, &["new", "My_Own!", "--lang", "rust"]).await.code(2);
 }
 

@@ -197,7 +197,7 @@ async fn two_jobs(seed: u64) {
         robbed.child.kill().await.unwrap();
     }
     let mut thief = RunningCli::new(anna(&["continue", &hers, "--steal-lease", &his]));
-    thief.wait_for_line_with_all(&["waiting: ", "repair"]).await;
+    thief.wait_for_line_with_all(&[" wait", "is taking part in a repair"]).await;
     advance(1 + draw("third") % 2).await;
     thief.child.kill().await.unwrap();
     let thief = RunningCli::new(anna(&["continue", &hers]));

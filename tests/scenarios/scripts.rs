@@ -70,14 +70,18 @@ async fn help_lists_scripts_and_their_arguments() {
         .assert_stdout("Run nodetool status")
         .assert_stdout("Upgrade Cassandra package to given");
     let help = env.run_cli(&["clear-snapshots", "--help"]).await.code(0);
-    help.assert_stdout("--days <TEXT>")
+    help.assert_stdout("--days N")
         .assert_stdout("Snapshots older than this many days")
-        .assert_stdout("[default: 7]")
-        // Its own order, where none is typed.
-        .assert_stdout("[default: all]")
-        .assert_stdout("Data centers at the same time (default)");
+        .assert_stdout("[default: 7]");
+    // The man page shows the script's default order.
+    let pages = env.home.path().join("man");
+    env.run_cli(&["man", pages.to_str().unwrap()]).await.code(0);
+    let page = fs::read_to_string(pages.join("quorate-clear-snapshots.1")).unwrap();
+    for default in ["[default: all]", "data centers at the same time (default)"] {
+        assert!(page.contains(default), "no {default:?} in\n{page}");
+    }
     let missing = env.run_job("upgrade", &["--snapshot-name", "x"]).await.code(2);
-    missing.assert_stderr("--target-version <TEXT>");
+    missing.assert_stderr("--target-version <VALUE>");
     let completions = env.run_cli(&["completions", "bash"]).await.code(0);
     completions.assert_stdout("--compaction-parameters-json");
     let plan = env.job_args("upgrade", &["--target-version", "5.0.4"]);

@@ -65,7 +65,7 @@ async fn running_job_rejects_notify_flag() {
     let retry = vec!["10.0.0.1".into()];
     let request = ContinueRequest { job: job.0, retry, notify, ..ContinueRequest::default() };
     let error = session(&home).continue_job(&request).await.unwrap_err().to_string();
-    assert!(error.contains("leave --notify out"), "{error}");
+    assert!(error.contains("remove --notify"), "{error}");
 }
 
 #[tokio::test]
