@@ -36,9 +36,10 @@ class Workload:
 
 
 def workloads(access: list[str]) -> list[Workload]:
+    upgrade = ["--to", "5.0.9", "--any-java", "--install", "apt"]
     return [
         Workload("print help", ["restart", "--help"]),
-        Workload("compile a plugin and plan", ["plan", "upgrade", *access, "--to", "5.0.9", "--any-java"], True),
+        Workload("compile a plugin and plan", ["plan", "upgrade", *access, *upgrade], is_cold=True),
         Workload("plan a restart", ["plan", "restart", *access]),
         Workload("run on 60 nodes", ["run", *access, "--impact", "none", "--command", "true"]),
     ]
