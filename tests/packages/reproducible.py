@@ -14,7 +14,7 @@ def second_build_is_identical(directory: Path) -> None:
     """The second builder has other paths, another umask and time zone, and a script of their own."""
     assert run("git", "status", "--porcelain", cwd=ROOT) == "", "commit your changes: the second build is a clone"
     first = package("SHA256SUMS").read_text()
-    clone = directory / "another/checkout"
+    clone = directory / "another checkout"
     run("git", "clone", "--quiet", ROOT, clone)
     scripts = directory / "quorate-home/commands"
     scripts.mkdir(parents=True)

@@ -26,7 +26,7 @@ pub(super) fn pack(
     dist: &Path,
 ) -> Result<String, String> {
     let top = work.join("rpm");
-    files::write(&top.join("quorate.spec"), spec(release))?;
+    files::write(&top.join("quorate.spec"), spec(release, prefix)?)?;
     let name = format!("quorate-{VERSION}.{}.rpm", release.architecture);
     let mut rpmbuild = release.packer("rpmbuild");
     rpmbuild.current_dir(&top).env("HOME", &top).env("QUORATE_PREFIX", prefix);
@@ -40,9 +40,14 @@ pub(super) fn pack(
     Ok(name)
 }
 
-fn spec(release: &Release) -> String {
+fn spec(release: &Release, prefix: &Path) -> Result<String, String> {
     let revision = &release.revision;
-    format!(
+    // Each file by name: rpmbuild's wildcards fail if the checkout's path has a space.
+    let installed = files::list(prefix)?;
+    let listed = installed.iter().filter(|file| !file.starts_with(DOC_DIRECTORY));
+    let listed: Vec<_> = listed.map(|file| format!("/usr/{}", file.display())).collect();
+    let listed = listed.join("\n");
+    Ok(format!(
         r#"Name: quorate
 Version: {VERSION}
 Release: {revision}
@@ -60,15 +65,11 @@ cp -R "$QUORATE_PREFIX" "$RPM_BUILD_ROOT/usr"
 %files
 %dir /etc/quorate
 %dir /{CLUSTERS_DIRECTORY}
-/usr/bin/quorate
-/usr/share/bash-completion/completions/quorate
-/usr/share/fish/vendor_completions.d/quorate.fish
-/usr/share/zsh/site-functions/_quorate
-/usr/share/man/man1/*
+{listed}
 %dir /usr/{DOC_DIRECTORY}
 %license /usr/{DOC_DIRECTORY}/LICENSE
 %doc /usr/{DOC_DIRECTORY}/README.md
 %doc /usr/{DOC_DIRECTORY}/docs
 "#
-    )
+    ))
 }
