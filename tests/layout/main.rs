@@ -10,6 +10,7 @@ mod documented_tests;
 mod exhaustive_matches;
 mod files;
 mod import_cycles;
+mod links;
 mod prose;
 mod pure;
 mod sources;

@@ -37,6 +37,7 @@ mod leases;
 mod logging;
 mod logins;
 mod long_down;
+mod manual;
 mod measured;
 mod moved_nodes;
 mod named_clusters;

@@ -1,0 +1,342 @@
+//! Runs every command line of the README, the first steps, the production setup and the how-to
+//! pages, and checks that each page achieves what it promises.
+//!
+//! A page announces an exit code other than 0 with a comment, `# exits 4`. Programs and files of
+//! the reader's own get stand-ins here. `RUN_BY_TIERS` lists the only lines that are left out.
+mod page;
+mod reader;
+
+use crate::procedure_helpers::per_node;
+use quorate_sim::{
+    CqlSpec, SimEvent,
+    SimRelease::{V4_1_9, V5_0_4},
+    SimSpec,
+};
+use reader::{RUN_BY_TIERS, Reader};
+use std::{collections::BTreeSet, fs, time::Duration};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpListener,
+    task::JoinHandle,
+};
+
+/// Returns the pages whose commands must run.
+fn pages() -> Vec<String> {
+    let mut pages = Vec::from(
+        ["README.md", "docs/first-steps.md", "docs/production-setup.md"].map(String::from),
+    );
+    for entry in fs::read_dir(page::repository_path("docs/how-to")).unwrap() {
+        pages.push(format!("docs/how-to/{}", entry.unwrap().file_name().to_str().unwrap()));
+    }
+    pages
+}
+
+async fn prod() -> Reader {
+    Reader::with_prod(Reader::spec(V5_0_4)).await
+}
+
+/// Gives the nodes an `aws s3 cp` that copies to and from the directory `store` of the reader.
+fn install_aws(reader: &Reader) {
+    let store = reader.path("store");
+    let script = format!(
+        r#"at() {{ case $1 in s3://*) echo "{}/${{1#s3://}}" ;; *) echo "$1" ;; esac; }}
+        mkdir -p "$(at "$6")" && cp -R "$(at "$5")/." "$(at "$6")""#,
+        store.display()
+    );
+    reader.env.install_program("aws", &script);
+}
+
+/// Writes the URL of a webhook to `~/.chat-hook`. The task ends with the first request's text.
+async fn start_chat_hook(reader: &Reader) -> JoinHandle<String> {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    reader.write(".chat-hook", &format!("http://{}/hook\n", listener.local_addr().unwrap()));
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let mut request = Vec::<u8>::new();
+        while !request.trim_ascii_end().ends_with(b"}") {
+            assert_ne!(stream.read_buf(&mut request).await.unwrap(), 0);
+        }
+        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").await.unwrap();
+        String::from_utf8(request).unwrap()
+    })
+}
+
+async fn received(hook: JoinHandle<String>) -> String {
+    tokio::time::timeout(Duration::from_secs(60), hook).await.expect("no request came").unwrap()
+}
+
+/// Makes the plugin `disk-usage.wasm` of a script.
+async fn wrap_disk_usage(reader: &Reader) {
+    reader.script("disk-usage", "# C* description: Show disk usage\n# C* strategy: all\ndf .");
+    reader.prepare("quorate plugin wrap ./disk-usage").await;
+}
+
+#[test]
+fn every_page_is_followed() {
+    let tests = include_str!("manual.rs");
+    for page in pages() {
+        assert!(tests.contains(&format!("follow(\"{page}\")")), "no test follows {page}");
+    }
+}
+
+#[test]
+fn lines_left_out_are_on_a_page_and_name_a_tier() {
+    let commands = pages().into_iter().flat_map(|path| page::command_lines(&page::read(&path)));
+    let lines = BTreeSet::from_iter(commands.map(|it| it.without_comment().to_owned()));
+    let scripts = page::read(".ci/run") + &page::read(".ci/nightly");
+    for (line, tier) in RUN_BY_TIERS {
+        assert!(lines.contains(line), "no page has `{line}`");
+        assert!(scripts.contains(&format!("tier {tier} ")), "there is no tier {tier}");
+    }
+}
+
+/// Commands in the prose have placeholders and need a certain state, so they are only parsed.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn commands_in_prose_are_accepted() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    reader.replace("WINDOW", "'Sat UTC'");
+    let pages = pages().into_iter().chain(["docs/troubleshooting.md".into()]);
+    let commands = pages.flat_map(|path| page::inline_commands(&page::read(&path)));
+    for command in BTreeSet::from_iter(commands) {
+        println!("$ {command}");
+        let asks_for_help = if command.starts_with("quorate help") { "" } else { "--help" };
+        reader.prepare(&format!("{command} {asks_for_help}")).await;
+    }
+    reader.env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn readme() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    reader.follow("README.md").await;
+    reader.assert_printed("LOCAL_QUORUM was never lost");
+    assert_eq!(reader.env.launch_counts(), [1; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_steps() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    reader.follow("docs/first-steps.md").await;
+    reader.assert_printed("no problems found");
+    reader.assert_printed("all 6 nodes done");
+    reader.env.shutdown().await;
+}
+
+/// Simulated nodes forward no SSH connection. The tier `cassandra` has a real jump host.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn production_setup() {
+    let login = Some(("quorate".into(), "Mn7cqlsecret".into()));
+    let mut reader = Reader::new(SimSpec {
+        ssh_user: "ops".into(),
+        jmx_login: Some(("ops".into(), "Mn7jmxsecret".into())),
+        cql: Some(CqlSpec { login, ..CqlSpec::default() }),
+        ..Reader::spec(V5_0_4)
+    })
+    .await;
+    (0..3).for_each(|node| reader.env.sim.require_sudo(node));
+    reader.replace("-J bastion.example.com", "-J none");
+    reader.write(".ssh/prod", &fs::read_to_string(reader.env.sim.identity_file()).unwrap());
+    reader.write(".secrets/jmx", "Mn7jmxsecret\n");
+    reader.script("bin/pass", "echo Mn7cqlsecret");
+    reader.follow("docs/production-setup.md").await;
+    assert!(reader.env.sim.cql_logins() > 0);
+    assert_eq!(reader.env.launch_counts(), [1; 3]);
+    reader.env.shutdown_without_secrets(&["Mn7jmxsecret"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restart() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/restart.md").await;
+    assert_eq!(reader.env.launch_counts(), [1, 1, 2]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reboot() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/reboot.md").await;
+    let mut history = reader.env.sim.history();
+    history.retain(|entry| entry.2 == SimEvent::MachineDown);
+    assert_eq!(history.len(), 3);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn run() {
+    let mut reader = prod().await;
+    reader.env.install_program("uptime", "echo up 3 days");
+    reader.script("patch.sh", "echo \"patched with $1\"");
+    let restarts = reader.env.sim.nodes().into_iter().enumerate().map(|(index, node)| {
+        let service = reader.node_tool(index, "service").display().to_string();
+        format!("{}) '{service}' cassandra stop && '{service}' cassandra start ;;\n", node.address)
+    });
+    reader.script("reboot-vm", &format!("case $1 in\n{}esac", String::from_iter(restarts)));
+    reader.follow("docs/how-to/run.md").await;
+    reader.assert_printed("up 3 days");
+    reader.assert_printed("patched with --verbose");
+    assert_eq!(reader.env.launch_counts(), [1; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn configure() {
+    let mut reader = prod().await;
+    reader.write("new.jks", "keys");
+    reader.follow("docs/how-to/configure.md").await;
+    reader.assert_printed("+concurrent_reads: 64");
+    for (node, yaml) in reader.env.yamls().iter().enumerate() {
+        assert!(yaml.contains("concurrent_reads: 64") && yaml.contains("128MiB/s"), "{yaml}");
+        let keystore = reader.env.sim.disk(node).yaml().with_file_name("keystore.jks");
+        assert_eq!(fs::read_to_string(keystore).unwrap(), "keys");
+    }
+    assert_eq!(reader.env.launch_counts(), [2; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn upgrade() {
+    let mut reader = Reader::with_prod(Reader::spec(V4_1_9)).await;
+    let swap = "cd $CASSANDRA_HOME/lib && rm *.jar && echo classes >apache-cassandra-$VERSION.jar";
+    reader.script("install.sh", swap);
+    reader.script("to-5.0.sh", "sed -i 's/reads: 32/reads: 48/' $CONF_DIR/cassandra.yaml");
+    reader.env.install_program("java", "echo 'openjdk version \"11.0.22\" 2024-01-16' >&2");
+    reader.follow("docs/how-to/upgrade.md").await;
+    reader.assert_printed("rolled back from 5.0.4 to 4.1.9");
+    assert_eq!(per_node(|node| reader.env.sim.version(node)), [V5_0_4; 3]);
+    assert_eq!(reader.env.nodetool_counts("upgradesstables"), [1; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repair() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/repair.md").await;
+    assert!(reader.env.sim.unrepaired("shop").is_empty());
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup() {
+    let mut reader = prod().await;
+    install_aws(&reader);
+    reader.follow("docs/how-to/backup.md").await;
+    let tag = fs::read_dir(reader.path("store/backups")).unwrap().next().unwrap().unwrap();
+    reader.assert_printed(&format!("backed up as {}", tag.file_name().to_str().unwrap()));
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restore() {
+    let mut reader = prod().await;
+    install_aws(&reader);
+    let rows = reader.env.order_rows();
+    let backup = &page::command_lines(&page::read("docs/how-to/backup.md"))[0];
+    reader.prepare(&format!("{} --enforced-job-id 2rwq63lq", backup.without_comment())).await;
+    reader.env.delete_order_sstables();
+    reader.script("bin/cqlsh", "printf %s \"$3\" >~/statement");
+    reader.follow("docs/how-to/restore.md").await;
+    reader.assert_printed(&fs::read_to_string(reader.path("statement")).unwrap());
+    let restored = reader.env.order_rows();
+    assert!((0..3).all(|node| rows[node].iter().all(|row| restored[node].contains(row))));
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scrub() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/scrub.md").await;
+    assert_eq!(reader.env.nodetool_counts("scrub"), [0, 0, 1]);
+    assert_eq!(reader.env.launch_counts(), [0, 0, 2]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn flatten() {
+    let mut reader =
+        Reader::with_prod(SimSpec { data_directories: 2, ..Reader::spec(V5_0_4) }).await;
+    let rows = reader.env.order_rows();
+    reader.follow("docs/how-to/flatten.md").await;
+    assert_eq!(per_node(|node| reader.env.sim.disk(node).data_directories().len()), [1; 3]);
+    assert_eq!(reader.env.order_rows(), rows);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn maintenance() {
+    let mut reader = prod().await;
+    let jmxterm = r#"read -r open; [ -e options ] || echo '{"class":"a.Tiered"}' >options
+        read -r line
+        case $line in get*) cat options ;; set*) echo "${line##* }" >options ;; esac"#;
+    reader.env.install_program("java", jmxterm);
+    reader.replace("/opt/jmxterm.jar", "/dev/null");
+    reader.follow("docs/how-to/maintenance.md").await;
+    for (command, calls) in
+        [("snapshot", 1), ("cleanup", 1), ("upgradesstables", 1), ("compact", 2)]
+    {
+        assert_eq!(reader.env.nodetool_counts(command), [calls; 3], "{command}");
+    }
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn control_jobs() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/control-jobs.md").await;
+    assert_eq!(reader.env.launch_counts(), [1; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn windows_and_notifications() {
+    let mut reader = prod().await;
+    reader.script("bin/mail", "cat >~/mail");
+    let hook = start_chat_hook(&reader).await;
+    reader.follow("docs/how-to/windows-and-notifications.md").await;
+    assert!(fs::read_to_string(reader.path("mail")).unwrap().contains("completed"));
+    assert!(received(hook).await.contains("completed"));
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cron_and_ci() {
+    let mut reader = prod().await;
+    let hook = start_chat_hook(&reader).await;
+    reader.follow("docs/how-to/cron-and-ci.md").await;
+    let report = fs::read_to_string(reader.path("report.json")).unwrap();
+    assert_eq!(serde_json::from_str::<serde_json::Value>(&report).unwrap()["state"], "done");
+    assert!(received(hook).await.contains("repair"));
+    assert!(reader.env.sim.unrepaired("shop").is_empty());
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn migrate_from_cstar() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    reader.follow("docs/how-to/migrate-from-cstar.md").await;
+    reader.assert_printed("cstar continue");
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn install_plugins() {
+    let mut reader = prod().await;
+    wrap_disk_usage(&reader).await;
+    reader.follow("docs/how-to/install-plugins.md").await;
+    reader.assert_printed("all 3 nodes done");
+    reader.env.shutdown_unharmed().await;
+}
+
+/// A wrapped script stands in for the file that `plugin build` would make.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn write_a_plugin() {
+    let mut reader = prod().await;
+    wrap_disk_usage(&reader).await;
+    reader.replace("plugin.wasm", "~/disk-usage.wasm");
+    reader.replace("--grant nodetool,shell", "--grant script");
+    reader.follow("docs/how-to/write-a-plugin.md").await;
+    reader.assert_printed("pending compactions");
+    assert!(reader.path("backlog.wasm").exists() && reader.path("hello/plugin.py").exists());
+    reader.env.shutdown_unharmed().await;
+}

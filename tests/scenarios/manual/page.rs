@@ -1,0 +1,84 @@
+//! Finds the command lines of a Markdown page.
+use std::{fs, path::PathBuf};
+
+/// The languages of code blocks that hold no commands.
+const NOT_COMMANDS: [&str; 4] = ["text", "rust", "sql", "toml"];
+
+/// One command of a code block, with its continuation lines and its comment.
+#[derive(Debug, PartialEq, Eq)]
+pub struct CommandLine {
+    pub line_number: usize,
+    pub text: String,
+}
+
+impl CommandLine {
+    /// Returns the exit code that a comment such as `# exits 4` announces, or else 0.
+    pub fn exit_code(&self) -> i32 {
+        let announced = self.text.split_once("# exits ");
+        announced.map_or(0, |(_, rest)| rest[..1].parse().unwrap())
+    }
+
+    pub fn without_comment(&self) -> &str {
+        self.text.split(" # ").next().unwrap().trim_end()
+    }
+}
+
+/// Returns the path of a file of the repository.
+pub fn repository_path(path: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
+}
+
+pub fn read(path: &str) -> String {
+    fs::read_to_string(repository_path(path)).unwrap()
+}
+
+/// Returns the commands of the `sh` and `crontab` blocks. Panics on a block of an unknown language,
+/// which could hide commands.
+pub fn command_lines(page: &str) -> Vec<CommandLine> {
+    let mut commands: Vec<CommandLine> = Vec::new();
+    let mut language = None;
+    for (index, line) in page.lines().enumerate() {
+        let line_number = index + 1;
+        if let Some(name) = line.trim_start().strip_prefix("```") {
+            language = if language.is_some() { None } else { Some(name) };
+            continue;
+        }
+        let text = match language {
+            Some("sh") => line.to_owned(),
+            Some("crontab") => Vec::from_iter(line.split_whitespace().skip(5)).join(" "),
+            Some(other) => {
+                assert!(NOT_COMMANDS.contains(&other), "line {line_number}: language {other:?}");
+                continue;
+            }
+            None => continue,
+        };
+        match commands.last_mut() {
+            Some(last) if last.text.ends_with('\\') => last.text += &format!("\n{text}"),
+            _ => commands.push(CommandLine { line_number, text }),
+        }
+    }
+    commands
+}
+
+/// Returns the calls of quorate that stand between backticks in the prose.
+pub fn inline_commands(page: &str) -> Vec<String> {
+    let prose = page.split("```").step_by(2);
+    let spans = prose.flat_map(|prose| prose.split('`').skip(1).step_by(2));
+    spans.map(|span| span.replace('\n', " ")).filter(|span| span.starts_with("quorate ")).collect()
+}
+
+#[test]
+fn commands_are_found_with_their_exit_codes() {
+    let page = "`quorate a`, `b`\n```sh\nc \\\n  d  # exits 4: why\ne\n```\n```text\nf\n```\n\
+                ```crontab\n0 1 * * 6  g h\n```\n";
+    let commands = command_lines(page);
+    let found = commands.iter().map(|it| (it.line_number, it.without_comment(), it.exit_code()));
+    assert_eq!(Vec::from_iter(found), [(3, "c \\\n  d", 4), (5, "e", 0), (11, "g h", 0)]);
+    assert_eq!(inline_commands(page), ["quorate a"]);
+}
+
+#[test]
+#[should_panic(expected = "line 2: language")]
+fn block_without_language_is_refused() {
+    command_lines("```\nquorate restart\n```\n");
+}

@@ -1,0 +1,166 @@
+//! A reader of the manual, who types the command lines of a page into a shell.
+use super::page::{self, CommandLine};
+use crate::shared_cache::home_with_shared_cache;
+use crate::test_env::{
+    CliOutput, RunningCli, SuccessorGuard, TestEnv, send_signal, wait_for_exit, write_script,
+};
+use quorate_sim::{CqlSpec, SimRelease, SimSpec};
+use std::{
+    fs,
+    os::unix::fs::{PermissionsExt, symlink},
+    path::{Path, PathBuf},
+};
+use tokio::process::Child;
+
+/// The lines that cannot run beside a simulated cluster, and the tier of `.ci` that runs each.
+pub const RUN_BY_TIERS: [(&str, &str); 5] = [
+    ("sudo apt install ./quorate_0.1.0_amd64.deb", "packages"),
+    (
+        "rustup target add wasm32-wasip2 && cargo install --locked --git URL quorate-cli",
+        "git-install",
+    ),
+    ("cargo xtask demo", "demo"),
+    ("cargo xtask test", "test"),
+    ("quorate plugin build", "languages"),
+];
+
+/// A shell on the operator's machine, beside a cluster of three nodes.
+pub struct Reader {
+    pub env: TestEnv,
+    /// Text of the pages, and what is typed in its place.
+    placeholders: Vec<(String, String)>,
+    /// Everything that the page's commands have printed.
+    transcript: String,
+}
+
+impl Reader {
+    /// Returns the spec of three nodes with an installation and CQL ports.
+    pub fn spec(version: SimRelease) -> SimSpec {
+        SimSpec { cql: Some(CqlSpec::default()), ..TestEnv::installed_spec(version) }
+    }
+
+    /// Starts a cluster that `~/.ssh/config` knows, and that the pages call 10.0.0.1 to 10.0.0.3.
+    pub async fn new(spec: SimSpec) -> Self {
+        let env = TestEnv::from_spec(spec).await;
+        let mut reader = Self { env, placeholders: Vec::new(), transcript: String::new() };
+        reader.write(".ssh/config", &fs::read_to_string(reader.env.sim.ssh_config()).unwrap());
+        fs::create_dir(reader.path("bin")).unwrap();
+        symlink(env!("CARGO_BIN_EXE_quorate"), reader.path("bin/quorate")).unwrap();
+        for (index, node) in reader.env.sim.nodes().iter().enumerate() {
+            reader.replace(&format!("10.0.0.{}", index + 1), &node.address.to_string());
+        }
+        reader.replace("--seed-host", "--stable 200ms --round-pause 100ms --seed-host");
+        reader
+    }
+
+    /// Starts a cluster and saves it as `prod`, with defaults that keep repairs and upgrades short.
+    pub async fn with_prod(spec: SimSpec) -> Self {
+        let reader = Self::new(spec).await;
+        let defaults = "--arg repair.segments=1 --arg upgrade.soak-time=0s";
+        reader.prepare(&format!("quorate cluster add prod --seed-host 10.0.0.1 {defaults}")).await;
+        reader
+    }
+
+    pub fn path(&self, name: &str) -> PathBuf {
+        self.env.home.path().join(name)
+    }
+
+    /// Writes a private file below the home directory.
+    pub fn write(&self, name: &str, text: &str) {
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, text).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
+    }
+
+    /// Writes a script below the home directory. Those in `bin` are on the PATH.
+    pub fn script(&self, name: &str, text: &str) {
+        write_script(&self.path(name), text);
+    }
+
+    pub fn replace(&mut self, placeholder: &str, value: &str) {
+        self.placeholders.push((placeholder.into(), value.into()));
+    }
+
+    /// Starts a line in a shell that has the variables and the directory of the line before.
+    fn spawn(&self, line: &str) -> Child {
+        let replace = |line: String, (from, to): &(String, String)| line.replace(from, to);
+        let line = self.placeholders.iter().fold(line.to_owned(), replace);
+        let script = format!(
+            "if [ -e ~/.shell ]; then . ~/.shell; cd \"$PWD\"; else cd; PATH=~/bin:$PATH; fi\n\
+             umask 022\n{line}\nstatus=$?; export -p >~/.shell; exit $status"
+        );
+        self.env.command_as(Path::new("/bin/sh"), &["-c", &script]).spawn().unwrap()
+    }
+
+    /// Runs a line that is not on the page, and must succeed.
+    pub async fn prepare(&self, line: &str) -> CliOutput {
+        wait_for_exit(self.spawn(line)).await.code(0)
+    }
+
+    /// Runs the lines of a page in order. Each must exit as the page says.
+    pub async fn follow(&mut self, path: &str) {
+        let commands = page::command_lines(&page::read(path));
+        assert!(!commands.is_empty(), "{path} has no commands");
+        let other_machine = home_with_shared_cache();
+        let (mut demo, mut background_jobs) = (None, Vec::new());
+        for command in commands {
+            let line = command.without_comment();
+            if RUN_BY_TIERS.iter().any(|(listed, _)| *listed == line) {
+                continue;
+            }
+            if command.text.contains("# on the other machine") {
+                let home = other_machine.path().join(".quorate");
+                self.prepare(&format!("export QUORATE_HOME='{}'", home.display())).await;
+            }
+            if line.contains("--keep-running") {
+                demo = Some(self.start_demo(line).await);
+            } else if line.contains("--detach") {
+                // The job stays on its first node until the page watches it.
+                self.env.sim.hold("drain");
+                self.env.sim.hold("repair");
+                background_jobs.push(SuccessorGuard::from_output(&self.run(path, &command).await));
+                self.env.wait_until(|sim| sim.held_calls() > 0).await;
+            } else {
+                if line.starts_with("quorate watch") {
+                    self.env.sim.release_all();
+                }
+                self.run(path, &command).await;
+            }
+        }
+        if let Some(demo) = demo {
+            send_signal(&demo.child, "TERM");
+            demo.finish().await.code(0);
+        }
+    }
+
+    async fn run(&mut self, path: &str, command: &CommandLine) -> CliOutput {
+        let output = wait_for_exit(self.spawn(&command.text)).await;
+        let shown = format!("$ {}\n{}{}", command.text, output.out, output.err);
+        println!("{shown}");
+        assert_eq!(output.code, command.exit_code(), "{path}:{}", command.line_number);
+        self.transcript += &format!("{}{}", output.out, output.err);
+        output
+    }
+
+    /// Starts a demo that keeps running, and takes the page's placeholders from what it prints.
+    async fn start_demo(&mut self, line: &str) -> RunningCli {
+        let mut demo = RunningCli::new(self.spawn(&format!("exec {line}")));
+        let suggestion = demo.wait_for_line("cluster add demo").await;
+        let words = shlex::split(&suggestion).unwrap();
+        let value = |flag: &str| &words[words.iter().position(|word| word == flag).unwrap() + 1];
+        self.replace("127.111.153.1", value("--seed-host"));
+        self.replace("/tmp/quorate-sim-XXXXXX/ssh_config", value("-F"));
+        demo
+    }
+
+    /// Asserts that a command of the page has printed `text`.
+    pub fn assert_printed(&self, text: &str) {
+        assert!(self.transcript.contains(text), "no command printed {text:?}");
+    }
+
+    /// Returns the path of a node's tool, such as `service`. It also works outside the node.
+    pub fn node_tool(&self, node: usize, name: &str) -> PathBuf {
+        self.env.sim.home(node).with_file_name("bin").join(name)
+    }
+}
