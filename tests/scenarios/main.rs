@@ -33,6 +33,7 @@ mod jobs;
 mod journals;
 mod json_output;
 mod kills;
+mod last_job;
 mod leases;
 mod logging;
 mod logins;

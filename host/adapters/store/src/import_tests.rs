@@ -106,6 +106,25 @@ async fn import_brings_journal_components_and_outputs() {
 }
 
 #[tokio::test]
+async fn last_follows_arrival_on_this_machine() {
+    let (from, imported) = job_with_outputs().await;
+    let to = TestMachine::new();
+    let create = async |id: &str, at: u64| {
+        let record = from.store.read(&imported).unwrap().remove(0).record;
+        to.store.append(&JobId(id.into()), vec![JournalEntry { at, record }]).await.unwrap();
+    };
+    create("before", 5).await;
+    // Created at 1, imported at 9.
+    to.import(&from.export(&imported, None)).unwrap();
+    assert_eq!(to.store.find("last").unwrap(), imported);
+    create("after", 10).await;
+    let record = Record::Adopted { copy_nonce: Nonce(1), former_nonce: Some(Nonce(2)) };
+    let undone_export = vec![handed_over(), JournalEntry { at: 11, record }];
+    to.store.append(&JobId("before".into()), undone_export).await.unwrap();
+    assert_eq!(to.store.find("last").unwrap().0, "after");
+}
+
+#[tokio::test]
 async fn import_extends_only_a_returning_job() {
     let (from, job) = job_with_outputs().await;
     let to = TestMachine::new();

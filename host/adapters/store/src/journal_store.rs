@@ -30,8 +30,21 @@ const REMOVAL_BATCH_SIZE: usize = 1_000;
 /// The pause between two batches, in which other writers get their turn.
 const REMOVAL_PAUSE: Duration = Duration::from_millis(10);
 
-/// The name that stands for the newest job.
-const LATEST_JOB: &str = "last";
+/// The name that stands for the job that was last created or imported on this machine.
+pub const LATEST_JOB: &str = "last";
+
+/// Lists the jobs in the order of their arrival: the latest import, or else the creation. An
+/// `adopted` record with `before` undoes an export and is no import. Beside `max`, SQLite takes
+/// `at` from the row that has the maximum.
+const JOBS_BY_ARRIVAL: &str = "
+    SELECT job FROM (
+        SELECT job, at, max(seq) FROM record
+        WHERE seq = 0 OR CASE WHEN instr(body, '\"adopted\"') AND json_valid(body) THEN
+            json_type(body, '$.record.adopted') IS NOT NULL
+            AND json_extract(body, '$.record.adopted.before') IS NULL
+        END
+        GROUP BY job
+    ) ORDER BY at, job";
 
 type AppendReply = oneshot::Sender<Result<(), StoreError>>;
 
@@ -151,8 +164,8 @@ impl SqliteStore {
         job_exists(&self.connect()?, job).map_err(self.error_mapper())
     }
 
-    /// Returns the one job whose id starts with `prefix`. `last` names the newest job, unless a job
-    /// has exactly that id.
+    /// Returns the one job whose id starts with `prefix`. `last` names the job that was last
+    /// created or imported, unless a job has exactly that id.
     ///
     /// # Errors
     /// No job or several match, or the job is being removed.
@@ -163,7 +176,9 @@ impl SqliteStore {
         found.retain(|job| !removing.contains(job));
         let is_an_id = found.iter().chain(&removing).any(|job| job.0 == prefix);
         if prefix == LATEST_JOB && !is_an_id {
-            return found.pop().ok_or_else(|| StoreError::NoSuchJob(prefix.to_owned()));
+            let latest =
+                self.query_ids(JOBS_BY_ARRIVAL)?.into_iter().rfind(|job| found.contains(job));
+            return latest.ok_or_else(|| StoreError::NoSuchJob(prefix.to_owned()));
         }
         found.extend(removing.iter().cloned());
         found.retain(|job| job.0.starts_with(prefix));

@@ -37,7 +37,7 @@ pub use home::Home;
 pub use id::{new_job_id, new_nonce};
 pub use import::Import;
 pub use journal_follower::JournalFollower;
-pub use journal_store::SqliteStore;
+pub use journal_store::{LATEST_JOB, SqliteStore};
 pub use lock::JobLock;
 pub use output_files::{
     FileOutputs, ensure_no_outputs, open_background_log, output_path, redirect_outputs,

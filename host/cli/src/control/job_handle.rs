@@ -7,6 +7,7 @@ use crate::{
 use quorate_engine::{EngineError, InstructionDelivery, Session};
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
+use quorate_spec::shell_quote;
 
 /// A job that receives instructions, with the session that sends them.
 pub(crate) struct JobHandle {
@@ -18,7 +19,7 @@ impl JobHandle {
     /// Finds the job whose id starts with `prefix`.
     pub(crate) fn find(prefix: &str) -> Result<Self, EngineError> {
         let session = open_session(DisplayArgs::default(), Passwords::default())?;
-        let job = session.store.find(prefix)?;
+        let job = session.find_job_to_instruct(prefix, |job| command_line_for(prefix, job))?;
         Ok(Self { session, job })
     }
 
@@ -40,4 +41,15 @@ impl JobHandle {
         }
         Ok(response)
     }
+}
+
+/// Returns this process's command line with `job` in place of the argument `name`.
+fn command_line_for(name: &str, job: &JobId) -> String {
+    let mut arguments: Vec<String> =
+        std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into()).collect();
+    if let Some(argument) = arguments.iter_mut().find(|argument| argument.as_str() == name) {
+        argument.clone_from(&job.0);
+    }
+    let quoted: Vec<String> = arguments.iter().map(|argument| shell_quote(argument)).collect();
+    format!("quorate {}", quoted.join(" "))
 }

@@ -31,7 +31,7 @@ pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, EngineError> {
 }
 
 async fn export(session: &Session, args: ExportArgs) -> Result<u8, EngineError> {
-    let job = session.store.find(&args.job)?;
+    let job = session.find_job_to_change(&args.job)?;
     let path = args.file.unwrap_or_else(|| PathBuf::from(format!("quorate-{job}.jsonl")));
     let fault =
         |error| EngineError::unreadable(format!("cannot write {}: {error}", path.display()));
