@@ -45,6 +45,7 @@ mod named_clusters;
 mod nodetool_garbage;
 mod nodetool_wrappers;
 mod notices;
+mod older_restore_job;
 mod operator_machine;
 mod outages;
 mod par;

@@ -11,7 +11,7 @@ use crate::{
     recover::pending_records::PendingRecords,
 };
 use quorate_catalog::plugins::ComponentDigest;
-use quorate_contract::{Argument, ArgumentKind, PlanContext, Stage};
+use quorate_contract::{Argument, ArgumentKind, Impact, PlanContext, Stage};
 use quorate_journal::{
     ComponentReplacement, ComponentRole, JobCommand, JobView, Record, StrategyComponent,
 };
@@ -198,11 +198,17 @@ async fn check_plan(
     };
     let plan = command.plan(context).await.map_err(|error| error.message)?;
     let planned = stage_validation::validate_plan(command.manifest(), plan)?;
-    let new: Vec<&str> = planned.iter().map(|stage| stage.name.as_str()).collect();
     let old: Vec<&str> = match &created.policy.stages[..] {
         [] => vec![&created.command.stage],
         stages => stages.iter().map(|stage| stage.planned.name.as_str()).collect(),
     };
+    // A command is told each stage by its name, so the job can do without an optional one.
+    let is_needed = |stage: &&Stage| {
+        old.contains(&stage.name.as_str())
+            || !is_optional(stage, command.manifest().impact, &planned)
+    };
+    let needed: Vec<&Stage> = planned.iter().filter(is_needed).collect();
+    let new: Vec<&str> = needed.iter().map(|stage| stage.name.as_str()).collect();
     if new != old {
         return Err(format!(
             "its stages are {}, but the job's stages are {}",
@@ -211,7 +217,7 @@ async fn check_plan(
         ));
     }
     // The job's policy guards each stage by the impact that the old command declared.
-    let mut pairs = created.policy.stages.iter().map(|stage| &stage.planned).zip(&planned);
+    let mut pairs = created.policy.stages.iter().map(|stage| &stage.planned).zip(needed);
     let impact = |stage: &Stage| stage.impact.unwrap_or(command.manifest().impact);
     let needs_more = |(old, new): &(&Stage, &Stage)| {
         impact(new) > impact(old)
@@ -225,6 +231,23 @@ async fn check_plan(
         }
         None => Ok(()),
     }
+}
+
+/// Returns `true` if a job that was planned without this stage may continue without it: the stage
+/// has no impact, neither stops nor delays the job, and selects no nodes for another stage.
+fn is_optional(stage: &Stage, default_impact: Impact, plan: &[Stage]) -> bool {
+    let depends_on_it = |other: &Stage| {
+        let select = &other.select;
+        [&select.done_of, &select.failed_of, &select.rest_of]
+            .into_iter()
+            .any(|name| name.as_ref() == Some(&stage.name))
+    };
+    stage.impact.unwrap_or(default_impact) == Impact::None
+        && !stage.claims
+        && stage.pause.is_none()
+        && stage.no_way_back.is_none()
+        && stage.soak_ms == 0
+        && !plan.iter().any(depends_on_it)
 }
 
 fn replacement_records(old: &str, replacement: ComponentReplacement) -> [Record; 2] {
@@ -267,5 +290,23 @@ mod tests {
         assert_eq!(found, Ok(given(json!({"wait": 2000, "force": false}))));
         let refused = missing_defaults(&known, &given(json!({"removed": true})));
         assert_eq!(refused, Err("it has no argument `removed`".into()));
+    }
+
+    #[test]
+    fn only_stages_without_any_effect_are_optional() {
+        let light = || Stage::at_once("new", "");
+        assert!(is_optional(&light(), Impact::Load, &[]));
+        for needed in [
+            Stage::new("new", ""),
+            Stage { claims: true, ..light() },
+            Stage { pause: Some("why".into()), ..light() },
+            Stage { no_way_back: Some("why".into()), ..light() },
+            Stage { soak_ms: 1, ..light() },
+        ] {
+            assert!(!is_optional(&needed, Impact::Load, &[]), "{needed:?}");
+        }
+        let mut later = Stage::new("later", "");
+        later.select.done_of = Some("new".into());
+        assert!(!is_optional(&light(), Impact::Load, &[later]));
     }
 }
