@@ -9,7 +9,7 @@ pub(crate) fn fence_fault(reason: &str) -> Option<TransportFault> {
     let by = remote::parse_entry(entry)?.holder;
     let message = format!(
         "{by} has locked the node; the lock lasts while its command runs, and for ten minutes \
-         after it began (to leave the node out, run `quorate skip JOB NODE`)"
+         after it began (to skip the node, run `quorate skip JOB NODE`)"
     );
     Some(TransportFault::new(TransportErrorKind::Fenced, message))
 }

@@ -158,7 +158,7 @@ impl<'a> ScriptSite<'a> {
             Self::Local(_) => ("QUORATE_HOME", "set QUORATE_HOME to use another directory"),
         };
         // These reasons include their own hint, or another directory would not help.
-        let phrase = ["--remote-dir", "chmod ", "see each other", "the job is over"];
+        let phrase = ["--remote-dir", "chmod ", "for cluster locks", "the job has finished"];
         let hint = match reason {
             reason if phrase.iter().any(|phrase| reason.contains(phrase)) => "",
             reason if reason.contains("neither setsid") => "install util-linux on the node",
@@ -193,7 +193,7 @@ mod tests {
         };
         let site = ScriptSite::Local(&machine);
         for (reason, hint) in [
-            ("the job is over: cleanup-jobs removed its files in /x", ""),
+            ("the job has finished: cleanup-jobs removed its files in /x", ""),
             (
                 "other users may write to /x (drwxrwxrwx), and could change what runs: run chmod \
                  go-w /x",

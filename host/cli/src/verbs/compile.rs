@@ -12,7 +12,7 @@ use std::{env, panic, process};
 pub(crate) fn compiler() -> Result<CompilerProcess, EngineError> {
     let program = env::current_exe().map_err(|error| {
         EngineError::not_started(format!(
-            "it isn't known where quorate is, which compiles plugins: {error}"
+            "cannot find the quorate executable to compile the plugin: {error}"
         ))
     })?;
     Ok(CompilerProcess { program, args: vec![COMPILER_VERB.into()] })
@@ -45,7 +45,7 @@ pub(crate) fn compile(args: &CompileArgs) -> Result<u8, EngineError> {
 fn set_limit(resource: Resource, wanted: u64, what: &str) -> Result<(), EngineError> {
     let (_, allowed) = getrlimit(resource).map_err(EngineError::not_started)?;
     if allowed < wanted {
-        eprintln!("programs get no more than {allowed} {what} here");
+        eprintln!("the limit on this machine is {allowed} {what}");
     }
     // At the soft limit the process gets a signal and ends. At the hard limit it would be killed,
     // which looks like the system running out of memory.

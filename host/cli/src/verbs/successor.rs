@@ -12,8 +12,7 @@ pub(crate) async fn take_over(job: String) -> Result<u8, EngineError> {
     // Leave the terminal's session. This fails for a session leader, which has its own already.
     let _ = setsid();
     let (predecessor, handover_state) = Predecessor::from_stdin().map_err(|error| {
-        EngineError::usage(error)
-            .hint("`quorate continue JOB` goes on with a job; this is for quorate itself")
+        EngineError::usage(error).hint("this command is internal; use `quorate continue JOB`")
     })?;
     let show = DisplayArgs { plain: true, ..DisplayArgs::default() };
     let session = terminal_client::open_successor_session(show, predecessor)?;

@@ -292,9 +292,9 @@ impl fmt::Display for CallRequest {
             Self::Job(JobCall::Keyspaces) => f.write_str("keyspaces"),
             Self::Job(JobCall::Ranges(keyspace)) => write!(f, "ranges {}", keyspace.escape_debug()),
             Self::Job(JobCall::Claim(claim)) => {
-                write!(f, "claim {}", claim.nodes.join(" ").escape_debug())
+                write!(f, "lock replicas {}", claim.nodes.join(" ").escape_debug())
             }
-            Self::Job(JobCall::Release(ms)) => write!(f, "release, then rest for {ms} ms"),
+            Self::Job(JobCall::Release(ms)) => write!(f, "unlock replicas, then wait {ms} ms"),
             Self::Job(JobCall::Tunables) => f.write_str("tunables"),
             Self::Refresh(node) => write!(f, "refresh {node}"),
             Self::Topology => f.write_str("topology"),

@@ -39,7 +39,7 @@ pub use quorate_spec::{ExecutionSite, NotifySettings, check_job_id};
 pub use record::{
     ActionClose, ActionDetails, FORMAT, GrantRecord, JobCommand, JobDefinition, JournalEntry,
     LogLevel, NodeHost, OLDEST, REBOOTING_STATUS, Record, RunSettings, RunStart, StoredSpec,
-    StrategyComponent, decode, encode,
+    StrategyComponent, decode, encode, is_rebooting_status,
 };
 pub use run_history::{HistoryError, PastAction, PastCall, RunHistory};
 pub use sudo_service_correction::Correction;

@@ -18,7 +18,12 @@ pub const FORMAT: u32 = 4;
 pub const OLDEST: u32 = 2;
 
 /// The text of [`Record::Progress`] for a node that is down because its command rebooted it.
-pub const REBOOTING_STATUS: &str = "down for its reboot, waiting until it is back";
+pub const REBOOTING_STATUS: &str = "rebooting, waiting for the node to return";
+
+/// Returns `true` for [`REBOOTING_STATUS`], and for the text that older journals have instead.
+pub fn is_rebooting_status(text: &str) -> bool {
+    text == REBOOTING_STATUS || text == "down for its reboot, waiting until it is back"
+}
 
 /// A record with its time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -21,7 +21,12 @@ pub enum NodePhase {
 }
 
 impl NodePhase {
-    /// Returns the phase's name, which all outputs use.
+    /// Returns the word that people read for the phase.
+    pub fn word(self) -> &'static str {
+        if self == Self::Confirming { "verifying" } else { self.as_str() }
+    }
+
+    /// Returns the phase's name in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",

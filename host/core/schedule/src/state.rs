@@ -489,10 +489,7 @@ impl JobState {
                     run.stays_out = run.out;
                     return;
                 }
-                let message = format!(
-                    "{by} told the job to stop waiting for it while it was {}",
-                    run.phase.as_str()
-                );
+                let message = format!("skipped by {by} while it was {}", run.phase.word());
                 run.lacks_data |= risks_data && run.out && run.phase == NodePhase::Running;
                 run.phase = NodePhase::Failed;
                 run.ended_at.get_or_insert(at);

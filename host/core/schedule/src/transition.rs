@@ -26,7 +26,7 @@ pub struct IllegalTransition {
 }
 
 fn describe_phase(phase: Option<NodePhase>) -> String {
-    phase.map_or("is not a target".into(), |phase| format!("was {} then", phase.as_str()))
+    phase.map_or("is not a target".into(), |phase| format!("was {}", phase.word()))
 }
 
 /// One change of a job.

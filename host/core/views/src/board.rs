@@ -6,8 +6,8 @@ use crate::{
     colour::TextStyle,
     counted,
     event_lines::{self, confirmation_text},
+    failure_text::failure_text,
     job_progress::{PhaseCounts, count_phases, reported_percent, work_done},
-    phase_word::phase_word,
     rolled_back_nodes::is_still_out,
     stage_text::position_text,
     time_format::duration,
@@ -315,7 +315,7 @@ impl Board {
         let place = view.job.topology().node(node);
         let mut text = format!("> {}  {} {}", view.key(node), place.data_center, place.rack);
         if let Some(run) = view.job.nodes().get(&node) {
-            text.push_str(&format!("  {}", phase_word(run.phase)));
+            text.push_str(&format!("  {}", run.phase.word()));
             if let Some(start) = run.started_at {
                 let end = run.confirmed_at.or(run.ended_at).unwrap_or(now);
                 text.push_str(&format!(" {}", duration(end.saturating_sub(start))));
@@ -341,7 +341,7 @@ fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let out = if is_still_out(view, run) { "; still unavailable" } else { "" };
     match &run.outcome {
         Some(Outcome::Failed { code, message }) => {
-            format!("{}{out}", event_lines::failure_text(code, message))
+            format!("{}{out}", failure_text(code, message))
         }
         _ => format!("{}{out}", event_lines::timeout_text(view, node, run)),
     }

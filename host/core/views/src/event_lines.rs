@@ -1,11 +1,12 @@
 //! Renders one plain line per event, in a stable form for searching: time, node, text.
 use crate::{
+    failure_text::failure_text,
     stage_text::{position_text, stage_started_text},
     time_format::{clock_time, duration},
 };
 use quorate_journal::{
-    ActionClose, ActionId, CallAnswer, CallRequest, JobView, JournalEntry, LogLevel,
-    REBOOTING_STATUS, Record, RecordValue,
+    ActionClose, ActionId, CallAnswer, CallRequest, JobView, JournalEntry, LogLevel, Record,
+    RecordValue, is_rebooting_status,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{HoldReason, IssuedInstruction, NodePhase, NodeRun, Outcome, Transition};
@@ -243,15 +244,6 @@ pub(crate) fn journal_error_text(why: &str) -> String {
     format!("no new work begins until the journal can be written: {why}")
 }
 
-/// Describes a failure. Omits the code if it adds nothing to the message.
-pub(crate) fn failure_text(code: &str, message: &str) -> String {
-    let words = if code == "lost" { "result unknown".to_owned() } else { code.replace('-', " ") };
-    match code == "exit" || message.starts_with(code) || message.starts_with(&words) {
-        true => message.to_owned(),
-        false => format!("{words}: {message}"),
-    }
-}
-
 /// Describes a node that timed out before its command ended.
 pub(crate) fn timeout_text(view: &JobView, node: NodeId, run: &NodeRun) -> String {
     let topology = view.job.topology();
@@ -260,7 +252,7 @@ pub(crate) fn timeout_text(view: &JobView, node: NodeId, run: &NodeRun) -> Strin
     let did = view.progress.get(&node).map(|did| format!(" ({did})")).unwrap_or_default();
     let next = match view.progress.get(&node) {
         // Its command has ended, so nothing will start what it stopped.
-        Some(did) if did == REBOOTING_STATUS => {
+        Some(did) if is_rebooting_status(did) => {
             "start Cassandra when the node is back; --retry-failed would reboot it again"
         }
         _ => "check the node's state",

@@ -1,13 +1,13 @@
 //! Renders the output of `show`: a job's header and one line for each target, or JSON.
 use crate::{
     cluster_warnings::is_initial_warning,
-    event_lines::{failure_text, hold_reason, timeout_text},
+    event_lines::{hold_reason, timeout_text},
+    failure_text::failure_text,
     job_list::job_summary_json,
     job_progress::{
         count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
     },
     json_events::{gate_json, outcome_json},
-    phase_word::phase_word,
     rolled_back_nodes::is_still_out,
     stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
     time_format::{date_time, duration, timestamp},
@@ -85,10 +85,10 @@ fn nodes_text(view: &JobView, running: bool) -> String {
                 let is_left = run.phase == NodePhase::Running && !running;
                 let times = run.started_at.zip(run.confirmed_at.or(run.ended_at));
                 let spent = times.map(|(start, end)| duration(end.saturating_sub(start)));
-                let state = if is_left { left } else { phase_word(run.phase) };
+                let state = if is_left { left } else { run.phase.word() };
                 (state, spent.unwrap_or_default(), node_detail(view, node, run, running))
             }
-            None => (phase_word(overall), String::new(), other_stage_detail(overall).into()),
+            None => (overall.word(), String::new(), other_stage_detail(overall).into()),
         };
         let (key, dc, rack) = (view.key(node), &place.data_center, &place.rack);
         let line = format!("{key:<width$}  {dc:<6} {rack:<6} {state:<11} {spent:>7}  {detail}");

@@ -1,6 +1,7 @@
 //! Renders the notices that a job sends to its receivers, as text and JSON.
 use crate::{
-    counted, event_lines, job_progress::end_line, json_events::end_word, time_format::timestamp,
+    counted, event_lines, failure_text::failure_text, job_progress::end_line,
+    json_events::end_word, time_format::timestamp,
 };
 use quorate_journal::{DueNotice, HoldCause, JobView, Notice, NoticeKind};
 use quorate_ring::NodeId;
@@ -76,7 +77,7 @@ fn failed_text(view: &JobView, nodes: &[NodeId]) -> String {
     let why = nodes.first().and_then(|node| {
         let run = view.job.nodes().get(node)?;
         Some(match &run.outcome {
-            Some(Outcome::Failed { code, message }) => event_lines::failure_text(code, message),
+            Some(Outcome::Failed { code, message }) => failure_text(code, message),
             _ => event_lines::timeout_text(view, *node, run),
         })
     });

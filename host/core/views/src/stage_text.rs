@@ -2,7 +2,6 @@
 use crate::{
     column_layout::table,
     counted,
-    phase_word::phase_word,
     time_format::{date_time, duration, timestamp},
 };
 use quorate_journal::JobView;
@@ -35,7 +34,7 @@ pub fn stage_lines(policy: &Policy, index: usize, extent: &str) -> Vec<String> {
     };
     let more = [
         Some(planned.summary.clone()).filter(|summary| !summary.is_empty()),
-        only("were done", &planned.select.done_of),
+        only("were processed", &planned.select.done_of),
         only("failed", &planned.select.failed_of),
         (!gates.is_empty()).then(|| format!("health checks: {}", gates.join(", "))),
         planned
@@ -141,7 +140,7 @@ pub(crate) fn stages_table(view: &JobView) -> String {
         ];
         let count = |phase: NodePhase| {
             let count = phases.iter().filter(|(_, is)| *is == phase).count();
-            (count > 0).then(|| format!("{count} {}", phase_word(phase)))
+            (count > 0).then(|| format!("{count} {}", phase.word()))
         };
         let run = view.job.stages().get(index);
         let took = run.and_then(|run| Some(duration(run.ended_at?.saturating_sub(run.started_at))));

@@ -2,7 +2,6 @@
 use crate::{
     event_lines::{confirmation_text, timeout_text},
     job_progress::interrupted_text,
-    phase_word::phase_word,
     stage_text::position_text,
     timestamp,
 };
@@ -175,7 +174,7 @@ fn node_state_text(
     match run.phase {
         NodePhase::Failed => format!("{key} failed{more}"),
         NodePhase::Confirming => format!("{key} is being verified{more}"),
-        phase => format!("{key} is {}{more}", phase_word(phase)),
+        phase => format!("{key} is {}{more}", phase.word()),
     }
 }
 

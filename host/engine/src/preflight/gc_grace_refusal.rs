@@ -48,7 +48,7 @@ impl PreflightContext<'_> {
             .causes(refused)
             .hint("replace the node, or leave it out of the job")
             .hint(
-                "to leave it out, add --ignore-down-nodes to a new job, or run `quorate skip JOB \
+                "to skip it, add --ignore-down-nodes to a new job, or run `quorate skip JOB \
                  NODE` before `continue`",
             )
             .hint("to start Cassandra there anyway, add --allow-long-down"))

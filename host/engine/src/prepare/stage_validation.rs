@@ -74,16 +74,16 @@ fn stage_problem(manifest: &Manifest, stage: &Stage, before: &[Stage]) -> Option
         ([stage.max_concurrency, select.first].contains(&Some(0)), "allows 0 nodes"),
         (
             stage.again_elsewhere && (has_impact || !stage.once),
-            "has again-elsewhere, which needs once and impact none",
+            "sets `again-elsewhere`, which needs once and impact none",
         ),
-        (stage.claims && has_impact, "has claims, which needs impact none"),
+        (stage.claims && has_impact, "sets `claims`, which needs impact none"),
         (
             stage.keeps_serving && (impact != Impact::Load || stage.risks_data),
-            "has keeps-serving, which needs impact load and excludes risks-data",
+            "sets `keeps-serving`, which needs impact load and excludes risks-data",
         ),
-        (stage.read_only && !stage.keeps_serving, "has read-only, which needs keeps-serving"),
-        (stage.risks_data && !has_impact, "has risks-data, which needs impact load or down"),
-        (!stage.gates.is_empty() && !has_impact, "has gates, which needs impact load or down"),
+        (stage.read_only && !stage.keeps_serving, "sets `read-only`, which needs keeps-serving"),
+        (stage.risks_data && !has_impact, "sets `risks-data`, which needs impact load or down"),
+        (!stage.gates.is_empty() && !has_impact, "sets `gates`, which needs impact load or down"),
         (stage.soak_ms > 0 && before.is_empty(), "has a soak, but no stage before it"),
         (stage.soak_ms > MAX_SOAK_MS, "has a soak of more than a year"),
     ];

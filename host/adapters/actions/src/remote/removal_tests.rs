@@ -159,13 +159,13 @@ fn removed_job_leaves_marker_and_starts_nothing() {
             else {
                 panic!("{}, delivered again: {again}: {last:?}", node.shell);
             };
-            assert!(why.contains("is over"), "{}: {why}", node.shell);
+            assert!(why.contains("has finished"), "{}: {why}", node.shell);
         }
         // This one ran, and nobody can see that any more.
         let settled = settle(claim(&action), None, OutputOffsets::default()).unwrap();
         let settled = node.run_script(settled, b"").finish().last;
         assert!(
-            matches!(&settled, Some(Frame::Lost(why)) if why.contains("is over")),
+            matches!(&settled, Some(Frame::Lost(why)) if why.contains("has finished")),
             "{}: {settled:?}",
             node.shell
         );
@@ -191,7 +191,7 @@ fn supervisor_checks_job_marker_after_claiming() {
             start(claim(&action), None, &bundle, OutputOffsets::default(), false).unwrap();
         let finished = node.run_script(script, b"").finish();
         assert!(
-            matches!(&finished.last, Some(Frame::Unstarted(why)) if why.contains("is over")),
+            matches!(&finished.last, Some(Frame::Unstarted(why)) if why.contains("has finished")),
             "{}: {finished:?}",
             node.shell
         );

@@ -4,7 +4,7 @@ exec 3<&0 </dev/null
 said=$(mkdir -p "$dir" 2>&1) || fault "$dir: $said"
 unshared "$root/actions" "$key" || fault "$shared"
 outlast
-lapsed="lost the job is over, and its files in ${dir%/*} were removed"
+lapsed="lost the job has finished, and its files in ${dir%/*} were removed"
 if settle; then
   say "unstarted it had not begun"
   exit 0

@@ -19,11 +19,11 @@ enter() {
   if [ -h "$commons" ]; then
     unfit="$commons is a symbolic link, which quorate never creates there: remove it, or set --lease-dir to another directory"
   elif [ ! -d "$commons" ]; then
-    unfit="cannot create $commons, where the jobs of all users see each other: ${unfit:-not a directory}; set --lease-dir to a directory that all users may write to"
+    unfit="cannot create $commons, the directory for cluster locks: ${unfit:-not a directory}; set --lease-dir to a directory that all users may write to"
   elif [ -k "$commons" ] && [ -r "$commons" ] && [ -w "$commons" ] && [ -x "$commons" ]; then
     unfit=
   else
-    unfit="not all users may write to $commons, where their jobs see each other: run chmod 1777 $commons, remove it, or set --lease-dir to another directory"
+    unfit="not all users may write to $commons, the directory for cluster locks: run chmod 1777 $commons, remove it, or set --lease-dir to another directory"
   fi
   [ -z "$unfit" ]
 }
@@ -34,7 +34,7 @@ enroll() {
   { true >"$commons/$1"; } 2>/dev/null
   set -- "$?"
   set +C
-  [ "$1" -eq 0 ] || unfit="cannot create files in $commons, where jobs see each other: is the disk full?"
+  [ "$1" -eq 0 ] || unfit="cannot create files in $commons, the directory for cluster locks: is the disk full?"
   return "$1"
 }
 # Whether an entry still counts: its time isn't over, or its process runs. Tells its `kind`, whose

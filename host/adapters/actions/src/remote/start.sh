@@ -91,8 +91,8 @@ fi
 # Of a first delivery it is certain that nothing was started; an earlier one may have run, and what
 # it left be gone.
 [ "$unable" = unstarted ] || outlast
-lapsed="lost the job is over, and its files in $job were removed"
-[ "$unable" = fault ] || lapsed="unstarted the job is over: cleanup-jobs removed its files in $job"
+lapsed="lost the job has finished, and its files in $job were removed"
+[ "$unable" = fault ] || lapsed="unstarted the job has finished: cleanup-jobs removed its files in $job"
 if [ ! -d "$dir/run" ]; then
   deliver
 else

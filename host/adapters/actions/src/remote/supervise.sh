@@ -60,7 +60,7 @@ supervise() {
   # The staged one is for a disk that has filled up meanwhile.
   { printf '%s %s\n' "$$" "$began" >"$dir/pid"; } 2>/dev/null || mv "$dir/pid.$$" "$dir/pid"
   { true >"$dir/run/$digest"; } 2>/dev/null || unstarted "cannot write its run marker; is the disk full?"
-  [ ! -e "${dir%/*}/over" ] || unstarted "the job is over"
+  [ ! -e "${dir%/*}/over" ] || unstarted "the job has finished"
   [ ! -e "$dir/run/ended" ] || unstarted "it was killed before it began"
   ! preceded || unstarted "preceded by ${sibling##*/}"
   tell claimed

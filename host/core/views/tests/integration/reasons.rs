@@ -359,11 +359,17 @@ fn interrupted_node_is_not_shown_as_running() {
 
 #[test]
 fn timeout_during_reboot_gives_recovery_hint() {
+    assert_reboot_hint(REBOOTING_STATUS);
+    // As older journals have it.
+    assert_reboot_hint("down for its reboot, waiting until it is back");
+}
+
+fn assert_reboot_hint(status: &str) {
     let mut view = view(&three_nodes(), Policy::default(), vec![started(0)], true);
     let progress =
         |text: &str| Record::Progress { node: NodeId(0), text: text.into(), count: None };
     let over = Transition::TimedOut { node: NodeId(0), limit_ms: 600_000, gate: None };
-    for record in [progress("rebooting"), progress(REBOOTING_STATUS), Record::Step(over)] {
+    for record in [progress("rebooting"), progress(status), Record::Step(over)] {
         view.apply(&JournalEntry { at: 1_015_000, record }).unwrap();
     }
     let told = explain(&view, NodeId(0), None, NOW, false);

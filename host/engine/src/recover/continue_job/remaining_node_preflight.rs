@@ -91,7 +91,7 @@ pub(super) async fn run_preflight(
         let keys: Vec<&str> = unproved.iter().map(|id| view.key(*id).0.as_str()).collect();
         let which = if keys.len() == 1 { "this node" } else { "these nodes" };
         caller.report(&format!(
-            "skipping the preflight checks of {which}, since no host has confirmed the host id \
+            "skipping the preflight checks of {which}, because the host id is not verified \
              yet: {}",
             keys.join(", ")
         ));

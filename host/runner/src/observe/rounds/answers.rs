@@ -9,7 +9,7 @@ pub(super) type OwnStateResult = Result<OwnState, ClusterError>;
 
 /// The error for a node that a round did not wait for.
 pub(super) const LATE_MESSAGE: &str = "no answer in time (limit: 10 s after the other nodes, or 3 \
-    s if a node is ready to begin); check why its nodetool is slow";
+    s if the job is waiting to begin work on a node); check why its nodetool is slow";
 
 pub(super) enum RoundAnswer {
     View(Result<(RingView, NodesByAddress), ClusterError>),
