@@ -121,6 +121,7 @@ fn merge_warning(targets: usize, nodes: usize) -> String {
     }
     format!(
         "{merged} To keep only the backup's rows, first run the TRUNCATE statements that \
-         `quorate logs JOB` shows"
+         `quorate logs JOB` shows. Truncate only if no node was skipped in this job: TRUNCATE \
+         also empties a skipped node, which is never loaded"
     )
 }

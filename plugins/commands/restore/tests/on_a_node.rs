@@ -147,7 +147,9 @@ fn interrupted_load_repeats_without_the_store() {
 #[test]
 fn plan_stops_before_load_and_shows_truncate() {
     let load = plan(&context(json!({"table": ["carts"]}))).unwrap().stages.remove(4);
-    assert!(load.no_way_back.unwrap().contains("TRUNCATE statements"));
+    let advice = load.no_way_back.unwrap();
+    assert!(advice.contains("TRUNCATE statements"), "{advice}");
+    assert!(advice.contains("Truncate only if no node was skipped"), "{advice}");
     for wrong in [
         json!({"keyspace-name": []}),
         json!({"keyspace-name": ["system"]}),
