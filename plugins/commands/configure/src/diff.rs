@@ -5,8 +5,29 @@
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 use std::ops::Range;
 
-/// Parts of the names whose values are masked, in lower case.
-const SECRET_WORDS: [&str; 5] = ["password", "passwd", "passphrase", "secret", "private_key"];
+/// Parts of the names whose values are masked, in lower case and with `_` for `-`.
+const SECRET_WORDS: [&str; 10] = [
+    "password",
+    "passwd",
+    "passphrase",
+    "secret",
+    "private_key",
+    "token",
+    "api_key",
+    "apikey",
+    "access_key",
+    "credential",
+];
+/// Parts of the names of Cassandra's settings that contain such a word and hold no secret.
+const HARMLESS_WORDS: [&str; 7] = [
+    "num_tokens",
+    "initial_token",
+    "allocate_tokens_",
+    "token_range",
+    "credentials_cache_",
+    "credentials_update_interval",
+    "credentials_validity",
+];
 const MASK: &str = "***";
 
 /// Returns the last part of a path.
@@ -80,7 +101,11 @@ fn mask_secrets(lines: &[&str]) -> Vec<String> {
 
 /// Returns the line up to its first secret's name, and a mask. `None` if it names no secret.
 fn mask_value(line: &str) -> Option<String> {
-    let lower = line.to_ascii_lowercase();
+    // Every replacement keeps the length, so that positions also apply to `line`.
+    let mut lower = line.to_ascii_lowercase().replace('-', "_");
+    for harmless in HARMLESS_WORDS {
+        lower = lower.replace(harmless, &"_".repeat(harmless.len()));
+    }
     let word = SECRET_WORDS.iter().filter_map(|word| lower.find(word)).min()?;
     let is_name = |c: char| c.is_ascii_alphanumeric() || "_.-\"'".contains(c);
     let rest = line[word..].trim_start_matches(is_name);
@@ -117,12 +142,34 @@ mod tests {
             "  - private_key: |\n      BEGIN\n      hunter2\n",
             "# keystore_password: hunter2\n",
             "-Djavax.net.ssl.keyStorePassword=hunter2\n",
-            "token: hunter2-secret\n",
+            "name: hunter2-secret\n",
+            "  vault_token: hunter2\n",
+            "  api_key: hunter2\n",
+            "-Dagent.apiKey=hunter2\n",
+            "  aws-access-key-id: hunter2\n",
+            "credentials:\n  user: hunter2\n",
+            "ring: {num_tokens: 4, token: hunter2}\n",
         ] {
             let diff = unified("f", old, "");
             assert!(diff.contains("***") && !diff.contains("hunter2"), "{diff}");
         }
         let diff = unified("f", "- key_password: hunter2\n  alias: a\n", "");
         assert!(diff.ends_with("-- key_password: ***\n-  alias: a\n"), "{diff}");
+    }
+
+    #[test]
+    fn token_and_cache_settings_are_shown() {
+        for line in [
+            "num_tokens: 16",
+            "initial_token: -42",
+            "allocate_tokens_for_keyspace: shop",
+            "reject_out_of_token_range_requests: true",
+            "credentials_validity: 2000ms",
+            "credentials_update_interval_in_ms: 2000",
+            "credentials_cache_max_entries: 1000",
+        ] {
+            let diff = unified("f", "", line);
+            assert!(diff.ends_with(&format!("+{line}\n")), "{diff}");
+        }
     }
 }
