@@ -3,6 +3,7 @@
 
 mod addressing;
 mod backup;
+mod backup_list_conflicts;
 mod backup_listing;
 mod bundled_scripts;
 mod clusters;

@@ -21,7 +21,10 @@ pub fn manifest() -> Manifest {
             default: Some(DEFAULT_LABEL.into()),
             ..argument("label", Text, "First part of the backup's tag, LABEL-JOB")
         },
-        argument("list", Flag, "List the backups that the nodes have uploaded"),
+        Argument {
+            conflicts: ["upload", "tool", "keyspace-name", "table"].map(Into::into).into(),
+            ..argument("list", Flag, "List the backups that the nodes have uploaded")
+        },
     ];
     Manifest {
         arguments: [own, Transfer::arguments("Back up only this keyspace")].concat(),
