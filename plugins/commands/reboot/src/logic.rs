@@ -154,7 +154,7 @@ fn wait_for_mounts<H: Host + Script>(
                     return Ok((now, was_late));
                 }
                 late = now.boot_id;
-                format!("waiting until {missing} is mounted, to start Cassandra")
+                format!("waiting until {missing} is mounted before starting Cassandra")
             }
             // Nobody else would start its Cassandra.
             Err(failure) if is_unreachable(&failure) => {

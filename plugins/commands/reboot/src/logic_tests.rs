@@ -190,7 +190,7 @@ fn restarts_cassandra_after_late_mounts() {
     let host = up([(REBOOTS, ok())].into_iter().chain(looks).chain(rest));
     run(&host.node("UN"), &args([])).unwrap();
     let told = host.lines();
-    let waits = "> waiting until /data is mounted, to start Cassandra";
+    let waits = "> waiting until /data is mounted before starting Cassandra";
     assert_eq!(told.iter().filter(|line| **line == waits).count(), 1, "{told:?}");
     host.assert_finished();
 }

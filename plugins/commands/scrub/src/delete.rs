@@ -65,8 +65,9 @@ pub(crate) fn run<H: Host + Nodetool + Shell + Script + Files + Replicas>(
         }
         let what = format!(
             "the node may be missing data of {}, and counts as unavailable until `quorate \
-             continue --retry-failed` has repaired it",
-            options.qualified_table()
+             continue {} --retry-failed` has repaired it",
+            options.qualified_table(),
+            node.context().job
         );
         Failure { code: STAYS_OUT.into(), ..failure.because(what) }
     })

@@ -105,7 +105,9 @@ fn a_node_that_may_lack_data_stays_out() {
         (1, vec![found(), state("lacking"), replicas(3), neighbour("DN")]),
         (2, vec![vec![("script [] paths", lost())]]),
     ] {
-        assert_eq!(run_stage("delete", attempt, &calls).unwrap_err().code, STAYS_OUT);
+        let failure = run_stage("delete", attempt, &calls).unwrap_err();
+        assert_eq!(failure.code, STAYS_OUT);
+        assert!(failure.message.contains("`quorate continue job --retry-failed`"), "{failure}");
     }
     let untouched = [moved("whole", exit(1, "")), state("whole"), started()];
     assert_eq!(run_stage("delete", 2, &untouched).unwrap_err().code, "exit");

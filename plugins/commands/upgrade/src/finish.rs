@@ -62,8 +62,9 @@ pub(crate) fn set_storage_mode(
         }
         Some(at) if at > index => {
             let why = format!(
-                "cannot verify that Cassandra runs in mode {now}: if it does, restart it; \
-                 otherwise set {mode} in this file"
+                "the file has mode {now}, but Cassandra may not have loaded it: \
+                 if it runs in mode {now}, restart it; \
+                 otherwise set {mode} in the file"
             );
             return Err(refused(&paths, why));
         }

@@ -47,7 +47,7 @@ impl UpgradeState {
         if let Some(record) = UpgradeRecord::read(node)?.filter(counts) {
             if record.phase.lacks_data() && record.tag != tag {
                 let what = format!(
-                    "the node is missing data: finish `upgrade --back --to {}` first",
+                    "the node is missing data: finish `quorate upgrade --back --to {}` first",
                     record.from
                 );
                 return Err(Failure::new("not-ready", what));

@@ -151,7 +151,8 @@ pub(crate) fn revert(
     if !record.phase.lacks_data() {
         return end.and_then(|()| record.save_phase(node, UpgradePhase::Old));
     }
-    let next = format!("it runs {}; repair it with `quorate continue --retry-failed`", record.from);
+    let (from, job) = (&record.from, &node.context().job);
+    let next = format!("it runs {from}; repair it with `quorate continue {job} --retry-failed`");
     Err(stays_out(record, &end.map_or_else(|failure| failure.message, |()| next)))
 }
 

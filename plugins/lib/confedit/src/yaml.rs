@@ -248,7 +248,7 @@ impl Yaml {
         let read = |draft: &Lines| Self::parse(&format!("{mark}{}", draft.text())).ok();
         *self = drafts.iter().filter_map(read).find(is_exact).ok_or_else(|| {
             let key = path.join(".");
-            Refusal::at(line, format!("{key} can't be edited here without changing something else"))
+            Refusal::at(line, format!("cannot edit {key} without changing other settings"))
         })?;
         Ok(())
     }

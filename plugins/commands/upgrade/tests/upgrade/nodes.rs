@@ -163,7 +163,9 @@ fn snapshot_rollback_stays_out_until_repaired() {
     assert!(machine.running().is_none() && !machine.calls().contains("install 3"));
 
     let args = rollback_args("3.11.17", true);
-    assert_eq!(machine.run("back", &args).unwrap_err().code, STAYS_OUT);
+    let failure = machine.run("back", &args).unwrap_err();
+    assert_eq!(failure.code, STAYS_OUT);
+    assert!(failure.message.contains("`quorate continue job --retry-failed`"), "{failure}");
     let files = "cd data; cat commitlog/after*/1; cd data/shop/t-1; cat *.db .index/* s*/after*/*";
     assert_eq!(machine.sh(files), "log, old, old, new");
     for obstacle in
@@ -249,7 +251,7 @@ fn rollback_reports_later_changes_and_omits_markers() {
 fn storage_mode_counts_only_after_restart() {
     let (machine, args) = (MockNode::on("5.0.4"), json!({"to": "5.0.4", "storage-mode": "NONE"}));
     machine.sh("echo 'storage_compatibility_mode: NONE' | tee conf/*.yaml >edited-since-start");
-    assert!(machine.run("scm-1", &args).unwrap_err().message.contains("cannot verify"));
+    assert!(machine.run("scm-1", &args).unwrap_err().message.contains("may not have loaded"));
     machine.sh("sed -i s/NONE/UPGRADING/ conf/cassandra.yaml");
     machine.run("scm-1", &args).unwrap();
     assert!(machine.calls().ends_with("drain, stop, start"));
