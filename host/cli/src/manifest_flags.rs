@@ -182,7 +182,8 @@ fn to_clap_arg(argument: &Argument) -> Arg {
 /// Returns the placeholder for the value of a text argument, going by the argument's name.
 fn value_name(name: &str) -> &'static str {
     match name.rsplit('-').next().unwrap_or(name) {
-        "command" | "service" | "upload" | "download" | "install" => "COMMAND",
+        "command" | "service" | "upload" | "download" => "COMMAND",
+        "install" | "tool" => "TOOL",
         "name" | "table" | "label" | "cluster" | "sstable" => "NAME",
         "dir" | "into" => "DIR",
         "link" | "location" => "PATH",
