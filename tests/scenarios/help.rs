@@ -27,7 +27,7 @@ async fn usage_errors_say_what_to_type() {
         ("configure --stop-after 0", "expected 1 or more"),
         ("restart -j many", "expected a whole number"),
         ("health --jmx-port 0", "expected a number from 1 to 65535"),
-        ("snapshot --seed-host a --canary", "has no --canary"),
+        ("snapshot --seed-host a --tag t --canary", "has no --canary"),
         ("restart", "pass -c NAME, --seed-host"),
     ] {
         let words: Vec<&str> = line.split(' ').collect();

@@ -63,6 +63,11 @@ async fn name_alone_logs_in_and_no_password_is_stored() {
     env.run_cli(&["jobs", "-c", "prod"]).await.code(0).assert_stdout("restart");
     env.run_cli(&["show", "last"]).await.code(0).assert_stdout("user     operator@");
     assert_eq!(env.sim.quorum_losses(), Vec::<String>::new());
+    let file = env.home.path().join("job.jsonl").display().to_string();
+    env.run_cli(&["jobs", "export", "last", &file]).await.code(0);
+    let mut import = env.command(&["jobs", "import", &file]);
+    import.env("QUORATE_HOME", env.home.path().join("elsewhere"));
+    wait_for_exit(import.spawn().unwrap()).await.code(0).assert_stderr("printf Zq8cql%s secret");
     for secret in ["Zq8jmxsecret", "Zq8cqlsecret"] {
         assert_eq!(files_containing(env.home.path(), secret), Vec::<PathBuf>::new());
     }
@@ -87,6 +92,8 @@ async fn flags_override_the_file_and_the_variable() {
     with_variable("other", &["topology", "-c", "prod"]).await.code(0);
     with_variable("prod", &["topology", "-c", "none"]).await.code(2).assert_stderr("no host");
     with_variable("prod", &["topology", "-c", ""]).await.code(2).assert_stderr("no cluster named");
+    with_variable("other", &["cancel", "last"]).await.code(2).assert_stderr("is on cluster prod");
+    with_variable("prod", &["cancel", "last"]).await.code(0);
     with_variable("other", &["demo", "--dcs", "1", "--nodes", "1"]).await.code(0);
 
     // A notification command has Cassandra's name of the cluster in that variable.
@@ -105,21 +112,54 @@ async fn dead_seed_does_not_matter() {
     env.sim.sshd_down(0).await;
     env.inspect("topology", &[]).await.code(3);
     run(&env, &["topology", "-c", "prod"]).await.code(0).assert_stderr("no seed host answered");
+    // A typed seed may be meant to lead to another cluster.
+    run(&env, &["topology", "-c", "prod", "--seed-host", &env.sim.seed()]).await.code(3);
     let words = ["run", "-c", "prod", "--impact", "none", "--ignore-down-nodes", "--", "true"];
     run(&env, &words).await.code(0);
     env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn typed_inventory_selects_only_its_hosts() {
+    let env = TestEnv::new(1, 3, 1).await;
+    add(&env, "prod", &env, &[]).await.code(0);
+    let inventory = env.home.path().join("one.ini").display().to_string();
+    fs::write(&inventory, env.sim.nodes()[1].address.to_string()).unwrap();
+    let words =
+        ["run", "-c", "prod", "--inventory", &inventory, "--impact", "none", "--", "touch", "ran"];
+    run(&env, &words).await.code(0);
+    assert_eq!([0, 1, 2].map(|node| env.sim.home(node).join("ran").exists()), [false, true, false]);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn saved_arguments_can_be_required_and_can_be_ignored() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let saved = ["--arg", "compact.keyspace-name=shop", "--arg", "restart.no-drain"];
+    add(&env, "prod", &env, &saved).await.code(0);
+    run(&env, &["plan", "compact", "-c", "prod"]).await.code(0);
+    run(&env, &["compact", "-c", "prod", "--without", "keyspace-name"]).await.code(2);
+    run(&env, &["plan", "restart", "-c", "prod"]).await.code(0).assert_stdout("--no-drain");
+    let plan = run(&env, &["plan", "restart", "-c", "prod", "--without", "no-drain"]).await.code(0);
+    assert!(!plan.out.contains("--no-drain"), "{plan:?}");
+    for day in ["Sat UTC", "Sun UTC"] {
+        run(&env, &["cluster", "set", "prod", "--no-check", "--not-between", day]).await.code(0);
+    }
+    assert_eq!(shown(&env, "prod").await["settings"]["not-between"], json!(["Sat UTC", "Sun UTC"]));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_ring_is_refused_until_it_is_accepted() {
     let env = TestEnv::new(1, 3, 1).await;
-    let spec = SimSpec { cluster_name: "staging".into(), ..env.sim.spec().clone() };
+    let spec = SimSpec { cluster_name: "staging".into(), seed: 77, ..env.sim.spec().clone() };
     let other = TestEnv::from_spec(spec).await;
     add(&env, "prod", &env, &[]).await.code(0);
     add(&env, "prod", &env, &[]).await.code(2).assert_stderr("already exists");
     add(&env, "twin", &env, &[]).await.code(3).assert_stderr("saved as prod");
     let (seed, config) = (other.sim.seed(), other.sim.ssh_config().display().to_string());
     let there = ["--seed-host", &seed, "-F", &config];
+    run(&env, &["run", "-c", "prod", "--canary", "--", "true"]).await.code(4);
     let before = shown(&env, "prod").await;
     for words in [&["restart", "-c", "prod"][..], &["cluster", "set", "prod"]] {
         run(&env, &[words, &there].concat()).await.code(3).assert_stderr("not in cluster prod");
@@ -129,6 +169,7 @@ async fn another_ring_is_refused_until_it_is_accepted() {
     let accept = ["cluster", "set", "prod", "--accept-new-ring"];
     run(&env, &[&accept[..], &there].concat()).await.code(0);
     run(&env, &["topology", "-c", "prod"]).await.code(0).assert_stdout("staging");
+    run(&env, &["continue", "last"]).await.code(0).assert_stderr("prod is now another cluster");
     add(&env, "prod", &env, &["--replace"]).await.code(0);
     run(&env, &["cluster", "remove", "prod"]).await.code(0);
     assert_eq!(fs::read_dir(cluster_file(&env, "")).unwrap().count(), 0);

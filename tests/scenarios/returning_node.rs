@@ -3,7 +3,7 @@ use crate::test_env::{RunningCli, TestEnv, wait_for_file, write_script};
 use std::{fs, time::Duration};
 
 /// Kills nodes 0 and 1, and begins a restart of `targets`. Returns when the first node of the job
-/// has come back, after its command found it down and before that command stops the service.
+/// has come back, after the guard admitted it as down and before its command does anything.
 async fn restart_of_returning_node(targets: &[usize]) -> (TestEnv, RunningCli, usize) {
     let env = TestEnv::new(1, 3, 1).await;
     env.sim.kill(0);
@@ -11,9 +11,16 @@ async fn restart_of_returning_node(targets: &[usize]) -> (TestEnv, RunningCli, u
     let both_down = |sim: &quorate_sim::Sim| (0..2).all(|it| sim.observed_up(2, it) == Some(false));
     env.sim.wait_until(Duration::from_secs(60), both_down).await.unwrap();
     let home = env.home.path().display();
+    for (index, node) in env.sim.nodes().iter().enumerate() {
+        fs::write(env.sim.home(index).join("address"), node.address.to_string()).unwrap();
+    }
+    // The journal shows the start of a run before the run makes any call.
+    let quorate = env!("CARGO_BIN_EXE_quorate");
     let pauses = format!(
-        "nodetool \"$@\"; status=$?\ncase $* in *disablebinary*) : >\"$HOME/first\"; : >{home}/there\n\
-         until test -e {home}/go; do sleep 0.05; done ;; esac\nexit $status"
+        "if [ \"$1\" = info ] && [ ! -e {home}/go ] && QUORATE_HOME={home}/.quorate {quorate} show last \
+         2>/dev/null | grep -qF \"$(cat \"$HOME/address\") work begun\"; then\n\
+         : >\"$HOME/first\"; : >{home}/there; until test -e {home}/go; do sleep 0.05; done\nfi\n\
+         exec nodetool \"$@\""
     );
     let nodetool = write_script(&env.home.path().join("pauses"), &pauses);
     let address = |node: &usize| env.sim.nodes()[*node].address.to_string();

@@ -12,6 +12,7 @@ mod exit_code;
 mod flags_to_spec;
 mod help;
 mod invoked_name;
+mod last_job_check;
 mod logging;
 mod manifest_flags;
 #[cfg(test)]
@@ -110,11 +111,12 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
     if help::is_options_request(&words) {
         return completions::print_bytes(help::options_page(help::page_width()).as_bytes());
     }
-    let matches = match tree.clone().try_get_matches_from(&words) {
+    let matches = match parse(&tree, &words) {
         Ok(matches) => matches,
         Err(error) => return report_clap_error(&error, tree, &words, is_json),
     };
     logging::init(&matches)?;
+    last_job_check::check_last_job(&matches)?;
     let named = |name: &str| {
         let name = if name == par::NAME { par::COMPONENT } else { name };
         plugins.manifests.iter().find(|manifest| manifest.name == name)
@@ -166,6 +168,22 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Plugin(args) => plugin::plugin(args).await,
         Verb::Completions(args) => completions::completions(args, tree),
         Verb::Man(args) => man::man(&args, tree),
+    }
+}
+
+/// Parses a command line. A named cluster may supply a command's required arguments, so with one
+/// it is the engine that checks for them.
+fn parse(tree: &clap::Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let error = match tree.clone().try_get_matches_from(words) {
+        Err(error) if error.kind() == clap::error::ErrorKind::MissingRequiredArgument => error,
+        parsed => return parsed,
+    };
+    let relaxed = manifest_flags::without_required_arguments(tree.clone());
+    let Ok(matches) = relaxed.try_get_matches_from(words) else { return Err(error) };
+    let innermost = std::iter::successors(Some(&matches), |it| Some(it.subcommand()?.1)).last();
+    match innermost.map(args::ClusterChoice::from_arg_matches) {
+        Some(Ok(choice)) if choice.is_made() => Ok(matches),
+        _ => Err(error),
     }
 }
 

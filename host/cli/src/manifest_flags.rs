@@ -83,6 +83,15 @@ pub(crate) fn arg_id(name: &str) -> String {
     format!("command {name}")
 }
 
+/// Makes the own arguments of all commands below `tree` optional.
+pub(crate) fn without_required_arguments(tree: Command) -> Command {
+    let relax = |arg: Arg| match arg.get_id().as_str().starts_with(&arg_id("")) {
+        true => arg.required(false),
+        false => arg,
+    };
+    tree.mut_args(relax).mut_subcommands(without_required_arguments)
+}
+
 /// Gives a command's argument priority over a quorate flag of the same name. cstar has no such
 /// flag, and its command lines must mean the same here. quorate's flag becomes `--quorate-NAME`.
 fn rename_conflicting_flag(mut command: Command, argument: &Argument) -> Command {

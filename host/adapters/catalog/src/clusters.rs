@@ -143,7 +143,11 @@ impl ClusterStore {
     ) -> Result<(), CatalogError> {
         let path = self.path(name, scope);
         fs::remove_file(&path).map_err(|error| CatalogError::in_file(&path, error))?;
-        self.forget_ring(lock, name)
+        // The ring belongs to the user's cluster, if that hides the team's.
+        match (scope, self.scope_of(name)?) {
+            (ClusterScope::Team, Some(ClusterScope::User)) => Ok(()),
+            _ => self.forget_ring(lock, name),
+        }
     }
 
     fn ring_path(&self, name: &str) -> PathBuf {
@@ -206,6 +210,11 @@ mod tests {
         assert_eq!(store.names(), Ok(["prod".to_owned()].into()));
         store.remove(&lock, "prod", ClusterScope::User).unwrap();
         assert_eq!(store.scope_of("prod"), Ok(Some(ClusterScope::Team)));
+        fs::copy(store.path("prod", ClusterScope::Team), store.path("prod", ClusterScope::User))
+            .unwrap();
+        store.save_ring(&lock, "prod", &KnownRing::new("own".into(), Vec::new())).unwrap();
+        store.remove(&lock, "prod", ClusterScope::Team).unwrap();
+        assert!(store.known_ring("prod").unwrap().is_some());
         assert_eq!(store.scope_of("../clusters/prod"), Ok(None));
     }
 }

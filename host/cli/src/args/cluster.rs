@@ -14,6 +14,13 @@ const CLUSTER_VARIABLE: &str = "QUORATE_CLUSTER";
 /// name of the cluster, and selects nothing.
 const NOTIFICATION_VARIABLE: &str = "QUORATE_NOTICE";
 
+/// Returns the cluster that `QUORATE_CLUSTER` selects.
+pub(crate) fn cluster_of_variable() -> Option<String> {
+    let name =
+        env::var_os(CLUSTER_VARIABLE).filter(|name| !name.is_empty() && name != NO_CLUSTER)?;
+    env::var_os(NOTIFICATION_VARIABLE).is_none().then(|| name.to_string_lossy().into_owned())
+}
+
 /// `--cluster` and `--without`, and the saved settings that the other flags override.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterChoice {
@@ -22,6 +29,11 @@ pub(crate) struct ClusterChoice {
 }
 
 impl ClusterChoice {
+    /// Returns `true` if a cluster is selected.
+    pub(crate) fn is_made(&self) -> bool {
+        self.selection.is_some()
+    }
+
     /// Returns the selected cluster. Reports a choice that is not on the command line.
     pub(crate) fn into_selection(self) -> Option<ClusterSelection> {
         if let Some(ClusterSelection { name, .. }) = &self.selection
@@ -55,9 +67,7 @@ impl FromArgMatches for ClusterChoice {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let given = matches.get_one::<String>("cluster").cloned();
         let is_from_variable = given.is_none();
-        let variable = env::var_os(CLUSTER_VARIABLE)
-            .filter(|name| !name.is_empty() && env::var_os(NOTIFICATION_VARIABLE).is_none());
-        let name = given.or_else(|| Some(variable?.to_string_lossy().into_owned()));
+        let name = given.or_else(cluster_of_variable);
         let without =
             matches.get_many::<String>("without").into_iter().flatten().cloned().collect();
         let Some(name) = name.filter(|name| name != NO_CLUSTER) else { return Ok(Self::default()) };

@@ -22,7 +22,9 @@ mod ssh;
 mod verbs;
 mod windows;
 
-pub(crate) use cluster::{ClusterArgs, ClusterEditArgs, ClusterVerb};
+pub(crate) use cluster::{
+    ClusterArgs, ClusterChoice, ClusterEditArgs, ClusterVerb, cluster_of_variable,
+};
 pub(crate) use cql::CqlArgs;
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
 pub(crate) use demo::DemoArgs;
@@ -52,7 +54,7 @@ use crate::invoked_name::{COMPILER_VERB, SUCCESSOR_VERB};
 use clap::{Args, Parser, Subcommand};
 pub(crate) use quorate_spec::parse_duration;
 
-/// Run operations on Apache Cassandra clusters over SSH, without losing quorum
+/// Operate Apache Cassandra clusters over SSH, without losing quorum
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version = crate::version::VERSION, max_term_width = 100)]
 pub(crate) struct Cli {

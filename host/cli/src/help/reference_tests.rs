@@ -57,7 +57,7 @@ fn examples_parse_and_are_shown() {
     let pages: String = pages.collect();
     let mut faults = Vec::new();
     for example in EXAMPLES {
-        let words = shlex::split(&format!("quorate {example}")).unwrap();
+        let words = shlex::split(&format!("quorate {}", example.replace("\\\n", ""))).unwrap();
         let words = words.iter().take_while(|word| !["|", "<", ">"].contains(&word.as_str()));
         let words = usage_errors::join_jvm_options(words.map(OsString::from).collect());
         if let Err(error) = tree.clone().try_get_matches_from(words) {

@@ -103,6 +103,15 @@ fn import(session: &Session, args: &ImportArgs) -> Result<u8, EngineError> {
             receivers.join(", ")
         ));
     }
+    if let Some(quorate_journal::StoredSpec::Known(spec)) = &view.definition.spec {
+        for command in spec.password_commands() {
+            eprint_line(&format!(
+                "quorate: `continue` and `cleanup-jobs` may run this password command of the job \
+                 on this machine: {}",
+                quorate_spec::shell_quote(command)
+            ));
+        }
+    }
     print_line(&format!("imported job {job}; continue with `quorate continue {job}`"));
     Ok(0)
 }

@@ -471,7 +471,8 @@ impl Job {
             }
             JobEvent::ReadmitRequested(node) if self.phase(node) == Some(NodePhase::Running) => {
                 self.awaiting_readmission.insert(node);
-                self.external_outages.note_readmission_request(node);
+                let is_down = self.state.down.contains(&node);
+                self.external_outages.note_readmission_request(node, is_down, now);
             }
             JobEvent::WaitHealthy(_) | JobEvent::ReadmitRequested(_) => {}
             JobEvent::ContinuedWithoutGuard(node) => {

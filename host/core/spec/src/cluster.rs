@@ -37,9 +37,17 @@ pub struct ClusterSelection {
 }
 
 impl ClusterSelection {
+    /// Returns `false` if the request says itself where the ring is read. An inventory does: its
+    /// hosts are the targets, and with the saved seeds all nodes would be.
+    pub fn uses_saved_seeds(&self) -> bool {
+        !["seed-host", "inventory"].iter().any(|flag| self.overrides.contains(*flag))
+            && !self.without.contains("seed-host")
+    }
+
     /// Returns `true` if the request replaces or ignores the saved value of `setting`.
     fn replaces(&self, setting: &Setting) -> bool {
         self.without.contains(setting.key)
+            || setting.key == "seed-host" && !self.uses_saved_seeds()
             || setting.parent.is_some_and(|parent| self.without.contains(parent))
             || !setting.adds_up && self.overrides.iter().any(|flag| setting.is_replaced_by(flag))
     }
@@ -233,6 +241,14 @@ mod tests {
     }
 
     #[test]
+    fn level_of_one_keyspace_keeps_the_other_saved_levels() {
+        let mut spec = request(&["keep"], &[]);
+        spec.guarantee.keep.push("shop=ONE".parse().unwrap());
+        cluster(&[("keep", Text("QUORUM,shop=QUORUM".into()))]).apply(&mut spec, |_| true).unwrap();
+        assert_eq!(spec.guarantee.keep, ["shop=ONE", "QUORUM"].map(|it| it.parse().unwrap()));
+    }
+
+    #[test]
     fn refresh_renews_credentials_but_not_the_account() {
         let mut spec = request(&[], &[]);
         logins().apply(&mut spec, |_| true).unwrap();
@@ -259,7 +275,7 @@ mod tests {
             ("jmx-port", Number(70_000), "between 1 and 65535"),
             ("jmx-port", List(vec![]), "a number"),
             ("cql-tls", Text("yes".into()), "true or false"),
-            ("stable", Text("1w".into()), "duration"),
+            ("stable", Text("1w".into()), "such as 90s"),
             ("sudo-args", Text("-g db".into()), "needs sudo"),
             ("keep", Text("ALL".into()), "LOCAL_QUORUM"),
             ("ssh-handshakes", Number(0), "ssh-handshakes"),

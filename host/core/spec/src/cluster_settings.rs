@@ -68,7 +68,7 @@ pub struct Setting {
     pub(crate) parent: Option<&'static str>,
     /// The setting that names the owner of this password.
     pub(crate) user: Option<&'static str>,
-    /// A flag adds to the saved values, and does not replace them.
+    /// A flag adds to the saved values, and replaces only those for the same keyspace.
     pub(crate) adds_up: bool,
     /// Clears the setting. Only credentials have this, because `continue` reads them again.
     pub(crate) reset: Option<fn(&mut Spec)>,
@@ -122,6 +122,11 @@ fn some<T: for<'a> From<&'a str>>(field: &mut Option<T>, text: &str) -> Result<(
 fn push<T>(list: &mut Vec<T>, value: impl Into<T>) -> Result<(), String> {
     list.push(value.into());
     Ok(())
+}
+
+/// Appends `value`, unless the request has given one with the same `key`.
+fn push_new<T, K: PartialEq>(list: &mut Vec<T>, value: T, key: fn(&T) -> &K) -> Result<(), String> {
+    if list.iter().any(|given| key(given) == key(&value)) { Ok(()) } else { push(list, value) }
 }
 
 /// Calls `add` for each comma-separated part, as the flag's parser does.
@@ -233,12 +238,19 @@ pub const SETTINGS: &[Setting] = {
             put(&mut s.cql.verify, choice(&TlsVerify::ALL, TlsVerify::name, v)?)
         })
         .credential(|s| s.cql.verify = None),
-        setting("keep", List, |s, v| {
-            each(v, |keep| push(&mut s.guarantee.keep, keep.parse::<crate::KeepLevel>()?))
-        }),
-        setting("rf", List, |s, v| {
-            push(&mut s.guarantee.replications, quorate_ring::parse::replication_from_flag(v)?)
-        }),
+        Setting {
+            adds_up: true,
+            ..setting("keep", List, |s, v| {
+                each(v, |keep| push_new(&mut s.guarantee.keep, keep.parse()?, |it| &it.keyspace))
+            })
+        },
+        Setting {
+            adds_up: true,
+            ..setting("rf", List, |s, v| {
+                let keyspace = quorate_ring::parse::replication_from_flag(v)?;
+                push_new(&mut s.guarantee.replications, keyspace, |it| &it.name)
+            })
+        },
         setting("accept-outage", List, |s, v| {
             each(v, |keyspace| push(&mut s.guarantee.accept_outage, keyspace))
         }),
@@ -250,8 +262,7 @@ pub const SETTINGS: &[Setting] = {
         Setting {
             adds_up: true,
             ..setting("not-between", List, |s, v| {
-                let (blackouts, window) = (&mut s.order.windows.not_between, window(v)?);
-                if blackouts.contains(&window) { Ok(()) } else { push(blackouts, window) }
+                push_new(&mut s.order.windows.not_between, window(v)?, |it| it)
             })
         },
         setting("notify", List, |s, v| push(&mut s.notify.commands, v)),

@@ -174,6 +174,22 @@ impl Spec {
 }
 
 impl Spec {
+    /// Returns the local commands that print its passwords.
+    pub fn password_commands(&self) -> Vec<&str> {
+        let ssh = match &self.login.password {
+            Some(PasswordSource::Reference(from)) => Some(from),
+            Some(PasswordSource::Prompt | PasswordSource::File(_)) | None => None,
+        };
+        let jmx = match &self.nodetool.password {
+            Some(JmxPassword::Reference(from)) => Some(from),
+            Some(JmxPassword::Prompt | JmxPassword::File(_) | JmxPassword::OnNodes(_)) | None => {
+                None
+            }
+        };
+        let all = [ssh, jmx, self.cql.password_from.as_ref()].into_iter().flatten();
+        all.filter_map(SecretReference::command).collect()
+    }
+
     /// Every path that it names, but for those in arguments of the command.
     pub fn paths_mut(&mut self) -> impl Iterator<Item = &mut PathBuf> {
         let targets = [&mut self.targets.host_file, &mut self.targets.inventory];

@@ -59,6 +59,14 @@ impl From<SecretReference> for String {
 }
 
 impl SecretReference {
+    /// Returns the command, if the reference names one.
+    pub(crate) fn command(&self) -> Option<&str> {
+        match self {
+            Self::Exec(command) => Some(command),
+            Self::File(_) | Self::Env(_) => None,
+        }
+    }
+
     /// Returns the path, if the reference names a file.
     pub fn path_mut(&mut self) -> Option<&mut PathBuf> {
         match self {

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 impl Session {
     /// Returns the job with the credentials that its named cluster has now.
     ///
-    /// A cluster that is gone or unreadable gives a warning and leaves the job's own credentials,
+    /// A cluster that is gone, unreadable or another ring gives a warning and leaves the job's own credentials,
     /// because the job may have a stopped node to bring back.
     pub(crate) fn with_current_credentials<'a>(
         &self,
@@ -17,7 +17,16 @@ impl Session {
             return Ok(Cow::Borrowed(created));
         };
         match NamedCluster::selected_by(self.home.root(), &spec) {
-            Ok(Some(cluster)) => cluster.refresh_credentials(&mut spec)?,
+            Ok(Some(cluster)) if cluster.recognises(&created.topology) => {
+                cluster.refresh_credentials(&mut spec)?;
+            }
+            Ok(Some(_)) => {
+                let name = created.cluster_name().unwrap_or_default();
+                self.caller.report(&format!(
+                    "warning: using the logins that the job began with: {name} is now another cluster"
+                ));
+                return Ok(Cow::Borrowed(created));
+            }
             Ok(None) => return Ok(Cow::Borrowed(created)),
             Err(error) => {
                 let at =

@@ -152,7 +152,9 @@ impl ClusterManager {
         })?;
         let ring = if change.accept_new_ring { None } else { self.store.known_ring(name)? };
         let path = file.path().to_owned();
-        let cluster = NamedCluster { name: name.into(), path, saved, ring, store: None };
+        let uses_saved_seeds = !change.values.settings.contains_key("seed-host");
+        let cluster =
+            NamedCluster { name: name.into(), path, saved, ring, uses_saved_seeds, store: None };
         let spec = check_offline(&cluster, &change)?;
         let ring = match change.skip_check {
             true => None,
@@ -195,7 +197,11 @@ fn edit(file: &mut ClusterFile, change: &ClusterChange) -> Result<(), EngineErro
         for other in setting.alternatives.iter().filter(|it| !settings.contains_key(**it)) {
             file.unset(&[other]);
         }
-        file.set(&[setting.key], value);
+        match setting.key {
+            // Dropping a blackout must be asked for, with `--unset`.
+            "not-between" => file.append(setting.key, value.texts()),
+            _ => file.set(&[setting.key], value),
+        }
     }
     if let Some(key) = settings.keys().find(|key| find_setting(key).is_none()) {
         return Err(EngineError::usage(format!("unknown setting '{key}'")));

@@ -22,6 +22,9 @@ pub(crate) struct NamedCluster {
     pub(super) saved: ClusterSpec,
     /// The ring as it was last seen.
     pub(super) ring: Option<KnownRing>,
+    /// The seeds are the saved ones. A seed that was typed may be meant to lead elsewhere, so
+    /// nothing stands in for it.
+    pub(crate) uses_saved_seeds: bool,
     /// The store in which a changed ring is saved. `None` while the cluster is not saved itself.
     pub(super) store: Option<ClusterStore>,
 }
@@ -93,14 +96,17 @@ impl NamedCluster {
     /// The cluster does not exist, or its file is invalid.
     pub(crate) fn selected_by(home: &Path, spec: &Spec) -> Result<Option<Self>, EngineError> {
         let Some(selection) = &spec.cluster else { return Ok(None) };
-        if let Some(key) = selection.without.iter().find(|key| find_setting(key).is_none()) {
-            return Err(EngineError::usage(format!("--without: unknown setting '{key}'"))
-                .hint(format!("`quorate cluster show {}` lists the settings", selection.name)));
-        }
         let (store, name) = (ClusterStore::new(home), selection.name.clone());
         let file = read_file(&store, &name)?;
         let (saved, ring) = (checked_settings(&file)?, store.known_ring(&name)?);
-        Ok(Some(Self { name, path: file.path().to_owned(), saved, ring, store: Some(store) }))
+        let is_argument = |key: &str| saved.arguments.values().any(|it| it.contains_key(key));
+        let is_unknown = |key: &&String| find_setting(key).is_none() && !is_argument(key);
+        if let Some(key) = selection.without.iter().find(is_unknown) {
+            return Err(EngineError::usage(format!("--without: unknown setting '{key}'"))
+                .hint(format!("`quorate cluster show {name}` lists the settings")));
+        }
+        let (path, uses_saved_seeds) = (file.path().to_owned(), selection.uses_saved_seeds());
+        Ok(Some(Self { name, path, saved, ring, uses_saved_seeds, store: Some(store) }))
     }
 
     fn apply(&self, spec: &mut Spec, is_wanted: fn(&Setting) -> bool) -> Result<(), EngineError> {

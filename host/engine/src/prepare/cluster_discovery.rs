@@ -81,7 +81,7 @@ impl ClusterReader<'_> {
             }
         }
         if let Some(expected) = self.expected {
-            if found.is_empty() {
+            if found.is_empty() && expected.uses_saved_seeds {
                 let tried: Vec<_> = failed.iter().map(|(_, known, _)| known).collect();
                 found.extend(self.read_from_known_nodes(expected, &tried).await?);
             }
@@ -89,7 +89,9 @@ impl ClusterReader<'_> {
         }
         for (seed, known, error) in failed {
             // A saved seed may have left the ring since.
-            let is_its = |it: &&mut TargetCluster| self.expected.is_some() || it.contains(&known);
+            let is_its = |it: &&mut TargetCluster| {
+                self.expected.is_some_and(|it| it.uses_saved_seeds) || it.contains(&known)
+            };
             match found.iter_mut().find(is_its) {
                 Some(cluster) => cluster.discovered.skipped_seeds.push(error.to_string()),
                 None => return Err(unreadable_seed_error(seed, &found, &error)),

@@ -109,13 +109,49 @@ impl ClusterFile {
         item[*key] = Item::Value(value);
     }
 
-    /// Removes the value under a path of keys. Returns `false` if there was none.
+    /// Adds to a list the texts that it lacks.
+    pub fn append(&mut self, key: &str, texts: Vec<String>) {
+        let old = self.document.get(key);
+        let items = old.and_then(Item::as_array).into_iter().flatten().filter_map(Value::as_str);
+        let mut all: Vec<String> =
+            items.chain(old.and_then(Item::as_str)).map(str::to_owned).collect();
+        for text in texts {
+            if !all.contains(&text) {
+                all.push(text);
+            }
+        }
+        self.set(&[key], &SettingValue::List(all));
+    }
+
+    /// Removes the value under a path of keys, and keeps the comments above it. Returns `false` if
+    /// there was none.
     pub fn unset(&mut self, keys: &[&str]) -> bool {
         let Some((key, tables)) = keys.split_last() else { return false };
         let root: &mut dyn TableLike = self.document.as_table_mut();
         let table =
             tables.iter().try_fold(root, |table, it| table.get_mut(it)?.as_table_like_mut());
-        table.and_then(|table| table.remove(key)).is_some()
+        let Some(table) = table.filter(|table| table.contains_key(key)) else { return false };
+        let above = |table: &dyn TableLike, key: &str| {
+            let prefix = table.key(key).and_then(|key| key.leaf_decor().prefix()?.as_str());
+            prefix.unwrap_or_default().to_owned()
+        };
+        let comments = above(table, key);
+        let below = table.iter().skip_while(|(name, _)| name != key).skip(1);
+        let next =
+            below.filter(|(_, item)| item.is_value()).map(|(name, _)| name.to_owned()).next();
+        table.remove(key);
+        if !comments.contains('#') {
+            return true;
+        }
+        let moved = next.and_then(|next| {
+            let joined = format!("{comments}{}", above(table, &next));
+            table.key_mut(&next).map(|mut next| next.leaf_decor_mut().set_prefix(joined))
+        });
+        if moved.is_none() {
+            let end = self.document.trailing().as_str().unwrap_or_default();
+            self.document.set_trailing(format!("{comments}{end}"));
+        }
+        true
     }
 
     /// Returns the checked settings. `~/` in a path becomes `user_home`, and a relative path is
@@ -360,6 +396,14 @@ mod tests {
         assert_eq!(settings["ssh-config"].texts(), ["none"]);
         assert_eq!(settings["ssh-identity-file"].texts(), ["/home/ann/k", "/c/k", "/k"]);
         assert_eq!(settings["ssh-password-from"].texts(), ["file:/home/ann/pw"]);
+    }
+
+    #[test]
+    fn unset_keeps_the_comments_above_the_key() {
+        let mut file =
+            file(b"# head\nstrict = true\nseed-host = 'n1'\n# why\nsudo = true\n").unwrap();
+        assert!(file.unset(&["strict"]) && file.unset(&["sudo"]));
+        assert_eq!(file.text(), "# head\nseed-host = 'n1'\n# why\n");
     }
 
     #[test]

@@ -10,7 +10,7 @@ use quorate_ring::{Liveness, NodeId, NodeMode, NodeStatus};
 pub(super) struct ExternalOutages {
     /// Those nodes at the last event. `None` before the first round.
     known: Option<BTreeSet<NodeId>>,
-    /// Running nodes near which an outage began after the guard allowed them.
+    /// Running nodes near which an outage began after the guard allowed them, or that ask again.
     affected: BTreeSet<NodeId>,
     /// Those of them that the guard would not allow now.
     needs_readmission: BTreeSet<NodeId>,
@@ -22,6 +22,8 @@ pub(super) struct ExternalOutages {
     is_checking: bool,
     /// When such an action was last seen to have ended.
     freed_at: u64,
+    /// When a run last found Cassandra running on a node that is shown as down.
+    returned_at: u64,
 }
 
 impl ExternalOutages {
@@ -40,17 +42,19 @@ impl ExternalOutages {
         };
     }
 
-    /// Notes that a run asks for readmission. If its node has come back, the guard has never
-    /// judged the other outages around it, so they are as good as new.
-    pub(super) fn note_readmission_request(&mut self, node: NodeId) {
-        if self.admitted_down.contains(&node) {
-            self.affected.insert(node);
+    /// Notes that a run whose Cassandra is not down asks for readmission. If the node is shown as
+    /// down, it has come back since that round, which therefore admits nothing any more.
+    pub(super) fn note_readmission_request(&mut self, node: NodeId, is_down: bool, now: u64) {
+        self.affected.insert(node);
+        if is_down {
+            self.returned_at = now;
         }
     }
 
-    /// Returns `true` if a round queried at `queried_at` shows all that other jobs' actions did.
+    /// Returns `true` if a round queried at `queried_at` shows all that other jobs' actions did,
+    /// and every node that is known to have come back.
     pub(super) fn trusts_round(&self, queried_at: u64) -> bool {
-        !self.is_checking && queried_at >= self.freed_at
+        !self.is_checking && queried_at >= self.freed_at && queried_at >= self.returned_at
     }
 }
 

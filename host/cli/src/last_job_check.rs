@@ -1,0 +1,32 @@
+//! Keeps `last` from changing a job on another cluster than that of `QUORATE_CLUSTER`.
+use crate::{
+    args::{DisplayArgs, cluster_of_variable},
+    terminal_client::{Passwords, open_session},
+};
+use clap::ArgMatches;
+use quorate_engine::EngineError;
+
+/// The verbs that change a job.
+const CHANGING_VERBS: [&str; 7] = ["cancel", "continue", "pause", "resume", "set", "skip", "stop"];
+
+/// Refuses a verb that would change the job `last`, if the variable selects another cluster.
+pub(crate) fn check_last_job(matches: &ArgMatches) -> Result<(), EngineError> {
+    let Some((verb, matches)) = matches.subcommand().filter(|it| CHANGING_VERBS.contains(&it.0))
+    else {
+        return Ok(());
+    };
+    let job = matches.get_one::<String>("job").filter(|job| *job == "last");
+    let Some((job, selected)) = job.zip(cluster_of_variable()) else { return Ok(()) };
+    let session = open_session(DisplayArgs::default(), Passwords::default())?;
+    let created = session.view(&session.store.find(job)?)?.definition;
+    if created.cluster_name() == Some(&selected) {
+        return Ok(());
+    }
+    let cluster = created.cluster_name().unwrap_or(created.topology.cluster.as_str());
+    let id = &created.job;
+    Err(EngineError::usage(format!(
+        "the last job, {id}, is on cluster {cluster}, but QUORATE_CLUSTER is {selected}"
+    ))
+    .hint(format!("to list the jobs on {selected}: quorate jobs -c {selected}"))
+    .hint(format!("if you mean that job, use its id: quorate {verb} {id}")))
+}
