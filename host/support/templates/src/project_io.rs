@@ -48,9 +48,8 @@ pub(crate) fn back_up(project: &Path, path: &str) -> Result<String, SdkError> {
 /// The changes are on disk when this returns.
 pub(crate) fn replace(project: &Path, files: &[(&str, Option<&[u8]>)]) -> Result<(), SdkError> {
     let sdk_dir = project.join(SDK_DIR);
-    let staging = remove_old_staging(&sdk_dir)
-        .and_then(|()| tempfile::Builder::new().prefix(STAGING_PREFIX).tempdir_in(&sdk_dir))
-        .map_err(SdkError::io("write", &sdk_dir))?;
+    let staging = tempfile::Builder::new().prefix(STAGING_PREFIX).tempdir_in(&sdk_dir);
+    let staging = staging.map_err(SdkError::io("write", &sdk_dir))?;
     let staged = |index: usize| staging.path().join(index.to_string());
     for (index, (path, content)) in files.iter().enumerate() {
         if let Some(bytes) = content {
@@ -76,11 +75,13 @@ pub(crate) fn replace(project: &Path, files: &[(&str, Option<&[u8]>)]) -> Result
 }
 
 /// Removes the staging directories of interrupted updates.
-fn remove_old_staging(sdk_dir: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(sdk_dir)? {
-        let entry = entry?;
+pub(crate) fn remove_old_staging(project: &Path) -> Result<(), SdkError> {
+    let sdk_dir = project.join(SDK_DIR);
+    for entry in fs::read_dir(&sdk_dir).map_err(SdkError::io("read", &sdk_dir))? {
+        let entry = entry.map_err(SdkError::io("read", &sdk_dir))?;
         if entry.file_name().to_string_lossy().starts_with(STAGING_PREFIX) {
-            fs::remove_dir_all(entry.path())?;
+            let staging = entry.path();
+            fs::remove_dir_all(&staging).map_err(SdkError::io("remove", &staging))?;
         }
     }
     Ok(())

@@ -136,6 +136,7 @@ impl SdkUpdate {
             }
             report.kept = self.paths(&[Cause::Edited]);
         }
+        project_io::remove_old_staging(&self.project)?;
         let replaced = self.differences.iter().filter(|file| !report.kept.contains(&file.path));
         let files: Vec<_> =
             replaced.map(|file| (file.path.as_str(), file.new_content.as_deref())).collect();

@@ -144,7 +144,7 @@ fn newer_sdk_is_replaced_only_on_request() {
 #[test]
 fn interrupted_update_is_completed() {
     let expected = Project::new("python").files();
-    let steps = [ADDED, CHANGED, OBSOLETE];
+    let steps = [ADDED, CHANGED, OBSOLETE, SDK_LOCK];
     for done in 0..=steps.len() {
         let project = Project::with_version("0.1.9");
         project.write(&format!("quorate/{STAGING_PREFIX}abc/0"), "half a fi");
@@ -154,7 +154,7 @@ fn interrupted_update_is_completed() {
                 None => fs::remove_file(project.path(path)).unwrap(),
             }
         }
-        assert!(project.compare().is_outdated(), "after {done} steps");
+        assert_eq!(project.compare().is_outdated(), done < steps.len(), "after {done} steps");
         project.update();
         assert_eq!(project.files(), expected, "after {done} steps");
     }
