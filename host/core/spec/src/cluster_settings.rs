@@ -149,7 +149,7 @@ fn window(text: &str) -> Result<quorate_schedule::Window, String> {
     text.parse().map_err(|error| format!("{error}"))
 }
 
-/// All settings, in the order in which they are applied and shown. A user comes before its password.
+/// All settings, in the order in which they are applied. A user comes before its password.
 pub const SETTINGS: &[Setting] = {
     use SettingKind::{List, Number, Path, Paths, Secret, Switch, SwitchOrText, Text};
     &[
