@@ -275,7 +275,7 @@ async fn cleanup_removes_only_old_finished_jobs() {
     env.run_cli(&["cleanup-jobs"])
         .await
         .code(0)
-        .assert_stdout("no finished job is older than 7d00h");
+        .assert_stdout("no finished job is older than 7 days");
     let dry = env.run_cli(&["cleanup-jobs", "--max-job-age", "0", "--dry-run"]).await.code(0);
     dry.assert_stdout(&format!("job {done} would be removed"));
     assert!(kept(&done) && kept(&left));

@@ -25,7 +25,7 @@ pub(crate) struct SkipArgs {
     pub(crate) job: String,
     /// The node
     ///
-    /// A waiting node is not run. A running one is no longer waited for.
+    /// If work on the node has begun, the job stops waiting for it.
     pub(crate) node: String,
 }
 

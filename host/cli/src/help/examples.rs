@@ -51,7 +51,7 @@ pub(super) const EXAMPLES: &[&str] = &[
     "restore -c prod --tag backup-2rwq63lq --keyspace-name shop --dry-run \\\n    \
      --download 'cp -R \"/nfs/$REMOTE_DIR/.\" \"$LOCAL_DIR\"'",
     "snapshot -c prod --tag before-change",
-    "snapshot -c prod --keyspace-name shop --ttl 7d",
+    "snapshot -c prod --tag daily --keyspace-name shop --ttl 7d",
     "clear-snapshots -c prod --days 30 --dry-run",
     "clear-snapshots -c prod --days 30",
     "scrub -c prod --keyspace-name shop --table orders",

@@ -21,7 +21,11 @@ pub(crate) async fn cleanup(args: CleanupArgs) -> Result<u8, EngineError> {
     let each = |removed: &RemovedJob| report_removed(removed, args.dry_run, args.verbose > 0);
     let removed = open_session(DisplayArgs::default(), passwords)?.cleanup(&options, each).await?;
     if removed == 0 {
-        print_line(&format!("no finished job is older than {}", duration(args.max_job_age)));
+        let age = match (args.max_job_age / 3_600_000) as usize {
+            hours if hours.is_multiple_of(24) => counted(hours / 24, "day"),
+            hours => counted(hours, "hour"),
+        };
+        print_line(&format!("no finished job is older than {age}"));
     }
     Ok(0)
 }

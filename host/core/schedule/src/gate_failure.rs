@@ -94,7 +94,7 @@ impl GateFailure {
             Self::NotUp { observer, status } => {
                 format!("{} shows it {}", name(*observer), shows(status))
             }
-            Self::NoAnswer(why) => format!("it is not responding: {why}"),
+            Self::NoAnswer(why) => format!("no answer ({why})"),
             Self::NotQueried => String::from("it has not been polled yet"),
             Self::PeerNotSeen { other, status } => {
                 format!("it shows {} {}", name(*other), shows(status))

@@ -168,7 +168,9 @@ fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
         Some(Outcome::Done(text)) => text.split(": ").next(),
         _ => None,
     });
-    let clause = clauses.find(|clause| clause.split(' ').any(|word| word.ends_with(&suffix)));
+    // A path on one node is no product of the whole job.
+    let is_product = |word: &str| word.ends_with(&suffix) && !word.contains('/');
+    let clause = clauses.find(|clause| clause.split(' ').any(is_product));
     let clause = clause.filter(|_| end == Some(&JobEnd::Completed));
     clause.map(|clause| format!("; {clause}")).unwrap_or_default()
 }

@@ -162,7 +162,7 @@ impl ClusterManager {
         };
         let lock = self.store.lock()?;
         if on_disk() != before {
-            let what = format!("cluster {name} was changed meanwhile; nothing was saved");
+            let what = format!("cluster {name} was changed by another process; nothing was saved");
             return Err(EngineError::not_started(what).hint("run the command again"));
         }
         ring.iter().try_for_each(|ring| check_has_one_name(&self.store, name, ring))?;

@@ -112,7 +112,7 @@ impl Session {
         request: &ContinueRequest,
     ) -> Result<Vec<JobOutcome>, EngineError> {
         let started_at = self.clock.now();
-        let job = self.store.find(&request.job)?;
+        let job = self.find_job_to_change(&request.job)?;
         // Validate before any takeover, so that a mistake here cannot end a healthy job.
         let notify = self.updated_receivers(&job, &request.notify)?;
         let mut earlier = None;

@@ -319,8 +319,8 @@ impl RunState {
         self.lock().was_found_down
     }
 
-    /// Returns `true` if the action may take a serving Cassandra down: it begins a drain, or the run
-    /// has not reached its first stop. After that stop, it is the run that brings the node back.
+    /// Returns `true` if the action may take a serving Cassandra down: it begins a drain, or the
+    /// run has not reached its first stop. After that stop, it is the run that brings it back.
     pub(super) fn may_take_down(&self, kind: Option<&ActionKind>) -> bool {
         let begins_drain = matches!(kind, Some(ActionKind::Nodetool(args))
             if args.first().is_some_and(|it| it == "drain") || *args == ["disablebinary", "--force"]);
