@@ -3,7 +3,7 @@
 //! Takes an `Action`, or a `PastAction` from the journal. Streams its output to an `ActionListener`
 //! and returns its `ActionEnd`.
 use crate::{
-    job_conflict_faults::{fence_fault, other_copy_fault},
+    delivery_faults::{foreign_action_fault, output_write_fault, refusal_fault},
     output_frames::{Frame, FrameDecoder, ProgramEnd},
     remote::{self, Bundle, ClaimRef, OutputOffsets},
     script_shell::{ScriptInput, Shell},
@@ -566,39 +566,6 @@ fn unstarted_error(progress: &DeliveryProgress, fault: TransportFault) -> Attach
         true => AttachError::Permanent(fault),
         false => AttachError::NeverStarted(fault),
     }
-}
-
-fn refusal_fault(site: ScriptSite<'_>, why: &str) -> TransportFault {
-    if let Some(fault) = fence_fault(why).or_else(|| other_copy_fault(why)) {
-        return fault;
-    }
-    let (why, hint) = site.with_hint(why);
-    TransportFault::new(
-        TransportErrorKind::Node,
-        format!("cannot run the command on {}: {why}", site.label()),
-    )
-    .hint(hint)
-}
-
-fn foreign_action_fault(site: ScriptSite<'_>, claim: ClaimRef<'_>, other: &str) -> TransportFault {
-    let message = format!(
-        "the directory of {} on {} belongs to another remote command: it has digest {other}, \
-         expected {}",
-        claim.id,
-        site.label(),
-        claim.digest
-    );
-    TransportFault::new(TransportErrorKind::Foreign, message)
-        .hint("nothing was run; run a new job, which gets its own directories")
-}
-
-/// Returns the fault for output that cannot be stored locally. The action continues, and its output
-/// waits on the node.
-fn output_write_fault(message: &str) -> TransportFault {
-    TransportFault::new(
-        TransportErrorKind::Local,
-        format!("cannot save the command's output on this machine: {message}"),
-    )
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod delivery;
+mod delivery_faults;
 #[doc(hidden)]
 pub mod fuzzing;
 mod idle_shells;
