@@ -62,7 +62,7 @@ fn invalid_script_is_reported_and_hides_no_other() {
     folder.write("bad.sh", "#!/bin/sh\n# C* strategi: all\n");
     folder.write("two words", "id\n");
     let results = names_or_errors(folder.path());
-    assert!(results[0].starts_with("DIR/bad.sh:2: there is no key `strategi`"), "{results:?}");
+    assert!(results[0].starts_with("DIR/bad.sh:2: unknown key `strategi`"), "{results:?}");
     assert_eq!(results[1], "good");
     assert!(
         results[2].starts_with("DIR/two words: invalid command name `two words`"),
@@ -173,7 +173,7 @@ fn each_script_gets_own_component() {
     let [Ok(a), Ok(b), Err(c)] = &components[..] else { panic!("{:?}", scripts) };
     assert_ne!(a, b);
     assert_eq!(script_of(b), Some(("b", &b"# C* description: b\n"[..])));
-    assert!(c.to_string().ends_with("/c: it is empty"), "{c}");
+    assert!(c.to_string().ends_with("/c: the file is empty"), "{c}");
     // The file may be gone by then.
     let one = Script::read(&folder.path().join("a"));
     drop(folder);

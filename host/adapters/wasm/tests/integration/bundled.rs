@@ -91,7 +91,7 @@ async fn restart_drains_stops_starts_and_waits() {
         calls.lines(),
         [
             "wait ServiceControllable None",
-            "> closing clients' connections",
+            "> closing client connections",
             r#"nodetool ["disablebinary", "--force"] lost=Fail"#,
             "> draining",
             r#"nodetool ["drain"] lost=Fail"#,
@@ -113,7 +113,7 @@ async fn restart_stops_at_the_step_that_fails() {
     let calls = FakeCalls::answering([done(), done(), exited(1, "", "one\nstill running\n")]);
     calls.never_stops.store(true, Ordering::Relaxed);
     let end = run(&restart, input("UN", json!({})), &calls).await;
-    let message = "Cassandra is drained on this node and serves nobody until it is restarted: \
+    let message = "Cassandra is drained on this node and serves no requests until it is restarted: \
                    service cassandra stop: exit status 1: still running";
     assert_eq!(end, failed("exit", message));
     assert_eq!(calls.calls().last().unwrap(), "wait Stopped Some(0)");
