@@ -84,7 +84,7 @@ def main() -> None:
         if last > first * GROWTH or after > before:
             raise SystemExit(f"it takes more and more: {found}")
         said = (ground.directory / "output").read_text()
-        if "action limit" not in said:
+        if "remote command limit" not in said:
             raise Missing(f"the job didn't come to its limit: {said}")
         records = ground.home / "state.db"
         print(f"journal: {records.stat().st_size / args.actions / 1000:.2f} kB an action")

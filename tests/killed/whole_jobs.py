@@ -193,7 +193,7 @@ def machines_reboot_one_after_the_other(ground: Ground) -> None:
                 # The command that asks for it ends before the machine does.
                 job.until(machine.node.name, "reboot requested, waiting for the node to go down")
             machine.off()
-            job.until(machine.node.name, "down for its reboot, waiting until it is back")
+            job.until(machine.node.name, "rebooting, waiting for the node to return")
             machine.on()
         job.end(0, "all 3 nodes done")
         assert cluster.restarts() == [1] * 3

@@ -66,7 +66,7 @@ ACTIONS = [
         "over-mark-ignored",
         "a supervisor that was under way when its job was cleaned up starts the program",
         REMOTE + "supervise.sh",
-        "  [ ! -e \"${dir%/*}/over\" ] || unstarted \"the job is over\"\n",
+        "  [ ! -e \"${dir%/*}/over\" ] || unstarted \"the job has finished\"\n",
         "",
         by="actions/lib/supervisor_checks_job_marker_after_claiming",
     ),

@@ -127,8 +127,8 @@ async fn plugin_limit_persists_across_continue() {
     let limited = [&["--plugin-limit", "actions=0", "--max-failures", "100%"][..], &RUN].concat();
     let output = env.run_job("run", &[&limited[..], &["--stop-after", "1"]].concat()).await.code(1);
     let job = output.job_id();
-    output.assert_stdout("action limit: ").assert_stdout("--plugin-limit actions=VALUE");
-    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("action limit: ");
+    output.assert_stdout("remote command limit: ").assert_stdout("--plugin-limit actions=VALUE");
+    env.run_cli(&["continue", &job]).await.code(1).assert_stdout("remote command limit: ");
     let wrong = [&["--plugin-limit", "patience=1"][..], &RUN].concat();
     env.run_job("run", &wrong).await.code(2).assert_stderr("unknown plugin limit 'patience'");
     env.shutdown().await;

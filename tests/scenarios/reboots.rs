@@ -64,13 +64,13 @@ async fn lost_machine_blocks_only_its_neighbours() {
     let output = env.run_job("reboot", &words).await.code(1);
     let job = output.job_id();
     output
-        .assert_stdout("down for its reboot, waiting until it is back")
+        .assert_stdout("rebooting, waiting for the node to return")
         .assert_stdout("3 done, 1 failed, 2 not begun");
     let [lost, held] = [0, 1].map(|node| env.sim.nodes()[node].address.to_string());
     let explained = env.run_cli(&["explain", &job, &held]).await.code(0);
     explained.assert_stdout("blocked by nodes that did not come back");
     let explained = env.run_cli(&["explain", &job, &lost]).await.code(0);
-    let away = "(down for its reboot, waiting until it is back)";
+    let away = "(rebooting, waiting for the node to return)";
     explained
         .assert_stdout(&format!("{lost} failed"))
         .assert_stdout(away)
