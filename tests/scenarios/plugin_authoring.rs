@@ -73,18 +73,18 @@ async fn new_script_is_tested_wrapped_installed_and_run() {
         .await
         .code(2)
         .assert_stderr("it already exists");
-    plugin(&env, &["test", script, "--", "--days", "3"])
+    plugin(&env, &["test", script, "--", "--max-pending", "3"])
         .await
         .code(0)
-        .assert_stdout("  script, DAYS=3")
-        .assert_stdout("  | nodetool listsnapshots\n");
+        .assert_stdout("  script '{quorate:nodetool}', MAX_PENDING=3")
+        .assert_stdout("  | set -eu\n");
     let itself = plugin(&env, &["wrap", script, "-o", script]).await.code(2);
     itself.assert_stderr("would overwrite the script");
     plugin(&env, &["wrap", script, "-o", wrapped]).await.code(0).assert_stdout("(command tidy-up)");
     plugin(&env, &["add", wrapped, "--grant", "script"]).await.code(0);
     let words = env.job_args("tidy-up", &["-v"]);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    env.run_cli(&words).await.code(0).assert_stdout("would remove what is older than 7 days");
+    env.run_cli(&words).await.code(0).assert_stdout("| 0 pending compactions");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,8 +7,8 @@ use std::borrow::Cow;
 impl Session {
     /// Returns the job with the credentials that its named cluster has now.
     ///
-    /// A cluster that is gone, unreadable or another ring gives a warning and leaves the job's own credentials,
-    /// because the job may have a stopped node to bring back.
+    /// A cluster that is gone, unreadable or another ring gives a warning and leaves the job's
+    /// own credentials, because the job may have a stopped node to bring back.
     pub(crate) fn with_current_credentials<'a>(
         &self,
         created: &'a JobDefinition,
