@@ -73,7 +73,15 @@ fn with_order_defaults(command: Command, manifest: &Manifest) -> Command {
     defaults.into_iter().fold(command, |command, (flag, default)| {
         command.mut_arg(flag, |arg| {
             let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
-            arg.help(format!("{help} {default}"))
+            let with_default = format!("{help} {default}");
+            // Man pages show the long help, whose first paragraph is the short one.
+            let long = arg.get_long_help().map(ToString::to_string);
+            let more = long.as_deref().and_then(|long| long.split_once("\n\n"));
+            match more {
+                Some((_, more)) => arg.long_help(format!("{with_default}\n\n{more}")),
+                None => arg,
+            }
+            .help(with_default)
         })
     })
 }

@@ -219,7 +219,7 @@ impl ReplicaClaims {
                     if !std::mem::replace(&mut has_logged, true) {
                         self.log.message(
                             LogLevel::Info,
-                            format!("waits: {}", self.unmet_gate(first).text),
+                            format!("waiting: {}", self.unmet_gate(first).text),
                         );
                     }
                     // A claim that the journal already shows must keep its replicas.
