@@ -28,6 +28,10 @@ async fn usage_errors_say_what_to_type() {
         ("restart -j many", "expected a whole number"),
         ("health --jmx-port 0", "expected a number from 1 to 65535"),
         ("snapshot --seed-host a --tag t --canary", "has no --canary"),
+        ("restart prod", "write -c NAME"),
+        ("run -c prod uptime", "write -- before the program"),
+        ("restart -c prod --sudo cassandra", "--sudo=USER"),
+        ("configure -c prod --set concurrent_reads 64", "--set KEY=VALUE"),
         ("restart", "pass -c NAME, --seed-host"),
     ] {
         let words: Vec<&str> = line.split(' ').collect();

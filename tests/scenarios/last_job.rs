@@ -36,3 +36,14 @@ async fn last_is_refused_if_it_has_finished_while_another_job_runs() {
     env.run_cli(&["cancel", "last"]).await.code(0).assert_stderr("`last` is job failed (");
     env.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn continue_last_after_checking_a_canary_names_the_stopped_job() {
+    let env = TestEnv::new(1, 3, 1).await;
+    env.run_job("run", &["--enforced-job-id", "patch", "--canary", "--", "true"]).await.code(4);
+    env.run_job("status", &[]).await.code(0);
+    env.run_cli(&["continue", "last"]).await.code(3).assert_stderr("`quorate continue patch`");
+    env.run_cli(&["continue", "patch"]).await.code(0);
+    env.run_cli(&["continue", "last"]).await.code(0);
+    env.shutdown().await;
+}

@@ -158,8 +158,13 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     }
     let (own, shared): (Vec<&Arg>, Vec<&Arg>) =
         visible_arguments(command).partition(|it| is_own(it));
-    let names: &[&str] =
-        if verb.starts_with("cluster ") { &COMMON_SETTINGS } else { &COMMON_FLAGS };
+    // `run` and `par` cannot know what their program does.
+    let with_impact = [&["impact"], &COMMON_FLAGS[..]].concat();
+    let names: &[&str] = match verb.trim_start_matches("plan ") {
+        "run" | "par" => &with_impact,
+        "cluster add" | "cluster set" => &COMMON_SETTINGS,
+        _ => &COMMON_FLAGS,
+    };
     let find = |name: &&str| shared.iter().find(|arg| arg.get_long() == Some(name));
     let common: Vec<Row> = match shared.len() <= names.len() {
         true => shared.iter().map(|arg| flag_row(arg)).collect(),
@@ -227,7 +232,7 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
 pub(crate) fn options_page(width: usize) -> String {
     let mut page = "Options of all commands that run on nodes\n\n\
                     `quorate cluster add` saves the options that describe a cluster.\n\
-                    A TIME is a number with ms, s, m or h. A command may have its own default order.\n"
+                    A TIME is a number with ms, s, m or h. Without a unit, it is in seconds.\n"
         .to_owned();
     for (heading, flags) in shared_flags() {
         let rows: Vec<Row> = flags.iter().map(flag_table::long_flag_row).collect();

@@ -3,7 +3,7 @@ use clap::{
     Command,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use std::ffi::OsString;
+use std::{borrow::Cow, ffi::OsString};
 
 /// Flags that operators know from other tools, each with the flags that they may mean here. The
 /// first that the command has is suggested.
@@ -55,7 +55,10 @@ pub(crate) fn render(error: &clap::Error, command: &Command, words: &[OsString])
 fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Option<String> {
     let find = |long: &str| command.get_arguments().find(|arg| arg.get_long() == Some(long));
     let words: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
-    let at = words.iter().position(|word| flag.starts_with('-') && word.starts_with(flag))?;
+    if !flag.starts_with('-') {
+        return stray_word_hint(flag, command, &words);
+    }
+    let at = words.iter().position(|word| word.starts_with(flag))?;
     let before = words[..at].last().and_then(|word| find(word.strip_prefix("--")?));
     if let Some(arg) = before.filter(|arg| arg.get_num_args().is_some_and(|n| n.min_values() > 0)) {
         let long = arg.get_long()?;
@@ -74,6 +77,23 @@ fn unknown_flag_hint(flag: &str, command: &Command, words: &[OsString]) -> Optio
     }
     let (_, meant) = USUAL_FLAGS.iter().find(|(typed, _)| typed.contains(&flag))?;
     meant.iter().find(|long| find(long).is_some()).map(|long| format!("did you mean --{long}?"))
+}
+
+/// Returns a hint for a word that belongs to no flag.
+fn stray_word_hint(word: &str, command: &Command, words: &[Cow<'_, str>]) -> Option<String> {
+    let at = words.iter().rposition(|typed| typed == word)?;
+    let before = |distance: usize| Some(&*words[at.checked_sub(distance)?]);
+    let has = |id: &str| command.get_arguments().any(|arg| arg.get_id() == id);
+    let hint = match (before(2), before(1)?) {
+        (_, "--sudo") => "write the user with an equals sign: --sudo=USER",
+        (Some("--set"), _) => "write the value with an equals sign: --set KEY=VALUE",
+        (_, verb) if verb == command.get_name() && has("cluster") && !has("command argv") => {
+            "to select a saved cluster, write -c NAME"
+        }
+        _ if has("command argv") => "write -- before the program to run, and -c before a cluster",
+        _ => return None,
+    };
+    Some(hint.into())
 }
 
 /// Replaces Rust's descriptions of invalid numbers.

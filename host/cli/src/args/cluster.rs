@@ -152,7 +152,7 @@ pub(crate) struct ClusterEditArgs {
     /// Save without connecting to the cluster
     #[arg(long)]
     pub(crate) no_check: bool,
-    /// Save an argument of one command
+    /// Save a default of one command: repair.intensity=0.5
     #[arg(long, value_name = "COMMAND.NAME=VALUE")]
     pub(crate) arg: Vec<String>,
     /// Save a label of your own

@@ -19,7 +19,7 @@ pub(crate) struct CqlArgs {
     /// Connect to CQL ports directly, not through SSH
     #[arg(long)]
     cql_direct: bool,
-    /// CQL port [default: 9042, then as the seed reports]
+    /// CQL port [default: 9042 on the seed, which reports the other ports]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     cql_port: Option<u16>,
     /// CQL timeout [default: 5s]
@@ -44,7 +44,7 @@ pub(crate) struct CqlArgs {
     cqlshrc: Option<PathBuf>,
     /// Use TLS for CQL
     ///
-    /// Each of the next four flags implies this one.
+    /// --cql-ca, --cql-cert, --cql-key and --cql-verify also turn it on.
     #[arg(long)]
     cql_tls: bool,
     /// CA certificates for CQL, in PEM [default: the system's]
@@ -58,7 +58,7 @@ pub(crate) struct CqlArgs {
     cql_key: Option<PathBuf>,
     /// Check the certificate's signature (ca), or also its host name (full)
     ///
-    /// The default is ca with --cql-ca through SSH, and otherwise full.
+    /// The default is full. If you give --cql-ca and connect through SSH, it is ca.
     #[arg(long, value_name = "HOW", value_parser = choice_parser(TlsVerify::ALL, TlsVerify::name))]
     cql_verify: Option<TlsVerify>,
 }

@@ -21,7 +21,7 @@ pub(crate) struct AddressingArgs {
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Hosts")]
 pub(crate) struct VariablesArgs {
-    /// JSON file with environment variables for single nodes
+    /// JSON file with environment variables for each node
     ///
     /// The form is {"HOST": {"NAME": "value"}}. The values are not stored, so `continue` needs the
     /// file again.

@@ -12,8 +12,8 @@ pub(crate) struct HostArgs {
     pub(crate) cluster: ClusterChoice,
     /// Any node of the cluster; the others are found from it
     ///
-    /// Give several, in case one does not answer, or to work on several clusters. All nodes are
-    /// targets, unless --host or --host-file selects some.
+    /// Give several nodes, in case one is down. Nodes of different clusters select all of those
+    /// clusters. To work on only some nodes, add --host or --host-file.
     #[arg(long, value_name = "HOST", value_delimiter = ',', num_args = 1..)]
     pub(crate) seed_host: Vec<String>,
     /// Only these nodes
@@ -26,8 +26,8 @@ pub(crate) struct HostArgs {
     pub(crate) host_file: Option<PathBuf>,
     /// Ansible inventory: INI, YAML or JSON (`-`: standard input)
     ///
-    /// Its hosts are the targets, unless other nodes or seeds are given. ansible_host, ansible_port
-    /// and ansible_user say how to reach them.
+    /// quorate works on all its hosts, unless you also give --host or --seed-host. ansible_host,
+    /// ansible_port and ansible_user say how to reach them.
     #[arg(long, value_name = "FILE")]
     pub(crate) inventory: Option<PathBuf>,
     /// Only the hosts of this inventory group

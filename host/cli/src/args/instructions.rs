@@ -36,10 +36,10 @@ pub(crate) struct SkipArgs {
 pub(crate) struct SetArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// An argument of the command that may change, such as intensity=0.3
+    /// Change an option of the running command, such as intensity=0.3
     #[arg(value_name = "NAME=VALUE")]
     pub(crate) tunables: Vec<String>,
-    /// Approve all pauses and irreversible stages up to this stage
+    /// Do not ask for approval until STAGE is done, even if irreversible
     #[arg(long, value_name = "STAGE")]
     yes_through: Option<String>,
     /// Length of the next soak (the wait between two stages)

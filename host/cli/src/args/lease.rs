@@ -11,9 +11,9 @@ pub(crate) struct LeaseArgs {
     /// That job finishes its running nodes and begins no others.
     #[arg(long, value_name = "JOB")]
     pub(crate) steal_lease: Option<String>,
-    /// Continue even if too few lock-holding nodes are reachable
+    /// Run even if the cluster lock cannot be stored on enough nodes
     ///
-    /// Someone who can reach the other nodes could then run a second job at the same time.
+    /// The risk: two jobs can then run at the same time.
     #[arg(long)]
     pub(crate) accept_missing_leases: bool,
 }

@@ -98,9 +98,9 @@ pub(crate) enum Verb {
     Pause(JobArg),
     /// Resume a paused job
     Resume(JobArg),
-    /// Stop a job after its running nodes finish
+    /// Stop a job; `continue` can run the rest later
     Stop(JobArg),
-    /// Stop a job permanently
+    /// Give up a job; its other nodes are not run
     Cancel(CancelArgs),
     /// Change the limits of a job while it runs
     Set(SetArgs),

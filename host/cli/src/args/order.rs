@@ -11,8 +11,9 @@ use quorate_spec::{KeepLevel, parse_max_out};
 pub(crate) struct OrderArgs {
     /// Which nodes run together
     ///
-    /// one, topology, quorum, all, or a plugin such as rack, canary or longest-first. The quorum
-    /// check applies to all but `all`.
+    /// `one`: one node per data center. `topology`: nodes that share no data. `quorum`: as many as
+    /// the consistency level allows. `all`: every node, without the quorum check. Or a plugin, such
+    /// as rack, canary or longest-first. Some commands have another default.
     #[arg(long, value_name = "STRATEGY")]
     pub(crate) strategy: Option<String>,
     /// Argument for the strategy plugin
@@ -46,7 +47,7 @@ pub(crate) struct OrderArgs {
     /// Do one node, then stop; `continue` runs the rest
     #[arg(long, conflicts_with = "stop_after")]
     pub(crate) canary: bool,
-    /// Approve all pauses and irreversible stages up to this stage
+    /// Do not ask for approval until STAGE is done, even if irreversible
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
     /// Failed nodes to tolerate before the job stops
@@ -69,19 +70,18 @@ pub(crate) struct OrderArgs {
     pub(crate) allow_long_down: bool,
     #[command(flatten)]
     pub(crate) guarantee: GuaranteeArgs,
-    /// What the command does to a node [default: the command's own]
+    /// What the command does to a node [default: depends on the command]
     #[arg(long, value_enum, value_name = "IMPACT")]
     pub(crate) impact: Option<ImpactName>,
     /// Add a health check
     ///
-    /// Checks of the node itself: new-process, schema-agreed, 'pending-compactions<20',
-    /// 'latency<250ms'. Checks that also apply to the other replicas, before work on the node
-    /// begins: no-repair, no-streams, 'hints<1' (which raises --stable to at least 12s).
+    /// On the node: new-process, schema-agreed, 'pending-compactions<20', 'latency<250ms'. On the
+    /// node and on its other replicas: no-repair, no-streams, 'hints<1'.
     #[arg(long, help_heading = "Health checks", value_name = "CHECK")]
     pub(crate) gate: Vec<Gate>,
     /// Turn off one of the command's health checks
     ///
-    /// With --force, also serving, sees-others, schema or streams.
+    /// To turn off a basic check (serving, sees-others, schema, streams), add --force.
     #[arg(long, help_heading = "Health checks", value_name = "NAME")]
     pub(crate) no_gate: Vec<String>,
     /// Fail a node that is not done and healthy within this time
@@ -118,7 +118,7 @@ pub(crate) struct GuaranteeArgs {
     /// Refuse the job if a keyspace cannot tolerate one unavailable node
     #[arg(long)]
     pub(crate) strict: bool,
-    /// Maximum of unavailable nodes per data center [default: its largest rack, or 40%]
+    /// Most unavailable nodes in a data center [default: 40% or one rack, whichever is more]
     #[arg(long, value_name = "N|N%", value_parser = parse_max_out)]
     pub(crate) max_out: Option<MaxOut>,
     /// Continue while a node joins, leaves or moves, even if its new ranges are unknown
@@ -132,8 +132,8 @@ pub(crate) struct GuaranteeArgs {
 pub(crate) struct KeepArgs {
     /// Consistency level to protect [default: LOCAL_QUORUM]
     ///
-    /// ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM. KEYSPACE=LEVEL sets it for one keyspace, which is
-    /// then always protected.
+    /// ONE, LOCAL_ONE, LOCAL_QUORUM or QUORUM. KEYSPACE=LEVEL sets the level of one keyspace, and
+    /// adds it to the quorum check.
     #[arg(long, value_name = "[KEYSPACE=]LEVEL", value_delimiter = ',')]
     pub(crate) keep: Vec<KeepLevel>,
     /// Limit the quorum check to these keyspaces

@@ -124,10 +124,10 @@ pub(crate) struct ExplainArgs {
 pub(crate) struct ContinueArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// Begin at most N more nodes; 0 only finishes interrupted ones
+    /// Stop after N more nodes; with 0, only finish interrupted ones
     #[arg(long, value_name = "N")]
     pub(crate) stop_after: Option<u32>,
-    /// Approve all pauses and irreversible stages up to this stage
+    /// Do not ask for approval until STAGE is done, even if irreversible
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
     /// Retry the nodes that failed
@@ -138,7 +138,7 @@ pub(crate) struct ContinueArgs {
     /// The command runs again from its beginning. Anything that still runs of it is killed first.
     #[arg(long)]
     pub(crate) retry_lost: bool,
-    /// Retry this failed, skipped or unknown node
+    /// Retry this node if it failed, was skipped, or has no known result
     ///
     /// This also works while the job runs. Anything that still runs of the command there is killed
     /// first. May be repeated.
@@ -196,8 +196,8 @@ pub(crate) struct ContinueArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CleanupArgs {
-    /// Remove jobs that ended longer ago than this, such as 7d or 12h
-    #[arg(long, value_name = "AGE", default_value = "7", value_parser = parse_age_ms)]
+    /// Remove jobs that ended more than AGE ago, such as 7d or 12h
+    #[arg(long, value_name = "AGE", default_value = "7d", value_parser = parse_age_ms)]
     pub(crate) max_job_age: u64,
     /// List the jobs, and remove nothing
     #[arg(long)]

@@ -4,12 +4,12 @@ use quorate_schedule::{Window, Windows};
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct WindowArgs {
-    /// Begin nodes only in this time window
+    /// Begin work on a node only at these times
     ///
     /// For example 'Sat,Sun 22:00-06:00 Europe/Berlin'. Running nodes finish. May be repeated.
     #[arg(long, value_name = "WINDOW")]
     between: Vec<Window>,
-    /// Begin no node in this time window
+    /// Do not begin work on a node at these times
     ///
     /// For example 'Mon-Fri 08:00-18:00 Europe/Berlin' or '2031-12-24..2031-12-26 UTC'. May be
     /// repeated.

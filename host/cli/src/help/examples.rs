@@ -46,7 +46,7 @@ pub(super) const EXAMPLES: &[&str] = &[
     "repair -c prod --keyspace-name shop --intensity 0.5 --detach",
     "backup -c prod --upload 'rclone copy \"$LOCAL_DIR\" \"s3:b/$REMOTE_DIR\"'",
     "backup -c prod --list",
-    "restore -c prod --tag backup-2rwq63lq \\\n    \
+    "restore -c prod --tag backup-2rwq63lq --keyspace-name shop \\\n    \
      --download 'rclone copy \"s3:b/$REMOTE_DIR\" \"$LOCAL_DIR\"'",
     "restore -c prod --tag backup-2rwq63lq --keyspace-name shop --dry-run \\\n    \
      --download 'cp -R \"/nfs/$REMOTE_DIR/.\" \"$LOCAL_DIR\"'",

@@ -36,7 +36,7 @@ pub(crate) fn cstarpar_command(run: &Manifest) -> Command {
         .long(LOCAL_NODETOOL)
         .action(ArgAction::SetTrue)
         .help_heading("Command")
-        .help("Run nodetool locally too, with -h; use no SSH");
+        .help("Run nodetool on this machine (-h NODE), without SSH");
     manifest_flags::subcommand(&par_manifest(run))
         .arg(line)
         .mut_arg(manifest_flags::arg_id("argv"), |arg| arg.index(2))
@@ -50,7 +50,7 @@ fn par_manifest(run: &Manifest) -> Manifest {
     manifest.summary = "Run a local command once for each node".into();
     for argument in &mut manifest.arguments {
         let help = match argument.name.as_str() {
-            "command" => "Shell command; see $NODE_ADDRESS, $NODE_DC, …",
+            "command" => "Shell command; it can use $NODE_ADDRESS, $NODE_DC, …",
             "script" => "Local script; its arguments follow --",
             "argv" => "Program and arguments; {} is the node's address",
             _ => continue,

@@ -190,7 +190,9 @@ impl OutCause {
         match self {
             Self::Job(NodePhase::Running) => "is in progress".into(),
             // One that waits and is out has failed before.
-            Self::Job(NodePhase::Failed | NodePhase::Waiting) => "failed and isn't back".into(),
+            Self::Job(NodePhase::Failed | NodePhase::Waiting) => {
+                "failed, and is not verified".into()
+            }
             Self::Job(_) => "is being verified".into(),
             Self::Suspected(suspicion) => suspicion.text().into(),
             Self::Observed(None) => "is missing from the ring".into(),

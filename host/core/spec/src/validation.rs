@@ -43,7 +43,7 @@ impl Spec {
         if targets.seeds.is_empty() && targets.hosts.is_empty() && files.iter().all(|f| f.is_none())
         {
             return Err(spec_error(
-                "no host given",
+                "no cluster or host given",
                 "pass -c NAME, --seed-host, --host, --host-file or --inventory",
             ));
         }

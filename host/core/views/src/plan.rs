@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 /// The number of nodes of one rack that a wave names. The rest are counted.
 const MAX_NAMED_NODES: usize = 8;
 
-const FOOTER: &str = "\nWaves are estimates: work on a node begins once the other replicas are up.\n\
+const FOOTER: &str = "\nThe real order may differ: work on a node begins when its other replicas are up.\n\
                       This is only a plan; nothing was touched.\n";
 
 /// A plan, for rendering.
@@ -104,7 +104,7 @@ impl PlanView<'_> {
                 waves.lines().filter(|line| !line.is_empty()).map(|line| format!("     {line}\n")),
             );
         }
-        text + "\nEach stage selects its nodes when it begins."
+        text + "\nThe real job may choose other nodes for a stage."
     }
 
     fn waves_text(&self, waves: &WavePlan) -> String {

@@ -98,7 +98,7 @@ pub(crate) fn parse_command_arguments(
             match read.next() {
                 Some(value) => value?,
                 None => {
-                    let what = format!("--{} is missing: {}", argument.name, argument.help);
+                    let what = format!("`{}` needs --{}", manifest.name, argument.name);
                     return Err(EngineError::usage(what));
                 }
             }

@@ -19,10 +19,9 @@ pub(crate) struct PolicyDraft {
 }
 
 impl PolicyDraft {
-    /// Returns `true` if any stage loads a node, takes it down, or claims replicas.
+    /// See [`Policy::affects_nodes`].
     pub(crate) fn affects_nodes(&self) -> bool {
-        self.policy.impact != schedule::Impact::None
-            || self.policy.stages.iter().any(|stage| stage.planned.claims)
+        self.policy.affects_nodes()
     }
 }
 

@@ -94,7 +94,7 @@ async fn rejects_incomplete_or_unknown_spec_fields() {
     let home = tempfile::tempdir().unwrap();
     let session = session(&home.path().join("home"), &Arc::default());
     let error = session.launch(Spec::new("restart", Default::default())).await.unwrap_err();
-    assert!(error.message.contains("no host given"), "{error}");
+    assert!(error.message.contains("no cluster or host given"), "{error}");
     // No argument may be ignored: a node could be drained that must not be.
     for (arguments, complaint) in [
         (json!({ "no-drain": ["true"] }), "--no-drain takes no value"),

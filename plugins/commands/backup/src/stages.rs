@@ -12,10 +12,10 @@ const DEFAULT_LABEL: &str = "backup";
 /// Returns the manifest of `backup`.
 pub fn manifest() -> Manifest {
     let own = vec![
-        argument("upload", Text, "Command that copies $LOCAL_DIR to $REMOTE_DIR; no secrets"),
+        argument("upload", Text, "Command that copies $LOCAL_DIR to $REMOTE_DIR (is logged)"),
         Argument {
             conflicts: ["upload", "keyspace-name", "table", "conf-dir"].map(Into::into).into(),
-            ..argument("tool", Text, "Back up with this tool instead: medusa")
+            ..argument("tool", Text, "Use Medusa instead of --upload; the only value is medusa")
         },
         Argument {
             default: Some(DEFAULT_LABEL.into()),

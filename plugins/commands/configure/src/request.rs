@@ -49,7 +49,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
         repeated("file", Upload, "Upload a file: LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]"),
         argument("render", Flag, "Replace {{NAME}} in each --file using --hosts-variables"),
         argument(ALLOW_UNKNOWN, Flag, "Allow settings that this Cassandra version does not know"),
-        argument(SKIP_JVM_CHECK, Flag, "Allow JVM options that would prevent startup"),
+        argument(SKIP_JVM_CHECK, Flag, "Do not check the JVM options"),
         argument("dry-run", Flag, "Print the changes as a diff, and change nothing"),
         argument("canary", Flag, "Change one node, then wait for `quorate continue`"),
         Argument {

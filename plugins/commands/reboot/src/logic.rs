@@ -36,7 +36,7 @@ pub fn manifest() -> Manifest {
             argument(
                 "await-mounts",
                 ArgumentKind::Flag,
-                "Also wait for mounts that are not in fstab or systemd",
+                "After the reboot, also wait for disks mounted by scripts",
             ),
         ],
         gates: vec!["new-process".into()],

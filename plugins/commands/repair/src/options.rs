@@ -48,19 +48,19 @@ pub(crate) struct RepairPace {
     /// Share of time spent repairing, 0.01 to 1.
     #[argument(default = "0.9", tunable)]
     intensity: String,
-    /// Wait while a replica has more than this.
+    /// Wait while a replica has more than N pending compactions.
     #[argument(default = "20", tunable)]
     max_pending_compactions: u32,
     /// Longest wait for compactions or other repairs.
     #[argument(default = "30m", tunable)]
     max_wait: Duration,
-    /// Retry, then split, a segment that takes longer.
+    /// Time limit of a segment; a slower one is retried, then split.
     #[argument(default = "30m", tunable)]
     segment_timeout: Duration,
     /// Fail after waiting this long for a repair to end.
     #[argument(default = "3h", tunable)]
     hung_after: Duration,
-    /// One of parallel, dc and sequential.
+    /// How replicas validate: parallel, dc (one per DC), sequential.
     #[argument(default = "parallel", tunable)]
     parallelism: String,
     /// Tables to repair at once, 1 to 4.

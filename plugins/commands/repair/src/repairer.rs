@@ -273,7 +273,7 @@ impl<H: Host + Nodetool + Replicas + Tunables> SegmentRepairer<'_, H> {
     /// wait.
     fn claim(&self, segment: &Segment) -> Result<(Claimed, RepairPace), Failure> {
         if self.total <= MAX_SEGMENTS_WITH_WAIT_PROGRESS || self.done == 0 {
-            self.progress("waiting for free replicas");
+            self.progress("waiting for its replicas");
         }
         loop {
             let claim = self.pace()?.claim(&segment.replicas);

@@ -11,7 +11,7 @@ use quorate_sdk::{
 
 /// Returns the manifest of `repair`. Its runs are kept apart by claims, not by the guard.
 pub fn manifest() -> Manifest {
-    let summary = "Repair all data in segments, one at a time per replica";
+    let summary = "Repair all data, in small token ranges";
     Manifest {
         arguments: [RepairScope::describe(), RepairPace::describe()].concat(),
         dc_parallel: true,

@@ -12,24 +12,24 @@ pub(crate) enum ScrubMode {
 
 #[derive(Arguments)]
 pub(crate) struct ScrubOptions {
-    /// online, offline, or delete (quarantine and repair).
+    /// online, offline (stops Cassandra), or delete (then repairs).
     #[argument(default = "online")]
     mode: String,
     /// Keyspace of the table.
     pub(crate) keyspace_name: String,
     /// Table to scrub.
     pub(crate) table: String,
-    /// online, offline: also drop damaged counter partitions.
+    /// Also drop damaged counter partitions (not in mode delete).
     pub(crate) skip_corrupted: bool,
-    /// online: SSTables to scrub at once (default: 1).
+    /// SSTables to scrub at once in mode online (default: 1).
     pub(crate) jobs: Option<u32>,
-    /// offline: check each value against its type (slow).
+    /// In mode offline, check each value against its type (slow).
     pub(crate) validate: bool,
-    /// offline: heap of sstablescrub, such as 4G (default: 256M).
+    /// Heap of sstablescrub in mode offline (default: 256M).
     pub(crate) heap: Option<String>,
-    /// delete: file name of a damaged SSTable.
+    /// In mode delete, select the SSTable with this file name.
     pub(crate) sstable: Vec<String>,
-    /// delete: all SSTables of the table.
+    /// In mode delete, select all SSTables of the table.
     #[argument(conflicts = "sstable")]
     pub(crate) all_sstables: bool,
     /// Fail if a node is not healthy this long after startup.

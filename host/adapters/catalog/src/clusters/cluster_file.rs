@@ -69,8 +69,8 @@ impl ClusterFile {
         let document = text.parse().map_err(|error: toml_edit::TomlError| {
             let what = format!("invalid TOML: {}", error.message().replace('\n', "; "));
             let line = line_at(text.as_bytes(), error.span().map_or(0, |span| span.start));
-            CatalogError::at_line(&path, line, what)
-                .hint("write each setting as key = \"value\", with straight quotes")
+            let source = text.lines().nth(line - 1).unwrap_or_default();
+            CatalogError::at_line(&path, line, what).hint(syntax_hint(source))
         })?;
         Ok(Self { path, document })
     }
@@ -166,7 +166,9 @@ impl ClusterFile {
         let reader = TableReader { path: &self.path, text: &text };
         let root = parsed.as_table();
         if root.get("format").is_some_and(|format| format.as_integer() != Some(FORMAT)) {
-            let what = format!("unknown format; this version of quorate reads format = {FORMAT}");
+            let what = format!(
+                "unknown format; this version of quorate reads format = {FORMAT}, without quotes"
+            );
             return Err(reader.error(root, "format", what));
         }
         let mut spec = ClusterSpec::default();
@@ -230,6 +232,22 @@ impl ClusterFile {
             },
             (_, value) => value,
         })
+    }
+}
+
+/// Returns the likely fix for a line that is not TOML.
+fn syntax_hint(line: &str) -> &'static str {
+    let value = line.rsplit('=').next().unwrap_or_default().trim().to_ascii_lowercase();
+    match () {
+        () if line.contains('\u{a0}') => "this line has a no-break space; type a normal space",
+        () if line.contains('\r') => "save the file with LF or CRLF line ends",
+        () if line.starts_with("```") => "remove the lines with three backticks",
+        () if ["yes", "no", "on", "off", "true", "false"].contains(&value.as_str()) => {
+            "write true or false, in lower case"
+        }
+        () => {
+            "write each setting as key = \"value\", with straight quotes; check the line above too"
+        }
     }
 }
 
@@ -369,6 +387,10 @@ mod tests {
             (b"ssh-username = hunter2", "invalid TOML", "quotes"),
             (b"ssh-username = \xe2\x80\x9chunter2\xe2\x80\x9d", "invalid TOML", "straight"),
             (b"seed-host = \"hunter2\"", "duplicate", ""),
+            (b"sudo = yes", "invalid TOML", "true or false"),
+            (b"sudo\xc2\xa0= true", "invalid TOML", "no-break space"),
+            (b"```toml", "invalid TOML", "backticks"),
+            (b"sudo = true\rstrict = true", "invalid TOML", "LF or CRLF"),
             (b"cql-port = true", "expected a number", ""),
             (b"sudo = \"true\"", "without quotes", ""),
             (b"notify = [1]", "array of strings", ""),

@@ -144,7 +144,9 @@ fn out_node_stays_out_in_next_run() {
     assert_eq!(world.start_order(), [0]);
     let text = world.job.holds()[&NodeId(1)].text(world.job.topology());
     assert!(
-        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed and isn't back"),
+        text.ends_with(
+            "needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed, and is not verified"
+        ),
         "{text}"
     );
     world.set_behaviour(0, NodeBehaviour::default());

@@ -156,7 +156,9 @@ fn missing_failed_node_holds_its_neighbours() {
     assert_eq!(world.start_order(), [0, 1], "its rack neighbour shares nothing with it");
     let text = world.job.holds()[&NodeId(2)].text(world.job.topology());
     assert!(
-        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed and isn't back"),
+        text.ends_with(
+            "needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed, and is not verified"
+        ),
         "{text}"
     );
 }
