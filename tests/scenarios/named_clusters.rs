@@ -90,7 +90,7 @@ async fn flags_override_the_file_and_the_variable() {
     with_variable("prod", &["topology"]).await.code(0).assert_stderr("using cluster prod");
     with_variable("other", &["topology"]).await.code(2).assert_stderr("saved clusters: prod");
     with_variable("other", &["topology", "-c", "prod"]).await.code(0);
-    with_variable("prod", &["topology", "-c", "none"]).await.code(2).assert_stderr("no host");
+    with_variable("prod", &["topology", "-c", "none"]).await.code(2).assert_stderr("no cluster or");
     with_variable("prod", &["topology", "-c", ""]).await.code(2).assert_stderr("no cluster named");
     with_variable("other", &["cancel", "last"]).await.code(2).assert_stderr("is on cluster prod");
     with_variable("prod", &["cancel", "last"]).await.code(0);

@@ -187,7 +187,7 @@ mod tests {
         };
         for (message, text) in [
             (with(|spec| spec.format = 9), "format 9"),
-            (with(|spec| spec.targets.seeds.clear()), "no host"),
+            (with(|spec| spec.targets.seeds.clear()), "no cluster or host"),
             (with(|spec| spec.targets.inventory_group = Some("db".into())), "needs an inventory"),
             (with(|spec| spec.order.max_concurrency = Some(0)), "-j 0"),
             (with(|spec| spec.order.stop_after = Some(0)), "--stop-after 0"),

@@ -73,7 +73,7 @@ async fn reboot_action_ends_only_with_new_boot() {
         let (close, at) = action_close(&env);
         assert_eq!(close, ActionClose::TookNodeDown);
         assert!((100..115).contains(&at), "{at}");
-        let order = ["acted 1", "waiting until it is back", "took-down"];
+        let order = ["acted 1", "waiting for the node to return", "took-down"];
         assert!(order.map(|text| env.trace.position(text)).is_sorted(), "{:#?}", env.trace.all());
         assert_eq!(env.trace.starting_with("act ").len(), 1);
     }

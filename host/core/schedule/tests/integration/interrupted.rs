@@ -87,8 +87,19 @@ fn down_node_does_not_block_confirmation() {
 }
 
 #[test]
-fn readmission_waits_for_newly_down_neighbour() {
+fn dead_target_goes_before_the_interrupted_run_that_it_holds() {
     let mut world = recovered(RACKS, quorum());
+    world.down.insert(NodeId(2));
+    world.advance(60_000);
+    assert_eq!(world.continued.len(), 1);
+    assert!(world.continued[0].0 >= world.confirmed_at(2).unwrap());
+}
+
+#[test]
+fn readmission_waits_for_newly_down_neighbour() {
+    let cluster = ClusterFixture::new(RACKS).vnodes(8).keyspace("shop", "dc1=3");
+    let world = World::with_targets(cluster, [0, 1].map(NodeId).into(), quorum());
+    let mut world = interrupt_and_recover(world, quorum(), 0);
     world.down.insert(NodeId(2));
     world.advance(60_000);
     assert_eq!(world.continued, []);
