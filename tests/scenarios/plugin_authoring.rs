@@ -11,7 +11,7 @@ async fn command_is_tested_without_nodes() {
     let env = TestEnv::new(1, 1, 1).await;
     let restart = quorate_bundled::commands().iter().find(|it| it.name == "restart").unwrap();
     let file = env.home.path().join("restart.wasm");
-    fs::write(&file, restart.bytes).unwrap();
+    fs::write(&file, restart.bytes()).unwrap();
     let file = file.to_str().unwrap();
     let first = plugin(&env, &["test", file]).await.code(0);
     let first = first
@@ -54,7 +54,7 @@ async fn strategy_is_tested_on_made_up_nodes() {
     let env = TestEnv::new(1, 1, 1).await;
     let canary = quorate_bundled::strategies().iter().find(|it| it.name == "canary").unwrap();
     let file = env.home.path().join("canary.wasm");
-    fs::write(&file, canary.bytes).unwrap();
+    fs::write(&file, canary.bytes()).unwrap();
     let file = file.to_str().unwrap();
     plugin(&env, &["test", file, "--nodes", "2", "--", "pause"]).await.code(0).assert_stdout(
         "1. dc1-rack1-1, then the job stops\n2. dc1-rack1-2\n3. dc1-rack2-1 dc1-rack2-2",

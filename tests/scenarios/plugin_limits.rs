@@ -10,7 +10,7 @@ use std::{fs, path::Path};
 /// nobody has compiled them.
 fn uncompiled_component() -> Vec<u8> {
     let run = quorate_bundled::commands().iter().find(|command| command.name == "run").unwrap();
-    [run.bytes, b"\0\x02\x01x"].concat()
+    [run.bytes(), b"\0\x02\x01x"].concat()
 }
 
 async fn add(env: &TestEnv, bytes: &[u8], limit: &str) -> CliOutput {

@@ -12,7 +12,7 @@ pub fn component(env: &TestEnv, name: &str) -> PathBuf {
     let all = quorate_bundled::commands().iter().chain(quorate_bundled::strategies());
     let component = all.into_iter().find(|component| component.name == name).unwrap();
     let path = env.home.path().join(format!("{name}.wasm"));
-    fs::write(&path, component.bytes).unwrap();
+    fs::write(&path, component.bytes()).unwrap();
     path
 }
 

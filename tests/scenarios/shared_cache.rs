@@ -36,6 +36,6 @@ async fn compile_bundled_commands(directory: &Path) {
     let cache_dir = Some(directory.to_owned());
     let engine = WasmEngine::new(WasmEngineOptions { cache_dir, ..Default::default() }).unwrap();
     for command in quorate_bundled::commands() {
-        engine.load(command.name, command.bytes).await.unwrap();
+        engine.load(command.name, command.bytes()).await.unwrap();
     }
 }

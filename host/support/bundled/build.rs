@@ -58,14 +58,14 @@ fn build() -> Result<(), String> {
     check_target(&PathBuf::from(variable("RUSTC")?))?;
 
     build_components(&root, &out)?;
-    let script = component(&out, "command", "script")?;
+    let script = entry(&out, "command", "script", &component(&out, "command", "script")?)?;
     let tables = [
         table(&root, &out, "commands", "command")?,
         table(&root, &out, "strategies", "strategy")?,
-        scripts(&root.join("plugins/scripts"))?,
-        format!("static SCRIPT: &[u8] = include_bytes!({script:?});\n"),
+        scripts(&root.join("plugins/scripts"), &out)?,
+        format!("static SCRIPT: Bundled = {script};\n"),
     ];
-    write(&out.join("components.rs"), &tables.concat())
+    write(&out.join("components.rs"), tables.concat().as_bytes())
 }
 
 /// Returns the profile of `plugins/Cargo.toml` to build with. Only a release build of quorate pays
@@ -110,14 +110,26 @@ fn path_remapping() -> String {
 }
 
 /// The table of the scripts.
-fn scripts(folder: &Path) -> Result<String, String> {
-    let mut table = "static SCRIPTS: &[Bundled] = &[\n".to_owned();
+fn scripts(folder: &Path, out: &Path) -> Result<String, String> {
+    let mut entries = Vec::new();
     for file in names(folder)? {
         let Some(name) = file.strip_suffix(".sh") else { continue };
-        let text = joined(folder, &file)?;
-        table.push_str(&format!("    Bundled {{ name: {name:?}, bytes: {text:?}.as_bytes() }},\n"));
+        entries.push(entry(out, "script", name, joined(folder, &file)?.as_bytes())?);
     }
-    Ok(table + "];\n")
+    Ok(static_array("SCRIPTS", &entries))
+}
+
+/// Compresses `bytes` into a file of `out`. Returns the expression for the `Bundled` that includes
+/// it, by a relative path, since a target directory may be moved.
+fn entry(out: &Path, kind: &str, name: &str, bytes: &[u8]) -> Result<String, String> {
+    let level = if profile()? == "release" { 9 } else { 1 };
+    let file = format!("{kind}-{name}.deflate");
+    write(&out.join(&file), &miniz_oxide::deflate::compress_to_vec(bytes, level))?;
+    Ok(format!("Bundled::new({name:?}, include_bytes!({file:?}))"))
+}
+
+fn static_array(name: &str, entries: &[String]) -> String {
+    format!("static {name}: [Bundled; {}] = [\n{}\n];\n", entries.len(), entries.join(",\n"))
 }
 
 /// A script as the one file that a node gets: a line `. ./FILE` is replaced by that file.
@@ -179,26 +191,18 @@ fn check_target(rustc: &Path) -> Result<(), String> {
 
 /// The table of one kind: every directory of `plugins/FOLDER` is a package `KIND-NAME`.
 fn table(root: &Path, out: &Path, folder: &str, kind: &str) -> Result<String, String> {
-    let mut table = format!("static {}: &[Bundled] = &[\n", folder.to_uppercase());
+    let mut entries = Vec::new();
     for name in packages(&root.join("plugins").join(folder))? {
-        let component = component(out, kind, &name)?;
-        table.push_str(&format!(
-            "    Bundled {{ name: {name:?}, bytes: include_bytes!({component:?}) }},\n"
-        ));
+        entries.push(entry(out, kind, &name, &component(out, kind, &name)?)?);
     }
-    table.push_str("];\n");
-    Ok(table)
+    Ok(static_array(&folder.to_uppercase(), &entries))
 }
 
-/// Where the component `KIND-NAME` was built: relative to the tables, which lie in `out`, since a
-/// target directory may be moved.
-fn component(out: &Path, kind: &str, name: &str) -> Result<PathBuf, String> {
+/// Reads the component `KIND-NAME`, which has been built.
+fn component(out: &Path, kind: &str, name: &str) -> Result<Vec<u8>, String> {
     let file = format!("{kind}_{}.wasm", name.replace('-', "_"));
-    let component = Path::new(COMPONENTS).join(TARGET).join(profile()?).join(file);
-    match out.join(&component).is_file() {
-        true => Ok(component),
-        false => Err(format!("{} wasn't built", component.display())),
-    }
+    let path = out.join(COMPONENTS).join(TARGET).join(profile()?).join(file);
+    fs::read(&path).map_err(at(&path))
 }
 
 /// The names of the packages' directories in a folder, sorted.
@@ -225,8 +229,8 @@ fn read(path: &Path) -> Result<String, String> {
     fs::read_to_string(path).map_err(at(path))
 }
 
-fn write(path: &Path, text: &str) -> Result<(), String> {
-    fs::write(path, text).map_err(at(path))
+fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
+    fs::write(path, bytes).map_err(at(path))
 }
 
 fn at<E: Display>(path: &Path) -> impl Fn(E) -> String {

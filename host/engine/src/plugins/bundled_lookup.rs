@@ -48,7 +48,7 @@ pub(crate) fn component(name: &str, kind: ComponentKind) -> Result<Option<Vec<u8
         (ComponentKind::Command, None) => commands(),
         (ComponentKind::Strategy, _) => strategies(),
     };
-    Ok(find_by_name(all, name).map(|component| component.bytes.to_vec()))
+    Ok(find_by_name(all, name).map(|component| component.bytes().to_vec()))
 }
 
 /// Returns the bundled component with this name, if it has this digest.

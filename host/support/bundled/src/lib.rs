@@ -1,17 +1,35 @@
 //! The components that come with quorate, as bytes. `build.rs` builds them from `plugins/`.
+use std::sync::OnceLock;
 
-/// A bundled component or script.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A bundled component or script. It is stored compressed, and unpacked when it is first needed.
+#[derive(Debug)]
 pub struct Bundled {
     /// The name of the command or strategy: that of its directory or file under `plugins/`.
     pub name: &'static str,
-    /// The component, or the script's text.
-    pub bytes: &'static [u8],
+    deflated: &'static [u8],
+    unpacked: OnceLock<Vec<u8>>,
+}
+
+impl Bundled {
+    const fn new(name: &'static str, deflated: &'static [u8]) -> Self {
+        Self { name, deflated, unpacked: OnceLock::new() }
+    }
+
+    /// Returns the component, or the script's text.
+    ///
+    /// # Panics
+    /// The program's own file is damaged.
+    pub fn bytes(&self) -> &[u8] {
+        self.unpacked.get_or_init(|| match miniz_oxide::inflate::decompress_to_vec(self.deflated) {
+            Ok(bytes) => bytes,
+            Err(error) => unreachable!("cannot unpack the bundled plugin {}: {error}", self.name),
+        })
+    }
 }
 
 /// Every bundled command that is a component, sorted by name.
 pub fn commands() -> &'static [Bundled] {
-    COMMANDS
+    &COMMANDS
 }
 
 /// Returns the manifests of [`commands`] as a JSON list in the same order, so that commands are
@@ -23,18 +41,18 @@ pub fn manifests() -> &'static str {
 
 /// Every bundled command that is a script, sorted by name.
 pub fn scripts() -> &'static [Bundled] {
-    SCRIPTS
+    &SCRIPTS
 }
 
 /// Every bundled strategy, sorted by name.
 pub fn strategies() -> &'static [Bundled] {
-    STRATEGIES
+    &STRATEGIES
 }
 
 /// The component that runs a script: a copy of it has the script in it, and is a command. As it is
 /// it has none, and is no command.
 pub fn script() -> &'static [u8] {
-    SCRIPT
+    SCRIPT.bytes()
 }
 
 include!(concat!(env!("OUT_DIR"), "/components.rs"));
@@ -58,10 +76,9 @@ mod tests {
             "change-compaction cleanup clear-snapshots compact flush snapshot status upgradesstables"
         );
         assert_eq!(names(strategies()), ["canary", "longest-first", "rack"]);
-        let script = Bundled { name: "script", bytes: script() };
-        for component in commands().iter().chain(strategies()).chain([&script]) {
+        for component in commands().iter().chain(strategies()).chain([&SCRIPT]) {
             // The magic number, then version 13 of layer 1: a component and no core module.
-            assert_eq!(&component.bytes[..8], b"\0asm\x0d\0\x01\0", "{}", component.name);
+            assert_eq!(&component.bytes()[..8], b"\0asm\x0d\0\x01\0", "{}", component.name);
         }
     }
 }

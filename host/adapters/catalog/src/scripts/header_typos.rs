@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn bundled_scripts_have_no_near_misses() {
         for script in quorate_bundled::scripts() {
-            assert_eq!(near_misses(script.bytes), [], "{}", script.name);
+            assert_eq!(near_misses(script.bytes()), [], "{}", script.name);
         }
     }
 }

@@ -33,8 +33,8 @@ impl Script {
     /// Creates a bundled script. It has no file, so its path is its name.
     pub fn bundled(script: &Bundled) -> Self {
         let path = PathBuf::from(script.name);
-        let manifest = manifest(script.name, &path, script.bytes);
-        Self { name: script.name.to_owned(), path, manifest, text: script.bytes.to_vec() }
+        let manifest = manifest(script.name, &path, script.bytes());
+        Self { name: script.name.to_owned(), path, manifest, text: script.bytes().to_vec() }
     }
 
     /// Reads the script that was found at `path`, which resolves to `file`.

@@ -37,11 +37,11 @@ async fn stored_manifests_and_inspect_match_compiled_components() {
         let compiled = command(component.name).await;
         assert_eq!(component.name, compiled.manifest().name);
         manifests.push(compiled.manifest().clone());
-        let inspected = inspect(component.bytes).unwrap();
+        let inspected = inspect(component.bytes()).unwrap();
         assert_eq!(inspected.kind, ComponentKind::Command);
         assert_eq!(inspected.capabilities, compiled.capabilities());
         // Half a file is none.
-        assert!(inspect(&component.bytes[..component.bytes.len() / 2]).is_err());
+        assert!(inspect(&component.bytes()[..component.bytes().len() / 2]).is_err());
     }
     if std::env::var_os("UPDATE_EXPECTED").is_some() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../support/bundled/manifests.json");
@@ -52,7 +52,7 @@ async fn stored_manifests_and_inspect_match_compiled_components() {
         assert!(stored == manifests, "a manifest changed: {hint}");
     }
     for component in quorate_bundled::strategies() {
-        let inspected = inspect(component.bytes).unwrap();
+        let inspected = inspect(component.bytes()).unwrap();
         assert_eq!((inspected.kind, inspected.capabilities), (ComponentKind::Strategy, vec![]));
     }
     let why = inspect(b"\0asm\x01\0\0\0").unwrap_err();

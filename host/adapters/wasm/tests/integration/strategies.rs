@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, path::Path, sync::Arc};
 
 fn bundled_strategy(name: &str) -> &'static [u8] {
     let strategies = quorate_bundled::strategies();
-    strategies.iter().find(|strategy| strategy.name == name).unwrap().bytes
+    strategies.iter().find(|strategy| strategy.name == name).unwrap().bytes()
 }
 
 async fn strategy(name: &str) -> Arc<WasmStrategy> {

@@ -80,7 +80,7 @@ fn read_guest(directory: &Path, name: &str) -> Vec<u8> {
 /// A bundled component.
 pub fn bundled(name: &str) -> &'static [u8] {
     let commands = quorate_bundled::commands();
-    commands.iter().find(|command| command.name == name).unwrap().bytes
+    commands.iter().find(|command| command.name == name).unwrap().bytes()
 }
 
 /// Creates an engine that shares compiled components with the other tests of this binary. The first
