@@ -11,13 +11,13 @@ from pathlib import Path
 
 from harness import DIST, ROOT, SYSTEM_PATH, assert_runs_demo, new_user, package, run, run_tests, unpack_tarball
 
-# A little above the present size, so that growth is noticed.
-MAX_BINARY_BYTES = 45_000_000
+MAX_BINARY_BYTES = 35_000_000
 # Below the prefix, in every package.
 COMMON_FILES = [
     "bin/quorate",
     "share/bash-completion/completions/quorate",
     "share/doc/quorate/LICENSE",
+    "share/doc/quorate/THIRD-PARTY-LICENSES",
     "share/doc/quorate/docs/install.md",
     "share/fish/vendor_completions.d/quorate.fish",
     "share/man/man1/quorate.1.gz",
@@ -48,6 +48,8 @@ def tarball_runs_demo(directory: Path) -> None:
     binary = unpack_tarball(directory)
     for name in [*COMMON_FILES, "share/zsh/site-functions/_quorate"]:
         assert (directory / name).stat().st_size > 0, name
+    licences = (directory / "share/doc/quorate/THIRD-PARTY-LICENSES").read_text()
+    assert "\nwasmtime-" in licences and "\nwit-bindgen-" in licences and "Permission is hereby granted" in licences
     assert_runs_demo([binary], directory, new_user(directory / "home"))
 
 

@@ -6,6 +6,7 @@ mod binary;
 mod contents;
 mod deb;
 mod files;
+mod licences;
 mod release;
 mod rpm;
 mod tarball;
@@ -27,7 +28,7 @@ pub(crate) fn run() -> Result<ExitCode, String> {
     files::empty_directory(&dist)?;
 
     let binary = binary::build(&root, &target, &release)?;
-    let prefix = contents::assemble(&root, &binary, &work)?;
+    let prefix = contents::assemble(&root, &release, &binary, &work)?;
     let packages = [
         tarball::pack(&release, &prefix, &work, &dist)?,
         rpm::pack(&release, &prefix, &work, &dist)?,

@@ -9,21 +9,25 @@ use std::{
 /// Variables, by prefix, with which the builder's environment would change the code.
 const IGNORED_VARIABLES: [&str; 3] = ["CARGO_PROFILE_RELEASE_", "CFLAGS", "TARGET_CFLAGS"];
 
+/// Rust's own linker can merge identical functions and pack the relocations, which saves 3 MB.
+const LINK_FLAGS: [&str; 3] =
+    ["-Clinker=rust-lld", "-Clink-arg=--icf=all", "-Clink-arg=--pack-dyn-relocs=relr"];
+
 /// Builds quorate for musl. Returns the path of the binary.
 pub(super) fn build(root: &Path, target: &Path, release: &Release) -> Result<PathBuf, String> {
-    let triple = format!("{}-unknown-linux-musl", release.architecture);
+    let triple = release.triple();
     crate::target::ensure(crate::target::COMPONENTS)?;
     crate::target::ensure(&triple)?;
-    let cargo_home = cargo_home()?;
+    let cargo_home = tools::cargo_home()?;
     let mut cargo = crate::cargo();
     for (name, _) in env::vars_os() {
         if IGNORED_VARIABLES.iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
             cargo.env_remove(name);
         }
     }
-    cargo.current_dir(root).args(["build", "--locked", "--release", "--target", &triple]);
+    cargo.current_dir(root).args(["rustc", "--locked", "--release", "--target", &triple]);
     cargo.args(["--package", "quorate-cli", "--bin", "quorate", "--features", "mimalloc"]);
-    cargo.arg("--target-dir").arg(target);
+    cargo.arg("--target-dir").arg(target).arg("--").args(LINK_FLAGS);
     cargo.env("CARGO_ENCODED_RUSTFLAGS", rust_flags(root, &cargo_home, target)?);
     cargo.env(format!("CFLAGS_{}", triple.replace('-', "_")), c_flags(&cargo_home));
     cargo.env("CC_SHELL_ESCAPED_FLAGS", "1").env("CARGO_INCREMENTAL", "0");
@@ -31,12 +35,6 @@ pub(super) fn build(root: &Path, target: &Path, release: &Release) -> Result<Pat
     cargo.env("SOURCE_DATE_EPOCH", "0");
     tools::output(&mut cargo)?;
     Ok(target.join(triple).join("release/quorate"))
-}
-
-fn cargo_home() -> Result<PathBuf, String> {
-    let named = env::var_os("CARGO_HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
-    let default = || env::home_dir().map(|home| home.join(".cargo"));
-    named.or_else(default).ok_or("cannot find cargo's home directory; set CARGO_HOME".into())
 }
 
 /// Returns flags that replace the builder's paths in panic messages. The last match wins.

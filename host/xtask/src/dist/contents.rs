@@ -1,5 +1,5 @@
 //! Assembles the files that every package installs, laid out as below `/usr`.
-use super::{files, tools};
+use super::{files, licences, release::Release, tools};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -32,12 +32,19 @@ pub(super) fn check_no_system_scripts() -> Result<(), String> {
 }
 
 /// Assembles the files in a directory below `work`, and returns it.
-pub(super) fn assemble(root: &Path, binary: &Path, work: &Path) -> Result<PathBuf, String> {
+pub(super) fn assemble(
+    root: &Path,
+    release: &Release,
+    binary: &Path,
+    work: &Path,
+) -> Result<PathBuf, String> {
     let prefix = work.join("prefix");
     files::copy(binary, &prefix.join("bin/quorate"))?;
     for name in ["LICENSE", "README.md", "docs"] {
         files::copy(&root.join(name), &prefix.join(DOC_DIRECTORY).join(name))?;
     }
+    let notices = licences::third_party(root, &release.triple())?;
+    files::write(&prefix.join(DOC_DIRECTORY).join("THIRD-PARTY-LICENSES"), notices)?;
     // An empty home hides the builder's own plugins and scripts.
     let home = work.join("home");
     files::create_directory(&home)?;

@@ -11,6 +11,7 @@ use std::path::Path;
 const COPYRIGHT: &str = "\
 quorate is licensed under the Apache License, Version 2.0.
 Its text is in /usr/share/common-licenses/Apache-2.0.
+The licences of the code that it includes are in THIRD-PARTY-LICENSES, in this directory.
 ";
 
 /// Packs the files of `prefix` into `dist`. Returns the package's name.

@@ -24,6 +24,11 @@ pub(super) fn create_directory(path: &Path) -> Result<(), String> {
     set_mode(path, 0o755)
 }
 
+/// Reads a file.
+pub(super) fn read(path: &Path) -> Result<Vec<u8>, String> {
+    fs::read(path).map_err(cannot("read", path))
+}
+
 /// Writes a file that everyone can read, and creates its directory.
 pub(super) fn write(path: &Path, bytes: impl AsRef<[u8]>) -> Result<(), String> {
     path.parent().map_or(Ok(()), create_directory)?;
@@ -36,7 +41,7 @@ pub(super) fn copy(from: &Path, to: &Path) -> Result<(), String> {
     if from.is_dir() {
         return list(from)?.iter().try_for_each(|file| copy(&from.join(file), &to.join(file)));
     }
-    write(to, fs::read(from).map_err(cannot("read", from))?)?;
+    write(to, read(from)?)?;
     match to.parent().is_some_and(|folder| folder.ends_with("bin")) {
         true => set_mode(to, 0o755),
         false => Ok(()),

@@ -29,6 +29,11 @@ pub(super) struct Release {
 }
 
 impl Release {
+    /// Returns the Rust target of the static binary.
+    pub(super) fn triple(&self) -> String {
+        format!("{}-unknown-linux-musl", self.architecture)
+    }
+
     /// Describes `HEAD` of a checkout. Warns if files differ from it.
     pub(super) fn of_checkout(root: &Path) -> Result<Self, String> {
         let architecture = env::consts::ARCH;

@@ -68,6 +68,7 @@ cp -R "$QUORATE_PREFIX" "$RPM_BUILD_ROOT/usr"
 {listed}
 %dir /usr/{DOC_DIRECTORY}
 %license /usr/{DOC_DIRECTORY}/LICENSE
+%license /usr/{DOC_DIRECTORY}/THIRD-PARTY-LICENSES
 %doc /usr/{DOC_DIRECTORY}/README.md
 %doc /usr/{DOC_DIRECTORY}/docs
 "#

@@ -1,6 +1,7 @@
 //! Finds and runs the programs that build the packages.
 use std::{
     env,
+    path::PathBuf,
     process::{Command, Stdio},
 };
 
@@ -57,6 +58,13 @@ pub(super) fn isolated(program: impl AsRef<std::ffi::OsStr>) -> Command {
     let mut command = Command::new(program);
     command.env_clear().env("PATH", env::var_os("PATH").unwrap_or_default()).env("TZ", "UTC");
     command
+}
+
+/// Returns the directory in which cargo keeps downloaded crates.
+pub(super) fn cargo_home() -> Result<PathBuf, String> {
+    let named = env::var_os("CARGO_HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
+    let default = || env::home_dir().map(|home| home.join(".cargo"));
+    named.or_else(default).ok_or("cannot find cargo's home directory; set CARGO_HOME".into())
 }
 
 #[cfg(test)]
