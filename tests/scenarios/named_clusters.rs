@@ -193,6 +193,42 @@ async fn saved_window_delays_changes_but_no_questions() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn saved_window_applies_to_every_kind_of_load() {
+    let env = TestEnv::new(1, 3, 1).await;
+    add(&env, "prod", &env, &["--between", "2090-01-07 UTC"]).await.code(0);
+    for (command, waits) in [
+        (&["backup", "--upload", "true"][..], true),
+        (&["repair"], true),
+        (&["cleanup"], true),
+        (&["snapshot"], false),
+    ] {
+        let plan = run(&env, &[&["plan"], command, &["-c", "prod"]].concat()).await.code(0);
+        assert_eq!(plan.out.contains("2090-01-07"), waits, "{command:?}: {plan:?}");
+    }
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn misspelt_argument_is_refused_with_its_line() {
+    let env = TestEnv::new(1, 1, 1).await;
+    for (table, place, message) in [
+        ("[arguments.repar]\nintensity = 1", "prod.toml:2", "did you mean [arguments.repair]?"),
+        ("[arguments.repair]\nintensiti = 1", "prod.toml:3", "has no flag --intensiti"),
+    ] {
+        let text = format!("seed-host = '{}'\n{table}", env.sim.seed());
+        write_cluster_file(&env, "prod.toml", text.as_bytes(), 0o600);
+        let output = run(&env, &["repair", "-c", "prod"]).await.code(2);
+        output.assert_stderr(place).assert_stderr(message);
+    }
+    let set = async |flags: &[&str]| {
+        run(&env, &[&["cluster", "set", "prod", "--no-check"], flags].concat()).await
+    };
+    set(&["--sudo"]).await.code(2).assert_stderr("has no flag --intensiti");
+    set(&["--unset", "arguments.repair.intensiti"]).await.code(0);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bad_input_is_refused_and_saves_nothing() {
     let env = TestEnv::new(1, 1, 1).await;
     for (flags, text) in [

@@ -30,10 +30,9 @@ impl CatalogError {
     /// Creates an error from a parse error in the TOML file with this text.
     pub(crate) fn from_toml(path: &Path, text: &str, error: &toml::de::Error) -> Self {
         // An error without a position concerns the whole file.
-        let before = error.span().and_then(|span| text.get(..span.start));
         let what = error.message().replace('\n', " ");
-        match before {
-            Some(before) => Self::at_line(path, before.matches('\n').count() + 1, what),
+        match error.span() {
+            Some(span) => Self::at_line(path, line_at(text.as_bytes(), span.start), what),
             None => Self::in_file(path, what),
         }
     }
@@ -43,4 +42,9 @@ impl CatalogError {
         self.hints.push(hint.to_string());
         self
     }
+}
+
+/// Returns the number of the line that holds the byte at `offset`.
+pub(crate) fn line_at(bytes: &[u8], offset: usize) -> usize {
+    bytes.iter().take(offset).filter(|byte| **byte == b'\n').count() + 1
 }

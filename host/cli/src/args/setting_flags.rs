@@ -3,15 +3,8 @@ use super::{
     cql::CqlArgs, nodetool::NodetoolArgs, notify::NotifyArgs, order::OrderArgs, ssh::SshArgs,
 };
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
-use quorate_spec::{SETTINGS, SecretReference, Setting, SettingKind, SettingValue};
+use quorate_spec::{SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue};
 use std::{collections::BTreeMap, path::Path};
-
-/// Flags whose values are secret, each with the flag to use instead.
-const SECRET_FLAGS: [(&str, &str); 3] = [
-    ("ssh-password", "--ssh-password-from file:PATH, env:NAME or exec:COMMAND"),
-    ("jmx-password", "--jmx-password-from file:PATH, env:NAME or exec:COMMAND"),
-    ("notify-url", "--notify-url-file FILE"),
-];
 
 /// The settings that were given, by key. Paths are absolute, or begin with `~/`.
 #[derive(Clone, Debug, Default)]
@@ -119,7 +112,14 @@ impl FromArgMatches for SettingFlags {
         let is_given =
             |key: &str| matches.value_source(key) == Some(clap::parser::ValueSource::CommandLine);
         if let Some((flag, instead)) = SECRET_FLAGS.iter().find(|(flag, _)| is_given(flag)) {
-            return Err(invalid(flag, &format!("secrets are never saved; use {instead}")));
+            let value = match instead.ends_with("-from") {
+                true => "file:PATH, env:NAME or exec:COMMAND",
+                false => "FILE",
+            };
+            return Err(invalid(
+                flag,
+                &format!("secrets are never saved; use --{instead} {value}"),
+            ));
         }
         let mut settings = BTreeMap::new();
         for setting in SETTINGS.iter().filter(|setting| is_given(setting.key)) {

@@ -196,12 +196,6 @@ impl Default for Policy {
 }
 
 impl Policy {
-    /// Returns `true` if any stage loads a node, takes it down, or claims replicas.
-    pub fn affects_nodes(&self) -> bool {
-        let affects = |stage: &StagePolicy| stage.impact != Impact::None || stage.planned.claims;
-        self.impact != Impact::None || self.stages.iter().any(affects)
-    }
-
     /// Whether rounds are made and nodes confirmed at all.
     pub fn observes(&self) -> bool {
         self.impact != Impact::None

@@ -1,6 +1,6 @@
 //! Named clusters: saved settings that stand in for the flags of a request.
 use crate::{
-    Spec, Targets,
+    Spec, Targets, check_job_id,
     cluster_settings::{SETTINGS, Setting, SettingValue, find_setting},
 };
 use serde::{Deserialize, Serialize};
@@ -53,20 +53,14 @@ impl ClusterSelection {
     }
 }
 
-/// Checks that `name` can name a cluster. It becomes a file name.
+/// Checks that `name` can name a cluster. Like a job's id, it becomes a file name.
 ///
 /// # Errors
 /// A description of valid names.
 pub fn check_cluster_name(name: &str) -> Result<(), String> {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let begins_well = name.starts_with(|c: char| c.is_ascii_alphanumeric());
-    match begins_well && name.len() <= 64 && name.chars().all(is_allowed) {
-        true if name == NO_CLUSTER => Err(format!("`{NO_CLUSTER}` is reserved for \"no cluster\"")),
-        true => Ok(()),
-        false => {
-            Err("use up to 64 letters, digits, `-`, `_` and `.`, with a letter or digit first"
-                .into())
-        }
+    match name {
+        NO_CLUSTER => Err(format!("`{NO_CLUSTER}` is reserved for \"no cluster\"")),
+        name => check_job_id(name),
     }
 }
 

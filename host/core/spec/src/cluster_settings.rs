@@ -82,6 +82,14 @@ pub const SHARED_ARGUMENTS: [&str; 2] = ["service", "conf-dir"];
 /// The settings that limit when a job works.
 pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
 
+/// Flags whose values are secret and are never saved, each with the setting to use instead.
+pub const SECRET_FLAGS: [(&str, &str); 4] = [
+    ("ssh-password", "ssh-password-from"),
+    ("jmx-password", "jmx-password-from"),
+    ("cql-password", "cql-password-from"),
+    ("notify-url", "notify-url-file"),
+];
+
 const SSH_PASSWORD: &[&str] =
     &["ssh-password-from", "ssh-password-file", "ask-ssh-password", "ssh-password"];
 const JMX_PASSWORD: &[&str] =

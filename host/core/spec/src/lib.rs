@@ -21,7 +21,8 @@ mod validation;
 
 pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name};
 pub use cluster_settings::{
-    SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS, find_setting,
+    SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS,
+    find_setting,
 };
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use duration::parse_duration;

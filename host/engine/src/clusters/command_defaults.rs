@@ -7,27 +7,31 @@ use std::path::Path;
 /// gives one that conflicts.
 ///
 /// # Errors
-/// The command has no such argument, or the value does not fit it.
-pub(super) fn apply_arguments(
-    cluster: &ClusterSpec,
+/// The command has no such argument, or the value does not fit it. Returns the path of keys to the
+/// saved value, and the problem.
+pub(super) fn apply_arguments<'a>(
+    cluster: &'a ClusterSpec,
     spec: &mut Spec,
-    manifest: &Manifest,
-) -> Result<(), String> {
+    manifest: &'a Manifest,
+) -> Result<(), (Vec<&'a str>, String)> {
     let find = |name: &str| manifest.arguments.iter().find(|it| it.name == name && !it.trailing);
     let mut saved = Vec::new();
     for name in SHARED_ARGUMENTS {
-        saved.extend(find(name).zip(cluster.settings.get(name)));
+        let found = find(name).zip(cluster.settings.get(name));
+        saved.extend(found.map(|(argument, value)| (vec![name], argument, value)));
     }
     // Later, so that a command's own value wins.
     for (name, value) in cluster.arguments.get(&manifest.name).into_iter().flatten() {
         let unknown = || format!("[arguments.{0}]: `{0}` has no flag --{name}", manifest.name);
-        saved.push((find(name).ok_or_else(unknown)?, value));
+        let keys = vec!["arguments", manifest.name.as_str(), name.as_str()];
+        let argument = find(name).ok_or_else(|| (keys.clone(), unknown()))?;
+        saved.push((keys, argument, value));
     }
     let mut given: Vec<String> = spec.arguments.keys().cloned().collect();
     let trailing = manifest.arguments.iter().filter(|it| it.trailing && !spec.words.is_empty());
     given.extend(trailing.map(|it| it.name.clone()));
     let without = spec.cluster.as_ref().map(|it| it.without.clone()).unwrap_or_default();
-    for (argument, value) in saved {
+    for (keys, argument, value) in saved {
         let is_replaced_by = |name: &String| {
             let other = manifest.arguments.iter().find(|it| it.name == *name);
             *name == argument.name
@@ -36,7 +40,7 @@ pub(super) fn apply_arguments(
         };
         if !given.iter().any(is_replaced_by) && !without.contains(&argument.name) {
             let value = to_argument(argument, value).map_err(|why| {
-                format!("saved --{} of `{}`: {why}", argument.name, manifest.name)
+                (keys, format!("saved --{} of `{}`: {why}", argument.name, manifest.name))
             })?;
             spec.arguments.insert(argument.name.clone(), value);
         }
@@ -79,7 +83,8 @@ mod tests {
             spec.arguments.insert((*name).into(), ArgumentValue::Texts(vec!["given".into()]));
         }
         let cluster = serde_json::from_value(cluster).unwrap();
-        apply_arguments(&cluster, &mut spec, &serde_json::from_value(manifest).unwrap())?;
+        let manifest = serde_json::from_value(manifest).unwrap();
+        apply_arguments(&cluster, &mut spec, &manifest).map_err(|(_, why)| why)?;
         Ok(json!(spec.arguments))
     }
 

@@ -145,17 +145,24 @@ impl ClusterManager {
         let on_disk = || std::fs::read(file_path(&self.store, name)?).ok();
         let (before, old_text) = (on_disk(), file.text());
         edit(&mut file, &change)?;
-        // The line numbers are those of a text that was never saved.
-        let saved = checked_settings(&file).map_err(|error| match file.text() == old_text {
-            true => error,
-            false => EngineError::usage(error.message).hints(error.hints),
-        })?;
+        let is_edited = file.text() != old_text;
+        // The line numbers would be those of a text that was never saved.
+        let without_new_lines = |error: EngineError| match is_edited {
+            true => EngineError::usage(error.message).hints(error.hints),
+            false => error,
+        };
+        let saved = checked_settings(&file).map_err(without_new_lines)?;
         let ring = if change.accept_new_ring { None } else { self.store.known_ring(name)? };
-        let path = file.path().to_owned();
         let uses_saved_seeds = !change.values.settings.contains_key("seed-host");
-        let cluster =
-            NamedCluster { name: name.into(), path, saved, ring, uses_saved_seeds, store: None };
-        let spec = check_offline(&cluster, &change)?;
+        let cluster = NamedCluster {
+            name: name.into(),
+            file: file.clone(),
+            saved,
+            ring,
+            uses_saved_seeds,
+            store: None,
+        };
+        let spec = check_offline(&cluster, &change).map_err(without_new_lines)?;
         let ring = match change.skip_check {
             true => None,
             false => Some(read_ring(caller, cluster, spec).await?),
@@ -166,7 +173,7 @@ impl ClusterManager {
             return Err(EngineError::not_started(what).hint("run the command again"));
         }
         ring.iter().try_for_each(|ring| check_has_one_name(&self.store, name, ring))?;
-        if file.text() != old_text {
+        if is_edited {
             self.store.save(&lock, &file)?;
         }
         match ring {
@@ -218,10 +225,15 @@ fn edit(file: &mut ClusterFile, change: &ClusterChange) -> Result<(), EngineErro
 /// Makes the checks that need no connection. Returns the spec for reading the cluster.
 fn check_offline(cluster: &NamedCluster, change: &ClusterChange) -> Result<Spec, EngineError> {
     let empty = || Spec::new("", Targets::default());
-    for command in change.values.arguments.keys() {
-        let manifest = change.commands.iter().find(|it| it.name == *command);
-        let unknown = || EngineError::usage(format!("--arg: there is no command '{command}'"));
-        cluster.apply_to_job(&mut empty(), manifest.ok_or_else(unknown)?)?;
+    for command in cluster.saved.arguments.keys() {
+        match change.commands.iter().find(|it| it.name == *command) {
+            Some(manifest) => cluster.apply_to_job(&mut empty(), manifest)?,
+            None if change.values.arguments.contains_key(command) => {
+                return Err(EngineError::usage(format!("--arg: there is no command '{command}'")));
+            }
+            // A plugin that only a colleague has installed.
+            None => {}
+        }
     }
     let mut spec = empty();
     cluster.apply_to_survey(&mut spec)?;

@@ -6,10 +6,7 @@ use quorate_contract::Manifest;
 use quorate_ring::Topology;
 use quorate_schedule::pick_observers;
 use quorate_spec::{ClusterSpec, Setting, Spec, WINDOW_SETTINGS, find_setting};
-use std::{
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeSet, path::Path};
 
 /// The number of remembered nodes that are tried if no seed answers.
 const MAX_FALLBACK_NODES: usize = 6;
@@ -18,7 +15,7 @@ const MAX_FALLBACK_NODES: usize = 6;
 #[derive(Clone, Debug)]
 pub(crate) struct NamedCluster {
     pub(super) name: String,
-    pub(super) path: PathBuf,
+    pub(super) file: ClusterFile,
     pub(super) saved: ClusterSpec,
     /// The ring as it was last seen.
     pub(super) ring: Option<KnownRing>,
@@ -105,8 +102,8 @@ impl NamedCluster {
             return Err(EngineError::usage(format!("--without: unknown setting '{key}'"))
                 .hint(format!("`quorate cluster show {name}` lists the settings")));
         }
-        let (path, uses_saved_seeds) = (file.path().to_owned(), selection.uses_saved_seeds());
-        Ok(Some(Self { name, path, saved, ring, uses_saved_seeds, store: Some(store) }))
+        let uses_saved_seeds = selection.uses_saved_seeds();
+        Ok(Some(Self { name, file, saved, ring, uses_saved_seeds, store: Some(store) }))
     }
 
     fn apply(&self, spec: &mut Spec, is_wanted: fn(&Setting) -> bool) -> Result<(), EngineError> {
@@ -114,7 +111,7 @@ impl NamedCluster {
     }
 
     fn error(&self, why: String) -> EngineError {
-        EngineError::usage(why).at(self.path.display())
+        EngineError::usage(why).at(self.file.path().display())
     }
 
     /// Fills in the settings of a job of this command, except for its windows.
@@ -124,7 +121,27 @@ impl NamedCluster {
         manifest: &Manifest,
     ) -> Result<(), EngineError> {
         self.apply(spec, |setting| !WINDOW_SETTINGS.contains(&setting.key))?;
-        apply_arguments(&self.saved, spec, manifest).map_err(|why| self.error(why))
+        apply_arguments(&self.saved, spec, manifest)
+            .map_err(|(keys, why)| EngineError::usage(why).at(self.file.location(&keys)))
+    }
+
+    /// Refuses a table of arguments that is named almost like `command`, and like no other command.
+    /// Other unknown names may be those of plugins that only a colleague has installed.
+    pub(crate) fn check_argument_tables(
+        &self,
+        command: &str,
+        is_command: impl Fn(&str) -> bool,
+    ) -> Result<(), EngineError> {
+        let is_misspelt = |name: &&String| {
+            strsim::damerau_levenshtein(&name.to_lowercase(), &command.to_lowercase()) <= 2
+                && *name != command
+                && !is_command(name)
+        };
+        let Some(name) = self.saved.arguments.keys().find(is_misspelt) else { return Ok(()) };
+        let shown = name.escape_debug();
+        Err(EngineError::usage(format!("[arguments.{shown}]: there is no command '{shown}'"))
+            .at(self.file.location(&["arguments", name]))
+            .hint(format!("did you mean [arguments.{command}]?")))
     }
 
     /// Fills in the saved windows.

@@ -35,7 +35,7 @@ impl Session {
     fn stopped_job_before(&self, newest: &JobView) -> Result<Option<JobView>, EngineError> {
         let is_done = |view: &JobView| view.job.end() == Some(&JobEnd::Completed);
         let is_finished_check =
-            |view: &JobView| is_done(view) && !view.job.policy().affects_nodes();
+            |view: &JobView| is_done(view) && !view.job.policy().affects_clients();
         if !is_finished_check(newest) {
             return Ok(None);
         }

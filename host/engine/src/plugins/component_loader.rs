@@ -112,6 +112,13 @@ impl ComponentLoader {
         }
     }
 
+    /// Returns `true` if a bundled command, a script or a plugin has this name, usable or not.
+    pub(crate) fn has_command(&self, name: &str) -> bool {
+        !matches!(bundled_lookup::component(name, ComponentKind::Command), Ok(None))
+            || self.scripts.find(name).is_some()
+            || !matches!(AllowedPlugin::find(&self.home, name, ComponentKind::Command), Ok(None))
+    }
+
     /// Lists the installed plugins by name. Neither reads nor runs a component.
     ///
     /// # Errors

@@ -81,6 +81,8 @@ impl LaunchRequest {
         }
         let command = session.components.load_command(&spec.command, &spec.limits.plugin).await?;
         if let Some(cluster) = &cluster {
+            let exists = |name: &str| session.components.has_command(name);
+            cluster.check_argument_tables(&command.manifest().name, exists)?;
             cluster.apply_to_job(&mut spec, command.manifest())?;
             spec.validate()?;
         }
@@ -112,7 +114,7 @@ impl LaunchRequest {
             request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
         let draft = request.draft_policy(session, &request.validate_stages(plan)?).await?;
         // A saved maintenance window does not delay a question such as `status`.
-        if let Some(cluster) = request.cluster.as_ref().filter(|_| draft.affects_nodes()) {
+        if let Some(cluster) = request.cluster.as_ref().filter(|_| draft.affects_clients()) {
             cluster.apply_windows(&mut request.spec)?;
         }
         session.check_windows(&request.spec.order.windows)?;

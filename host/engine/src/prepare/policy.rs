@@ -19,9 +19,9 @@ pub(crate) struct PolicyDraft {
 }
 
 impl PolicyDraft {
-    /// See [`Policy::affects_nodes`].
-    pub(crate) fn affects_nodes(&self) -> bool {
-        self.policy.affects_nodes()
+    /// See [`Policy::affects_clients`].
+    pub(crate) fn affects_clients(&self) -> bool {
+        self.policy.affects_clients()
     }
 }
 

@@ -1,9 +1,9 @@
 //! The TOML file of a named cluster. Edits keep the operator's comments and order.
 //!
 //! No error quotes a value or a line of the file, since somebody may have written a password there.
-use crate::{CatalogError, trusted_io::open_regular};
+use crate::{CatalogError, error::line_at, trusted_io::open_regular};
 use quorate_spec::{
-    ClusterSpec, SETTINGS, SecretReference, SettingKind, SettingValue, find_setting,
+    ClusterSpec, SECRET_FLAGS, SETTINGS, SecretReference, SettingKind, SettingValue, find_setting,
 };
 use std::{
     collections::BTreeMap,
@@ -19,19 +19,13 @@ const FORMAT: i64 = 1;
 /// The size limit of a file.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// Flags whose values are secret, each with the key to use instead.
-const SECRET_FLAGS: [(&str, &str); 4] = [
-    ("ssh-password", "ssh-password-from"),
-    ("jmx-password", "jmx-password-from"),
-    ("cql-password", "cql-password-from"),
-    ("notify-url", "notify-url-file"),
-];
-
 /// A cluster's file: valid TOML, whose settings are not checked yet.
 #[derive(Clone, Debug)]
 pub struct ClusterFile {
     path: PathBuf,
     document: DocumentMut,
+    /// The file has Windows line ends, which the parser drops.
+    uses_crlf: bool,
 }
 
 impl ClusterFile {
@@ -39,7 +33,7 @@ impl ClusterFile {
     pub fn empty(path: PathBuf) -> Self {
         let mut document = DocumentMut::new();
         document["format"] = toml_edit::value(FORMAT);
-        Self { path, document }
+        Self { path, document, uses_crlf: false }
     }
 
     /// Reads a file that only this user or root can have written.
@@ -72,7 +66,7 @@ impl ClusterFile {
             let source = text.lines().nth(line - 1).unwrap_or_default();
             CatalogError::at_line(&path, line, what).hint(syntax_hint(source))
         })?;
-        Ok(Self { path, document })
+        Ok(Self { path, document, uses_crlf: text.contains("\r\n") })
     }
 
     /// Returns the file's path.
@@ -82,7 +76,23 @@ impl ClusterFile {
 
     /// Returns the file's text.
     pub fn text(&self) -> String {
-        self.document.to_string()
+        let text = self.document.to_string();
+        if self.uses_crlf { text.replace("\r\n", "\n").replace('\n', "\r\n") } else { text }
+    }
+
+    /// Returns `FILE:LINE` of the value under a path of keys, or `FILE` if there is none.
+    pub fn location(&self, keys: &[&str]) -> String {
+        let text = self.text();
+        let find = || {
+            let parsed = Document::parse(text.as_str()).ok()?;
+            let (key, tables) = keys.split_last()?;
+            let item = tables.iter().try_fold(parsed.as_item(), |item, name| item.get(*name))?;
+            item.as_table_like()?.key(key)?.span()
+        };
+        match find() {
+            Some(key) => format!("{}:{}", self.path.display(), line_at(text.as_bytes(), key.start)),
+            None => self.path.display().to_string(),
+        }
     }
 
     /// Sets the value under a path of keys, such as `["labels", "team"]`.
@@ -249,11 +259,6 @@ fn syntax_hint(line: &str) -> &'static str {
             "write each setting as key = \"value\", with straight quotes; check the line above too"
         }
     }
-}
-
-/// Returns the number of the line that holds the byte at `offset`.
-fn line_at(bytes: &[u8], offset: usize) -> usize {
-    bytes.iter().take(offset).filter(|byte| **byte == b'\n').count() + 1
 }
 
 /// Reads values from the tables of one file, and names the line in each error.
@@ -426,6 +431,13 @@ mod tests {
             file(b"# head\nstrict = true\nseed-host = 'n1'\n# why\nsudo = true\n").unwrap();
         assert!(file.unset(&["strict"]) && file.unset(&["sudo"]));
         assert_eq!(file.text(), "# head\nseed-host = 'n1'\n# why\n");
+    }
+
+    #[test]
+    fn edits_keep_windows_line_ends() {
+        let mut file = file(b"# ours\r\nseed-host = 'n1'\r\n").unwrap();
+        file.set(&["sudo"], &SettingValue::Switch(true));
+        assert_eq!(file.text(), "# ours\r\nseed-host = 'n1'\r\nsudo = true\r\n");
     }
 
     #[test]
