@@ -191,7 +191,7 @@ impl OutCause {
             Self::Job(NodePhase::Running) => "is in progress".into(),
             // One that waits and is out has failed before.
             Self::Job(NodePhase::Failed | NodePhase::Waiting) => {
-                "failed, and is not verified".into()
+                "failed and is not verified healthy".into()
             }
             Self::Job(_) => "is being verified".into(),
             Self::Suspected(suspicion) => suspicion.text().into(),
@@ -215,20 +215,19 @@ impl ReplicaSetHold {
         let name = |id: NodeId| topology.node(id).address.to_string();
         let keyspaces = match self.more_keyspaces {
             0 => self.keyspace.to_string(),
-            1 => format!("{} (+1 keyspace)", self.keyspace),
-            more => format!("{} (+{more} keyspaces)", self.keyspace),
+            more => format!("{} (+{more} more)", self.keyspace),
         };
         let (required, all) = (self.required, self.members + self.pending.len() as u32);
         let location = self.data_center.as_ref().map(|dc| format!(" in {dc}"));
         let location = location.unwrap_or_default();
         let mut text = match (self.tolerates_no_outage, self.full_only) {
             (true, _) => format!(
-                "one at a time: {keyspaces} tolerates 0 of {all} replicas unavailable{location}"
+                "one at a time: keyspace {keyspaces} tolerates no unavailable replica{location}"
             ),
             (_, true) => {
-                format!("needs {required} full of {all} replicas of {keyspaces}{location}")
+                format!("keyspace {keyspaces} needs {required} of {all} full replicas up{location}")
             }
-            _ => format!("needs {required} of {all} replicas of {keyspaces}{location}"),
+            _ => format!("keyspace {keyspaces} needs {required} of {all} replicas up{location}"),
         };
         if !self.pending.is_empty() {
             let pending: Vec<_> = self.pending.iter().map(|id| name(*id)).collect();

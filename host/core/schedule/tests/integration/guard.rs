@@ -50,7 +50,10 @@ fn the_cluster_metadata_service_keeps_its_quorum() {
     let waiting = held(&topology, &quorum(), &[0]);
     assert_eq!(nodes(&waiting), [1, 4]);
     let text = waiting[0].1.text(&topology);
-    assert_eq!(text, "needs 2 of 3 replicas of system_cluster_metadata; 10.0.0.0 is in progress");
+    assert_eq!(
+        text,
+        "keyspace system_cluster_metadata needs 2 of 3 replicas up; 10.0.0.0 is in progress"
+    );
     assert_eq!(nodes(&held(&topology, &quorum(), &[2])), [0; 0], "no member is out");
 }
 
@@ -101,7 +104,7 @@ fn described_replicas_are_guarded_too() {
     assert_eq!(nodes(&waiting), [1, 2, 3, 4, 5], "both tellings count");
     let text = waiting[0].1.text(&topology);
     assert!(
-        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is in progress"),
+        text.ends_with("keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 is in progress"),
         "{text}"
     );
     // The doubt about one replication is none about another.
@@ -145,7 +148,7 @@ fn out_node_stays_out_in_next_run() {
     let text = world.job.holds()[&NodeId(1)].text(world.job.topology());
     assert!(
         text.ends_with(
-            "needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed, and is not verified"
+            "keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 failed and is not verified healthy"
         ),
         "{text}"
     );

@@ -157,7 +157,7 @@ fn missing_failed_node_holds_its_neighbours() {
     let text = world.job.holds()[&NodeId(2)].text(world.job.topology());
     assert!(
         text.ends_with(
-            "needs 2 of 3 replicas of shop in dc1; 10.0.0.0 failed, and is not verified"
+            "keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 failed and is not verified healthy"
         ),
         "{text}"
     );
@@ -187,7 +187,7 @@ fn down_node_holds_only_its_neighbours() {
     assert_eq!(world.start_order(), [2, 3]);
     let reason = world.job.holds()[&NodeId(0)].clone();
     let text = reason.text(world.job.topology());
-    assert!(text.ends_with("replicas unavailable in dc1; 10.0.0.1 is down"), "{text}");
+    assert!(text.ends_with("no unavailable replica in dc1; 10.0.0.1 is down"), "{text}");
     // It comes back by itself: the job goes on.
     world.down.clear();
     assert_eq!(world.advance(HOUR), Some(JobEnd::Completed));

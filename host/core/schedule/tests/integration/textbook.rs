@@ -93,7 +93,7 @@ fn down_node_holds_only_its_neighbours() {
     // Nobody of its rack, nobody of the other data center, and the node itself may be started.
     assert_eq!(held.keys().copied().collect::<Vec<_>>(), [2, 3, 4, 5]);
     for text in held.values() {
-        assert_eq!(text, "needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is down");
+        assert_eq!(text, "keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 is down");
     }
 }
 
@@ -152,7 +152,7 @@ fn rf2_is_reported_and_runs_one_per_range() {
     assert_eq!(waves(&cluster, &quorum()), [[0, 1, 2], [3, 4, 5]]);
     let held = held(&cluster, &[0], &quorum());
     assert!(
-        held.values().all(|text| text.contains("tolerates 0 of 2 replicas unavailable in dc1")),
+        held.values().all(|text| text.contains("tolerates no unavailable replica in dc1")),
         "{held:?}"
     );
     let mut accepted = quorum();
@@ -200,8 +200,7 @@ fn replacing_a_node_holds_its_whole_replica_sets() {
             held.insert(id.0);
             if id != by {
                 let text = reason.text(&topology);
-                let expected =
-                    "needs 3 of 4 replicas of shop in dc1 (10.0.0.9 pending); 10.0.0.2 is down";
+                let expected = "keyspace shop needs 3 of 4 replicas up in dc1 (10.0.0.9 pending); 10.0.0.2 is down";
                 assert!(text.ends_with(expected), "{text}");
             }
         }
@@ -296,8 +295,9 @@ fn broken_range_is_reported_and_rest_continues() {
     let held = held(&cluster, &[0, 1], &quorum());
     assert_eq!(held.keys().copied().collect::<Vec<_>>(), [2]);
     assert!(
-        held[&2]
-            .ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is down, 10.0.0.1 is down"),
+        held[&2].ends_with(
+            "keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 is down, 10.0.0.1 is down"
+        ),
         "{held:?}"
     );
 }

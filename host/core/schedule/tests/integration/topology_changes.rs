@@ -33,7 +33,9 @@ fn joining_node_updates_topology_and_is_counted() {
     assert_eq!(world.start_order(), [0, 1]);
     let text = hold_text(&world, 2);
     assert!(
-        text.ends_with("needs 3 of 4 replicas of shop in dc1 (10.0.0.6 pending); 10.0.0.6 is down"),
+        text.ends_with(
+            "keyspace shop needs 3 of 4 replicas up in dc1 (10.0.0.6 pending); 10.0.0.6 is down"
+        ),
         "{text}"
     );
     world.down.clear();
@@ -340,7 +342,10 @@ fn dead_machine_holds_only_by_replica_sets() {
     world.advance(300_000);
     assert!(world.starts.is_empty(), "all others share a range with it");
     let text = hold_text(&world, 0);
-    assert!(text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.4 is down"), "{text}");
+    assert!(
+        text.ends_with("keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.4 is down"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -435,7 +440,7 @@ fn changed_host_id_holds_neighbours_until_restored() {
     );
     let text = hold_text(&world, 1);
     assert!(
-        text.ends_with("needs 2 of 3 replicas of shop in dc1; 10.0.0.0 is being verified"),
+        text.ends_with("keyspace shop needs 2 of 3 replicas up in dc1; 10.0.0.0 is being verified"),
         "{text}"
     );
     // Somebody mounts its data, and starts it again.

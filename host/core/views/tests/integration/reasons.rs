@@ -343,7 +343,10 @@ fn board_has_quorum_first_and_only_explain_has_tokens() {
     let live = LiveStatus { holds, ..LiveStatus::default() };
     let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: None };
     let drawn = board.draw(&view, &live, NOW).join("\n");
-    assert!(drawn.contains("waiting: needs 2 of 3 ") && !drawn.contains("(200"), "{drawn}");
+    assert!(
+        drawn.contains("waiting: keyspace shop needs 2 of 3 ") && !drawn.contains("(200"),
+        "{drawn}"
+    );
 }
 
 #[test]
