@@ -79,6 +79,7 @@ async fn failed_start_restores_release_and_settings() {
         .job_id();
     let shown = env.run_cli(&["show", &job]).await.assert_stdout("rolled back to 4.1.9, healthy");
     assert!(!shown.out.contains("still unavailable"), "{}", shown.out);
+    assert!(!shown.out.contains("health not verified"), "{}", shown.out);
     assert_eq!((releases(&env), env.launch_counts()), ([V4_1_9; 3], [0, 0, 2]));
     assert_eq!(env.yamls(), before);
     env.shutdown_unharmed().await;

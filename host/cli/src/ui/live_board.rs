@@ -174,8 +174,8 @@ impl<C: Clock> LiveBoard<C> {
                 format!("arrows: select node   {pause}   q: quit watching")
             }
             (StopRequest::Continue, None) => {
-                let leave = if self.monitor.can_detach() { "q: detach   " } else { "" };
-                format!("arrows: select node   {pause}   {leave}Ctrl-C: stop after running nodes")
+                let leave = if self.monitor.can_detach() { "q: run in background   " } else { "" };
+                format!("arrows: select node   {pause}   {leave}Ctrl-C: graceful stop")
             }
             (StopRequest::Continue, Some(_)) => {
                 "arrows: select node   l: output   e: standard error   Esc: back".to_owned()

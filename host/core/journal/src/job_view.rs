@@ -275,17 +275,9 @@ impl JobView {
         }
         if matches!(transition, Transition::TopologyRead(_) | Transition::TopologyChanged(_)) {
             let now = self.job.topology().clone();
-            let changes = now.describe_changes(&self.roster.topology).join(", ");
+            let changes = now.describe_changes(&self.roster.topology);
             self.roster.update_topology(now);
-            match changes.is_empty() {
-                true => self.push_message(at, None, LogLevel::Debug, "read the topology again"),
-                false => self.push_message(
-                    at,
-                    None,
-                    LogLevel::Warn,
-                    &format!("topology changed: {changes}"),
-                ),
-            }
+            self.push_message(at, None, LogLevel::Warn, &changes);
         }
         Ok(())
     }

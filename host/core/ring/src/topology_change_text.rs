@@ -3,8 +3,8 @@ use crate::{Keyspace, KeyspaceName, NodeMode, Topology};
 use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 
 impl Topology {
-    /// Returns one phrase for each change since `earlier`, which must use the same node ids.
-    pub fn describe_changes(&self, earlier: &Self) -> Vec<String> {
+    /// Describes in one line what has changed since `earlier`, which must use the same node ids.
+    pub fn describe_changes(&self, earlier: &Self) -> String {
         let mut changes = Vec::new();
         for (index, node) in self.nodes.iter().enumerate() {
             let id = crate::NodeId(index as u32);
@@ -38,14 +38,15 @@ impl Topology {
                 }
             }
         }
-        changes.extend(self.keyspace_changes(earlier));
         if changes.is_empty() && self.ring != earlier.ring {
             changes.push("token ownership changed".into());
         }
+        let subject = if changes.is_empty() { "schema" } else { "topology" };
+        changes.extend(self.keyspace_changes(earlier));
         if changes.is_empty() {
-            changes.push("the schema version changed, but the keyspaces did not".into());
+            return "schema changed; replication is the same".into();
         }
-        changes
+        format!("{subject} changed: {}", changes.join(", "))
     }
 
     fn keyspace_changes(&self, earlier: &Self) -> Vec<String> {

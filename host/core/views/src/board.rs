@@ -8,7 +8,7 @@ use crate::{
     event_lines::{self, confirmation_text},
     failure_text::failure_text,
     job_progress::{PhaseCounts, count_phases, reported_percent, work_done},
-    rolled_back_nodes::is_still_out,
+    rolled_back_nodes::health_suffix,
     stage_text::position_text,
     time_format::duration,
 };
@@ -200,8 +200,10 @@ impl Board {
             }
         }
         let halted = match (view.job.stopping(), view.job.paused()) {
-            (Some(cause), _) if view.job.end().is_some() => Some(format!("stopped: {cause}")),
-            (Some(cause), _) => Some(format!("stopping: {cause}")),
+            (Some(cause), _) if view.job.end().is_some() => {
+                Some(format!("the job has stopped: {cause}"))
+            }
+            (Some(cause), _) => Some(format!("the job is stopping: {cause}")),
             (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
         };
         let lines = [counts_line(&sum), time].into_iter().chain(halted);
@@ -338,7 +340,7 @@ impl Board {
 
 fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let run = &view.job.nodes()[&node];
-    let out = if is_still_out(view, run) { "; still unavailable" } else { "" };
+    let out = health_suffix(view, run);
     match &run.outcome {
         Some(Outcome::Failed { code, message }) => {
             format!("{}{out}", failure_text(code, message))

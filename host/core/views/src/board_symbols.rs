@@ -17,7 +17,7 @@ const COMMON_LEGEND: &str = "+ done  * running  ~ verifying  ! failed  s skipped
 
 /// The characters that the legend explains only while they are on the board.
 const RARE_SYMBOLS: [(char, &str); 4] = [
-    ('X', "failed, unavailable"),
+    ('X', "failed, not verified healthy"),
     ('-', "done, down"),
     ('/', "running, down"),
     (':', "waiting, down"),

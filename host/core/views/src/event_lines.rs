@@ -31,6 +31,8 @@ pub(crate) fn event_text(
             let (job, cluster) = (&created.job, &created.topology.cluster);
             Some((None, format!("job {job} on {cluster}: {}", created.command.summary)))
         }
+        // "verified healthy" follows once the checks have passed for long enough.
+        Record::Step(Transition::Healthy { .. }) if verbosity < 1 => None,
         Record::Step(step) => step_text(view, step, entry.at),
         Record::Claimed { .. } => None,
         // The board shows each step.
@@ -210,14 +212,14 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
         Transition::Held { node, reason } => {
             some(node, format!("waiting: {}", reason.text(topology)))
         }
-        Transition::Healthy { node } => some(node, "healthy".into()),
+        Transition::Healthy { node } => some(node, "health checks pass".into()),
         Transition::Unconfirmed { node, gate } => {
             some(node, format!("not healthy yet: {}", gate.text(topology)))
         }
         Transition::Instructed { issued, refused } => {
             Some((issued.instruction.node(), instructed_text(issued, refused.as_deref())))
         }
-        Transition::Stopping { cause } => Some((None, format!("stopping: {cause}"))),
+        Transition::Stopping { cause } => Some((None, format!("the job is stopping: {cause}"))),
     }
 }
 

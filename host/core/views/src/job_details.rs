@@ -8,7 +8,7 @@ use crate::{
         count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
     },
     json_events::{gate_json, outcome_json},
-    rolled_back_nodes::is_still_out,
+    rolled_back_nodes::health_suffix,
     stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
     time_format::{date_time, duration, timestamp},
     wait_explanations::reason_json,
@@ -111,8 +111,7 @@ fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> St
     let gate = || run.gate.as_ref().map(|gate| gate.text(topology)).unwrap_or_default();
     match (&run.outcome, run.phase) {
         (Some(Outcome::Failed { code, message }), _) => {
-            let out = if is_still_out(view, run) { "; still unavailable" } else { "" };
-            format!("{}{out}", failure_text(code, message))
+            format!("{}{}", failure_text(code, message), health_suffix(view, run))
         }
         (None, NodePhase::Failed) => timeout_text(view, node, run),
         (_, NodePhase::Confirming) => gate(),

@@ -17,6 +17,16 @@ pub(crate) fn is_still_out(view: &JobView, run: &NodeRun) -> bool {
     run.out && !(view.job.end().is_some() && run.gate.is_none() && is_rolled_back(run))
 }
 
+/// Returns the clause that follows the message of a failed command. A node counts as unavailable
+/// until it is verified, but is called so only if something speaks against it.
+pub(crate) fn health_suffix(view: &JobView, run: &NodeRun) -> &'static str {
+    match is_still_out(view, run) {
+        false => "",
+        true if run.gate.is_some() || run.lacks_data => "; still unavailable",
+        true => "; health not verified",
+    }
+}
+
 /// Whether nodes have failed in the present stage, and all of them were rolled back.
 pub(crate) fn all_rolled_back(view: &JobView) -> bool {
     let mut failed = view.job.in_phase(NodePhase::Failed).peekable();

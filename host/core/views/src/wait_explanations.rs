@@ -153,8 +153,7 @@ fn node_state_text(
             format!(": {text}")
         }
         (_, Some(Outcome::Failed { message, .. })) => {
-            let is_out = crate::rolled_back_nodes::is_still_out(view, run);
-            format!(": {message}{}", if is_out { "; still unavailable" } else { "" })
+            format!(": {message}{}", crate::rolled_back_nodes::health_suffix(view, run))
         }
         (NodePhase::Failed, None) => {
             let out = if run.out { "; still unavailable" } else { "" };

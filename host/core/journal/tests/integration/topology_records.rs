@@ -49,8 +49,8 @@ fn schema_change_record_is_small_on_large_ring() {
         assert_eq!(view.job.topology(), job.topology());
     }
     let messages: Vec<_> = view.messages.iter().map(|message| message.text.as_str()).collect();
-    let same = "topology changed: the schema version changed, but the keyspaces did not";
-    assert_eq!(messages, [same, "topology changed: keyspace carts is new", same]);
+    let same = "schema changed; replication is the same";
+    assert_eq!(messages, [same, "schema changed: keyspace carts is new", same]);
 }
 
 #[test]

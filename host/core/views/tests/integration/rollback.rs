@@ -30,7 +30,7 @@ fn healthy_roll_back_has_one_state_and_advises_a_new_job() {
     ] {
         let view = ended_with(message);
         let shown = job_report(&view, false) + &explain(&view, NODE, None, 2_000, false);
-        assert!(!shown.contains("still unavailable"), "{shown}");
+        assert!(!shown.contains("unavailable") && !shown.contains("not verified"), "{shown}");
         assert_eq!(node_cell(&view, NODE).character, '!');
         assert!(end_line(&view, view.job.end()).ends_with("start a new job"));
     }
@@ -39,6 +39,6 @@ fn healthy_roll_back_has_one_state_and_advises_a_new_job() {
 #[test]
 fn unhealthy_roll_back_is_still_out() {
     let view = ended_with("rolled back, serving but not healthy: hints");
-    assert!(job_report(&view, false).contains("still unavailable"));
+    assert!(job_report(&view, false).contains("health not verified"));
     assert!(!end_line(&view, view.job.end()).contains("new job"));
 }
