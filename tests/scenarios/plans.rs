@@ -28,7 +28,7 @@ async fn plan_shows_waves_and_touches_nothing() {
     let env = TestEnv::from_spec(spec(2, 3, 2)).await;
     let output = plan(&env, &["--dc-parallel"]).await.code(0);
     output
-        .assert_stdout("waves    3, up to 4 nodes at a time (best possible: 3)")
+        .assert_stdout("waves    3, up to 4 nodes at a time (fewer waves are not possible)")
         .assert_stdout("LOCAL_QUORUM")
         .assert_stdout("This is only a plan; nothing was touched.");
     assert!(env.sim.history().is_empty());

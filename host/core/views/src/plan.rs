@@ -2,7 +2,7 @@
 use crate::{
     counted,
     forecast::{forecast_json, forecast_text},
-    stage_text::{impact_text, planned_json, stage_lines},
+    stage_text::{impact_json_text, impact_text, planned_json, stage_lines},
     wait_explanations::reason_json,
 };
 use quorate_journal::JobDefinition;
@@ -59,13 +59,16 @@ impl PlanView<'_> {
                 created.command.stage,
                 impact_text(created.policy.impact)
             );
+            let minimum = match waves.bound.waves {
+                least if least == waves.waves.len() => "fewer waves are not possible".to_owned(),
+                least => format!("these targets need at least {}", counted(least, "wave")),
+            };
             let _ = match waves.waves.iter().map(Vec::len).max() {
                 Some(largest) => writeln!(
                     text,
-                    "waves    {}, up to {} at a time (best possible: {})",
+                    "waves    {}, up to {} at a time ({minimum})",
                     waves.waves.len(),
-                    counted(largest, "node"),
-                    waves.bound.waves
+                    counted(largest, "node")
                 ),
                 None => writeln!(text, "waves    none: no node can run now"),
             };
@@ -152,14 +155,14 @@ impl PlanView<'_> {
     fn stages_json(&self) -> Vec<Value> {
         let JobDefinition { policy, command, .. } = self.created;
         if policy.stages.is_empty() {
-            let only = json!({ "name": command.stage, "impact": impact_text(policy.impact) });
+            let only = json!({ "name": command.stage, "impact": impact_json_text(policy.impact) });
             return vec![self.waves_json(self.waves, only)];
         }
         let stages = policy.stages.iter().zip(self.stages());
         let rendered = stages.map(|(planned, (nodes, waves))| {
             let mut stage = planned_json(planned);
             // As text, like in a plan without stages.
-            stage["impact"] = json!(impact_text(planned.impact));
+            stage["impact"] = json!(impact_json_text(planned.impact));
             stage["nodes"] = nodes.iter().map(|id| self.key(*id)).collect();
             waves.iter().fold(stage, |stage, waves| self.waves_json(waves, stage))
         });

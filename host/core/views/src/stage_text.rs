@@ -9,7 +9,17 @@ use quorate_ring::NodeId;
 use quorate_schedule::{Impact, JobEnd, NodePhase, Policy, StagePolicy, StopCause};
 use serde_json::{Value, json};
 
+/// Describes an impact for the operator.
 pub(crate) fn impact_text(impact: Impact) -> &'static str {
+    match impact {
+        Impact::None => "no impact",
+        Impact::Load => "adds load",
+        Impact::Down => "takes nodes down",
+    }
+}
+
+/// Returns an impact as the JSON of a plan has it. These words are part of the JSON format.
+pub(crate) fn impact_json_text(impact: Impact) -> &'static str {
     match impact {
         Impact::None => "no impact",
         Impact::Load => "load",

@@ -156,7 +156,7 @@ impl TopologyView<'_> {
         for ((_, replication, guarded), names) in folded {
             let guarded = match guarded {
                 Ok(level) => format!("protected at {level}"),
-                Err(why) => format!("not protected: {why}"),
+                Err(why) => format!("ignored by the quorum check: {why}"),
             };
             let more = match names.len().saturating_sub(MAX_NAMED_KEYSPACES) {
                 0 => String::new(),
@@ -226,7 +226,7 @@ impl TopologyView<'_> {
 }
 
 const HEADINGS: [&str; 7] =
-    ["RACK", "ADDRESS", "STATE", "VERSION", "TOKENS", "SHARE", "FAILURES TOLERATED"];
+    ["RACK", "ADDRESS", "STATE", "VERSION", "TOKENS", "% OF RING", "FAILURES TOLERATED"];
 
 fn row_cells(row: &NodeRow<'_>) -> [String; 7] {
     [
