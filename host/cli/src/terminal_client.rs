@@ -27,7 +27,7 @@ use quorate_ports::{BoxFuture, JobId, Secret};
 use quorate_schedule::JobEnd;
 use quorate_store::Home;
 use quorate_views::{
-    detached_json, end_line, ended_json, event_json, event_line, interrupted_lines,
+    detached_json, end_paragraph, ended_json, event_json, event_line, interrupted_lines,
     not_started_json,
 };
 use std::{
@@ -275,7 +275,7 @@ impl Client for TerminalClient {
         print_line(&with_invoked_name(&format!(
             "job {}: {}",
             view.definition.job,
-            end_line(view, end)
+            end_paragraph(view, end)
         )));
         if end.is_none() {
             interrupted_lines(view).iter().for_each(|line| print_line(line));

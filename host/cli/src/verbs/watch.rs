@@ -13,7 +13,7 @@ use crate::{
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
 use quorate_store::JobLock;
-use quorate_views::{end_line, interrupted_lines};
+use quorate_views::{end_paragraph, interrupted_lines};
 
 /// Displays jobs until they finish or the operator quits. Returns the exit code.
 pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
@@ -50,7 +50,10 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
             print_line(&format!("job {job} is still running"));
             continue;
         }
-        print_line(&with_invoked_name(&format!("job {job}: {}", end_line(&view, view.job.end()))));
+        print_line(&with_invoked_name(&format!(
+            "job {job}: {}",
+            end_paragraph(&view, view.job.end())
+        )));
         if view.job.end().is_none() {
             interrupted_lines(&view).iter().for_each(|line| print_line(line));
         }

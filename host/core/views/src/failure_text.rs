@@ -37,6 +37,7 @@ fn label(code: &str) -> Option<&'static str> {
         "transport" => "connection failed",
         "trap" => "plugin crashed",
         "truncated" => "output too long",
+        "usage" => "wrong argument",
         _ => return None,
     })
 }

@@ -1,8 +1,8 @@
 //! Counts a job's progress and describes how a run ended.
 use crate::{
     counted,
-    rolled_back_nodes::all_rolled_back,
-    stage_text::{dropped_targets, phases, position_text, stopped_between_stages_text},
+    failure_advice::advice_after_failure,
+    stage_text::{dropped_targets, phases, position_text, stopped_between_stages_parts},
     time_format::duration,
 };
 use quorate_journal::JobView;
@@ -128,8 +128,18 @@ fn finished_text(sum: &PhaseCounts) -> String {
     if sum.skipped == 0 { done } else { format!("{done}, {} skipped", sum.skipped) }
 }
 
-/// Describes how a run of a job ended, and what to type next.
+/// Describes how a run of a job ended, and what to type next, in one line.
 pub fn end_line(view: &JobView, end: Option<&JobEnd>) -> String {
+    end_parts(view, end).join("; ")
+}
+
+/// Lays [`end_line`] out for a terminal: the result, then each sentence of advice on its own line.
+pub fn end_paragraph(view: &JobView, end: Option<&JobEnd>) -> String {
+    end_parts(view, end).join("\n  ").replace(". ", ".\n  ")
+}
+
+/// Returns the result of a run, followed by any advice that is too long to share its line.
+fn end_parts(view: &JobView, end: Option<&JobEnd>) -> Vec<String> {
     let job = match view.job.cancelled() {
         None => view.definition.job.to_string(),
         Some(_) => format!("{} --reopen", view.definition.job),
@@ -143,21 +153,23 @@ pub fn end_line(view: &JobView, end: Option<&JobEnd>) -> String {
         } else {
             String::new()
         };
-        return format!(
-            "{} done in {time}{without}{}",
-            counted(stages, "stage"),
-            product_text(view, end)
-        );
+        let (stages, product) = (counted(stages, "stage"), product_text(view, end));
+        return vec![format!("{stages} done in {time}{without}{product}")];
     }
-    if let Some(line) = end.and_then(|_| stopped_between_stages_text(view, &job)) {
-        return line;
+    if let Some(parts) = end.and_then(|_| stopped_between_stages_parts(view, &job)) {
+        return parts;
     }
     let stage =
         position_text(view, view.last_record_at).map(|it| format!("{it}: ")).unwrap_or_default();
-    stage
+    let result = stage
         + &stage_end_text(view, end, &job, &time)
         + &failed_nodes_text(view, end)
-        + &product_text(view, end)
+        + &product_text(view, end);
+    let mut parts = vec![result];
+    if let Some(JobEnd::Failed { left, .. }) = end {
+        parts.extend(advice_after_failure(view, &job, *left > 0));
+    }
+    parts
 }
 
 /// Names what a completed job has made, such as a backup. Such a thing is named `LABEL-JOB`, and
@@ -204,41 +216,9 @@ fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -
             format!("{} done, {} skipped in {time}", counted(sum.done, "node"), sum.skipped)
         }
         Some(JobEnd::Failed { failed, left }) => format!(
-            "{}, {failed} failed, {left} not begun; see `quorate show {}`{}",
+            "{}, {failed} failed, {left} not begun; see `quorate show {}`",
             finished_text(&sum),
-            view.definition.job,
-            if !view.lost_nodes().is_empty() {
-                // It may still run there.
-                format!(
-                    "; check the nodes whose result is unknown, then run `quorate continue {job} \
-                     --retry-lost`"
-                )
-            } else if let Some(node) = node_lacking_data(view) {
-                let key = view.key(node);
-                format!(
-                    "; {key} may lack data, and counts as unavailable until you run `quorate \
-                     continue {job} --retry {key}`"
-                )
-            } else if all_rolled_back(view) {
-                // A retry would repeat the change that has just failed.
-                "; rolled back and healthy: correct the change, then start a new job".into()
-            } else if failed_on_service(view) {
-                format!(
-                    "; the service command failed: run `quorate continue {job} --retry-failed` \
-                     with the right --sudo or --service"
-                )
-            } else if view.job.next_stage().is_some() && !view.job.has_pending_stage() {
-                format!(
-                    "; to reach the next stage, run `quorate continue {job} --retry-failed`, or \
-                     `quorate skip` the failed nodes"
-                )
-            } else if *left > 0 {
-                format!("; continue with `quorate continue {job}`")
-            } else if !view.job.in_phase(NodePhase::Failed).any(|node| view.job.may_retry(node)) {
-                String::new()
-            } else {
-                format!("; retry with `quorate continue {job} --retry-failed`")
-            }
+            view.definition.job
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
             "cancelled with {} and {left} not begun; to undo, run `quorate continue {job}`",
@@ -255,21 +235,6 @@ fn stage_end_text(view: &JobView, end: Option<&JobEnd>, job: &str, time: &str) -
             sum.running, sum.confirming
         ),
     }
-}
-
-/// Returns a node of the current stage that may lack data. No round confirms it, however healthy it
-/// looks.
-fn node_lacking_data(view: &JobView) -> Option<NodeId> {
-    let mut failed = view.job.in_phase(NodePhase::Failed);
-    failed.find(|node| view.job.nodes()[node].lacks_data && view.job.is_in_stage(*node))
-}
-
-/// Whether a node failed in a way that another `--service`, or `--sudo`, can fix.
-fn failed_on_service(view: &JobView) -> bool {
-    view.job.in_phase(NodePhase::Failed).filter(|node| view.job.may_retry(*node)).any(|node| {
-        let outcome = &view.job.nodes()[&node].outcome;
-        matches!(outcome, Some(Outcome::Failed { code, .. }) if code == "service")
-    })
 }
 
 /// Describes the last step of an interrupted node's command, and how to continue it.

@@ -9,6 +9,7 @@ mod colour;
 mod column_layout;
 mod doctor;
 mod event_lines;
+mod failure_advice;
 mod failure_text;
 mod folded_output;
 mod forecast;
@@ -43,7 +44,9 @@ pub use health::{HealthView, concurrent_activity};
 pub use job_details::{interrupted_lines, job_json, job_report};
 pub use job_filter::JobFilter;
 pub use job_list::{JobRow, jobs_json, jobs_table};
-pub use job_progress::{JOB_STATES, PhaseCounts, count_phases, end_line, job_state_word};
+pub use job_progress::{
+    JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
+};
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     journal_status_json, not_started_json, output_json, stop_requested_json, waiting_json,

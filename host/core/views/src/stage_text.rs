@@ -92,9 +92,9 @@ pub(crate) fn stage_started_text(view: &JobView, nodes: usize, now: u64) -> Opti
     })
 }
 
-/// Says what to type next if the job has stopped between two stages. `job` is the argument for
-/// `continue`.
-pub(crate) fn stopped_between_stages_text(view: &JobView, job: &str) -> Option<String> {
+/// Returns the position, the reason and what to type next if the job has stopped between two
+/// stages. `job` is the argument for `continue`.
+pub(crate) fn stopped_between_stages_parts(view: &JobView, job: &str) -> Option<Vec<String>> {
     let is_between = view.job.stages().last().is_none_or(|run| run.ended_at.is_some());
     view.job.next_stage().filter(|_| is_between)?;
     let (why, flag) = match view.job.stopping()? {
@@ -104,8 +104,13 @@ pub(crate) fn stopped_between_stages_text(view: &JobView, job: &str) -> Option<S
         StopCause::BeforeStage { text, .. } => (text.clone(), String::new()),
         other => (other.to_string(), String::new()),
     };
-    let (position, why) = (position_text(view, view.last_record_at)?, why.trim_end_matches(';'));
-    Some(format!("stopped {position}: {why}; continue with `quorate continue {job}{flag}`"))
+    // A plan is made before its job has an id, so it names commands as in `quorate logs JOB`.
+    let why = why.trim_end_matches(';').replace(" JOB`", &format!(" {}`", view.definition.job));
+    Some(vec![
+        format!("stopped {}", position_text(view, view.last_record_at)?),
+        why,
+        format!("continue with `quorate continue {job}{flag}`"),
+    ])
 }
 
 /// Returns the phase of each node in the stage at this index.

@@ -3,6 +3,7 @@
 
 mod board;
 mod doctor;
+mod end_advice;
 mod events;
 mod folded_output;
 mod reasons;

@@ -1,0 +1,86 @@
+//! Says what to do next when a job has ended with failed nodes.
+use crate::rolled_back_nodes::all_rolled_back;
+use quorate_journal::JobView;
+use quorate_ring::NodeId;
+use quorate_schedule::{NodePhase, Outcome};
+
+/// Returns the operator's choices, one per line. `job` is the argument for `continue`.
+pub(crate) fn advice_after_failure(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String> {
+    let retry = format!("`quorate continue {job} --retry-failed`");
+    let failures = retryable_failures(view);
+    let has_code = |wanted: &str| failures.iter().any(|(code, _)| *code == wanted);
+    if !view.lost_nodes().is_empty() {
+        // The command may still run there.
+        return vec![format!(
+            "check the nodes whose result is unknown, then run `quorate continue {job} \
+             --retry-lost`"
+        )];
+    }
+    if let Some(node) = node_lacking_data(view) {
+        let key = view.key(node);
+        return vec![format!(
+            "{key} may lack data, and counts as unavailable until you run `quorate continue {job} \
+             --retry {key}`"
+        )];
+    }
+    if all_rolled_back(view) {
+        // A retry would repeat the change that has just failed.
+        return vec!["rolled back and healthy: correct the change, then start a new job".into()];
+    }
+    if has_code("service") {
+        return vec![format!(
+            "the service command failed: run {retry} with the right --sudo or --service"
+        )];
+    }
+    // If the arguments worked on another node, the failed ones may be at fault.
+    let has_worked = view.job.in_phase(NodePhase::Done).next().is_some();
+    let blames_arguments = failures.iter().all(|(code, text)| is_wrong_argument(code, text));
+    if !failures.is_empty() && blames_arguments && !has_worked {
+        return vec!["an argument is wrong: correct it, then start a new job".into()];
+    }
+    let mut advice = Vec::new();
+    if !failures.is_empty() {
+        let rest = if has_nodes_left { " and run the rest" } else { "" };
+        advice.push(format!("to retry the failed nodes{rest}: fix the cause, then {retry}"));
+    }
+    if view.job.next_stage().is_some() && !view.job.has_pending_stage() {
+        advice.push(format!(
+            "to continue without a failed node: `quorate skip {} NODE`, then `quorate continue \
+             {job}`",
+            view.definition.job
+        ));
+    } else if has_nodes_left {
+        advice.push(format!(
+            "to run the rest and leave the failed nodes as they are: `quorate continue {job}`"
+        ));
+    }
+    if has_code("usage") || has_code("refused") {
+        advice.push("to change an argument: start a new job".into());
+    }
+    advice
+}
+
+/// Returns the code and message of each failed node that `--retry-failed` would run. Both are empty
+/// for a node that timed out.
+fn retryable_failures(view: &JobView) -> Vec<(&str, &str)> {
+    let failed = view.job.in_phase(NodePhase::Failed).filter(|node| view.job.may_retry(*node));
+    failed
+        .map(|node| match &view.job.nodes()[&node].outcome {
+            Some(Outcome::Failed { code, message }) => (code.as_str(), message.as_str()),
+            _ => ("", ""),
+        })
+        .collect()
+}
+
+/// Whether a failure blames the job's arguments, which a retry cannot change. The code `refused`
+/// alone does not: commands also give it for the state of a node.
+fn is_wrong_argument(code: &str, message: &str) -> bool {
+    code == "usage" || (code == "refused" && message.contains("start a new job"))
+}
+
+/// Returns a node of the current stage that may lack data. No round confirms it, however healthy it
+/// looks.
+fn node_lacking_data(view: &JobView) -> Option<NodeId> {
+    let mut failed = view.job.in_phase(NodePhase::Failed);
+    failed.find(|node| view.job.nodes()[node].lacks_data && view.job.is_in_stage(*node))
+}

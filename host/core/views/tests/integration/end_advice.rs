@@ -1,0 +1,79 @@
+//! The advice that a job prints at its end.
+
+use quorate_fixtures::{ClusterFixture, created_record, view_of};
+use quorate_journal::{JobView, JournalEntry, Record};
+use quorate_ring::NodeId;
+use quorate_schedule::{JobEnd, Outcome, Policy, Transition};
+use quorate_views::{end_line, end_paragraph, event_line, job_report};
+
+const NODE: NodeId = NodeId(0);
+
+fn entry(step: Transition) -> JournalEntry {
+    JournalEntry { at: 1_000, record: Record::Step(step) }
+}
+
+/// Returns a job whose first node has failed, with two nodes not begun.
+fn failed_with(code: &str, message: &str) -> JobView {
+    let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop_keyspace().topology();
+    let mut view = view_of(created_record(topology, Policy::default()), 0);
+    let outcome = Outcome::Failed { code: code.into(), message: message.into() };
+    for step in [
+        Transition::Started { node: NODE, attempt: 1, generation: None },
+        Transition::Ended { node: NODE, outcome },
+        Transition::Finished { end: JobEnd::Failed { failed: 1, left: 2 } },
+    ] {
+        view.apply(&entry(step)).unwrap();
+    }
+    view
+}
+
+#[test]
+fn advice_says_what_happens_to_failed_nodes() {
+    let view = failed_with("exit", "exit status 3");
+    let (job, text) = (&view.definition.job, end_paragraph(&view, view.job.end()));
+    let expected = [
+        format!("0 done, 1 failed, 2 not begun; see `quorate show {job}`"),
+        format!(
+            "  to retry the failed nodes and run the rest: fix the cause, then `quorate continue \
+             {job} --retry-failed`"
+        ),
+        format!(
+            "  to run the rest and leave the failed nodes as they are: `quorate continue {job}`"
+        ),
+    ];
+    assert_eq!(text, expected.join("\n"));
+    assert!(!end_line(&view, view.job.end()).contains('\n'));
+}
+
+#[test]
+fn wrong_argument_advises_only_a_new_job() {
+    for (code, message) in [
+        ("usage", "keyspace shpo not found; choose from: shop"),
+        ("refused", "no such setting (start a new job with the corrected setting)"),
+    ] {
+        let view = failed_with(code, message);
+        let line = end_line(&view, view.job.end());
+        assert!(line.ends_with("start a new job") && !line.contains("continue"), "{line}");
+    }
+}
+
+#[test]
+fn other_refusal_offers_retry_and_new_job() {
+    let view = failed_with("refused", "auto repair is enabled");
+    let line = end_line(&view, view.job.end());
+    assert!(line.contains("--retry-failed") && line.ends_with("start a new job"), "{line}");
+}
+
+#[test]
+fn unchecked_failed_node_is_not_called_unavailable() {
+    let report = job_report(&failed_with("exit", "exit status 3"), false);
+    assert!(report.contains("exit status 3; health not verified"), "{report}");
+}
+
+#[test]
+fn first_passed_health_check_is_logged_only_if_verbose() {
+    let view = failed_with("exit", "exit status 3");
+    let healthy = entry(Transition::Healthy { node: NODE });
+    assert_eq!(event_line(&view, &healthy, 0), None);
+    assert!(event_line(&view, &healthy, 1).unwrap().ends_with("health checks pass"));
+}
