@@ -56,12 +56,12 @@ pub(crate) fn check(
             warnings.push(format!("{path}: line {at}: {doubt}"));
         } else if IRREVERSIBLE_KEYS.contains(&key) {
             let why = format!(
-                "Cassandra {release} doesn't start with {key}, and this setting cannot be rolled \
-                 back"
+                "Cassandra {release} does not accept the setting {key}, and it cannot be rolled \
+                 back (start a new job without it)"
             );
             return Err(Failure::new("refused", why));
         } else if settings::support(key, release) == Support::Rejected && !request.allow_unknown {
-            refusals.push(format!("Cassandra {release} doesn't start with {key}{advice}"));
+            refusals.push(format!("Cassandra {release} does not accept the setting {key}{advice}"));
         } else {
             warnings.push(doubt);
         }

@@ -96,10 +96,14 @@ fn select_keyspaces<'a>(
     }
     let replicated: Vec<_> = replicated.collect();
     match named.iter().find(|name| !replicated.contains(&name.as_str())) {
-        Some(name) => Err(Failure::usage(format!(
-            "{name} is not a keyspace with more than one replica; choose from: {}",
-            replicated.join(", ")
-        ))),
+        Some(name) => {
+            let why = match all.iter().any(|it| it.name == *name) {
+                true => "has fewer than 2 replicas, so there is nothing to repair",
+                false => "not found",
+            };
+            let choices = replicated.join(", ");
+            Err(Failure::usage(format!("keyspace {name} {why}; choose from: {choices}")))
+        }
         None => Ok(named.iter().map(String::as_str).collect()),
     }
 }
@@ -135,4 +139,19 @@ fn for_keyspace(
         );
     }
     segments
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Keyspace, select_keyspaces};
+    use serde_json::json;
+
+    #[test]
+    fn unknown_and_unreplicated_keyspaces_are_told_apart() {
+        let all = json!([{"name": "shop", "replicas": 3}, {"name": "cache", "replicas": 1}]);
+        let all: Vec<Keyspace> = serde_json::from_value(all).unwrap();
+        let message = |name: &str| select_keyspaces(&all, &[name.into()]).unwrap_err().message;
+        assert_eq!(message("shpo"), "keyspace shpo not found; choose from: shop");
+        assert!(message("cache").starts_with("keyspace cache has fewer than 2 replicas"));
+    }
 }

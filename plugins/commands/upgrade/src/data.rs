@@ -96,7 +96,7 @@ pub(crate) fn describe_date_tiered(
     let (to, tables) = (&record.to, tables.lines().collect::<Vec<_>>().join(", "));
     Ok((!tables.is_empty()).then(|| {
         format!(
-            "{to} doesn't start with DateTieredCompactionStrategy: change {tables} to \
+            "{to} does not support DateTieredCompactionStrategy: change {tables} to \
              TimeWindowCompactionStrategy first"
         )
     }))
@@ -122,7 +122,7 @@ pub(crate) fn describe_legacy_auth(
     let (to, tables) = (&record.to, output.lines().collect::<Vec<_>>().join(", "));
     Ok((!tables.is_empty()).then(|| {
         format!(
-            "{to} doesn't start with {tables}: check that every user exists as a role, then drop \
+            "{to} does not support {tables}: check that every user exists as a role, then drop \
              these tables"
         )
     }))

@@ -86,7 +86,7 @@ fn key_findings(record: &UpgradeRecord, old: &Yaml, new: &Yaml) -> Vec<StartupFi
             Support::Doubtful if !is_removed => (record.crosses_lines() || !old.has(key))
                 .then(|| StartupFinding::possible(format!("{to} may not know {key}{}", advice()))),
             Support::Rejected | Support::Doubtful => Some(StartupFinding::certain(format!(
-                "{to} doesn't start with {key} in cassandra.yaml{}",
+                "{to} does not accept {key} in cassandra.yaml{}",
                 advice()
             ))),
             Support::NoTable => None,

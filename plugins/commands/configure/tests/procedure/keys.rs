@@ -15,7 +15,7 @@ fn rejected_key_is_refused_with_a_hint() {
             let node = machine();
             node.state().version = version;
             let end = node.run(stage, &json!({"set": [set]}));
-            assert_contains(&end, &format!("refused: Cassandra {version} doesn't start with"));
+            assert_contains(&end, &format!("refused: Cassandra {version} does not accept"));
             let cure = "start a new job with the corrected setting, or with";
             assert_contains(&end, &format!("{hint} ({cure} --allow-unknown-settings)"));
             assert_eq!(count(&node, "write"), 0);

@@ -189,7 +189,7 @@ fn uploaded_file_may_not_change_identity() {
 fn irreversible_key_is_flagged_and_kept() {
     let args = json!({"set": ["storage_compatibility_mode=bad"], "canary": true});
     let node = machine();
-    assert_contains(&node.run("check", &args), "refused: Cassandra 4.1.9 doesn't start with");
+    assert_contains(&node.run("check", &args), "refused: Cassandra 4.1.9 does not accept");
     node.state().version = "5.0.4";
     assert_contains(&node.run("canary", &args), "not rolled back");
     assert_contains(&node.state().texts()[YAML], "bad");
