@@ -34,6 +34,7 @@ async fn unreachable_seed_is_named_and_next_is_used() {
         [&["--seed-host", &second, "--dc-filter", "dc1", "--max-failures", "100%"][..], &RUN]
             .concat();
     let output = env.run_job("run", &both).await.code(1);
+    assert!(!output.out.contains("no seed host answered"), "{}", output.out);
     output.assert_stdout("skipped a seed host").assert_stdout("1 done, 1 failed");
     env.shutdown().await;
 }

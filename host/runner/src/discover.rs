@@ -31,14 +31,26 @@ pub struct Discovery {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DiscoverError {
     /// No seed answered. Holds one error per seed; the hint is that of the first.
-    #[error("no seed host answered: {}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    #[error("no seed host answered: {}", join_errors(.0))]
     NoSeed(Vec<ClusterError>),
     /// A seed was reached and what it answered can't be used.
     #[error(transparent)]
     Unusable(ClusterError),
 }
 
+fn join_errors(errors: &[ClusterError]) -> String {
+    errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
+}
+
 impl DiscoverError {
+    /// Returns only the seeds' own errors, for use when another seed did answer.
+    pub fn seed_errors(&self) -> String {
+        match self {
+            Self::NoSeed(errors) => join_errors(errors),
+            Self::Unusable(error) => error.to_string(),
+        }
+    }
+
     /// Returns the hint; empty if the message is enough.
     pub fn hint(&self) -> String {
         let error = match self {

@@ -93,7 +93,7 @@ impl ClusterReader<'_> {
                 self.expected.is_some_and(|it| it.uses_saved_seeds) || it.contains(&known)
             };
             match found.iter_mut().find(is_its) {
-                Some(cluster) => cluster.discovered.skipped_seeds.push(error.to_string()),
+                Some(cluster) => cluster.discovered.skipped_seeds.push(error.seed_errors()),
                 None => return Err(unreadable_seed_error(seed, &found, &error)),
             }
         }
@@ -237,7 +237,7 @@ fn unreadable_seed_error(
         return EngineError::not_started(error).hint(error.hint());
     }
     let names: Vec<_> = found.iter().map(TargetCluster::name).collect();
-    let what = format!("{error}; {seed} is not a node of {}", names.join(" or "));
+    let what = format!("{}; {seed} is not a node of {}", error.seed_errors(), names.join(" or "));
     EngineError::not_started(what)
         .hint(format!("fix {seed} first, or remove it from the command line"))
 }
