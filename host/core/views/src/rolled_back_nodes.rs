@@ -22,7 +22,9 @@ pub(crate) fn is_still_out(view: &JobView, run: &NodeRun) -> bool {
 pub(crate) fn health_suffix(view: &JobView, run: &NodeRun) -> &'static str {
     match is_still_out(view, run) {
         false => "",
-        true if run.gate.is_some() || run.lacks_data => "; still unavailable",
+        true if run.gate.is_some() || run.outcome.is_none() || run.lacks_data => {
+            "; still unavailable"
+        }
         true => "; health not verified",
     }
 }
