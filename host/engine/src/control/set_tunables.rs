@@ -41,7 +41,7 @@ impl Session {
             settings.push(JobSetting::Tunable { name: name.into(), value });
         }
         let context = PlanContext { arguments: all, ..PlanContext::default() };
-        command.plan(context).await.map_err(EngineError::usage)?;
+        command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
         Ok(settings)
     }
 }

@@ -114,7 +114,8 @@ impl DryRun {
             nodes: nodes.clone(),
             targets: nodes.iter().map(|node| node.key.clone()).collect(),
         };
-        let plan = command.plan(context).await.map_err(EngineError::usage)?;
+        let plan =
+            command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
         let uploads = upload_arguments::open(command.manifest(), spec, &arguments)?;
         let disk = || Arc::new(Mutex::new(SimulatedDisk::new(&self.files, uploads.clone())));
         let disks: Vec<_> = nodes.iter().map(|_| disk()).collect();

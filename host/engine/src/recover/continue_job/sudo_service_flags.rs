@@ -58,7 +58,7 @@ pub(super) async fn correction_records(
         let mut values = created.command.arguments.clone();
         values.insert("service".into(), command_arguments::parse_value(argument, service)?);
         let context = PlanContext { arguments: values, ..PlanContext::default() };
-        command.plan(context).await.map_err(EngineError::usage)?;
+        command.plan(context).await.map_err(|error| EngineError::usage(error.message))?;
         if let Some(mut spec) = spec.cloned() {
             spec.arguments.insert("service".into(), ArgumentValue::Texts(vec![service.clone()]));
             summary = command_arguments::command_summary(manifest, &spec);
