@@ -298,7 +298,7 @@ impl HoldReason {
                 format!("at most {cap} unavailable in {data_center} (--max-out)")
             }
             Self::NeighbourRuns { other, keyspace } => {
-                format!("shares {keyspace} data with {}, which is in progress", name(*other))
+                format!("shares keyspace {keyspace} with {}, which is in progress", name(*other))
             }
             Self::Unsettled(Some(status)) => {
                 format!("a polled node shows it as {status}")

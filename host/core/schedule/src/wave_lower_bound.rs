@@ -66,14 +66,14 @@ impl Bottleneck {
     pub fn text(&self) -> String {
         match self {
             Self::Nothing => String::from("nothing"),
-            Self::Clique { nodes, data_center, keyspace } => format!(
-                "{nodes} nodes of {data_center} all share data of {keyspace} with each other"
-            ),
+            Self::Clique { nodes, data_center, keyspace } => {
+                format!("{nodes} nodes of {data_center} all share data of keyspace {keyspace}")
+            }
             Self::Replicas { keyspace, data_center, targets, tolerated } => {
                 let place = data_center.as_ref().map(|dc| format!(" in {dc}")).unwrap_or_default();
                 format!(
-                    "{keyspace}: of {targets} replicas{place}, {tolerated} may be unavailable at \
-                     a time"
+                    "keyspace {keyspace} tolerates {tolerated} of {targets} replicas unavailable\
+                     {place}"
                 )
             }
             Self::MaxOut { data_center, targets, cap } => {
