@@ -220,7 +220,9 @@ async fn cstarpar_accepts_command_in_any_position() {
         assert_eq!(out, format!("{other} a,  b\n"), "{words:?}");
     }
     let help = call_as(&env, "cstarpar", &["--help"]).await.code(0);
-    help.assert_stdout("Usage: cstarpar ");
+    let page = help.assert_stdout("Usage: cstarpar ").out;
+    assert!(page.contains("Examples:\n  cstarpar -c prod "), "{page}");
+    assert!(!page.contains("quorate par"), "{page}");
     env.shutdown().await;
 }
 

@@ -149,7 +149,10 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     let (program, verb) = (&path[0], path[1..].join(" "));
     let head = format!("{}\n\nUsage: {}\n", summary(command), usage(path, command));
     let mut page = head;
-    let examples = examples(&verb, command);
+    let mut examples = examples(&verb, command);
+    if program == "cstarpar" {
+        examples = examples.iter().map(|it| it.replacen("quorate par", program, 1)).collect();
+    }
     if !examples.is_empty() {
         page.push_str(&format!("\nExamples:\n  {}\n", examples.join("\n  ")));
     }
