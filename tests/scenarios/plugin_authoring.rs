@@ -88,6 +88,20 @@ async fn new_script_is_tested_wrapped_installed_and_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn new_script_needs_a_copy_only_outside_the_commands_directories() {
+    let env = TestEnv::new(1, 1, 1).await;
+    for (path, is_installed) in
+        [("outside", false), (".quorate/commands/ours", true), (".cstar/commands/theirs", true)]
+    {
+        let script = env.home.path().join(path);
+        let words = ["new", script.to_str().unwrap(), "--lang", "script"];
+        let advice = plugin(&env, &words).await.code(0).out;
+        assert_eq!(advice.contains(" && cp "), !is_installed, "{advice}");
+        assert_eq!(advice.contains("  run: "), is_installed, "{advice}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn new_creates_project_in_each_language() {
     let env = TestEnv::new(1, 1, 1).await;
     for (language, file) in [

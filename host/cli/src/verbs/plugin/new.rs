@@ -1,7 +1,13 @@
 //! `plugin new`: creates a plugin project from a template.
-use crate::{args::NewArgs, command_catalog::verb_names, ui::stdout_stderr::print_line};
+use crate::{
+    args::NewArgs,
+    command_catalog::verb_names,
+    terminal_client::{home, open_components},
+    ui::stdout_stderr::print_line,
+};
 use quorate_engine::{EngineError, PluginName, is_reserved};
 use quorate_ports::ComponentKind;
+use quorate_spec::shell_quote;
 use quorate_templates::{ProjectFile, project_files};
 use std::{
     fs::{self, Permissions},
@@ -37,13 +43,23 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, EngineError> {
             let what = format!("{name} is the name of a built-in command");
             return Err(EngineError::usage(what).hint("choose another file name"));
         }
+        let (commands, components) = (home()?.root().join("commands"), open_components()?);
         write(target, SCRIPT.as_bytes(), true).map_err(at)?;
-        let script = target.display();
+        let file = fs::canonicalize(target).map_err(at)?;
+        let is_new_file = |path: &Path| fs::canonicalize(path).is_ok_and(|path| path == file);
+        let is_installed = components.scripts().scripts.iter().any(|it| is_new_file(&it.path));
+        let script = shell_quote(&args.directory);
         print_line(&format!("created the script {script}. Next:"));
         print_line(&format!("  test:     quorate plugin test {script}"));
-        print_line(&format!(
-            "  install:  mkdir -p ~/.quorate/commands && cp {script} ~/.quorate/commands/"
-        ));
+        if is_installed {
+            print_line(&format!("  run:      quorate {name} -c CLUSTER"));
+        } else {
+            let commands = commands.display().to_string();
+            let commands = shell_quote(&commands);
+            print_line(&format!(
+                "  install:  mkdir -p -m 755 {commands} && cp {script} {commands}/"
+            ));
+        }
         return Ok(0);
     }
     for ProjectFile { path, bytes, is_executable } in project_files(&args.lang, &args.kind, &name) {
