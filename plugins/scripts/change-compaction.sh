@@ -1,5 +1,5 @@
 #!/bin/sh
-# C* description: Change a table's compaction strategy node by node
+# C* description: Change a table's compaction strategy until the next restart
 # C* strategy: topology
 # C* impact: load
 # C* dc-parallel: true
@@ -9,7 +9,7 @@
 # C* argument: {"option": "--compaction-parameters-json", "name": "PARAMETERS", "description": "Options, such as {\"class\":\"LeveledCompactionStrategy\"}", "required": true}
 # C* argument: {"option": "--jmxterm-jar-location", "name": "JMXTERM_JAR", "description": "Path of the jmxterm jar on the nodes", "required": true}
 # C* argument: {"option": "--major-compaction-flags", "name": "FLAGS", "description": "Flags for nodetool compact, such as -s"}
-# C* argument: {"option": "--stop-compactions", "name": "STOP", "description": "Stop running compactions of all tables first: yes or no", "default": "yes"}
+# C* argument: {"option": "--stop-compactions", "name": "STOP", "description": "First stop the compactions of all tables", "default": "yes"}
 
 . ./shared/common.sh
 

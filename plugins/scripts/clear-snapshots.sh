@@ -5,7 +5,7 @@
 # C* dc-parallel: true
 # C* nodetool: true
 # C* argument: {"option": "--days", "name": "DAYS", "description": "Delete snapshots older than this many days", "default": "7"}
-# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Keep snapshots that match, such as 'pre-*,yearly'"}
+# C* argument: {"option": "--keep-tags", "name": "KEEP_TAGS", "description": "Keep snapshots whose name matches, such as 'pre-*,yearly'"}
 # C* argument: {"option": "--dry-run", "name": "DRY_RUN", "description": "Only list the snapshots that would be deleted", "default": "no"}
 # C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)"}
 

@@ -7,7 +7,7 @@
 # C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Keyspace to compact", "required": true}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
 # C* argument: {"option": "--split-output", "name": "SPLIT_OUTPUT", "description": "Write several SSTables instead of one large one (STCS)", "default": "no"}
-# C* argument: {"option": "--check-space", "name": "CHECK_SPACE", "description": "Check the free disk space first: yes or no", "default": "yes"}
+# C* argument: {"option": "--check-space", "name": "CHECK_SPACE", "description": "Check the free disk space first", "default": "yes"}
 # C* argument: {"option": "--conf-dir", "name": "CONF_DIR", "description": "Directory of cassandra.yaml (default: detected)"}
 
 . ./shared/common.sh

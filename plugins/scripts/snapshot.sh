@@ -5,7 +5,7 @@
 # C* dc-parallel: true
 # C* nodetool: true
 # C* argument: {"option": "--tag", "name": "TAG", "description": "Name of the snapshot", "required": true}
-# C* argument: {"option": "--ttl", "name": "TTL", "description": "Delete the snapshot after this time, such as 3d (needs 4.1)"}
+# C* argument: {"option": "--ttl", "name": "TTL", "description": "Delete the snapshot after this time, such as 3d (needs Cassandra 4.1)"}
 # C* argument: {"option": "--keyspace-name", "name": "KEYSPACE", "description": "Only this keyspace"}
 # C* argument: {"option": "--table", "name": "TABLE", "description": "Only this table of the keyspace"}
 

@@ -125,10 +125,10 @@ pub(crate) enum ClusterVerb {
     },
     /// Change the settings of a saved cluster
     Set {
-        /// Remove a setting, labels.KEY or arguments.COMMAND.NAME
+        /// Remove a setting, such as ssh-jump, labels.team or arguments.repair.intensity
         #[arg(long, value_name = "KEY", value_delimiter = ',')]
         unset: Vec<String>,
-        /// Accept that all host ids have changed, after a rebuild
+        /// Accept that all host ids have changed, because the cluster was created again
         #[arg(long)]
         accept_new_ring: bool,
         #[command(flatten)]
@@ -152,10 +152,10 @@ pub(crate) struct ClusterEditArgs {
     /// Save without connecting to the cluster
     #[arg(long)]
     pub(crate) no_check: bool,
-    /// Save a default of one command: repair.intensity=0.5
+    /// Save a default for one command's option, such as repair.intensity=0.5
     #[arg(long, value_name = "COMMAND.NAME=VALUE")]
     pub(crate) arg: Vec<String>,
-    /// Save a label of your own
+    /// Save a note about the cluster, such as team=payments
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) label: Vec<String>,
     #[command(flatten)]

@@ -6,7 +6,7 @@ use quorate_sim::SimRelease;
 /// The demo cluster.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DemoArgs {
-    /// Name of the simulated cluster; each name gives different nodes
+    /// Name of the simulated cluster; each name gives different node addresses
     #[arg(long, default_value = "demo")]
     pub(crate) name: String,
     /// Number of data centers
@@ -24,7 +24,7 @@ pub(crate) struct DemoArgs {
     /// Tokens per node
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) vnodes: u16,
-    /// Cassandra version to simulate
+    /// Cassandra version to simulate [default: 4.1.9]
     #[arg(long, value_enum, value_name = "VERSION", default_value_t = DemoVersion::V4_1)]
     pub(crate) cassandra_version: DemoVersion,
     /// Keep the cluster running, and print commands to try on it

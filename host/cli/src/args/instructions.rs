@@ -23,7 +23,7 @@ pub(crate) struct CancelArgs {
 pub(crate) struct SkipArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// The node
+    /// The node, as `quorate show JOB` lists it
     ///
     /// If work on the node has begun, the job stops waiting for it.
     pub(crate) node: String,
@@ -39,7 +39,7 @@ pub(crate) struct SetArgs {
     /// Change an option of the running command, such as intensity=0.3
     #[arg(value_name = "NAME=VALUE")]
     pub(crate) tunables: Vec<String>,
-    /// Do not ask for approval until STAGE is done, even if irreversible
+    /// Approve all stages up to and including STAGE, even irreversible ones
     #[arg(long, value_name = "STAGE")]
     yes_through: Option<String>,
     /// Length of the next soak (the wait between two stages)
@@ -56,7 +56,7 @@ pub(crate) struct SetArgs {
     node_done_pause: Option<u64>,
     #[command(flatten)]
     windows: WindowArgs,
-    /// Remove all of the job's time windows
+    /// Remove the job's --between and --not-between limits
     #[arg(long, conflicts_with_all = ["between", "not_between"])]
     any_time: bool,
 }

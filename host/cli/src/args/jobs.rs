@@ -30,7 +30,7 @@ pub(crate) struct JobsArgs {
     /// Only jobs on this cluster
     #[arg(short, long, value_name = "NAME")]
     cluster: Option<String>,
-    /// Only jobs created since then: 12h, 7d, or a UTC date
+    /// Only jobs newer than an age (12h, 7d) or a UTC date (2026-01-31)
     #[arg(long, value_name = "WHEN", value_parser = parse_since)]
     since: Option<Since>,
     /// Only the newest N matching jobs

@@ -6,9 +6,9 @@ use quorate_spec::LeaseOptions;
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Cluster lock")]
 pub(crate) struct LeaseArgs {
-    /// Take the cluster lock from this job
+    /// Take the cluster lock away from the job JOB
     ///
-    /// That job finishes its running nodes and begins no others.
+    /// That job finishes its work in progress, and begins no more.
     #[arg(long, value_name = "JOB")]
     pub(crate) steal_lease: Option<String>,
     /// Run even if the cluster lock cannot be stored on enough nodes

@@ -88,19 +88,19 @@ pub(crate) enum Verb {
     Explain(ExplainArgs),
     /// Show nodes, keyspaces and failure tolerance
     Topology(Box<TopologyArgs>),
-    /// Run preflight checks and suggest fixes
+    /// Check that quorate can work on every node; suggest fixes
     Doctor(Box<DoctorArgs>),
     /// Check the health of every node
     Health(Box<HealthArgs>),
     /// Continue a stopped, failed or interrupted job
     Continue(Box<ContinueArgs>),
-    /// Pause a job; running nodes finish
+    /// Pause a job; work in progress finishes first
     Pause(JobArg),
     /// Resume a paused job
     Resume(JobArg),
     /// Stop a job; `continue` can run the rest later
     Stop(JobArg),
-    /// Give up a job; its other nodes are not run
+    /// Cancel a job; the remaining nodes are left out
     Cancel(CancelArgs),
     /// Change the limits of a job while it runs
     Set(SetArgs),

@@ -41,13 +41,13 @@ pub(crate) struct OrderArgs {
     /// Work on at most N nodes at a time
     #[arg(short = 'j', long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) max_concurrency: Option<u32>,
-    /// Stop after N nodes; `continue` runs the rest
+    /// Stop the job after N nodes; `quorate continue` does the rest
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) stop_after: Option<u32>,
-    /// Do one node, then stop; `continue` runs the rest
+    /// Do one node, then stop the job; `quorate continue` does the rest
     #[arg(long, conflicts_with = "stop_after")]
     pub(crate) canary: bool,
-    /// Do not ask for approval until STAGE is done, even if irreversible
+    /// Approve all stages up to and including STAGE, even irreversible ones
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
     /// Failed nodes to tolerate before the job stops
@@ -70,7 +70,7 @@ pub(crate) struct OrderArgs {
     pub(crate) allow_long_down: bool,
     #[command(flatten)]
     pub(crate) guarantee: GuaranteeArgs,
-    /// What the command does to a node [default: depends on the command]
+    /// Effect on a node: none, load (slower) or down (not serving) [default for run and par: down]
     #[arg(long, value_enum, value_name = "IMPACT")]
     pub(crate) impact: Option<ImpactName>,
     /// Add a health check
@@ -118,7 +118,7 @@ pub(crate) struct GuaranteeArgs {
     /// Refuse the job if a keyspace cannot tolerate one unavailable node
     #[arg(long)]
     pub(crate) strict: bool,
-    /// Most unavailable nodes in a data center [default: 40% or one rack, whichever is more]
+    /// Limit of unavailable nodes per data center [default: 40% or the largest rack, if more]
     #[arg(long, value_name = "N|N%", value_parser = parse_max_out)]
     pub(crate) max_out: Option<MaxOut>,
     /// Continue while a node joins, leaves or moves, even if its new ranges are unknown

@@ -22,26 +22,26 @@ pub(crate) enum PluginVerb {
     },
     /// Show a plugin's details and permissions
     Info(InfoArgs),
-    /// Remove a plugin (its running jobs continue)
+    /// Uninstall a plugin; jobs that already use it can continue
     Remove {
         /// Name of the plugin
         name: String,
     },
-    /// Update installed plugins from their sources
+    /// Update plugins from where they were installed
     Update(UpdateArgs),
-    /// Create a project for a new command or strategy
+    /// Create a new plugin or script from a template
     New(NewArgs),
-    /// Build a project's plugin.wasm
+    /// Compile a plugin project into plugin.wasm
     Build(BuildArgs),
-    /// Update a project's copy of the SDK
+    /// Update the quorate library (SDK) in a plugin project
     UpdateSdk(UpdateSdkArgs),
     /// Package a script as a plugin (needs no compiler)
     Wrap(WrapArgs),
-    /// Upload a plugin to an OCI registry
+    /// Upload a plugin to a container (OCI) registry
     Push(PushArgs),
-    /// Dry-run a plugin on mock nodes
+    /// Show what a plugin would run, on mock nodes; nothing is executed
     Test(TestArgs),
-    /// Show what a job ran on the nodes, and who permitted it
+    /// Show a job's remote commands, and who gave its plugin permission
     Why {
         /// Job id, a prefix of it, or `last`
         job: String,
@@ -53,12 +53,12 @@ pub(crate) enum PluginVerb {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct NewArgs {
-    /// Directory to create (a file for scripts); also names the plugin
+    /// Directory to create, or file with --lang script; its name is the plugin's name
     pub(crate) directory: String,
     /// Language
     #[arg(long, value_parser = ["rust", "python", "javascript", "go", "script"])]
     pub(crate) lang: String,
-    /// Kind of plugin
+    /// A command works on nodes; a strategy chooses their order [default: command]
     #[arg(long, default_value = "command", value_parser = ["command", "strategy"])]
     pub(crate) kind: String,
 }
@@ -78,10 +78,10 @@ pub(crate) struct UpdateSdkArgs {
     /// Change nothing; exit with 1 if the SDK is outdated
     #[arg(long, conflicts_with_all = ["force", "downgrade"])]
     pub(crate) check: bool,
-    /// Replace edited SDK files, and save them as FILE.orig
+    /// Also replace SDK files that you edited; your versions are saved as FILE.orig
     #[arg(long)]
     pub(crate) force: bool,
-    /// Replace a newer SDK with this older one
+    /// Replace the project's SDK even if it is newer than this quorate's
     #[arg(long)]
     pub(crate) downgrade: bool,
 }
@@ -90,14 +90,14 @@ pub(crate) struct UpdateSdkArgs {
 pub(crate) struct WrapArgs {
     /// Script to package
     pub(crate) script: PathBuf,
-    /// File to write [default: NAME.wasm]
+    /// File to write [default: the command's name plus .wasm]
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct PushArgs {
-    /// Plugin file
+    /// The plugin's .wasm file
     pub(crate) file: String,
     /// Destination: oci:HOST/NAME:TAG
     pub(crate) to: String,
@@ -106,7 +106,7 @@ pub(crate) struct PushArgs {
 /// A component, and the cluster to try it on.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TestArgs {
-    /// Plugin file, script, project directory or oci:HOST/NAME:TAG
+    /// A .wasm file, a script, a project directory, or oci:HOST/NAME:TAG for a registry
     pub(crate) file: String,
     /// Number of data centers
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
@@ -120,19 +120,19 @@ pub(crate) struct TestArgs {
     /// Cassandra version of the nodes
     #[arg(long, value_name = "VERSION", default_value = "5.0.4")]
     pub(crate) cassandra: String,
-    /// Node state, as in `nodetool status`
+    /// State of the mock nodes, as in `nodetool status`
     #[arg(long, value_name = "STATE", default_value = "UN")]
     pub(crate) state: String,
-    /// Fail commands that begin with TEXT (repeatable)
+    /// Simulate a failure of remote commands that begin with TEXT, such as 'nodetool drain'
     #[arg(long, value_name = "TEXT")]
     pub(crate) failing: Vec<String>,
-    /// Use FILE as output of commands that begin with TEXT
+    /// Simulate that remote commands beginning with TEXT print the content of FILE
     #[arg(long, value_name = "TEXT=FILE")]
     pub(crate) printing: Vec<String>,
     /// Put FILE on each mock node at PATH (repeatable)
     #[arg(long, value_name = "PATH=FILE")]
     pub(crate) node_file: Vec<String>,
-    /// The command's flags, or NAME=VALUE for a strategy
+    /// Flags for the plugin; a strategy takes NAME=VALUE
     #[arg(last = true, value_name = "FLAGS")]
     pub(crate) words: Vec<String>,
 }
@@ -140,20 +140,20 @@ pub(crate) struct TestArgs {
 /// Who agrees.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ConsentArgs {
-    /// Grant only these, without asking: nodetool, shell, script, files
+    /// Permissions to give without asking, separated by commas: nodetool, shell, script, files
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
-    /// Never prompt; fail if something needs approval
+    /// Do not ask for permissions; fail if the plugin needs a new one that --grant does not list
     #[arg(short, long)]
     pub(crate) yes: bool,
-    /// Signature file [default: FILE.sig, if it exists]
+    /// SSH signature of the plugin [default: the plugin's path plus .sig, if it exists]
     #[arg(long, value_name = "FILE")]
     pub(crate) signature: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct AddArgs {
-    /// Plugin file, project directory or oci:HOST/NAME:TAG
+    /// A .wasm file, a project directory, or oci:HOST/NAME:TAG for a registry
     pub(crate) source: String,
     /// Install under this name
     #[arg(long = "as", value_name = "NAME")]
@@ -166,7 +166,7 @@ pub(crate) struct AddArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct InfoArgs {
-    /// Name of an installed plugin, or a source as for `plugin add`
+    /// An installed plugin's name, a .wasm file, a project directory or oci:HOST/NAME:TAG
     pub(crate) plugin: String,
     /// Output format
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
@@ -179,7 +179,7 @@ pub(crate) struct InfoArgs {
 pub(crate) struct UpdateArgs {
     /// Plugins to update [default: all]
     pub(crate) name: Vec<String>,
-    /// Use this source from now on
+    /// Update from this file, directory or oci:HOST/NAME:TAG, now and in future
     #[arg(long, value_name = "SOURCE")]
     pub(crate) from: Option<String>,
     /// Allow an older version

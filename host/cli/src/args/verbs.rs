@@ -78,7 +78,7 @@ pub(crate) enum TopologyFormat {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DoctorArgs {
-    /// Check that this command can stop and start Cassandra [default: service cassandra {verb}]
+    /// Service command to check; Cassandra is not stopped [default: service cassandra {verb}]
     #[arg(long, value_name = "COMMAND")]
     pub(crate) service: Option<String>,
     /// Output format
@@ -93,13 +93,13 @@ pub(crate) struct HealthArgs {
     /// Output format
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
     pub(crate) output: OutputFormat,
-    /// Report a node as slow if CQL takes this long
+    /// Report a node as slow if a CQL query takes this long
     #[arg(long, value_name = "TIME", default_value = "250ms", value_parser = super::parse_duration)]
     pub(crate) max_latency: u64,
     /// Skip the checks that run nodetool on every node
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Repeat the --quick checks until Ctrl-C
+    /// Repeat the checks until Ctrl-C; implies --quick
     #[arg(long)]
     pub(crate) watch: bool,
     /// Interval of --watch
@@ -113,7 +113,7 @@ pub(crate) struct HealthArgs {
 pub(crate) struct ExplainArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// The node
+    /// The node, as `quorate show JOB` lists it
     pub(crate) node: String,
     /// Output format
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
@@ -124,10 +124,10 @@ pub(crate) struct ExplainArgs {
 pub(crate) struct ContinueArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// Stop after N more nodes; with 0, only finish interrupted ones
+    /// Stop after N more nodes; 0 only finishes the interrupted nodes
     #[arg(long, value_name = "N")]
     pub(crate) stop_after: Option<u32>,
-    /// Do not ask for approval until STAGE is done, even if irreversible
+    /// Approve all stages up to and including STAGE, even irreversible ones
     #[arg(long, value_name = "STAGE")]
     pub(crate) yes_through: Option<String>,
     /// Retry the nodes that failed
@@ -163,7 +163,7 @@ pub(crate) struct ContinueArgs {
     /// Continue a cancelled job
     #[arg(long)]
     pub(crate) reopen: bool,
-    /// Take the job from a process that hangs or is suspended
+    /// Take the job from a quorate process that hangs or is suspended
     #[arg(long)]
     pub(crate) take_over: bool,
     /// Refuse a job that is older than this, such as 7d or 12h
@@ -196,7 +196,7 @@ pub(crate) struct ContinueArgs {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CleanupArgs {
-    /// Remove jobs that ended more than AGE ago, such as 7d or 12h
+    /// Remove jobs that ended or stopped more than AGE ago, such as 7d or 12h
     #[arg(long, value_name = "AGE", default_value = "7d", value_parser = parse_age_ms)]
     pub(crate) max_job_age: u64,
     /// List the jobs, and remove nothing

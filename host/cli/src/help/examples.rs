@@ -120,7 +120,7 @@ pub(super) const EXAMPLES: &[&str] = &[
     "plugin update-sdk",
     "plugin update-sdk ./drain-node --check",
     "plugin wrap ./drain-node.sh",
-    "plugin push ./drain_node.wasm oci://registry.example/ops/drain-node:1.0",
+    "plugin push ./drain_node.wasm oci:registry.example/ops/drain-node:1.0",
     "plugin test ./drain_node.wasm",
     "plugin why last",
 ];

@@ -12,14 +12,18 @@ const DEFAULT_LABEL: &str = "backup";
 /// Returns the manifest of `backup`.
 pub fn manifest() -> Manifest {
     let own = vec![
-        argument("upload", Text, "Command that copies $LOCAL_DIR to $REMOTE_DIR (is logged)"),
+        argument(
+            "upload",
+            Text,
+            "Command that copies $LOCAL_DIR on the node to $REMOTE_DIR; logged, so use no secrets",
+        ),
         Argument {
             conflicts: ["upload", "keyspace-name", "table", "conf-dir"].map(Into::into).into(),
             ..argument("tool", Text, "Use Medusa instead of --upload; the only value is medusa")
         },
         Argument {
             default: Some(DEFAULT_LABEL.into()),
-            ..argument("label", Text, "First part of the backup's tag, LABEL-JOB")
+            ..argument("label", Text, "Prefix of the backup's tag; the job id follows it")
         },
         Argument {
             conflicts: ["upload", "tool", "keyspace-name", "table"].map(Into::into).into(),

@@ -47,7 +47,11 @@ pub(crate) fn arguments() -> Vec<Argument> {
         repeated("unset", Text, "Remove a cassandra.yaml setting or a JVM option"),
         repeated("jvm", Text, "Set a JVM option, such as -Xmx8G"),
         repeated("file", Upload, "Upload a file: LOCAL:REMOTE[:MODE[:OWNER[:GROUP]]]"),
-        argument("render", Flag, "Replace {{NAME}} in each --file using --hosts-variables"),
+        argument(
+            "render",
+            Flag,
+            "Replace {{NAME}} in each --file with the node's value from --hosts-variables",
+        ),
         argument(ALLOW_UNKNOWN, Flag, "Allow settings that this Cassandra version does not know"),
         argument(SKIP_JVM_CHECK, Flag, "Do not check the JVM options"),
         argument("dry-run", Flag, "Print the changes as a diff, and change nothing"),

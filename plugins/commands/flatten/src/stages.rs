@@ -10,7 +10,11 @@ use quorate_service::Service;
 pub fn manifest() -> Manifest {
     Manifest {
         arguments: vec![
-            argument("into", ArgumentKind::Text, "Data directory to keep (default: the first)"),
+            argument(
+                "into",
+                ArgumentKind::Text,
+                "Data directory to keep (default: the first in cassandra.yaml)",
+            ),
             argument(
                 "wait-timeout",
                 ArgumentKind::Duration,

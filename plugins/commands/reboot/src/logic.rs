@@ -36,7 +36,7 @@ pub fn manifest() -> Manifest {
             argument(
                 "await-mounts",
                 ArgumentKind::Flag,
-                "After the reboot, also wait for disks mounted by scripts",
+                "Accept mounts that are not in fstab or systemd; wait for them after the reboot",
             ),
         ],
         gates: vec!["new-process".into()],

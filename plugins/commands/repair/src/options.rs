@@ -10,7 +10,7 @@ pub(crate) struct RepairScope {
     pub(crate) keyspace_name: Vec<String>,
     /// Only this table (needs exactly one --keyspace-name).
     pub(crate) table: Vec<String>,
-    /// Approximate number of segments per node and keyspace.
+    /// Approximate number of segments (token ranges) per node and keyspace.
     #[argument(default = "64")]
     pub(crate) segments: u32,
     /// Run one full repair per node and keyspace, without segments.
@@ -45,7 +45,7 @@ impl RepairScope {
 /// How hard the cluster is pressed; `quorate set` changes each of these.
 #[derive(Arguments)]
 pub(crate) struct RepairPace {
-    /// Share of time spent repairing, 0.01 to 1.
+    /// Fraction of time spent repairing, 0.01 to 1; the rest is pauses.
     #[argument(default = "0.9", tunable)]
     intensity: String,
     /// Wait while a replica has more than N pending compactions.
@@ -57,7 +57,7 @@ pub(crate) struct RepairPace {
     /// Time limit of a segment; a slower one is retried, then split.
     #[argument(default = "30m", tunable)]
     segment_timeout: Duration,
-    /// Fail after waiting this long for a repair to end.
+    /// Longest wait for a repair that hangs or blocks this one.
     #[argument(default = "3h", tunable)]
     hung_after: Duration,
     /// How replicas validate: parallel, dc (one per DC), sequential.

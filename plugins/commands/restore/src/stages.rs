@@ -16,7 +16,10 @@ pub fn manifest() -> Manifest {
     let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
     let own = vec![
         required("tag", "Tag of the backup; see `quorate backup --list`"),
-        required("download", "Command that copies $REMOTE_DIR to $LOCAL_DIR (is logged)"),
+        required(
+            "download",
+            "Command that copies $REMOTE_DIR to $LOCAL_DIR on the node; logged, so use no secrets",
+        ),
         argument("other-host-ids", Flag, "Accept a backup from another node with the same tokens"),
         argument("other-ring", Flag, "Continue even if nodes joined or left since the backup"),
         argument("from-cluster", Text, "Accept a backup from the cluster with this name"),

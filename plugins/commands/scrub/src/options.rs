@@ -12,7 +12,7 @@ pub(crate) enum ScrubMode {
 
 #[derive(Arguments)]
 pub(crate) struct ScrubOptions {
-    /// online, offline (stops Cassandra), or delete (then repairs).
+    /// online, offline (stops Cassandra), or delete (also stops it, moves SSTables away, repairs).
     #[argument(default = "online")]
     mode: String,
     /// Keyspace of the table.

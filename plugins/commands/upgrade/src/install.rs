@@ -31,7 +31,7 @@ impl<'a> Installer<'a> {
     /// Returns the declarations of the install arguments.
     pub(crate) fn arguments() -> [Argument; 8] {
         use ArgumentKind::{File, Text};
-        let link = argument("link", Text, "Symlink to the tarball install");
+        let link = argument("link", Text, "Symlink to the unpacked tarball");
         [
             argument(
                 "install-script",

@@ -52,7 +52,7 @@ impl<'a> UpgradeOptions<'a> {
             argument(
                 "from-snapshot",
                 Flag,
-                "Allow a rollback from the snapshot; then run a repair",
+                "Allow a rollback that loses writes since the snapshot; run a repair afterwards",
             ),
             argument("any-java", Flag, "Skip the check of the nodes' Java version"),
             argument(
@@ -63,9 +63,9 @@ impl<'a> UpgradeOptions<'a> {
             argument(
                 "storage-mode",
                 Text,
-                "Finally set storage_compatibility_mode: UPGRADING or NONE",
+                "Then set storage_compatibility_mode to UPGRADING or NONE",
             ),
-            argument("sstables", Flag, "Finally rewrite SSTables in the new format (irreversible)"),
+            argument("sstables", Flag, "Then rewrite SSTables in the new format (irreversible)"),
             preset("sstable-jobs", Integer, "2", "SSTables to rewrite at once per node"),
             preset("soak-time", Duration, "24h", "Wait before --storage-mode or --sstables"),
             Service::argument(),

@@ -47,7 +47,7 @@ impl Service {
             ..argument(
                 "service",
                 ArgumentKind::Text,
-                "Command to control Cassandra; {verb} is stop or start",
+                "Command to control Cassandra; {verb} becomes stop or start",
             )
         }
     }
