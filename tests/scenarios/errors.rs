@@ -131,10 +131,10 @@ async fn argument_errors_precede_prompts_and_ring_read() {
     let script = format!("--script={}", empty.display());
     let run = "run --impact none --command true";
     for (line, text) in [
-        ("run", "command run: nothing to run"),
+        ("run", "error: nothing to run"),
         ("plan run", "nothing to run"),
-        ("par", "command par: nothing to run"),
-        ("plan par --impact none", "command par: nothing to run"),
+        ("par", "error: nothing to run"),
+        ("plan par --impact none", "error: nothing to run"),
         (&format!("run {script}"), "the script is empty"),
         ("run --interpreter sh -- true", "--interpreter needs --script"),
         ("restart --service reload", "must contain {verb}"),

@@ -30,7 +30,7 @@ use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument
 use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
 use quorate_nodetool::NodetoolCall;
 use quorate_ports::{
-    CommandError, CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost,
+    CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost,
 };
 use quorate_ring::{HostId, NodeId, Topology};
 use quorate_runner::node_facts;
@@ -212,10 +212,9 @@ impl LaunchRequest {
     }
 
     /// Calls the command's `plan` with the request's arguments.
-    async fn plan_command(&self, context: PlanContext) -> Result<PlanDocument, CommandError> {
+    async fn plan_command(&self, context: PlanContext) -> Result<PlanDocument, String> {
         let context = PlanContext { arguments: self.arguments.clone(), ..context };
-        let planned = self.command.plan(context).await;
-        planned.map_err(|error| CommandError { command: self.display_name().to_owned(), ..error })
+        self.command.plan(context).await.map_err(|error| error.message)
     }
 
     fn validate_stages(&self, plan: PlanDocument) -> Result<Vec<Stage>, EngineError> {
@@ -305,7 +304,8 @@ async fn prepare_job(
         targets: targets.iter().map(|id| hosts[id.index()].key.0.clone()).collect(),
         ..PlanContext::default()
     };
-    let stages = request.validate_stages(request.plan_command(context).await?)?;
+    let plan = request.plan_command(context).await.map_err(EngineError::not_started)?;
+    let stages = request.validate_stages(plan)?;
     let draft = request.draft_policy(session, &stages).await?;
     let ClusterPolicy { policy, component, strategy } =
         policy::finalize_policy(draft, &request.spec, &found.topology, &hosts)?;
