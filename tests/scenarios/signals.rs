@@ -107,7 +107,7 @@ async fn board_handles_signals_like_plain_output() {
     let mut terminal = terminal.unwrap();
     let (mut screen, mut shown) = (terminal.stdout.take().unwrap(), Vec::new());
     wait_for_file(&held.started).await;
-    read_until(&mut screen, &mut shown, "Ctrl-C: graceful stop").await;
+    read_until(&mut screen, &mut shown, "Ctrl-C: stop the job").await;
     let own = fs::read_to_string(&pid).unwrap().trim().to_owned();
     for told in ["SIGTERM 2 more times", "SIGTERM once more"] {
         signal_process(&own, "TERM");

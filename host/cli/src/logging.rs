@@ -27,7 +27,9 @@ pub(crate) fn with_verbose_flag(verb: Command) -> Command {
         return verb;
     }
     let flag = Arg::new(VERBOSE).short('v').long(VERBOSE).action(ArgAction::Count).global(true);
-    verb.arg(flag.help("Debug log: -vv info, -vvv debug, -vvvv trace").help_heading(None))
+    verb.arg(
+        flag.help("Print quorate's own log: -vv info, -vvv debug, -vvvv trace").help_heading(None),
+    )
 }
 
 /// Starts logging if the command line or the environment asks for it. Does nothing if logging has

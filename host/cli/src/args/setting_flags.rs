@@ -19,7 +19,7 @@ fn originals() -> Command {
     let command = Command::new("").next_help_heading("Hosts").args([
         seeds.value_delimiter(',').num_args(1..).action(clap::ArgAction::Append),
         flag("inventory", "FILE", "Ansible inventory that says how to reach the nodes"),
-        flag("service", "COMMAND", "How to stop and start Cassandra; {verb} is stop or start"),
+        flag("service", "COMMAND", "How to stop and start Cassandra; {verb} becomes stop or start"),
         flag("conf-dir", "DIR", "Directory of cassandra.yaml on the nodes"),
     ]);
     let groups = [

@@ -175,7 +175,7 @@ impl<C: Clock> LiveBoard<C> {
             }
             (StopRequest::Continue, None) => {
                 let leave = if self.monitor.can_detach() { "q: run in background   " } else { "" };
-                format!("arrows: select node   {pause}   {leave}Ctrl-C: graceful stop")
+                format!("arrows: select node   {pause}   {leave}Ctrl-C: stop the job")
             }
             (StopRequest::Continue, Some(_)) => {
                 "arrows: select node   l: output   e: standard error   Esc: back".to_owned()

@@ -29,9 +29,7 @@ use crate::{
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
 use quorate_nodetool::NodetoolCall;
-use quorate_ports::{
-    CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost,
-};
+use quorate_ports::{CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost};
 use quorate_ring::{HostId, NodeId, Topology};
 use quorate_runner::node_facts;
 use quorate_schedule::{Guard, ReplicationGroup};
