@@ -200,7 +200,7 @@ async fn saved_window_applies_to_every_kind_of_load() {
         (&["backup", "--upload", "true"][..], true),
         (&["repair"], true),
         (&["cleanup"], true),
-        (&["snapshot"], false),
+        (&["snapshot", "--tag", "t"], false),
     ] {
         let plan = run(&env, &[&["plan"], command, &["-c", "prod"]].concat()).await.code(0);
         assert_eq!(plan.out.contains("2090-01-07"), waits, "{command:?}: {plan:?}");
@@ -225,6 +225,13 @@ async fn misspelt_argument_is_refused_with_its_line() {
     };
     set(&["--sudo"]).await.code(2).assert_stderr("has no flag --intensiti");
     set(&["--unset", "arguments.repair.intensiti"]).await.code(0);
+
+    // The tables of a colleague's plugins.
+    let others = "[arguments.prune]\ncommand = 'x'\n[arguments.runs]\nday = 1";
+    let text = format!("seed-host = '{}'\n{others}", env.sim.seed());
+    write_cluster_file(&env, "prod.toml", text.as_bytes(), 0o600);
+    let config = env.sim.ssh_config().display().to_string();
+    run(&env, &["plan", "run", "-c", "prod", "-F", &config, "--command", "true"]).await.code(0);
     env.shutdown().await;
 }
 

@@ -41,7 +41,7 @@ async fn restart_of_returning_node(targets: &[usize]) -> (TestEnv, RunningCli, u
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn returned_node_is_not_stopped_beside_a_dead_replica() {
     let (env, mut job, _) = restart_of_returning_node(&[0]).await;
-    job.wait_for_line("waiting: needs 2 of 3").await;
+    job.wait_for_line("waiting: keyspace shop needs 2 of 3").await;
     assert!(env.sim.serves_clients(0));
     env.sim.start_node(1);
     job.finish().await.code(0);

@@ -127,7 +127,7 @@ impl ClusterStore {
         }
         let old_mode = fs::metadata(path).ok().map(|old| old.permissions().mode() & 0o755);
         let mode = old_mode.unwrap_or(if is_team { 0o644 } else { 0o600 });
-        write_atomically(path, file.text().as_bytes(), mode)?;
+        write_atomically(path, file.text_to_save().as_bytes(), mode)?;
         set_mode(path, mode)
     }
 

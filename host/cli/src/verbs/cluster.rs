@@ -48,7 +48,7 @@ fn change(edit: &ClusterEditArgs) -> Result<ClusterChange, EngineError> {
         let (key, value) = pair.ok_or_else(|| EngineError::usage("--label: expected KEY=VALUE"))?;
         values.labels.insert(key.into(), value.into());
     }
-    let commands = if edit.arg.is_empty() { Vec::new() } else { load_commands(&[])?.manifests };
+    let commands = load_commands(&[])?.manifests;
     for text in &edit.arg {
         let (key, text) = text.split_once('=').unwrap_or((text, "true"));
         let (command, name) = key.split_once('.').ok_or_else(|| {

@@ -38,6 +38,11 @@ pub(crate) fn advice_after_failure(view: &JobView, job: &str, has_nodes_left: bo
     if !failures.is_empty() && blames_arguments && !has_worked {
         return vec!["an argument is wrong: correct it, then start a new job".into()];
     }
+    // The command itself says so.
+    if !failures.is_empty() && failures.iter().all(|(_, text)| text.ends_with(": start a new job"))
+    {
+        return vec!["a retry cannot help: start a new job".into()];
+    }
     let mut advice = Vec::new();
     if !failures.is_empty() {
         let rest = if has_nodes_left { " and run the rest" } else { "" };

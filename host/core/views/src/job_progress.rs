@@ -135,7 +135,22 @@ pub fn end_line(view: &JobView, end: Option<&JobEnd>) -> String {
 
 /// Lays [`end_line`] out for a terminal: the result, then each sentence of advice on its own line.
 pub fn end_paragraph(view: &JobView, end: Option<&JobEnd>) -> String {
-    end_parts(view, end).join("\n  ").replace(". ", ".\n  ")
+    break_after_sentences(&end_parts(view, end).join("\n  "))
+}
+
+/// Begins an indented line with each further sentence. Leaves commands in backticks whole.
+fn break_after_sentences(text: &str) -> String {
+    let mut broken = String::new();
+    for (index, piece) in text.split(". ").enumerate() {
+        let is_in_command = broken.matches('`').count() % 2 == 1;
+        broken += match index {
+            0 => "",
+            _ if is_in_command || !piece.starts_with(char::is_uppercase) => ". ",
+            _ => ".\n  ",
+        };
+        broken += piece;
+    }
+    broken
 }
 
 /// Returns the result of a run, followed by any advice that is too long to share its line.
@@ -246,4 +261,14 @@ pub(crate) fn interrupted_text(view: &JobView, node: NodeId) -> String {
         "interrupted{progress}; continue with `quorate continue {}{reopen}`",
         view.definition.job
     )
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_sentences_begin_a_line() {
+        let text = "Check it, e.g. by hand. Run `. Profile && check`";
+        let expected = "Check it, e.g. by hand.\n  Run `. Profile && check`";
+        assert_eq!(super::break_after_sentences(text), expected);
+    }
 }

@@ -125,19 +125,22 @@ impl NamedCluster {
             .map_err(|(keys, why)| EngineError::usage(why).at(self.file.location(&keys)))
     }
 
-    /// Refuses a table of arguments that is named almost like `command`, and like no other command.
-    /// Other unknown names may be those of plugins that only a colleague has installed.
+    /// Refuses a table that has this command's flags and a typo of its name. Other unknown names
+    /// may be those of plugins that only a colleague has installed.
     pub(crate) fn check_argument_tables(
         &self,
-        command: &str,
+        manifest: &Manifest,
         is_command: impl Fn(&str) -> bool,
     ) -> Result<(), EngineError> {
-        let is_misspelt = |name: &&String| {
-            strsim::damerau_levenshtein(&name.to_lowercase(), &command.to_lowercase()) <= 2
+        let command = &manifest.name;
+        let is_flag = |key: &String| manifest.arguments.iter().any(|it| it.name == *key);
+        let misspelt = self.saved.arguments.iter().find(|(name, values)| {
+            strsim::damerau_levenshtein(&name.to_lowercase(), &command.to_lowercase()) <= 1
                 && *name != command
+                && values.keys().all(is_flag)
                 && !is_command(name)
-        };
-        let Some(name) = self.saved.arguments.keys().find(is_misspelt) else { return Ok(()) };
+        });
+        let Some((name, _)) = misspelt else { return Ok(()) };
         let shown = name.escape_debug();
         Err(EngineError::usage(format!("[arguments.{shown}]: there is no command '{shown}'"))
             .at(self.file.location(&["arguments", name]))

@@ -80,7 +80,7 @@ impl LaunchRequest {
         let command = session.components.load_command(&spec.command, &spec.limits.plugin).await?;
         if let Some(cluster) = &cluster {
             let exists = |name: &str| session.components.has_command(name);
-            cluster.check_argument_tables(&command.manifest().name, exists)?;
+            cluster.check_argument_tables(command.manifest(), exists)?;
             cluster.apply_to_job(&mut spec, command.manifest())?;
             spec.validate()?;
         }

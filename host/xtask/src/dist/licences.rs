@@ -11,9 +11,12 @@ use std::{
 const LICENCE_FILES: [&str; 6] =
     ["COPYING", "COPYRIGHT", "LICENCE", "LICENSE", "NOTICE", "UNLICENSE"];
 
+/// Installed with `musl-tools`.
+const MUSL_LICENCE: &str = "/usr/share/doc/musl/copyright";
+
 const INTRODUCTION: &str = "\
 quorate contains the Rust standard library (MIT OR Apache-2.0), the C library musl (MIT)
-and the following crates. The licence files that the crates include follow the list.
+and the following crates. The licence files of musl and of the crates follow the list.
 ";
 
 /// Returns the list of crates with their licences, then each distinct licence text.
@@ -26,6 +29,8 @@ pub(super) fn third_party(root: &Path, triple: &str) -> Result<String, String> {
 
     let mut all = format!("{INTRODUCTION}\n");
     let mut users: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+    let musl = files::read(Path::new(MUSL_LICENCE))?;
+    users.insert(String::from_utf8_lossy(&musl).into_owned(), ["musl"].into());
     for (name, licence) in &crates {
         let _ = writeln!(all, "{name}: {licence}");
         for text in licence_texts(&find_source(&sources, name)?)? {

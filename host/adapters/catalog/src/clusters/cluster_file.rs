@@ -74,10 +74,14 @@ impl ClusterFile {
         &self.path
     }
 
-    /// Returns the file's text.
+    /// Returns the file's text, with LF line ends also inside strings of several lines.
     pub fn text(&self) -> String {
-        let text = self.document.to_string();
-        if self.uses_crlf { text.replace("\r\n", "\n").replace('\n', "\r\n") } else { text }
+        self.document.to_string()
+    }
+
+    /// Returns the text with the line ends that the file had.
+    pub(super) fn text_to_save(&self) -> String {
+        if self.uses_crlf { self.text().replace('\n', "\r\n") } else { self.text() }
     }
 
     /// Returns `FILE:LINE` of the value under a path of keys, or `FILE` if there is none.
@@ -437,7 +441,11 @@ mod tests {
     fn edits_keep_windows_line_ends() {
         let mut file = file(b"# ours\r\nseed-host = 'n1'\r\n").unwrap();
         file.set(&["sudo"], &SettingValue::Switch(true));
-        assert_eq!(file.text(), "# ours\r\nseed-host = 'n1'\r\nsudo = true\r\n");
+        assert_eq!(file.text_to_save(), "# ours\r\nseed-host = 'n1'\r\nsudo = true\r\n");
+        let script = SettingValue::Text("a\nb".into());
+        file.set(&["arguments", "backup", "upload"], &script);
+        let saved = spec(file.text_to_save().as_bytes()).unwrap();
+        assert_eq!(saved.arguments["backup"]["upload"], script);
     }
 
     #[test]

@@ -46,10 +46,11 @@ fn advice_says_what_happens_to_failed_nodes() {
 }
 
 #[test]
-fn wrong_argument_advises_only_a_new_job() {
+fn failure_that_no_retry_fixes_advises_only_a_new_job() {
     for (code, message) in [
         ("usage", "keyspace shpo not found; choose from: shop"),
         ("refused", "no such setting (start a new job with the corrected setting)"),
+        ("not-ready", "the job has skipped some nodes: start a new job"),
     ] {
         let view = failed_with(code, message);
         let line = end_line(&view, view.job.end());
