@@ -54,7 +54,7 @@ async fn strict_refuses_keyspace_without_tolerance() {
         .assert_stderr("nothing was touched");
     let accepted = ["--strict", "--accept-outage", "lean", "--command", "true"];
     let output = env.run_job("run", &accepted).await.code(0);
-    assert!(!output.out.contains("tolerates no unavailable"), "{}", output.out);
+    assert!(!output.out.contains("requests fail"), "{}", output.out);
     let narrowed =
         ["--strict", "--keyspace", "lean", "--keep", "lean=LOCAL_ONE", "--command", "true"];
     env.run_job("run", &narrowed).await.code(0);

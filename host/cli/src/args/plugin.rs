@@ -41,7 +41,7 @@ pub(crate) enum PluginVerb {
     Push(PushArgs),
     /// Show what a plugin would run, on mock nodes; nothing is executed
     Test(TestArgs),
-    /// Show a job's remote commands, and who gave its plugin permission
+    /// Show what a job ran on the nodes, and who approved its plugin
     Why {
         /// Job id, a prefix of it, or `last`
         job: String,
@@ -143,7 +143,7 @@ pub(crate) struct ConsentArgs {
     /// Permissions to give without asking, separated by commas: nodetool, shell, script, files
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
-    /// Do not ask for permissions; fail if the plugin needs a new one that --grant does not list
+    /// Do not ask about permissions; fail if a new one is not in --grant
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// SSH signature of the plugin [default: the plugin's path plus .sig, if it exists]

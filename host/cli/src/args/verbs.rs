@@ -124,7 +124,7 @@ pub(crate) struct ExplainArgs {
 pub(crate) struct ContinueArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
-    /// Stop after N more nodes; 0 only finishes the interrupted nodes
+    /// Stop after N more nodes. With 0, only finish the interrupted nodes
     #[arg(long, value_name = "N")]
     pub(crate) stop_after: Option<u32>,
     /// Approve all stages up to and including STAGE, even irreversible ones

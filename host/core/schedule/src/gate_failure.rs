@@ -95,7 +95,7 @@ impl GateFailure {
                 format!("{} shows it {}", name(*observer), shows(status))
             }
             Self::NoAnswer(why) => format!("no answer ({why})"),
-            Self::NotQueried => String::from("it has not been polled yet"),
+            Self::NotQueried => String::from("waiting for the first health check"),
             Self::PeerNotSeen { other, status } => {
                 format!("it shows {} {}", name(*other), shows(status))
             }

@@ -140,7 +140,8 @@ impl fmt::Display for StopCause {
                 write!(f, "{failed} failed, --max-failures allows {allowed}")
             }
             Self::StopAfter(0) => f.write_str("only finishing the nodes already begun"),
-            Self::StopAfter(n) => write!(f, "--stop-after {n}"),
+            Self::StopAfter(1) => f.write_str("one node only (--canary or --stop-after)"),
+            Self::StopAfter(n) => write!(f, "{n} nodes only (--stop-after)"),
             Self::Requested => f.write_str("on request"),
             Self::Cancelled(by) => write!(f, "cancelled by {by}"),
             Self::Stuck => {

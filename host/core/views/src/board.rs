@@ -47,10 +47,15 @@ pub struct Board {
 /// Summarises a job in one line, for display next to another job's board.
 pub fn board_summary(view: &JobView) -> String {
     let created = &view.definition;
-    format!("{}  {}  {}", created.job, created.topology.cluster, counts_line(&count_phases(view)))
+    format!(
+        "{}  {}  {}",
+        created.job,
+        created.topology.cluster,
+        counts_line(view, &count_phases(view))
+    )
 }
 
-fn counts_line(sum: &PhaseCounts) -> String {
+fn counts_line(view: &JobView, sum: &PhaseCounts) -> String {
     let listed = |counts: &[(usize, &str)]| {
         let present = counts.iter().filter(|(count, _)| *count > 0);
         present.map(|(count, word)| format!("{count} {word}")).collect::<Vec<_>>().join(", ")
@@ -63,7 +68,7 @@ fn counts_line(sum: &PhaseCounts) -> String {
     let open = listed(&[
         (sum.running, "running"),
         (sum.confirming, "verifying"),
-        (sum.waiting, "waiting"),
+        (sum.waiting, if view.job.end().is_some() { "not begun" } else { "waiting" }),
     ]);
     if open.is_empty() { text } else { format!("{text}; {open}") }
 }
@@ -206,7 +211,7 @@ impl Board {
             (Some(cause), _) => Some(format!("the job is stopping: {cause}")),
             (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
         };
-        let lines = [counts_line(&sum), time].into_iter().chain(halted);
+        let lines = [counts_line(view, &sum), time].into_iter().chain(halted);
         stage.into_iter().chain(lines.map(|line| self.truncate(&line))).collect()
     }
 
@@ -226,7 +231,9 @@ impl Board {
                 .map(|why| self.truncate(&format!("! {}", event_lines::journal_error_text(why)))),
         );
         important.extend(self.failure_lines(view));
-        important.extend(self.hold_lines(view, live));
+        if view.job.end().is_none() {
+            important.extend(self.hold_lines(view, live));
+        }
         important.extend(self.message_lines(view, now));
         let mut lines = self.active_lines(view, live, now);
         let room = room.saturating_sub(important.len() + 1).max(2);

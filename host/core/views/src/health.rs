@@ -79,7 +79,7 @@ impl HealthView<'_> {
         let mut cells = vec![row_key.port.map_or("-", CqlPortState::as_str).to_owned()];
         cells.extend(GAUGES.map(|(gauge, ..)| span(gauge)));
         cells.extend([
-            format!("{} of {}", row_key.up_for, self.health.views.len()),
+            format!("{} of {} asked", row_key.up_for, self.health.views.len()),
             row_key.schema.unwrap_or("-").chars().take(8).collect(),
             node_names(nodes, self.keys),
         ]);

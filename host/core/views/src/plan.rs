@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 /// The number of nodes of one rack that a wave names. The rest are counted.
 const MAX_NAMED_NODES: usize = 8;
 
-const FOOTER: &str = "\nThe real order may differ: work on a node begins when its other replicas are up.\n\
+const FOOTER: &str = "\nThe real order may differ: each node begins as soon as it is safe.\n\
                       This is only a plan; nothing was touched.\n";
 
 /// A plan, for rendering.
@@ -47,7 +47,7 @@ impl PlanView<'_> {
         let _ = writeln!(text, "protects {}", guarantee_text(created));
         let _ = writeln!(
             text,
-            "order    strategy {}, {}",
+            "order    --strategy {}; {}",
             strategy_name(created),
             self.dc_order_text()
         );

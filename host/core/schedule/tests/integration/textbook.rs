@@ -310,7 +310,7 @@ fn one_transient_replica_of_three_leaves_one_full_one() {
     // Two of three may go at LOCAL_ONE, but not both full ones of a range.
     let held = held(&cluster, &[0], &one);
     assert!(!held.is_empty());
-    assert!(held.values().any(|text| text.contains("needs 1 full of 2 replicas")), "{held:?}");
+    assert!(held.values().any(|text| text.contains("needs 1 of 2 full replicas")), "{held:?}");
 }
 
 #[test]
