@@ -114,6 +114,18 @@ fn board_shows_every_node_state() {
 }
 
 #[test]
+fn ended_job_has_no_waiting_nodes() {
+    let (mut view, live, _) = situation();
+    let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: None };
+    assert!(board.draw(&view, &live, 1_021_000).concat().contains("waiting:"));
+    let end = quorate_schedule::JobEnd::Stopped { left: 1 };
+    let record = Record::Step(Transition::Finished { end });
+    view.apply(&JournalEntry { at: 1_021_000, record }).unwrap();
+    let text = board.draw(&view, &live, 1_021_000).join("\n");
+    assert!(text.contains("not begun") && !text.contains("waiting:"), "{text}");
+}
+
+#[test]
 fn selected_node_shows_details() {
     let (view, live, _) = situation();
     let board = Board { width: 80, height: 24, paint: Palette::Plain, selected: Some(NodeId(2)) };
