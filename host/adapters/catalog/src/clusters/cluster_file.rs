@@ -24,7 +24,7 @@ const MAX_BYTES: u64 = 1 << 20;
 pub struct ClusterFile {
     path: PathBuf,
     document: DocumentMut,
-    /// The file has Windows line ends, which the parser drops.
+    /// The file has Windows line ends; the document has LF.
     uses_crlf: bool,
 }
 
@@ -59,14 +59,16 @@ impl ClusterFile {
         }
         let text = std::str::from_utf8(bytes)
             .map_err(|error| not_utf8(error.valid_up_to(), "this line is not UTF-8"))?;
-        let text = text.trim_start_matches('\u{feff}');
+        let uses_crlf = text.contains("\r\n");
+        // The parser would keep CR inside a string of several lines, such as a script.
+        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         let document = text.parse().map_err(|error: toml_edit::TomlError| {
             let what = format!("invalid TOML: {}", error.message().replace('\n', "; "));
             let line = line_at(text.as_bytes(), error.span().map_or(0, |span| span.start));
             let source = text.lines().nth(line - 1).unwrap_or_default();
             CatalogError::at_line(&path, line, what).hint(syntax_hint(source))
         })?;
-        Ok(Self { path, document, uses_crlf: text.contains("\r\n") })
+        Ok(Self { path, document, uses_crlf })
     }
 
     /// Returns the file's path.
@@ -74,7 +76,7 @@ impl ClusterFile {
         &self.path
     }
 
-    /// Returns the file's text, with LF line ends also inside strings of several lines.
+    /// Returns the file's text, with LF line ends.
     pub fn text(&self) -> String {
         self.document.to_string()
     }
