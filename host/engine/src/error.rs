@@ -19,6 +19,20 @@ pub enum EngineErrorKind {
     Lost,
 }
 
+/// The cause of an error, for callers that react to it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum EngineErrorCode {
+    /// A cause that has no code of its own.
+    #[default]
+    Other,
+    /// Another job has the cluster's lease. The same request may succeed later.
+    LeaseHeld,
+    /// Another process runs the job.
+    JobBusy,
+    /// The store has no such job.
+    NoSuchJob,
+}
+
 /// A line that belongs to [`EngineError::message`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Detail {
@@ -40,6 +54,8 @@ impl fmt::Display for Detail {
 pub struct EngineError {
     /// How far the request came.
     pub kind: EngineErrorKind,
+    /// The cause.
+    pub code: EngineErrorCode,
     /// The description of the failure.
     pub message: String,
     /// The lines that follow `message`.
@@ -54,7 +70,8 @@ pub struct EngineError {
 impl EngineError {
     fn new(kind: EngineErrorKind, message: impl fmt::Display) -> Self {
         let (message, at) = (message.to_string(), String::new());
-        Self { kind, message, details: Vec::new(), at, hints: Vec::new(), source: None }
+        let code = EngineErrorCode::Other;
+        Self { kind, code, message, details: Vec::new(), at, hints: Vec::new(), source: None }
     }
 
     /// Creates an error for an invalid request.
@@ -80,6 +97,11 @@ impl EngineError {
     /// Marks that earlier jobs of the request were started.
     pub fn others_started(self) -> Self {
         Self { kind: EngineErrorKind::OthersStarted, ..self }
+    }
+
+    /// Sets the code.
+    pub fn with_code(self, code: EngineErrorCode) -> Self {
+        Self { code, ..self }
     }
 
     /// Sets the location.
@@ -113,7 +135,7 @@ impl EngineError {
     }
 
     /// Returns `message` and the details on one line.
-    pub(crate) fn summary(&self) -> String {
+    pub fn summary(&self) -> String {
         self.details.iter().fold(self.message.clone(), |line, detail| format!("{line}; {detail}"))
     }
 
@@ -158,7 +180,12 @@ impl From<StoreError> for EngineError {
             | StoreError::OutputsTaken { .. }
             | StoreError::Storage { .. } => "",
         };
-        Self::unreadable(&error).hint(hint).with_source(error)
+        let code = match &error {
+            StoreError::NoSuchJob(_) => EngineErrorCode::NoSuchJob,
+            StoreError::Busy { .. } => EngineErrorCode::JobBusy,
+            _ => EngineErrorCode::Other,
+        };
+        Self::unreadable(&error).with_code(code).hint(hint).with_source(error)
     }
 }
 

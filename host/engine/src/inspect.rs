@@ -2,3 +2,4 @@
 
 pub(crate) mod cluster_survey;
 pub(crate) mod plan_preview;
+pub(crate) mod request_check;

@@ -22,14 +22,15 @@ mod prepare;
 mod recover;
 mod session;
 
-pub use clusters::manage::{ClusterChange, ClusterManager, SavedCluster};
+pub use clusters::manage::{ClusterChange, ClusterManager, SavedCluster, check_cluster};
 pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
 pub use control::export_import::{ExportRequest, TransferredJob};
 pub use control::send_instruction::InstructionDelivery;
-pub use error::{Detail, EngineError, EngineErrorKind};
+pub use error::{Detail, EngineError, EngineErrorCode, EngineErrorKind};
 pub use execute::run_locked_jobs::JobOutcome;
 pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};
 pub use inspect::plan_preview::JobPreview;
+pub use inspect::request_check::CheckedRequest;
 pub use launch::LaunchOutcome;
 pub use plugins::bundled_lookup::{bundled_manifests, is_reserved};
 pub use plugins::component_loader::{ComponentLoader, script_name_conflict};
@@ -41,14 +42,17 @@ pub use plugins::{
 pub use quorate_wasm::{CompilerProcess, compile_stdin};
 pub use recover::continue_job::ContinueRequest;
 pub use session::Session;
-pub use session::client::{Caller, Client, JobDisplay, JobEvents, JobOwner, NotStartedReason};
+pub use session::client::{
+    Caller, Client, ClusterDefinition, JobDisplay, JobEvents, JobOwner, NotStartedReason,
+    SshEnvironment,
+};
 pub use session::handover::HandoverState;
 pub use session::operator::current_operator;
 pub use session::secret_request::SecretRequest;
 pub use session::system_clock::SystemClock;
 
 pub use quorate_actions::{check_lease_dir, check_remote_dir};
-pub use quorate_catalog::clusters::ClusterScope;
+pub use quorate_catalog::clusters::{ClusterScope, KnownNode, KnownRing};
 pub use quorate_catalog::plugins::{
     LockEntry, PermissionDiff, PluginManifest, PluginName, PluginRevision, SIGNATURE_NAMESPACE,
     Version, diff_permissions,

@@ -29,6 +29,7 @@ pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
         reopen: args.reopen,
         take_over: args.take_over,
         same_run: false,
+        after_crash: false,
         max_age_ms: args.max_job_age,
         host_map: args.host_map,
         hosts_variables: args.variables.hosts_variables,

@@ -59,7 +59,8 @@ impl Timeline {
             if let Record::Step(Transition::RunnerStarted { same_run, .. }) = entry.record
                 && std::mem::replace(&mut has_run, true)
             {
-                let text = if same_run { "job moved to the background" } else { "job continued" };
+                let text =
+                    if same_run { "job taken over by another process" } else { "job continued" };
                 timeline.push(entry.at, None, text);
             }
             if let Some((node, text)) = timeline.describe(entry) {

@@ -16,7 +16,7 @@ impl Session {
         let Some(mut spec) = stored_spec(created)?.cloned() else {
             return Ok(Cow::Borrowed(created));
         };
-        match NamedCluster::selected_by(self.home.root(), &spec) {
+        match NamedCluster::selected_by(&self.caller, || Ok(self.home.clone()), &spec) {
             Ok(Some(cluster)) if cluster.recognises(&created.topology) => {
                 cluster.refresh_credentials(&mut spec)?;
             }

@@ -2,7 +2,7 @@
 use super::named_cluster::{
     NamedCluster, check_has_one_name, checked_settings, read_file, ring_of, unknown_cluster_error,
 };
-use crate::{Caller, ClusterSurvey, EngineError, access::nodetool_jmx_options};
+use crate::{Caller, ClusterDefinition, ClusterSurvey, EngineError, access::nodetool_jmx_options};
 use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore, KnownRing};
 use quorate_contract::Manifest;
 use quorate_spec::{ClusterSpec, SettingValue, Spec, Targets, check_cluster_name, find_setting};
@@ -156,7 +156,7 @@ impl ClusterManager {
         let uses_saved_seeds = !change.values.settings.contains_key("seed-host");
         let cluster = NamedCluster {
             name: name.into(),
-            file: file.clone(),
+            file: Some(file.clone()),
             saved,
             ring,
             uses_saved_seeds,
@@ -182,6 +182,26 @@ impl ClusterManager {
             None => {}
         }
         self.get(name)
+    }
+}
+
+/// Checks a cluster that a client stores itself, as [`ClusterManager::add`] checks a file. Returns
+/// its nodes, unless `change` skips the connection. `change.values` holds the new settings.
+///
+/// # Errors
+/// A setting is invalid, or the cluster cannot be read.
+pub async fn check_cluster(
+    caller: &Caller,
+    name: &str,
+    definition: ClusterDefinition,
+    change: &ClusterChange,
+) -> Result<Option<KnownRing>, EngineError> {
+    let mut cluster = NamedCluster::from_definition(name, definition);
+    cluster.uses_saved_seeds = !change.values.settings.contains_key("seed-host");
+    let spec = check_offline(&cluster, change)?;
+    match change.skip_check {
+        true => Ok(None),
+        false => read_ring(caller, cluster, spec).await.map(Some),
     }
 }
 

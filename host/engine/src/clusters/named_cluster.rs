@@ -1,21 +1,23 @@
 //! A named cluster in a request: its saved settings, and the check that a ring is this cluster's.
 use super::command_defaults::apply_arguments;
-use crate::{Caller, EngineError};
+use crate::{Caller, ClusterDefinition, EngineError};
 use quorate_catalog::clusters::{ClusterFile, ClusterStore, KnownNode, KnownRing};
 use quorate_contract::Manifest;
 use quorate_ring::Topology;
 use quorate_schedule::pick_observers;
 use quorate_spec::{ClusterSpec, Setting, Spec, WINDOW_SETTINGS, find_setting};
-use std::{collections::BTreeSet, path::Path};
+use quorate_store::Home;
+use std::collections::BTreeSet;
 
 /// The number of remembered nodes that are tried if no seed answers.
 const MAX_FALLBACK_NODES: usize = 6;
 
-/// A named cluster whose file has been read and checked.
+/// A named cluster whose settings have been read and checked.
 #[derive(Clone, Debug)]
 pub(crate) struct NamedCluster {
     pub(super) name: String,
-    pub(super) file: ClusterFile,
+    /// `None` if the client stores the cluster.
+    pub(super) file: Option<ClusterFile>,
     pub(super) saved: ClusterSpec,
     /// The ring as it was last seen.
     pub(super) ring: Option<KnownRing>,
@@ -87,23 +89,48 @@ pub(super) fn check_has_one_name(
 }
 
 impl NamedCluster {
-    /// Loads the cluster that `spec` selects; `None` if it selects none. `home` is quorate's.
+    /// Creates a cluster that the client stores.
+    pub(super) fn from_definition(name: &str, definition: ClusterDefinition) -> Self {
+        let (name, ClusterDefinition { spec: saved, ring }) = (name.to_owned(), definition);
+        Self { name, file: None, saved, ring, uses_saved_seeds: true, store: None }
+    }
+
+    /// Loads the cluster that `spec` selects, from the client or else from its file; `None` if it
+    /// selects none. `home` returns quorate's home directory.
     ///
     /// # Errors
     /// The cluster does not exist, or its file is invalid.
-    pub(crate) fn selected_by(home: &Path, spec: &Spec) -> Result<Option<Self>, EngineError> {
+    pub(crate) fn selected_by(
+        caller: &Caller,
+        home: impl FnOnce() -> Result<Home, EngineError>,
+        spec: &Spec,
+    ) -> Result<Option<Self>, EngineError> {
         let Some(selection) = &spec.cluster else { return Ok(None) };
-        let (store, name) = (ClusterStore::new(home), selection.name.clone());
-        let file = read_file(&store, &name)?;
-        let (saved, ring) = (checked_settings(&file)?, store.known_ring(&name)?);
+        let name = &selection.name;
+        let cluster = match caller.cluster_definition(name) {
+            Some(definition) => Self::from_definition(name, definition),
+            None => {
+                let store = ClusterStore::new(home()?.root());
+                let file = read_file(&store, name)?;
+                let (spec, ring) = (checked_settings(&file)?, store.known_ring(name)?);
+                let cluster = Self::from_definition(name, ClusterDefinition { spec, ring });
+                Self { file: Some(file), store: Some(store), ..cluster }
+            }
+        };
+        let saved = &cluster.saved;
         let is_argument = |key: &str| saved.arguments.values().any(|it| it.contains_key(key));
         let is_unknown = |key: &&String| find_setting(key).is_none() && !is_argument(key);
         if let Some(key) = selection.without.iter().find(is_unknown) {
             return Err(EngineError::usage(format!("--without: unknown setting '{key}'"))
                 .hint(format!("`quorate cluster show {name}` lists the settings")));
         }
-        let uses_saved_seeds = selection.uses_saved_seeds();
-        Ok(Some(Self { name, file, saved, ring, uses_saved_seeds, store: Some(store) }))
+        Ok(Some(Self { uses_saved_seeds: selection.uses_saved_seeds(), ..cluster }))
+    }
+
+    /// Returns where the value under a path of keys is saved.
+    fn location(&self, keys: &[&str]) -> String {
+        let in_client = || format!("cluster {}", self.name);
+        self.file.as_ref().map_or_else(in_client, |file| file.location(keys))
     }
 
     fn apply(&self, spec: &mut Spec, is_wanted: fn(&Setting) -> bool) -> Result<(), EngineError> {
@@ -111,7 +138,7 @@ impl NamedCluster {
     }
 
     fn error(&self, why: String) -> EngineError {
-        EngineError::usage(why).at(self.file.path().display())
+        EngineError::usage(why).at(self.location(&[]))
     }
 
     /// Fills in the settings of a job of this command, except for its windows.
@@ -122,7 +149,7 @@ impl NamedCluster {
     ) -> Result<(), EngineError> {
         self.apply(spec, |setting| !WINDOW_SETTINGS.contains(&setting.key))?;
         apply_arguments(&self.saved, spec, manifest)
-            .map_err(|(keys, why)| EngineError::usage(why).at(self.file.location(&keys)))
+            .map_err(|(keys, why)| EngineError::usage(why).at(self.location(&keys)))
     }
 
     /// Refuses a table that has this command's flags and a typo of its name. Other unknown names
@@ -143,7 +170,7 @@ impl NamedCluster {
         let Some((name, _)) = misspelt else { return Ok(()) };
         let shown = name.escape_debug();
         Err(EngineError::usage(format!("[arguments.{shown}]: there is no command '{shown}'"))
-            .at(self.file.location(&["arguments", name]))
+            .at(self.location(&["arguments", name]))
             .hint(format!("did you mean [arguments.{command}]?")))
     }
 
@@ -207,7 +234,11 @@ impl NamedCluster {
                     "if {name} was rebuilt: quorate cluster set {name} --accept-new-ring"
                 )));
         }
-        let (Some(store), ring) = (&self.store, ring_of(topology)) else { return Ok(()) };
+        let ring = ring_of(topology);
+        if self.file.is_none() && self.ring.as_ref() != Some(&ring) {
+            return caller.on_ring_changed(name, &ring);
+        }
+        let Some(store) = &self.store else { return Ok(()) };
         if self.ring.is_none() {
             check_has_one_name(store, name, &ring)?;
         }

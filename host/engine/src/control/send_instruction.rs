@@ -1,8 +1,5 @@
 //! Sends an instruction to an existing job through the store, whichever process runs the job.
-use crate::{
-    EngineError, Session, recover::pending_records::PendingRecords,
-    session::operator::current_operator,
-};
+use crate::{EngineError, Session, recover::pending_records::PendingRecords};
 use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ports::{Instruction, IssuedInstruction, JobId};
 use quorate_ring::NodeId;
@@ -97,7 +94,7 @@ impl Session {
         if let Instruction::Set(JobSetting::Windows(windows)) = &instruction {
             self.check_windows(windows)?;
         }
-        let by = current_operator();
+        let by = self.caller.operator();
         let request = IssuedInstruction {
             id: 0,
             at: self.clock.now(),

@@ -1,12 +1,12 @@
 //! Changes to a command's tunable arguments while its job exists.
 use crate::{EngineError, Session, prepare::command_arguments};
-use quorate_contract::PlanContext;
+use quorate_contract::{Argument, PlanContext};
 use quorate_ports::JobId;
 use quorate_schedule::JobSetting;
 
 impl Session {
     /// Parses `NAME=VALUE` texts into settings for a job. The job's own component validates all
-    /// values together.
+    /// values together. `check` sees each argument and its text before a file is read.
     ///
     /// # Errors
     /// An argument is not tunable, or the command rejects a value.
@@ -14,6 +14,7 @@ impl Session {
         &self,
         job: &JobId,
         texts: &[String],
+        check: impl Fn(&Argument, &str) -> Result<(), EngineError>,
     ) -> Result<Vec<JobSetting>, EngineError> {
         if texts.is_empty() {
             return Ok(Vec::new());
@@ -36,6 +37,7 @@ impl Session {
                     "cannot set {name} in a `{command}` job; arguments that can be set: {names}"
                 )));
             };
+            check(argument, given)?;
             let value = command_arguments::parse_value(argument, given)?;
             all.insert(name.into(), value.clone());
             settings.push(JobSetting::Tunable { name: name.into(), value });

@@ -4,7 +4,6 @@ use crate::{
     EngineError, JobDisplay, JobOwner, Session,
     preflight::{lease_check::LeaseSettings, open_file_limit::prepare_job_connections},
     prepare::host_variables::NodeVariables,
-    session::operator::current_operator,
 };
 use quorate_journal::JobView;
 use quorate_ports::{
@@ -92,7 +91,12 @@ impl JobExecutor<'_> {
             let live = forward_events(index, events_sender.clone(), notifier.clone());
             notifiers.push(notifier);
             client.handover.add_preempted(&preempted);
-            let leased = self.lease_settings.lease_request(&self.logins, &view, preempted);
+            let leased = self.lease_settings.lease_request(
+                &self.logins,
+                &view,
+                preempted,
+                &client.operator(),
+            );
             let span = tracing::info_span!("job", id = %view.definition.job);
             tracing::info!(parent: &span, command = %view.definition.command.name, "runner started");
             let runner = self.drive(view, strategy, variables, leased, live, stop.clone());
@@ -163,7 +167,7 @@ impl JobExecutor<'_> {
             transport: self.transport.clone(),
             store: self.session.store.clone(),
             control: self.session.store.clone(),
-            operator: current_operator(),
+            operator: self.session.caller.operator(),
             outputs: Arc::new(FileOutputs::new(&self.session.home)),
             command: self.command.clone(),
             strategy,

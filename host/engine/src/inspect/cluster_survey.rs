@@ -75,7 +75,7 @@ pub struct HealthReport {
 
 impl ClusterSurvey {
     /// Reads the clusters of the spec's targets. The spec's command is ignored. `home` is called
-    /// only if the spec selects a named cluster.
+    /// only if the spec selects a cluster file.
     ///
     /// # Errors
     /// A host cannot be read, or a ring cannot be parsed.
@@ -84,10 +84,7 @@ impl ClusterSurvey {
         mut spec: Spec,
         home: impl FnOnce() -> Result<Home, EngineError>,
     ) -> Result<Self, EngineError> {
-        let cluster = match spec.cluster {
-            Some(_) => NamedCluster::selected_by(home()?.root(), &spec)?,
-            None => None,
-        };
+        let cluster = NamedCluster::selected_by(caller, home, &spec)?;
         cluster.iter().try_for_each(|cluster| cluster.apply_to_survey(&mut spec))?;
         Self::connect(caller, &spec, cluster.as_ref()).await
     }

@@ -1,5 +1,5 @@
 //! Checks the lease on a cluster before a job starts, and builds the lease request for its runner.
-use crate::{EngineError, Session, session::operator::current_operator};
+use crate::{EngineError, EngineErrorCode, Session};
 use quorate_journal::{ExecutionSite, JobDefinition, JobView, NodeHost};
 use quorate_ports::{
     Cluster, Lease, LeaseIdentity, LoginTransport, Nonce, PreemptedHolder, SharedDir,
@@ -139,11 +139,11 @@ impl LeaseSettings {
         logins: &Arc<dyn LoginTransport>,
         view: &JobView,
         preempted: Vec<PreemptedHolder>,
+        operator: &str,
     ) -> Option<LeaseConfig> {
         let created = &view.definition;
         needs_lease(created).then(|| {
-            let by = current_operator();
-            let (owner, host) = by.split_once('@').unwrap_or((by.as_str(), ""));
+            let (owner, host) = operator.split_once('@').unwrap_or((operator, ""));
             let holder = LeaseHolder {
                 job: created.job.clone(),
                 owner: owner.into(),
@@ -164,15 +164,12 @@ impl LeaseSettings {
     }
 }
 
-/// Returns the holder's job if it last ran on this machine and no process runs it now. Its lease
+/// Returns the holder's job if this store has it and no process runs it now. Its lease
 /// may stay on nodes for a while, and blocks nobody.
 fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
-    let LeaseHolder { job, host, .. } = &tenant.holder;
+    let job = &tenant.holder.job;
     let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
-    // Long host names are truncated.
-    let is_here =
-        current_operator().split_once('@').is_some_and(|(_, here)| here.starts_with(&**host));
-    let is_left = is_here && matches!(JobLock::is_held(&session.home, job), Ok(false));
+    let is_left = matches!(JobLock::is_held(&session.home, job), Ok(false));
     is_left.then(|| session.view(job).ok().filter(is_same)).flatten()
 }
 
@@ -184,6 +181,7 @@ fn interrupted_job_error(view: &JobView) -> Option<EngineError> {
     let what = format!("job {job} was interrupted, and its command may still be running on a node");
     Some(
         EngineError::not_started(what)
+            .with_code(EngineErrorCode::LeaseHeld)
             .at(node)
             .hint(format!("run `quorate continue {job}` to finish that job"))
             .hint(format!("to run this job anyway, add --steal-lease {job}")),
@@ -208,6 +206,7 @@ fn lease_held_error(
          may take nodes down",
         topology.cluster
     ))
+    .with_code(EngineErrorCode::LeaseHeld)
     .hint("wait until that job has ended")
     .hint(format!(
         "to take the lock now, add --steal-lease {job}: that job then finishes its current nodes \

@@ -24,7 +24,6 @@ use crate::{
         targets::{default_host, filter_data_centers, named_hosts, resolve_targets, seed_hosts},
         upload_arguments,
     },
-    session::operator::current_operator,
 };
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
@@ -64,6 +63,10 @@ pub(crate) struct LaunchRequest {
     variables: HostVariables,
     /// The files that the command may put on nodes.
     pub(crate) uploads: quorate_runner::Uploads,
+    /// The job will need the cluster's lease, as far as the arguments decide that.
+    pub(crate) needs_lease: bool,
+    /// The job will affect clients, as far as the arguments decide that.
+    pub(crate) affects_clients: bool,
 }
 
 impl LaunchRequest {
@@ -73,7 +76,8 @@ impl LaunchRequest {
     /// # Errors
     /// Options are invalid or conflict, or a file cannot be read.
     pub(crate) async fn new(session: &Session, mut spec: Spec) -> Result<Self, EngineError> {
-        let cluster = NamedCluster::selected_by(session.home.root(), &spec)?;
+        let cluster =
+            NamedCluster::selected_by(&session.caller, || Ok(session.home.clone()), &spec)?;
         if cluster.is_none() {
             spec.validate()?;
         }
@@ -94,6 +98,8 @@ impl LaunchRequest {
             arguments: command_arguments::parse_command_arguments(command.manifest(), &spec)?,
             nodetool_call: NodetoolCall::default(),
             uploads: quorate_runner::Uploads::default(),
+            needs_lease: false,
+            affects_clients: false,
             command,
             cluster,
             spec,
@@ -111,6 +117,8 @@ impl LaunchRequest {
         let plan =
             request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
         let draft = request.draft_policy(session, &request.validate_stages(plan)?).await?;
+        request.needs_lease = draft.needs_lease();
+        request.affects_clients = draft.affects_clients();
         // A saved maintenance window does not delay a question such as `status`.
         if let Some(cluster) = request.cluster.as_ref().filter(|_| draft.affects_clients()) {
             cluster.apply_windows(&mut request.spec)?;
@@ -355,7 +363,7 @@ async fn prepare_job(
         nodetool: BTreeMap::new(),
         variables: request.variables.names(),
         addresses: request.host_map.entries_to_store(),
-        operator: Some(current_operator()),
+        operator: Some(session.caller.operator()),
     };
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     let seed = found.seed.host;

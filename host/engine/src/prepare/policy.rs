@@ -23,6 +23,11 @@ impl PolicyDraft {
     pub(crate) fn affects_clients(&self) -> bool {
         self.policy.affects_clients()
     }
+
+    /// See [`Policy::needs_lease`].
+    pub(crate) fn needs_lease(&self) -> bool {
+        self.policy.needs_lease()
+    }
 }
 
 /// The final policy for one cluster, and the strategy's component if it has one.

@@ -5,7 +5,7 @@ mod remaining_node_preflight;
 mod sudo_service_flags;
 
 use crate::{
-    EngineError, HandoverState, JobOutcome, Session,
+    EngineError, EngineErrorCode, HandoverState, JobOutcome, Session,
     access::{
         nodetool_jmx_options,
         open_adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
@@ -73,6 +73,9 @@ pub struct ContinueRequest {
     pub take_over: bool,
     /// Continue that process's run, with its limits.
     pub same_run: bool,
+    /// Continue the run of a process that died, with its limits and its count of failures. Unlike
+    /// a handover, this checks the lease and the nodes.
+    pub after_crash: bool,
     /// The lease options for this run.
     pub lease: LeaseOptions,
     /// The maximum age of the job, in milliseconds; an older job is refused.
@@ -135,12 +138,14 @@ impl Session {
                 return self.instruct_running_job(&job, request).await;
             }
             Err(busy @ StoreError::Busy { .. }) => {
-                return Err(match self.view(&job).is_ok_and(|view| view.job.paused().is_some()) {
+                let error = (match self.view(&job).is_ok_and(|view| view.job.paused().is_some()) {
                     true => EngineError::unreadable(format!("job {job} is paused"))
                         .hint(format!("quorate resume {job}"))
                         .hint(format!("if its process hangs: quorate continue {job} --take-over")),
                     false => request.busy_error(&job, &busy),
-                });
+                })
+                .with_code(EngineErrorCode::JobBusy);
+                return Err(error);
             }
             lock => lock?,
         };
@@ -336,7 +341,7 @@ impl Session {
             return Err(EngineError::unreadable(what));
         }
         let retry = RetryOptions { failed: request.retry_failed, lost: request.retry_lost };
-        let recovery = match request.same_run {
+        let recovery = match request.same_run || request.after_crash {
             true => RecoveryPlan::for_handover(&view, &records),
             false => RecoveryPlan::from_journal(&view, &records, retry),
         };

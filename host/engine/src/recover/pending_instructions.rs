@@ -3,7 +3,6 @@
 use crate::{
     ContinueRequest, EngineError, JobOutcome, Session,
     control::send_instruction::instruction_error, recover::pending_records::PendingRecords,
-    session::operator::current_operator,
 };
 use quorate_journal::{JobView, Record};
 use quorate_ports::{Instruction, IssuedInstruction, JobId, StoreError};
@@ -90,8 +89,8 @@ impl Session {
         pending: &mut PendingRecords,
         started_at: u64,
     ) -> Result<(), EngineError> {
-        // A handover continues the same run, so earlier stop requests apply to it too.
-        let started_at = if request.same_run { 0 } else { started_at };
+        // Earlier stop requests apply to a run that is taken over.
+        let started_at = if request.same_run || request.after_crash { 0 } else { started_at };
         self.apply_pending_instructions(view, pending, started_at)?;
         let retried = request.retry.iter().map(|name| Self::find_node(view, name));
         let retried = retried.collect::<Result<Vec<NodeId>, _>>()?;
@@ -102,7 +101,7 @@ impl Session {
             let instructed = IssuedInstruction {
                 id: 0,
                 at: self.clock.now(),
-                by: current_operator(),
+                by: self.caller.operator(),
                 instruction,
             };
             if let Transition::Instructed { refused: Some(why), .. } =

@@ -1,10 +1,21 @@
 //! The [`Client`] trait, through which the engine talks to a command line, a server or a test.
-use crate::{EngineError, HandoverState, SecretRequest, session::input_files::InputFiles};
+use crate::{
+    EngineError, HandoverState, SecretRequest,
+    session::{input_files::InputFiles, operator::current_operator},
+};
+use quorate_catalog::clusters::KnownRing;
 use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{BoxFuture, JobId, Secret};
 use quorate_runner::{RunnerEvent, StopRequest};
 use quorate_schedule::JobEnd;
-use std::{fmt, future::ready, io::Read, path::Path, sync::Arc};
+use quorate_spec::ClusterSpec;
+use std::{
+    fmt,
+    future::ready,
+    io::Read,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 use tokio::sync::{mpsc::UnboundedReceiver, watch};
 
 /// Events from the runners of several jobs, each with the index of its job.
@@ -40,9 +51,55 @@ pub enum JobOwner {
     SilentClient,
 }
 
+/// A named cluster that a client stores itself, instead of a cluster file.
+#[derive(Clone, Debug)]
+pub struct ClusterDefinition {
+    /// Its settings, with absolute paths.
+    pub spec: ClusterSpec,
+    /// Its nodes as they were last seen; `None` if it was never reached.
+    pub ring: Option<KnownRing>,
+}
+
+/// The SSH setup of a client that does not use that of the process's account.
+#[derive(Clone, Debug)]
+pub struct SshEnvironment {
+    /// The directory that takes the place of `~/.ssh`. No agent and no system file is used.
+    pub directory: PathBuf,
+}
+
+impl SshEnvironment {
+    /// Creates the setup for all requests of one process.
+    pub fn new(directory: PathBuf) -> Self {
+        Self { directory }
+    }
+}
+
 /// The front end of an engine: receives progress, answers questions, and displays running jobs. The
 /// default methods print nothing, know no secret, and confirm everything.
 pub trait Client: Send + Sync {
+    /// Returns who makes the request, as `NAME@HOST`.
+    fn operator(&self) -> String {
+        current_operator()
+    }
+
+    /// Returns the client's own SSH setup; `None` to use that of the process's account.
+    fn ssh_environment(&self) -> Option<SshEnvironment> {
+        None
+    }
+
+    /// Returns the named cluster; `None` if it is to be read from its file.
+    fn cluster_definition(&self, _name: &str) -> Option<ClusterDefinition> {
+        None
+    }
+
+    /// Called when the nodes of the client's own cluster differ from the remembered ones.
+    ///
+    /// # Errors
+    /// The ring belongs to another of the client's clusters. The request is then refused.
+    fn on_ring_changed(&self, _name: &str, _ring: &KnownRing) -> Result<(), EngineError> {
+        Ok(())
+    }
+
     /// Reports one line of progress or advice to the operator.
     fn report(&self, _line: &str) {}
 
