@@ -3,7 +3,7 @@ use crate::workspace::DependencyGraph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 28] = [
+const RULES: [(&str, &[&str]); 30] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["contract", "ring"]),
@@ -11,6 +11,7 @@ const RULES: [(&str, &[&str]); 28] = [
     ("journal", &["contract", "ring", "schedule", "spec"]),
     ("views", &["journal", "ring", "schedule"]),
     ("ports", &["contract", "journal", "ring", "schedule"]),
+    ("fleet", &["contract", "ring", "schedule", "spec"]),
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),
     ("cql", &["ports", "ring", "tls"]),
@@ -39,21 +40,32 @@ const RULES: [(&str, &[&str]); 28] = [
             "wasm",
         ],
     ),
+    // A client of the engine, which alone drives jobs.
+    (
+        "server",
+        &[
+            "contract", "engine", "fleet", "journal", "notify", "ports", "ring", "schedule",
+            "spec", "store", "tls", "views",
+        ],
+    ),
     // A client of the engine: no runner, and no component.
     (
         "cli",
         &[
             "contract",
             "engine",
+            "fleet",
             "journal",
             "ports",
             "ring",
             "schedule",
+            "server",
             "signals",
             "sim",
             "spec",
             "store",
             "templates",
+            "tls",
             "views",
         ],
     ),

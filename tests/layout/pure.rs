@@ -2,7 +2,7 @@
 use crate::workspace::{DependencyGraph, root};
 use std::fs;
 
-const PURE: [&str; 7] = [
+const PURE: [&str; 8] = [
     "quorate-contract",
     "quorate-ring",
     "quorate-schedule",
@@ -10,11 +10,14 @@ const PURE: [&str; 7] = [
     "quorate-journal",
     "quorate-views",
     "quorate-ports",
+    "quorate-fleet",
 ];
 
 /// Other people's crates that may be linked into a pure one: data in, data out. Read a crate before
 /// you add it: no files, no sockets, no threads, no clock, no environment.
-const DATA_ONLY: [&str; 13] = [
+const DATA_ONLY: [&str; 14] = [
+    // Without its default features, which bring chrono and the clock.
+    "croner",
     "data-encoding",
     "itoa",
     // Without its feature `std`, which brings the clock and the zones of the machine.

@@ -1,7 +1,8 @@
 //! Arguments of the verbs that send an instruction to an existing job.
-use super::{order::parse_failure_budget, parse_duration, windows::WindowArgs};
+use super::{parse_duration, windows::WindowArgs};
 use clap::{ArgGroup, Args};
 use quorate_schedule::{FailureBudget, JobSetting, Windows};
+use quorate_spec::parse_failure_budget;
 
 /// One job.
 #[derive(Clone, Debug, Args)]

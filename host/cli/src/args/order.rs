@@ -3,7 +3,7 @@ use super::{ShorthandArgs, parse_duration, windows::WindowArgs};
 use clap::{Args, ValueEnum};
 use quorate_ring::Keyspace;
 use quorate_schedule::{FailureBudget, Gate, Impact, MaxOut};
-use quorate_spec::{KeepLevel, parse_max_out};
+use quorate_spec::{KeepLevel, parse_failure_budget, parse_max_out};
 
 /// In which order, and how many at a time.
 #[derive(Clone, Debug, Args)]
@@ -172,17 +172,6 @@ impl From<ImpactName> for Impact {
             ImpactName::Load => Self::Load,
             ImpactName::Down => Self::Down,
         }
-    }
-}
-
-pub(super) fn parse_failure_budget(text: &str) -> Result<FailureBudget, String> {
-    let wrong = |_| "expected a number of nodes, or a percentage such as 10%".to_owned();
-    match text.strip_suffix('%') {
-        Some(percent) => match percent.parse().map_err(wrong)? {
-            percent @ 0..=100 => Ok(FailureBudget::Percent(percent)),
-            _ => Err("the maximum is 100%".into()),
-        },
-        None => text.parse().map(FailureBudget::Nodes).map_err(wrong),
     }
 }
 

@@ -1,1 +1,44 @@
-//! Fleet.
+//! The rules of `quorate serve`: queues, schedules, roles and node health, for many clusters.
+//!
+//! The crate is pure. A [`Fleet`] is a fold over [`Record`]s. Its methods take a request and the
+//! time, and return the records that follow from them. The server writes those to its journal,
+//! applies them, and only then acts.
+//!
+//! A *task* is a request with a place in a cluster's queue. Its job has the same id.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod alarms;
+mod argument_rules;
+mod cluster;
+mod fleet;
+mod health;
+mod queue;
+mod record;
+mod refusal;
+mod request;
+mod request_from_spec;
+mod run_outcome;
+mod schedule;
+mod slots;
+mod task;
+mod task_control;
+mod timing;
+mod token;
+mod weakening;
+
+pub use argument_rules::{BlobReference, check_digest, needs_shell, takes_file};
+pub use cluster::{Cluster, ClusterNode, Suspension, check_remote_settings, resolve_paths};
+pub use fleet::{Fleet, Limits};
+pub use health::{NodeHealth, ProbeHistory};
+pub use queue::{Verdict, WaitReason};
+pub use record::{Record, SlotOutcome};
+pub use refusal::{Refusal, RefusalKind};
+pub use request::{ArgumentInput, ContinueOptions, TaskRequest};
+pub use run_outcome::{JobReport, RefusalCause, RunOutcome, StopReason};
+pub use schedule::{Overlap, Schedule, ScheduleSpec};
+pub use task::{
+    Approval, Deferral, Halt, Needs, Phase, TASK_STATES, Task, TaskChange, TaskError, TaskResult,
+};
+pub use task_control::Submission;
+pub use timing::{Timing, parse_period};
+pub use token::{Role, Token, check_name};

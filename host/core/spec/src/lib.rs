@@ -31,11 +31,13 @@ pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};
 pub use order_and_limits::{
-    GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings, parse_max_out,
+    GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings, parse_failure_budget, parse_max_out,
 };
 pub use secret_reference::SecretReference;
 pub use targets::{Addressing, Targets};
-pub use to_command_line::shell_quote;
+pub use to_command_line::{
+    duration_text, failure_budget_text, keep_text, max_out_text, replication_text, shell_quote,
+};
 pub use validation::{SpecError, check_job_id};
 
 use quorate_schedule::{Gate, Impact};

@@ -103,6 +103,21 @@ pub fn parse_max_out(text: &str) -> Result<MaxOut, String> {
         .ok_or_else(|| "expected a number of nodes (at least 1) or a percentage such as 40%".into())
 }
 
+/// Parses the value of `--max-failures`: `N` or `N%`.
+///
+/// # Errors
+/// A description of valid values.
+pub fn parse_failure_budget(text: &str) -> Result<FailureBudget, String> {
+    let wrong = |_| "expected a number of nodes, or a percentage such as 10%".to_owned();
+    match text.strip_suffix('%') {
+        Some(percent) => match percent.parse().map_err(wrong)? {
+            percent @ 0..=100 => Ok(FailureBudget::Percent(percent)),
+            _ => Err("the maximum is 100%".into()),
+        },
+        None => text.parse().map(FailureBudget::Nodes).map_err(wrong),
+    }
+}
+
 /// What must go on working while nodes are out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default, deny_unknown_fields)]

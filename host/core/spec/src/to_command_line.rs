@@ -1,6 +1,7 @@
 //! Prints a [`Spec`] as a command line.
 use crate::{
-    ArgumentValue, ExecutionSite, JmxPassword, NotifySettings, PasswordSource, Spec, WebAddress,
+    ArgumentValue, ExecutionSite, JmxPassword, KeepLevel, NotifySettings, PasswordSource, Spec,
+    WebAddress,
 };
 use quorate_ring::{Keyspace, Replication, parse::is_unprintable};
 use quorate_schedule::{FailureBudget, Impact, MaxOut};
@@ -54,18 +55,38 @@ fn path_text(path: impl AsRef<Path>) -> String {
     path.as_ref().display().to_string()
 }
 
-fn duration_text(ms: u64) -> String {
+/// Formats milliseconds as they are typed.
+pub fn duration_text(ms: u64) -> String {
     if ms.is_multiple_of(1000) { format!("{}s", ms / 1000) } else { format!("{ms}ms") }
 }
 
-fn failure_budget_text(budget: FailureBudget) -> String {
+/// Formats the value of `--max-failures`.
+pub fn failure_budget_text(budget: FailureBudget) -> String {
     match budget {
         FailureBudget::Nodes(n) => n.to_string(),
         FailureBudget::Percent(n) => format!("{n}%"),
     }
 }
 
-fn replication_text(keyspace: &Keyspace) -> String {
+/// Formats the value of `--max-out`; `None` for the default.
+pub fn max_out_text(max_out: MaxOut) -> Option<String> {
+    match max_out {
+        MaxOut::Default => None,
+        MaxOut::Nodes(n) => Some(n.to_string()),
+        MaxOut::Percent(n) => Some(format!("{n}%")),
+    }
+}
+
+/// Formats a value of `--keep`.
+pub fn keep_text(keep: &KeepLevel) -> String {
+    match &keep.keyspace {
+        Some(keyspace) => format!("{keyspace}={}", keep.level),
+        None => keep.level.to_string(),
+    }
+}
+
+/// Formats a value of `--rf`.
+pub fn replication_text(keyspace: &Keyspace) -> String {
     let name = &keyspace.name;
     match &keyspace.replication {
         Replication::NetworkTopology(factors) => {
@@ -193,24 +214,11 @@ impl Spec {
         line.values("--not-between", order.windows.not_between.iter().map(ToString::to_string));
         line.flag("--ignore-down-nodes", order.ignore_down_nodes);
         line.flag("--allow-long-down", order.allow_long_down);
-        line.values(
-            "--keep",
-            guarantee.keep.iter().map(|keep| match &keep.keyspace {
-                Some(keyspace) => format!("{keyspace}={}", keep.level),
-                None => keep.level.to_string(),
-            }),
-        );
+        line.values("--keep", guarantee.keep.iter().map(keep_text));
         line.values("--keyspace", guarantee.keyspaces.iter().cloned());
         line.values("--rf", guarantee.replications.iter().map(replication_text));
         line.values("--accept-outage", guarantee.accept_outage.iter().cloned());
-        line.value(
-            "--max-out",
-            match guarantee.max_out {
-                MaxOut::Default => None,
-                MaxOut::Nodes(n) => Some(n.to_string()),
-                MaxOut::Percent(n) => Some(format!("{n}%")),
-            },
-        );
+        line.value("--max-out", max_out_text(guarantee.max_out));
         line.flag("--allow-topology-change", guarantee.allow_topology_change);
         line.flag("--strict", guarantee.strict);
         let impact = self.impact.map(|impact| match impact {

@@ -1,0 +1,91 @@
+//! Decides which arguments of a command amount to a shell on the nodes, and parses references to
+//! uploaded files.
+use quorate_contract::{Argument, ArgumentKind};
+
+/// Text arguments that name a thing or choose a mode, and never a program or a path.
+const NAME_ARGUMENTS: [&str; 14] = [
+    "apply",
+    "heap",
+    "intensity",
+    "keep-tags",
+    "keyspace-name",
+    "label",
+    "mode",
+    "parallelism",
+    "sstable",
+    "storage-mode",
+    "table",
+    "tag",
+    "to",
+    "ttl",
+];
+
+/// Returns `true` if the argument's value is a file on the caller's machine.
+pub fn takes_file(argument: &Argument) -> bool {
+    matches!(argument.kind, ArgumentKind::File | ArgumentKind::Upload)
+}
+
+/// Returns `true` if a caller who may give this value could run any program on the nodes.
+pub fn needs_shell(argument: &Argument, text: &str) -> bool {
+    let is_name = text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "_.,-%".contains(c));
+    // Scripts have only text arguments. The default shows which of them are switches or numbers.
+    let is_switch = |text: &str| matches!(text, "yes" | "no");
+    let is_number = |text: &str| text.parse::<u32>().is_ok();
+    let is_like_default = argument.default.as_deref().is_some_and(|default| {
+        text == default
+            || is_switch(default) && is_switch(text)
+            || is_number(default) && is_number(text)
+    });
+    match argument.kind {
+        ArgumentKind::Flag | ArgumentKind::Integer | ArgumentKind::Duration => false,
+        ArgumentKind::File | ArgumentKind::Upload => true,
+        ArgumentKind::Text if argument.program || argument.trailing => true,
+        ArgumentKind::Text => {
+            !(is_like_default || is_name && NAME_ARGUMENTS.contains(&argument.name.as_str()))
+        }
+    }
+}
+
+/// Checks that `text` is a SHA-256 digest.
+///
+/// # Errors
+/// A description of valid digests.
+pub fn check_digest(text: &str) -> Result<(), &'static str> {
+    match text.len() == 64 && text.bytes().all(|it| matches!(it, b'0'..=b'9' | b'a'..=b'f')) {
+        true => Ok(()),
+        false => Err("expected a SHA-256 digest of 64 lower-case hexadecimal digits"),
+    }
+}
+
+/// The value of a file argument in a request: `DIGEST/NAME`, or `DIGEST/NAME:REST`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BlobReference<'a> {
+    /// The SHA-256 digest of a blob that the caller has sent.
+    pub digest: &'a str,
+    /// The file's name, as the command sees it.
+    pub name: &'a str,
+    /// The text after the colon, such as a path on the nodes.
+    pub rest: Option<&'a str>,
+}
+
+impl<'a> BlobReference<'a> {
+    /// Parses a reference.
+    ///
+    /// # Errors
+    /// A description of valid references.
+    pub fn parse(text: &'a str) -> Result<Self, &'static str> {
+        let (file, rest) = text.split_once(':').map_or((text, None), |(a, b)| (a, Some(b)));
+        let is_file_name = |name: &str| {
+            !matches!(name, "" | "." | "..")
+                && name.len() <= 200
+                && !name.contains(|c: char| c == '/' || c.is_control())
+        };
+        match file.split_once('/') {
+            Some((digest, name)) if check_digest(digest).is_ok() && is_file_name(name) => {
+                Ok(Self { digest, name, rest })
+            }
+            _ => Err("expected DIGEST/NAME of an uploaded blob; a request cannot name a path"),
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! A cluster of the server, its suspension, and the limits on settings that arrive over REST.
+use crate::{health::NodeHealth, refusal::Refusal};
+use quorate_spec::{
+    ClusterSpec, SECRET_FLAGS, SecretReference, SettingKind, SettingValue, check_job_id,
+    find_setting,
+};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Settings that would run a program on the server, or ask for a password there.
+const LOCAL_SETTINGS: [&str; 2] = ["notify", "ask-ssh-password"];
+
+/// A node as it was last seen.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterNode {
+    /// Its host id.
+    pub host_id: String,
+    /// Its address in gossip.
+    pub address: String,
+}
+
+/// A period in which a cluster's tasks do not begin. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Suspension {
+    /// The operator's reason.
+    pub reason: String,
+    /// The operator.
+    pub by: String,
+    /// Its start.
+    pub since: u64,
+    /// Its end.
+    pub until: u64,
+    /// The commands that still run.
+    pub allow: BTreeSet<String>,
+    /// Running tasks finish. Otherwise they are parked.
+    pub let_finish: bool,
+}
+
+/// A cluster that the server manages.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cluster {
+    /// Its name on this server.
+    pub name: String,
+    /// Its settings. Paths are relative to the directory of secrets.
+    pub spec: ClusterSpec,
+    /// A number that rises with each change of `spec`.
+    pub version: u64,
+    /// Cassandra's `cluster_name`; `None` if the cluster was never reached.
+    pub cassandra_name: Option<String>,
+    /// Its nodes as they were last seen.
+    pub nodes: Vec<ClusterNode>,
+    /// Its suspension, which may have expired a moment ago.
+    pub suspension: Option<Suspension>,
+    /// The state of each probed node, by address.
+    pub health: BTreeMap<String, NodeHealth>,
+    /// The nodes for which an alarm is raised.
+    pub alarm: BTreeSet<String>,
+    /// The number of its tasks that have ended, by result.
+    pub ended_tasks: BTreeMap<String, u64>,
+}
+
+impl Cluster {
+    /// Returns `true` if the cluster has all these labels.
+    pub fn has_labels(&self, labels: &BTreeMap<String, String>) -> bool {
+        labels.iter().all(|(key, value)| self.spec.labels.get(key) == Some(value))
+    }
+
+    /// Returns the suspension that forbids a command at a time.
+    pub(crate) fn suspension_for(&self, command: &str, at: u64) -> Option<&Suspension> {
+        self.suspension.as_ref().filter(|it| at < it.until && !it.allow.contains(command))
+    }
+}
+
+/// Checks the settings of a cluster that arrive over REST. They may name no program and no variable
+/// of the server, and no file outside its directory of secrets.
+///
+/// # Errors
+/// A setting is invalid, or not allowed. The error never quotes a value.
+pub fn check_remote_settings(spec: &ClusterSpec) -> Result<(), Refusal> {
+    for key in spec.settings.keys() {
+        if let Some((_, instead)) = SECRET_FLAGS.iter().find(|(secret, _)| secret == key) {
+            return Err(Refusal::invalid(key, "secrets cannot be saved")
+                .with_hint(format!("put it into a file in the server's secrets; use {instead}")));
+        }
+        if LOCAL_SETTINGS.contains(&key.as_str()) {
+            return Err(Refusal::invalid(
+                key,
+                "a server runs no local command and asks no password",
+            )
+            .with_hint("use notify-url-file or ssh-password-file"));
+        }
+    }
+    spec.validate().map_err(|(key, why)| Refusal::invalid(key.unwrap_or("settings"), why))?;
+    for (key, value) in &spec.labels {
+        let checked = check_job_id(key).and_then(|()| check_job_id(value));
+        checked.map_err(|why| Refusal::invalid("labels", why))?;
+    }
+    for command in spec.arguments.keys() {
+        check_job_id(command).map_err(|why| Refusal::invalid("arguments", why))?;
+    }
+    resolve_paths(spec, |name| Ok(name.to_owned())).map(drop)
+}
+
+/// Returns the settings with each path replaced by `resolve`, which gets a relative path without
+/// `..`.
+///
+/// # Errors
+/// A path is not of that form, a password comes from no file, or `resolve` fails.
+pub fn resolve_paths(
+    spec: &ClusterSpec,
+    resolve: impl Fn(&str) -> Result<String, String>,
+) -> Result<ClusterSpec, Refusal> {
+    let path = |text: &str| match text.split('/').any(|it| matches!(it, "" | ".." | "~" | "-")) {
+        true => Err("expected the name of a file in the server's secrets directory".to_owned()),
+        false => resolve(text),
+    };
+    let mut resolved = spec.clone();
+    for (key, value) in &mut resolved.settings {
+        let convert = |text: &str| match find_setting(key).map(|setting| setting.kind) {
+            _ if key == "ssh-config" && text == "none" => Ok(text.to_owned()),
+            Some(SettingKind::Path | SettingKind::Paths) => path(text),
+            Some(SettingKind::Secret) => match text.parse()? {
+                SecretReference::File(file) => {
+                    Ok(format!("file:{}", path(&file.to_string_lossy())?))
+                }
+                SecretReference::Env(_) | SecretReference::Exec(_) => {
+                    Err("a server reads passwords only from files: use file:NAME".to_owned())
+                }
+            },
+            Some(
+                SettingKind::Switch
+                | SettingKind::SwitchOrText
+                | SettingKind::Number
+                | SettingKind::Text
+                | SettingKind::List,
+            )
+            | None => Ok(text.to_owned()),
+        };
+        let converted = match &*value {
+            SettingValue::Switch(_) => continue,
+            // A path may be written as a number.
+            SettingValue::Number(number) => convert(&number.to_string()).map(|text| {
+                if text == number.to_string() { value.clone() } else { SettingValue::Text(text) }
+            }),
+            SettingValue::Text(text) => convert(text).map(SettingValue::Text),
+            SettingValue::List(texts) => {
+                texts.iter().map(|it| convert(it)).collect::<Result<_, _>>().map(SettingValue::List)
+            }
+        };
+        *value = converted.map_err(|why| {
+            Refusal::invalid(key, why).with_hint(
+                "copy the file into the directory `secrets` in the server's QUORATE_HOME, and give \
+                 its name there",
+            )
+        })?;
+    }
+    Ok(resolved)
+}

@@ -1,0 +1,238 @@
+//! The state of a server: a fold over its records.
+use crate::{
+    cluster::{Cluster, ClusterNode},
+    record::Record,
+    refusal::Refusal,
+    schedule::Schedule,
+    task::{Phase, Task, TaskChange, TaskResult},
+    token::Token,
+};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The limits of a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limits {
+    /// The maximum number of running tasks in all clusters together.
+    pub max_running: usize,
+    /// The time for which a node must be unhealthy before an alarm, in milliseconds.
+    pub alarm_delay_ms: u64,
+}
+
+/// Gives out the numbers of new tasks. They follow the clock, and never repeat if it goes back.
+#[derive(Debug)]
+pub(crate) struct TaskNumbers(u64);
+
+impl TaskNumbers {
+    pub(crate) fn next(&mut self, now: u64) -> u64 {
+        self.0 = now.max(self.0 + 1);
+        self.0
+    }
+}
+
+/// Clusters, unfinished tasks, schedules and tokens. Ended tasks are only in the store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fleet {
+    /// The clusters, by name.
+    pub clusters: BTreeMap<String, Cluster>,
+    /// The tasks that have not ended, by id.
+    pub tasks: BTreeMap<String, Task>,
+    /// The schedules, by name.
+    pub schedules: BTreeMap<String, Schedule>,
+    /// The tokens, by name.
+    pub tokens: BTreeMap<String, Token>,
+    /// Most clusters do not answer, so the fault is probably the server's.
+    pub is_blind: bool,
+    /// The time at which the server last stopped being blind.
+    pub(crate) sighted_since: u64,
+    last_task_number: u64,
+    last_version: u64,
+}
+
+impl Fleet {
+    /// Restores what a snapshot leaves out. Call it after deserializing one.
+    pub fn restore(&mut self) {
+        self.schedules.values_mut().for_each(|it| it.set_handled_until(it.handled_until));
+    }
+
+    pub(crate) fn task_numbers(&self) -> TaskNumbers {
+        TaskNumbers(self.last_task_number)
+    }
+
+    /// Returns the version for a changed cluster or schedule. No other object has had it.
+    pub fn next_version(&self) -> u64 {
+        self.last_version + 1
+    }
+
+    /// Returns a cluster in the caller's scope.
+    ///
+    /// # Errors
+    /// There is none. The error does not tell whether it exists outside the scope.
+    pub fn cluster_for(&self, caller: &Token, name: &str) -> Result<&Cluster, Refusal> {
+        let found = self.clusters.get(name).filter(|cluster| caller.may_see(cluster));
+        found.ok_or_else(|| Refusal::not_found("unknown-cluster", name, "quorate cluster list"))
+    }
+
+    /// Checks that no other cluster has one of these nodes: two queues must not share a ring.
+    ///
+    /// # Errors
+    /// One has.
+    pub fn check_ring_is_new(&self, name: &str, nodes: &[ClusterNode]) -> Result<(), Refusal> {
+        let ids: BTreeSet<&String> = nodes.iter().map(|node| &node.host_id).collect();
+        let shares = |other: &&Cluster| other.nodes.iter().any(|it| ids.contains(&it.host_id));
+        let Some(other) = self.clusters.values().filter(|it| it.name != name).find(shares) else {
+            return Ok(());
+        };
+        let message = format!("the seeds of {name} lead to the cluster saved as {}", other.name);
+        Err(Refusal::conflict("same-ring", message, "check seed-host, or use the other name"))
+    }
+
+    /// Returns the record that removes a cluster.
+    ///
+    /// # Errors
+    /// The cluster has unfinished tasks, or schedules.
+    pub fn remove_cluster(&self, name: &str) -> Result<Record, Refusal> {
+        let in_use = |what: String, hint: String| {
+            Err(Refusal::conflict("cluster-in-use", format!("cluster {name} has {what}"), &hint))
+        };
+        if let Some(Task { id, .. }) = self.tasks.values().find(|task| task.cluster == name) {
+            let hint = format!("wait for its end, or run `quorate cancel {id}`");
+            return in_use(format!("the unfinished task {id}"), hint);
+        }
+        if let Some(it) = self.schedules.values().find(|it| it.spec.cluster == name) {
+            let hint = format!("first run `quorate schedule remove {}`", it.name);
+            return in_use(format!("the schedule {}", it.name), hint);
+        }
+        Ok(Record::ClusterRemoved { cluster: name.into() })
+    }
+
+    /// Returns the records that the time alone causes: slots, deadlines, alarms and the ends of
+    /// suspensions.
+    pub fn tick(&self, now: u64, limits: &Limits) -> Vec<Record> {
+        let mut records = self.schedule_records(now);
+        let has_expired = |it: &&Cluster| it.suspension.as_ref().is_some_and(|it| it.until <= now);
+        let expired = self.clusters.values().filter(has_expired);
+        records.extend(expired.map(|it| Record::SuspensionEnded { cluster: it.name.clone() }));
+        records.extend(self.alarm_records(now, limits));
+        records
+    }
+
+    /// Returns the records with which a new process begins: no task is running any more.
+    pub fn recover(&self) -> Vec<Record> {
+        let running = self.tasks.values().filter(|task| task.phase == Phase::Running);
+        running.map(|task| Record::task(task, TaskChange::Interrupted)).collect()
+    }
+
+    /// Returns the tasks that `records` concern, as they will be after them.
+    pub fn tasks_after(&self, records: &[Record], at: u64) -> BTreeMap<String, Task> {
+        let mut changed = BTreeMap::new();
+        for record in records {
+            if let Record::TaskQueued(task) = record {
+                changed.insert(task.id.clone(), (**task).clone());
+            }
+            if let Record::TaskChanged { task: id, change, .. } = record
+                && let Some(mut task) = changed.remove(id).or_else(|| self.tasks.get(id).cloned())
+            {
+                task.apply(change, at);
+                changed.insert(id.clone(), task);
+            }
+        }
+        changed
+    }
+
+    /// Applies a record that was written at a time. A record about an object that no longer exists
+    /// changes nothing.
+    pub fn apply(&mut self, record: &Record, at: u64) {
+        match record {
+            Record::ClusterSaved { cluster: name, spec, version } => {
+                let cluster = self.clusters.entry(name.clone()).or_default();
+                (cluster.name, cluster.spec, cluster.version) =
+                    (name.clone(), spec.clone(), *version);
+                self.last_version = self.last_version.max(*version);
+            }
+            Record::ClusterRemoved { cluster } => drop(self.clusters.remove(cluster)),
+            Record::RingSeen { cluster, cassandra_name, nodes } => {
+                self.change_cluster(cluster, |cluster| {
+                    let addresses: BTreeSet<&String> = nodes.iter().map(|it| &it.address).collect();
+                    cluster.health.retain(|address, _| addresses.contains(address));
+                    (cluster.cassandra_name, cluster.nodes) =
+                        (cassandra_name.clone(), nodes.clone());
+                });
+            }
+            Record::Suspended { cluster, suspension } => {
+                self.change_cluster(cluster, |it| it.suspension = Some(suspension.clone()));
+            }
+            Record::SuspensionEnded { cluster } => {
+                self.change_cluster(cluster, |it| it.suspension = None);
+            }
+            Record::HealthChanged { cluster, node, health } => {
+                self.change_cluster(cluster, |it| {
+                    drop(it.health.insert(node.clone(), health.clone()))
+                });
+            }
+            Record::Alarm { cluster, nodes } => {
+                self.change_cluster(cluster, |it| it.alarm.clone_from(nodes));
+            }
+            Record::Blind { is_blind } => (self.is_blind, self.sighted_since) = (*is_blind, at),
+            Record::TaskQueued(task) => {
+                self.last_task_number = self.last_task_number.max(task.number);
+                self.tasks.insert(task.id.clone(), (**task).clone());
+            }
+            Record::TaskChanged { task, change, .. } => self.change_task(task, change, at),
+            Record::ScheduleSaved(schedule) => {
+                let mut schedule = (**schedule).clone();
+                schedule.set_handled_until(schedule.handled_until);
+                self.last_version = self.last_version.max(schedule.version);
+                self.schedules.insert(schedule.name.clone(), schedule);
+            }
+            Record::ScheduleRemoved { schedule, .. } => drop(self.schedules.remove(schedule)),
+            Record::Slots { schedule, last, count, outcome, .. } => {
+                if let Some(schedule) = self.schedules.get_mut(schedule) {
+                    schedule.set_handled_until(*last);
+                    let total = schedule.slot_counts.entry(outcome.parts().0.into()).or_default();
+                    *total += u64::from(*count);
+                }
+            }
+            Record::Overdue { schedule, is_overdue, .. } => {
+                self.schedules
+                    .get_mut(schedule)
+                    .into_iter()
+                    .for_each(|it| it.is_overdue = *is_overdue);
+            }
+            Record::TokenCreated(token) => {
+                self.tokens.insert(token.name.clone(), (**token).clone());
+            }
+            Record::TokenRevoked { token } => drop(self.tokens.remove(token)),
+            Record::ServerStarted { .. } | Record::BlobStored { .. } | Record::Refused { .. } => {}
+        }
+    }
+
+    fn change_cluster(&mut self, name: &str, change: impl FnOnce(&mut Cluster)) {
+        if let Some(cluster) = self.clusters.get_mut(name) {
+            change(cluster);
+        }
+    }
+
+    fn change_task(&mut self, id: &str, change: &TaskChange, at: u64) {
+        let Some(task) = self.tasks.get_mut(id) else { return };
+        task.apply(change, at);
+        let TaskChange::Ended { result, .. } = change else { return };
+        let schedule = task.schedule.as_ref().and_then(|name| self.schedules.get_mut(name));
+        // A task that is older than the schedule belongs to a removed one of the same name.
+        if let Some(schedule) = schedule.filter(|it| it.created_at <= task.created_at) {
+            schedule.last_task = Some((task.id.clone(), *result));
+            if *result == TaskResult::Done {
+                schedule.last_success = Some(at);
+            }
+        }
+        if let Some(cluster) = self.clusters.get_mut(&task.cluster) {
+            *cluster.ended_tasks.entry(result.as_str().into()).or_default() += 1;
+        }
+        if task.phase == Phase::Ended {
+            self.tasks.remove(id);
+        }
+        if *result == TaskResult::Done {
+            self.tasks.values_mut().for_each(|it| drop(it.canary.take_if(|canary| canary == id)));
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! Decides which tasks begin, wait or are parked.
+//!
+//! A cluster runs one disruptive task at a time, and a few others beside it, in the order of their
+//! arrival. A task that cannot begin keeps its place, and later ones pass it.
+use crate::{
+    cluster::{Cluster, Suspension},
+    fleet::{Fleet, Limits},
+    record::Record,
+    task::{Approval, Deferral, Phase, Task, TaskChange},
+};
+use quorate_schedule::Windows;
+use quorate_spec::WINDOW_SETTINGS;
+use std::collections::BTreeMap;
+
+/// The number of tasks that run in a cluster beside its disruptive one.
+const MAX_LIGHT_TASKS: usize = 4;
+
+/// The reason why a task waits. Texts are ids of other tasks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WaitReason<'a> {
+    /// A second operator must approve it.
+    Approval(&'a Approval),
+    /// This task on another cluster must be done first.
+    Canary(&'a str),
+    /// The cluster is suspended.
+    Suspended(&'a Suspension),
+    /// These windows are closed.
+    Window(Windows),
+    /// Its last try failed.
+    Deferred(&'a Deferral),
+    /// This disruptive task runs, or is next.
+    Behind(&'a str),
+    /// This task has left a node unavailable, or a staged change half done.
+    BlockedBy(&'a str),
+    /// The cluster runs its maximum number of light tasks.
+    ClusterBusy,
+    /// The server runs its maximum number of tasks.
+    ServerBusy,
+}
+
+/// The decision about one unfinished task.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict<'a> {
+    /// It begins, if the server has room.
+    Start,
+    /// It waits.
+    Wait(WaitReason<'a>),
+    /// It runs.
+    Run,
+    /// It runs, but should stop and wait.
+    Park(WaitReason<'a>),
+    /// It waits for an operator's decision.
+    Blocked,
+}
+
+/// Returns the windows in which a task may work.
+fn windows_of(cluster: &Cluster, task: &Task) -> Windows {
+    // The request was checked when it arrived, and the cluster when it was saved.
+    let Ok(mut spec) = task.request.to_spec(&cluster.name) else { return Windows::default() };
+    // A job keeps its own windows, but a blackout that is saved later applies to it too.
+    let saved = match &task.windows {
+        Some(windows) => {
+            spec.order.windows = windows.clone();
+            &["not-between"][..]
+        }
+        None => &WINDOW_SETTINGS[..],
+    };
+    if task.needs.affects_clients {
+        let _ = cluster.spec.apply(&mut spec, |setting| saved.contains(&setting.key));
+    }
+    spec.order.windows
+}
+
+/// Returns the reason why a task may not work now, whatever the other tasks do.
+fn pause_reason<'a>(cluster: &'a Cluster, task: &Task, now: u64) -> Option<WaitReason<'a>> {
+    let may_finish = |it: &&Suspension| it.let_finish && task.phase == Phase::Running;
+    let suspension =
+        cluster.suspension_for(&task.request.command, now).filter(|it| !may_finish(it));
+    suspension.map(WaitReason::Suspended).or_else(|| {
+        Some(windows_of(cluster, task)).filter(|it| !it.is_open(now)).map(WaitReason::Window)
+    })
+}
+
+fn deferral_of(task: &Task, now: u64) -> Option<&Deferral> {
+    task.deferral.as_ref().filter(|deferral| now < deferral.until)
+}
+
+/// Returns the reason why a waiting task may not begin, whatever the other tasks do.
+fn own_reason<'a>(cluster: &'a Cluster, task: &'a Task, now: u64) -> Option<WaitReason<'a>> {
+    let approval = task.approval.as_ref().map(WaitReason::Approval);
+    approval
+        .or_else(|| task.canary.as_deref().map(WaitReason::Canary))
+        .or_else(|| pause_reason(cluster, task, now))
+        .or_else(|| deferral_of(task, now).map(WaitReason::Deferred))
+}
+
+/// Returns `true` if the task runs, or has a run that must be finished first.
+fn is_active(task: &Task) -> bool {
+    task.phase == Phase::Running || task.is_interrupted
+}
+
+/// Decides about the unfinished tasks of one cluster, and returns them in queue order.
+fn judge<'a>(
+    cluster: &'a Cluster,
+    mut tasks: Vec<&'a Task>,
+    now: u64,
+) -> Vec<(&'a Task, Verdict<'a>)> {
+    tasks.sort_by_key(|task| (!is_active(task), task.position));
+    let disruptive = || tasks.iter().copied().filter(|task| task.needs.is_disruptive);
+    let active = disruptive().find(|task| is_active(task));
+    let mut next = active;
+    let mut light = tasks.iter().filter(|it| is_active(it) && !it.needs.is_disruptive).count();
+    let mut overtaker = None;
+    let mut verdicts = Vec::new();
+    for task in tasks.iter().copied() {
+        let holder = disruptive().find(|other| other.holds_queue && !is_active(other));
+        // A task that is half done itself may be finished, even beside another such task.
+        let holder = holder.filter(|_| !task.is_front() && !task.holds_queue);
+        let verdict = match task.phase {
+            Phase::Blocked | Phase::Ended => Verdict::Blocked,
+            Phase::Running => pause_reason(cluster, task, now).map_or(Verdict::Run, Verdict::Park),
+            // One of its nodes may be down, so only a failed try delays it.
+            Phase::Waiting if task.is_interrupted => deferral_of(task, now)
+                .map_or(Verdict::Start, |it| Verdict::Wait(WaitReason::Deferred(it))),
+            Phase::Waiting => match own_reason(cluster, task, now) {
+                Some(reason) => {
+                    // The foreign lease would refuse later tasks too, and they must not win it.
+                    if matches!(reason, WaitReason::Deferred(it) if it.is_locked_out)
+                        && task.needs.is_disruptive
+                    {
+                        next.get_or_insert(task);
+                    }
+                    Verdict::Wait(reason)
+                }
+                None if !task.needs.is_disruptive => {
+                    light += 1;
+                    match light <= MAX_LIGHT_TASKS {
+                        true => Verdict::Start,
+                        false => Verdict::Wait(WaitReason::ClusterBusy),
+                    }
+                }
+                None => match (next, holder) {
+                    (Some(other), _) => {
+                        if task.is_front() && active.is_some_and(|it| task.position < it.position) {
+                            overtaker.get_or_insert(task);
+                        }
+                        Verdict::Wait(WaitReason::Behind(&other.id))
+                    }
+                    (None, Some(other)) => Verdict::Wait(WaitReason::BlockedBy(&other.id)),
+                    (None, None) => {
+                        next = Some(task);
+                        Verdict::Start
+                    }
+                },
+            },
+        };
+        verdicts.push((task, verdict));
+    }
+    for (task, verdict) in &mut verdicts {
+        if let (Verdict::Run, true, Some(first)) = (&*verdict, task.needs.is_disruptive, overtaker)
+        {
+            *verdict = Verdict::Park(WaitReason::Behind(&first.id));
+        }
+    }
+    verdicts
+}
+
+impl WaitReason<'_> {
+    /// Returns the reason's name.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Approval(_) => "approval",
+            Self::Canary(_) => "canary",
+            Self::Suspended(_) => "suspended",
+            Self::Window(_) => "window",
+            Self::Deferred(Deferral { is_locked_out: true, .. }) => "cluster-lock",
+            Self::Deferred(_) => "retry",
+            Self::Behind(_) => "behind",
+            Self::BlockedBy(_) => "blocked",
+            Self::ClusterBusy => "cluster-busy",
+            Self::ServerBusy => "server-busy",
+        }
+    }
+}
+
+impl Fleet {
+    fn running_count(&self) -> usize {
+        self.tasks.values().filter(|task| is_active(task)).count()
+    }
+
+    /// Returns a cluster's unfinished tasks in queue order, each with the decision about it.
+    pub fn queue(&self, cluster: &str, now: u64, limits: &Limits) -> Vec<(&Task, Verdict<'_>)> {
+        let Some(cluster) = self.clusters.get(cluster) else { return Vec::new() };
+        let tasks = self.tasks.values().filter(|task| task.cluster == cluster.name).collect();
+        let mut verdicts = judge(cluster, tasks, now);
+        if !verdicts.is_empty() && self.running_count() >= limits.max_running {
+            for (task, verdict) in &mut verdicts {
+                if *verdict == Verdict::Start && !task.is_interrupted {
+                    *verdict = Verdict::Wait(WaitReason::ServerBusy);
+                }
+            }
+        }
+        verdicts
+    }
+
+    /// Returns all unfinished tasks, by cluster and in queue order, each with the decision about
+    /// it. The server's own limit is not applied.
+    pub fn all_queues(&self, now: u64) -> Vec<(&Task, Verdict<'_>)> {
+        let mut by_cluster: BTreeMap<&str, Vec<&Task>> = BTreeMap::new();
+        self.tasks
+            .values()
+            .for_each(|task| by_cluster.entry(&task.cluster).or_default().push(task));
+        let queue = |(name, tasks)| Some(judge(self.clusters.get::<str>(name)?, tasks, now));
+        by_cluster.into_iter().filter_map(queue).flatten().collect()
+    }
+
+    /// Returns the records that start and park tasks now.
+    pub fn advance_queues(&self, now: u64, limits: &Limits) -> Vec<Record> {
+        let mut verdicts = self.all_queues(now);
+        verdicts.sort_by_key(|(task, _)| task.position);
+        let mut room = limits.max_running.saturating_sub(self.running_count());
+        let mut records = Vec::new();
+        for (task, verdict) in verdicts {
+            let mut park = |reason: Option<WaitReason<'_>>| {
+                let reason = reason.filter(|_| !task.is_stopping() && !task.must_finish);
+                let change = reason.map(|reason| TaskChange::Parking(reason.kind().into()));
+                records.extend(change.map(|change| Record::task(task, change)));
+            };
+            match verdict {
+                Verdict::Start if task.is_interrupted => {
+                    // Before the start, so that the recovered run begins no further node.
+                    let as_running = Task { phase: Phase::Running, ..task.clone() };
+                    park(pause_reason(&self.clusters[&task.cluster], &as_running, now));
+                    records.push(Record::task(task, TaskChange::Started));
+                }
+                Verdict::Start if room > 0 => {
+                    room -= 1;
+                    records.push(Record::task(task, TaskChange::Started));
+                }
+                Verdict::Park(reason) => park(Some(reason)),
+                Verdict::Start | Verdict::Wait(_) | Verdict::Run | Verdict::Blocked => {}
+            }
+        }
+        records
+    }
+}

@@ -1,0 +1,127 @@
+//! The records of the server's journal, which is also its event stream and its audit log.
+use crate::{
+    cluster::{ClusterNode, Suspension},
+    health::NodeHealth,
+    schedule::Schedule,
+    task::{Task, TaskChange},
+    token::Token,
+};
+use quorate_spec::ClusterSpec;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// What became of a slot. The texts are ids of tasks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SlotOutcome {
+    /// It made this task.
+    Queued(String),
+    /// This earlier task had not begun yet, and stands in for it.
+    Coalesced(String),
+    /// It was skipped, because this earlier task had not ended.
+    Overlapped(String),
+    /// It was skipped, because the server did not run in time.
+    Missed,
+    /// It was skipped, because the cluster was suspended.
+    Suspended,
+    /// It was skipped, because the schedule was paused.
+    Paused,
+}
+
+impl SlotOutcome {
+    /// Returns the outcome's name, and the task that it concerns.
+    pub fn parts(&self) -> (&'static str, Option<&str>) {
+        match self {
+            Self::Queued(task) => ("queued", Some(task)),
+            Self::Coalesced(task) => ("coalesced", Some(task)),
+            Self::Overlapped(task) => ("overlapped", Some(task)),
+            Self::Missed => ("missed", None),
+            Self::Suspended => ("suspended", None),
+            Self::Paused => ("paused", None),
+        }
+    }
+}
+
+/// One change of the fleet. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "most fields are names of the objects concerned")]
+pub enum Record {
+    /// A server process has started.
+    ServerStarted { version: String },
+    /// A cluster was added or changed.
+    ClusterSaved { cluster: String, spec: ClusterSpec, version: u64 },
+    /// A cluster was removed.
+    ClusterRemoved { cluster: String },
+    /// A cluster's nodes were read, or forgotten.
+    RingSeen { cluster: String, cassandra_name: Option<String>, nodes: Vec<ClusterNode> },
+    /// A cluster was suspended.
+    Suspended { cluster: String, suspension: Suspension },
+    /// A suspension has expired, or an operator ended it.
+    SuspensionEnded { cluster: String },
+    /// A task entered its queue: a new one, or one that an operator continues.
+    TaskQueued(Box<Task>),
+    /// A task has changed.
+    TaskChanged { task: String, cluster: String, change: TaskChange },
+    /// A schedule was added or changed.
+    ScheduleSaved(Box<Schedule>),
+    /// A schedule was removed. Its tasks and slots stay.
+    ScheduleRemoved { schedule: String, cluster: String },
+    /// The `count` slots from `first` to `last` were handled. Only missed slots share a record.
+    Slots {
+        schedule: String,
+        cluster: String,
+        first: u64,
+        last: u64,
+        count: u32,
+        outcome: SlotOutcome,
+    },
+    /// A schedule's deadline has passed, or is met again.
+    Overdue { schedule: String, cluster: String, is_overdue: bool },
+    /// A node's state has changed.
+    HealthChanged { cluster: String, node: String, health: NodeHealth },
+    /// These nodes of a cluster are unhealthy without a known reason. None ends the alarm.
+    Alarm { cluster: String, nodes: BTreeSet<String> },
+    /// Most clusters have stopped answering, or answer again.
+    Blind { is_blind: bool },
+    /// A token was created.
+    TokenCreated(Box<Token>),
+    /// A token was revoked.
+    TokenRevoked { token: String },
+    /// A file was uploaded.
+    BlobStored { digest: String, bytes: u64 },
+    /// A request was refused. `route` is the path's pattern, since a path could hold a secret.
+    Refused { method: String, route: String, status: u16, code: String, peer: String },
+}
+
+impl Record {
+    /// Returns the record for a change of a task.
+    pub fn task(task: &Task, change: TaskChange) -> Self {
+        Self::TaskChanged { task: task.id.clone(), cluster: task.cluster.clone(), change }
+    }
+
+    /// Returns the name of the cluster that the record concerns.
+    pub fn cluster(&self) -> Option<&str> {
+        match self {
+            Self::ClusterSaved { cluster, .. }
+            | Self::ClusterRemoved { cluster }
+            | Self::RingSeen { cluster, .. }
+            | Self::Suspended { cluster, .. }
+            | Self::SuspensionEnded { cluster }
+            | Self::TaskChanged { cluster, .. }
+            | Self::ScheduleRemoved { cluster, .. }
+            | Self::Slots { cluster, .. }
+            | Self::Overdue { cluster, .. }
+            | Self::HealthChanged { cluster, .. }
+            | Self::Alarm { cluster, .. } => Some(cluster),
+            Self::TaskQueued(task) => Some(&task.cluster),
+            Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),
+            Self::ServerStarted { .. }
+            | Self::Blind { .. }
+            | Self::TokenCreated(_)
+            | Self::TokenRevoked { .. }
+            | Self::BlobStored { .. }
+            | Self::Refused { .. } => None,
+        }
+    }
+}

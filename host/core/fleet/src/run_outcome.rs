@@ -1,0 +1,162 @@
+//! Decides what becomes of a task when a try of its job is over.
+//!
+//! The server continues only what it has stopped or lost, and retries only what touched nothing.
+use crate::{
+    fleet::Fleet,
+    record::Record,
+    task::{Deferral, Task, TaskChange, TaskError, TaskResult},
+};
+
+/// The delays before the retries of a job that could not begin.
+const RETRY_DELAYS_MS: [u64; 3] = [60_000, 300_000, 900_000];
+
+/// The delays before further tries to recover an interrupted job. The last one repeats.
+const RECOVERY_DELAYS_MS: [u64; 4] = [2_000, 5_000, 15_000, 60_000];
+
+/// The delay before a foreign lease is checked again.
+const LEASE_DELAY_MS: u64 = 20_000;
+
+/// The reason why a try changed nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RefusalCause {
+    /// The request is invalid, so another try is useless.
+    Invalid,
+    /// Another job or process has the cluster or the job.
+    Locked,
+    /// The cluster or a node was not ready.
+    Temporary,
+}
+
+/// The reason why a run stopped beginning nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopReason {
+    /// The server or an operator asked for it.
+    Requested,
+    /// A limit on its starts: the operator's, or one that recovery set.
+    Limit,
+    /// Any other reason, or none.
+    Other,
+}
+
+/// The state of a job whose run has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct JobReport {
+    /// The number of runs that the job has had.
+    pub runs: u32,
+    /// The result.
+    pub result: TaskResult,
+    /// The reason why the run stopped.
+    pub stop_reason: StopReason,
+    /// The number of nodes that the run began.
+    pub starts: u32,
+    /// Another run would lose no decision, such as a count of failures.
+    pub is_parkable: bool,
+    /// A node is unavailable, or a staged change is half done.
+    pub holds_queue: bool,
+}
+
+/// The end of one try of a task's job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RunOutcome {
+    /// No run began, and nothing was touched.
+    Refused(RefusalCause, TaskError),
+    /// A run is unfinished, and no longer has a process.
+    Interrupted(TaskError),
+    /// A run has ended.
+    Ended(JobReport),
+}
+
+fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange> {
+    let JobReport { runs, result, stop_reason, starts, is_parkable, holds_queue } = report;
+    let left = task.options.stop_after.map(|limit| limit.saturating_sub(starts));
+    let is_own_stop = match stop_reason {
+        StopReason::Requested => task.parking.is_some(),
+        // With starts left, the limit was not the operator's.
+        StopReason::Limit => true,
+        StopReason::Other => false,
+    };
+    let goes_on = result == TaskResult::Stopped && is_own_stop && is_parkable && left != Some(0);
+    let next = match task.halt {
+        None if goes_on => TaskChange::Parked(left),
+        Some(halt) if result == TaskResult::Stopped || halt.result() == TaskResult::Cancelled => {
+            let result = if result == TaskResult::Done { result } else { halt.result() };
+            TaskChange::Ended { result, error: None }
+        }
+        None | Some(_) => TaskChange::Ended { result, error: None },
+    };
+    let is_limited = stop_reason == StopReason::Limit && matches!(next, TaskChange::Parked(_));
+    let mut changes = vec![TaskChange::RunEnded { runs, holds_queue }, next];
+    if is_limited {
+        // The obstacle that limited this run would limit the next one too, without an end.
+        let text = "its last run could only finish the interrupted nodes".into();
+        let error = TaskError { text, exit_code: 4, ..TaskError::default() };
+        let deferral = Deferral { until: now + LEASE_DELAY_MS, is_locked_out: false, error };
+        changes.push(TaskChange::Deferred { deferral, is_interrupted: false });
+    }
+    changes
+}
+
+fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
+    let defer = |delay: u64, is_locked_out, is_interrupted, error| TaskChange::Deferred {
+        deferral: Deferral { until: now + delay, is_locked_out, error },
+        is_interrupted,
+    };
+    let tries = task.failed_tries as usize;
+    match (outcome, task.halt) {
+        (RunOutcome::Ended(report), _) => changes_after_run(task, report, now),
+        (RunOutcome::Interrupted(error), None) => {
+            let delay = RECOVERY_DELAYS_MS[tries.min(RECOVERY_DELAYS_MS.len() - 1)];
+            vec![defer(delay, false, true, error)]
+        }
+        // The operator gives up a job that cannot be recovered. A node may still be down.
+        (RunOutcome::Interrupted(error), Some(halt)) => vec![
+            TaskChange::RunEnded { runs: task.runs, holds_queue: true },
+            TaskChange::Ended { result: halt.result(), error: Some(error) },
+        ],
+        (RunOutcome::Refused(..), Some(halt)) => {
+            vec![TaskChange::Ended { result: halt.result(), error: None }]
+        }
+        (RunOutcome::Refused(cause, error), None) => {
+            vec![match (cause, RETRY_DELAYS_MS.get(tries).filter(|_| !task.fails_fast)) {
+                (RefusalCause::Locked, _) => defer(LEASE_DELAY_MS, true, false, error),
+                (RefusalCause::Temporary, Some(delay)) => defer(*delay, false, false, error),
+                (RefusalCause::Invalid, _) | (RefusalCause::Temporary, None) => {
+                    TaskChange::Ended { result: TaskResult::Failed, error: Some(error) }
+                }
+            }]
+        }
+    }
+}
+
+impl Fleet {
+    /// Returns the records for the end of a try of a running task.
+    pub fn finish_try(&self, id: &str, outcome: RunOutcome, now: u64) -> Vec<Record> {
+        let Some(task) = self.tasks.get(id) else { return Vec::new() };
+        self.with_canary_effects(task, changes(task, outcome, now))
+    }
+
+    /// Turns changes into records. If they end a canary badly, its followers stop too; an operator
+    /// can continue each.
+    pub(crate) fn with_canary_effects(&self, task: &Task, changes: Vec<TaskChange>) -> Vec<Record> {
+        let ends_badly = changes.iter().any(
+            |it| matches!(it, TaskChange::Ended { result, .. } if *result != TaskResult::Done),
+        );
+        let mut records: Vec<Record> =
+            changes.into_iter().map(|it| Record::task(task, it)).collect();
+        let follows = |other: &&Task| ends_badly && other.canary.as_ref() == Some(&task.id);
+        for follower in self.tasks.values().filter(follows) {
+            let error = TaskError {
+                text: format!(
+                    "not begun: task {} on {} went first, and is not done",
+                    task.id, task.cluster
+                ),
+                at: String::new(),
+                hints: vec![format!("to run it anyway: quorate continue {}", follower.id)],
+                exit_code: 4,
+            };
+            let change = TaskChange::Ended { result: TaskResult::Stopped, error: Some(error) };
+            records.push(Record::task(follower, change));
+        }
+        records
+    }
+}

@@ -1,0 +1,143 @@
+//! A schedule: a request, its times, and what has become of its slots.
+use crate::{
+    refusal::Refusal,
+    request::TaskRequest,
+    task::{Needs, TaskResult},
+    timing::{Timing, parse_period},
+};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The default time within which a missed slot still runs.
+const DEFAULT_GRACE_MS: u64 = 3_600_000;
+
+/// A slot that is noticed within this time is never missed, whatever the grace is.
+const MIN_GRACE_MS: u64 = 60_000;
+
+/// What happens to a slot while an earlier task of the schedule has not ended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Overlap {
+    /// One task may wait behind it.
+    #[default]
+    Queue,
+    /// The slot is skipped.
+    Skip,
+}
+
+/// A schedule as the operator defines it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ScheduleSpec {
+    /// The cluster's name.
+    pub cluster: String,
+    /// The request of each task.
+    pub request: TaskRequest,
+    /// See [`Timing::parse`].
+    pub cron: String,
+    /// The time zone of `cron`.
+    pub zone: String,
+    /// The time within which a missed slot still runs; an hour by default.
+    #[serde(default)]
+    pub grace: Option<String>,
+    /// The rule for overlapping runs.
+    #[serde(default)]
+    pub overlap: Overlap,
+    /// The maximum delay by which slots are spread.
+    #[serde(default)]
+    pub jitter: Option<String>,
+    /// The time since the last success after which the schedule is overdue.
+    #[serde(default)]
+    pub deadline: Option<String>,
+    /// Its slots are skipped.
+    #[serde(default)]
+    pub paused: bool,
+}
+
+impl ScheduleSpec {
+    /// Checks the times. `now` is milliseconds since 1970.
+    ///
+    /// # Errors
+    /// A value is invalid, or the cron line names no time in the future.
+    pub fn validate(&self, now: u64) -> Result<(), Refusal> {
+        for (key, text) in
+            [("grace", &self.grace), ("jitter", &self.jitter), ("deadline", &self.deadline)]
+        {
+            let parsed = text.as_deref().map(parse_period).transpose();
+            parsed.map_err(|why| Refusal::invalid(key, why))?;
+        }
+        match Timing::parse(&self.cron, &self.zone)?.next_after(now) {
+            Some(_) => Ok(()),
+            None => Err(Refusal::invalid("cron", "no date matches this line")),
+        }
+    }
+}
+
+/// Returns a period that [`ScheduleSpec::validate`] has checked.
+fn period_ms(text: &Option<String>) -> Option<u64> {
+    parse_period(text.as_deref()?).ok()
+}
+
+/// A schedule with its state. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Schedule {
+    /// Its name.
+    pub name: String,
+    /// Its definition.
+    pub spec: ScheduleSpec,
+    /// What its tasks need of the cluster.
+    pub needs: Needs,
+    /// The operator who last saved it.
+    pub by: String,
+    /// A number that rises with each change of `spec`.
+    pub version: u64,
+    /// The time of its creation.
+    pub created_at: u64,
+    /// All slots up to this time have their record.
+    pub handled_until: u64,
+    /// The end of its last successful task.
+    pub last_success: Option<u64>,
+    /// The id and the result of its last task that ended.
+    pub last_task: Option<(String, TaskResult)>,
+    /// Its deadline has passed.
+    pub is_overdue: bool,
+    /// The number of its slots so far, by outcome.
+    pub slot_counts: BTreeMap<String, u64>,
+    /// The first slot after `handled_until`. Not stored, because a zone's rules may change.
+    #[serde(skip)]
+    pub(crate) next_slot: Option<u64>,
+}
+
+impl Schedule {
+    /// Returns the parsed cron line; `None` if this version no longer knows its zone.
+    pub fn timing(&self) -> Option<Timing> {
+        Timing::parse(&self.spec.cron, &self.spec.zone).ok()
+    }
+
+    /// Returns the time at which the next slot falls due, with its jitter.
+    pub fn next_run(&self) -> Option<u64> {
+        self.next_slot.map(|slot| self.due_at(slot))
+    }
+
+    /// Returns the time from which the schedule is overdue, unless a task succeeds before.
+    pub fn deadline_at(&self) -> Option<u64> {
+        Some(self.last_success.unwrap_or(self.created_at) + period_ms(&self.spec.deadline)?)
+    }
+
+    pub(crate) fn set_handled_until(&mut self, at: u64) {
+        self.handled_until = at;
+        self.next_slot = self.timing().and_then(|timing| timing.next_after(at));
+    }
+
+    /// Adds the jitter to a slot. It is a hash, so that it is the same after a restart.
+    pub(crate) fn due_at(&self, slot: u64) -> u64 {
+        let Some(jitter @ 1..) = period_ms(&self.spec.jitter) else { return slot };
+        let bytes = self.name.bytes().chain(slot.to_le_bytes());
+        let fnv = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+        slot + (bytes.fold(0xcbf2_9ce4_8422_2325, fnv) >> 16) % jitter
+    }
+
+    pub(crate) fn grace_ms(&self) -> u64 {
+        period_ms(&self.spec.grace).unwrap_or(DEFAULT_GRACE_MS).max(MIN_GRACE_MS)
+    }
+}

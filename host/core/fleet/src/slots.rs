@@ -1,0 +1,186 @@
+//! Saves schedules, and turns their due slots into tasks or into records of why there is none.
+use crate::{
+    fleet::{Fleet, TaskNumbers},
+    record::{Record, SlotOutcome},
+    refusal::Refusal,
+    schedule::{Overlap, Schedule, ScheduleSpec},
+    task::{Needs, Phase, Task},
+    token::{Role, Token, check_name},
+};
+
+/// The maximum number of one schedule's missed slots that one call counts.
+const MAX_SLOTS_AT_ONCE: u32 = 10_000;
+
+impl Fleet {
+    /// Returns a schedule in the caller's scope.
+    ///
+    /// # Errors
+    /// There is none.
+    pub fn schedule_for(&self, caller: &Token, name: &str) -> Result<&Schedule, Refusal> {
+        let found = self.schedules.get(name);
+        found
+            .filter(|schedule| self.cluster_for(caller, &schedule.spec.cluster).is_ok())
+            .ok_or_else(|| Refusal::not_found("unknown-schedule", name, "quorate schedule list"))
+    }
+
+    /// Creates or replaces a schedule. Its slots count from now, and its last success stays.
+    ///
+    /// # Errors
+    /// The schedule is invalid, or the caller may not save it.
+    pub fn save_schedule(
+        &self,
+        caller: &Token,
+        name: &str,
+        (spec, needs): (ScheduleSpec, Needs),
+        now: u64,
+    ) -> Result<Record, Refusal> {
+        check_name(name)?;
+        spec.validate(now)?;
+        caller.check_command(&spec.request.command)?;
+        let cluster = self.cluster_for(caller, &spec.cluster)?;
+        let flags = spec.request.weakening_flags(&cluster.spec);
+        if !flags.is_empty() && caller.role != Role::Admin {
+            let flags = flags.join(", ");
+            let message =
+                format!("only an admin may schedule {flags}: it weakens the quorum check");
+            return Err(Refusal::forbidden("admin-needed", message, "remove it, or ask an admin"));
+        }
+        let old = self.schedules.get(name);
+        if let Some(old) = old {
+            caller.check_command(&old.spec.request.command)?;
+            // Otherwise one cluster's successes would hide that the other is overdue.
+            if (&old.spec.cluster, &old.spec.request.command)
+                != (&spec.cluster, &spec.request.command)
+            {
+                let message = format!("schedule {name} exists for another cluster or command");
+                return Err(Refusal::conflict("name-taken", message, "choose another name"));
+            }
+        }
+        Ok(Record::ScheduleSaved(Box::new(Schedule {
+            name: name.into(),
+            spec,
+            needs,
+            by: caller.name.clone(),
+            version: self.next_version(),
+            created_at: old.map_or(now, |old| old.created_at),
+            // A clock that went back must not repeat a slot.
+            handled_until: old.map_or(now, |old| old.handled_until.max(now)),
+            last_success: old.and_then(|old| old.last_success),
+            last_task: old.and_then(|old| old.last_task.clone()),
+            is_overdue: old.is_some_and(|old| old.is_overdue),
+            slot_counts: old.map(|old| old.slot_counts.clone()).unwrap_or_default(),
+            next_slot: None,
+        })))
+    }
+
+    /// Creates a task of a schedule now. No slot moves.
+    ///
+    /// # Errors
+    /// The caller may not run it, or one of its tasks already waits.
+    pub fn run_schedule(&self, caller: &Token, name: &str, now: u64) -> Result<Task, Refusal> {
+        let schedule = self.schedule_for(caller, name)?;
+        caller.check_command(&schedule.spec.request.command)?;
+        if let Some(task) = self.tasks_of_schedule(name).find(|task| has_not_begun(task)) {
+            let message = format!("task {} of schedule {name} is already waiting", task.id);
+            return Err(Refusal::conflict(
+                "already-waiting",
+                message,
+                "see why with `quorate queue`",
+            ));
+        }
+        let task = scheduled_task(schedule, self.task_numbers().next(now), now);
+        let cluster = self.cluster_for(caller, &task.cluster)?;
+        let approval = caller.approval_for(task.request.weakening_flags(&cluster.spec));
+        Ok(Task { by: caller.name.clone(), approval, ..task })
+    }
+
+    fn tasks_of_schedule(&self, name: &str) -> impl Iterator<Item = &Task> {
+        self.tasks.values().filter(move |task| task.schedule.as_deref() == Some(name))
+    }
+
+    /// Returns the records of all due slots, and of deadlines that have passed or were met.
+    pub(crate) fn schedule_records(&self, now: u64) -> Vec<Record> {
+        let (mut records, mut numbers) = (Vec::new(), self.task_numbers());
+        for schedule in self.schedules.values() {
+            self.add_slot_records(schedule, now, &mut numbers, &mut records);
+            let is_overdue = schedule.deadline_at().is_some_and(|deadline| now >= deadline);
+            if is_overdue != schedule.is_overdue {
+                let (cluster, schedule) = (schedule.spec.cluster.clone(), schedule.name.clone());
+                records.push(Record::Overdue { schedule, cluster, is_overdue });
+            }
+        }
+        records
+    }
+
+    /// Handles the newest due slot. The earlier ones were missed, and share one record.
+    fn add_slot_records(
+        &self,
+        schedule: &Schedule,
+        now: u64,
+        numbers: &mut TaskNumbers,
+        records: &mut Vec<Record>,
+    ) {
+        let is_due = |slot: &u64| schedule.due_at(*slot) <= now;
+        let Some(first) = schedule.next_slot.filter(is_due) else { return };
+        let Some(timing) = schedule.timing() else { return };
+        let record = |first, last, count, outcome| Record::Slots {
+            schedule: schedule.name.clone(),
+            cluster: schedule.spec.cluster.clone(),
+            first,
+            last,
+            count,
+            outcome,
+        };
+        let (mut slot, mut last_missed, mut missed) = (first, first, 0);
+        while let Some(next) = timing.next_after(slot).filter(is_due) {
+            (last_missed, slot, missed) = (slot, next, missed + 1);
+            if missed == MAX_SLOTS_AT_ONCE {
+                return records.push(record(first, last_missed, missed, SlotOutcome::Missed));
+            }
+        }
+        if missed > 0 {
+            records.push(record(first, last_missed, missed, SlotOutcome::Missed));
+        }
+        let outcome = self.reason_to_skip(schedule, slot, now).unwrap_or_else(|| {
+            let task = scheduled_task(schedule, numbers.next(now), now);
+            let outcome = SlotOutcome::Queued(task.id.clone());
+            records.push(Record::TaskQueued(Box::new(task)));
+            outcome
+        });
+        records.push(record(slot, slot, 1, outcome));
+    }
+
+    fn reason_to_skip(&self, schedule: &Schedule, slot: u64, now: u64) -> Option<SlotOutcome> {
+        let (spec, due) = (&schedule.spec, schedule.due_at(slot));
+        let suspension =
+            self.clusters.get(&spec.cluster)?.suspension_for(&spec.request.command, due);
+        if spec.paused {
+            return Some(SlotOutcome::Paused);
+        }
+        if suspension.is_some_and(|suspension| suspension.since <= due) {
+            return Some(SlotOutcome::Suspended);
+        }
+        if now - due > schedule.grace_ms() {
+            return Some(SlotOutcome::Missed);
+        }
+        let mut unfinished = self.tasks_of_schedule(&schedule.name);
+        match spec.overlap {
+            Overlap::Skip => unfinished.next().map(|task| SlotOutcome::Overlapped(task.id.clone())),
+            Overlap::Queue => unfinished
+                .find(|task| has_not_begun(task))
+                .map(|task| SlotOutcome::Coalesced(task.id.clone())),
+        }
+    }
+}
+
+/// Returns `true` for a task without a job that waits, or may have to wait again.
+fn has_not_begun(task: &Task) -> bool {
+    !task.has_job && matches!(task.phase, Phase::Waiting | Phase::Running)
+}
+
+fn scheduled_task(schedule: &Schedule, number: u64, now: u64) -> Task {
+    let ScheduleSpec { cluster, request, .. } = &schedule.spec;
+    let by = format!("schedule:{}", schedule.name);
+    let task = Task::new(number, cluster, (request.clone(), schedule.needs), &by, now);
+    Task { schedule: Some(schedule.name.clone()), ..task }
+}

@@ -1,0 +1,388 @@
+//! A task: a request with a place in a cluster's queue, and the changes that it goes through.
+use crate::request::{ContinueOptions, TaskRequest, is_default};
+use quorate_schedule::Windows;
+use serde::{Deserialize, Serialize};
+
+/// Every word that [`Task::state`] returns.
+pub const TASK_STATES: [&str; 9] = [
+    "queued",
+    "running",
+    "parked",
+    "interrupted",
+    "blocked",
+    "done",
+    "failed",
+    "stopped",
+    "cancelled",
+];
+
+/// What a task needs of its cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Needs {
+    /// It needs the cluster's lease, so no other such task runs beside it.
+    pub is_disruptive: bool,
+    /// The cluster's saved windows apply to it.
+    pub affects_clients: bool,
+}
+
+/// The place of a task in its life.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Phase {
+    /// The server will begin or continue it.
+    Waiting,
+    /// The server prepares or runs its job.
+    Running,
+    /// It has ended halfway. No disruptive task begins until an operator decides.
+    Blocked,
+    /// It has ended, and left the queue.
+    Ended,
+}
+
+/// How a task ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum TaskResult {
+    /// All nodes are done.
+    Done,
+    /// A node failed, or the job could not begin.
+    Failed,
+    /// It stopped with nodes left.
+    Stopped,
+    /// An operator cancelled it.
+    Cancelled,
+}
+
+impl TaskResult {
+    /// Returns the result's name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Done => "done",
+            Self::Failed => "failed",
+            Self::Stopped => "stopped",
+            Self::Cancelled => "cancelled",
+        }
+    }
+}
+
+/// An operator's request to end a task. A cancellation includes a stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Halt {
+    /// `quorate stop`.
+    Stop,
+    /// `quorate cancel`.
+    Cancel,
+}
+
+impl Halt {
+    pub(crate) fn result(self) -> TaskResult {
+        match self {
+            Self::Stop => TaskResult::Stopped,
+            Self::Cancel => TaskResult::Cancelled,
+        }
+    }
+}
+
+/// An error of the engine, as the command line would print it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TaskError {
+    /// What failed.
+    pub text: String,
+    /// The host, job or file concerned; may be empty.
+    pub at: String,
+    /// Possible fixes.
+    pub hints: Vec<String>,
+    /// The exit code of a local run with this error.
+    pub exit_code: u8,
+}
+
+/// An approval that a task waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Approval {
+    /// The operator who asked, and who therefore cannot approve.
+    pub requested_by: String,
+    /// The flags that weaken the quorum check.
+    pub flags: Vec<String>,
+}
+
+/// A delay before the next try.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deferral {
+    /// The time of the next try, in milliseconds since 1970.
+    pub until: u64,
+    /// A job outside this server has the cluster's lease. The try does not count as failed.
+    pub is_locked_out: bool,
+    /// The error of the last try.
+    pub error: TaskError,
+}
+
+/// A change of a task.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum TaskChange {
+    /// A second operator approved it.
+    Approved,
+    /// It goes before all other tasks, and gets this position.
+    MovedToFront(i64),
+    /// The server begins or continues its job.
+    Started,
+    /// Its job exists, and has these windows from now on.
+    JobWindows(Windows),
+    /// Whether its job can be stopped and continued without losing a decision.
+    Parkable(bool),
+    /// The server stops its job, to continue it later. Holds the reason.
+    Parking(String),
+    /// An operator sends its job an instruction.
+    Instructed {
+        /// The instruction as it is typed.
+        text: String,
+        /// The instruction ends the task.
+        halt: Option<Halt>,
+    },
+    /// The process that ran its job is gone.
+    Interrupted,
+    /// A try failed, and is repeated later.
+    Deferred {
+        /// The delay.
+        deferral: Deferral,
+        /// A run of its job is unfinished.
+        is_interrupted: bool,
+    },
+    /// A run of its job has ended.
+    RunEnded {
+        /// The number of runs that the job has had.
+        runs: u32,
+        /// See [`Task::holds_queue`].
+        holds_queue: bool,
+    },
+    /// It waits to be continued, with the rest of its `--stop-after`.
+    Parked(Option<u32>),
+    /// It has ended.
+    Ended {
+        /// The result.
+        result: TaskResult,
+        /// The error that kept its job from running.
+        error: Option<TaskError>,
+    },
+}
+
+/// A task. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Task {
+    /// Its id, which is also its job's.
+    pub id: String,
+    /// The number from which the id is made. Later tasks have higher numbers.
+    pub number: u64,
+    /// The cluster's name.
+    pub cluster: String,
+    /// The request.
+    pub request: TaskRequest,
+    /// What it needs of the cluster.
+    pub needs: Needs,
+    /// The operator who asked for it, or `schedule:NAME`.
+    pub by: String,
+    /// The time of its creation.
+    pub created_at: u64,
+    /// Its phase.
+    pub phase: Phase,
+    /// Its place in the queue, lowest first. Negative after a move to the front.
+    pub position: i64,
+    /// The schedule that it belongs to.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub schedule: Option<String>,
+    /// The task on another cluster that must be done before this one begins.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub canary: Option<String>,
+    /// The approval that it waits for.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub approval: Option<Approval>,
+    /// Its caller waits for it, so a job that cannot begin fails at once and is not tried again.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub fails_fast: bool,
+    /// The digest of the plan that it must still have when it begins.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub plan_digest: Option<String>,
+    /// The options of its next or current run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub options: ContinueOptions,
+    /// Its job is known to exist. After a crash the job may exist although this is `false`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_job: bool,
+    /// The windows of its job.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub windows: Option<Windows>,
+    /// The number of runs of its job whose end the server has handled.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub runs: u32,
+    /// Its last run left a node unavailable, or a staged change half done.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub holds_queue: bool,
+    /// A run of its job may be unfinished, with a node down.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_interrupted: bool,
+    /// The server has stopped its job, and will continue it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_parked: bool,
+    /// The reason why the server is stopping its current run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub parking: Option<String>,
+    /// Its current run cannot be parked.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub must_finish: bool,
+    /// An operator's request to end it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub halt: Option<Halt>,
+    /// The delay before its next try.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub deferral: Option<Deferral>,
+    /// The number of tries in a row that failed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub failed_tries: u32,
+    /// The time of its first start.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub started_at: Option<u64>,
+    /// The time of its end.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub ended_at: Option<u64>,
+    /// Its result, once it is blocked or has ended.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub result: Option<TaskResult>,
+    /// The error with which it ended.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub error: Option<TaskError>,
+}
+
+/// Writes a number in base 36. A time in milliseconds has eight digits, like a local job's id.
+fn id_of(mut number: u64) -> String {
+    let mut digits = Vec::new();
+    while number > 0 || digits.len() < 8 {
+        digits.extend(char::from_digit((number % 36) as u32, 36));
+        number /= 36;
+    }
+    digits.iter().rev().collect()
+}
+
+impl Task {
+    pub(crate) fn new(
+        number: u64,
+        cluster: &str,
+        (request, needs): (TaskRequest, Needs),
+        by: &str,
+        now: u64,
+    ) -> Self {
+        Self {
+            id: id_of(number),
+            number,
+            cluster: cluster.into(),
+            options: ContinueOptions {
+                stop_after: request.stop_after,
+                steal_lease: request.steal_lease.clone(),
+                accept_missing_leases: request.accept_missing_leases,
+                ..ContinueOptions::default()
+            },
+            request,
+            needs,
+            by: by.into(),
+            created_at: now,
+            phase: Phase::Waiting,
+            position: number as i64,
+            schedule: None,
+            canary: None,
+            approval: None,
+            fails_fast: false,
+            plan_digest: None,
+            has_job: false,
+            windows: None,
+            runs: 0,
+            holds_queue: false,
+            is_interrupted: false,
+            is_parked: false,
+            parking: None,
+            must_finish: false,
+            halt: None,
+            deferral: None,
+            failed_tries: 0,
+            started_at: None,
+            ended_at: None,
+            result: None,
+            error: None,
+        }
+    }
+
+    /// Returns the task's state as one of [`TASK_STATES`].
+    pub fn state(&self) -> &'static str {
+        match self.phase {
+            Phase::Waiting if self.is_interrupted => "interrupted",
+            Phase::Waiting if self.is_parked => "parked",
+            Phase::Waiting => "queued",
+            Phase::Running => "running",
+            Phase::Blocked => "blocked",
+            Phase::Ended => self.result.map_or("failed", TaskResult::as_str),
+        }
+    }
+
+    /// Returns `true` if an operator has moved it to the front.
+    pub fn is_front(&self) -> bool {
+        self.position < 0
+    }
+
+    /// Returns `true` if its job must begin work on no further node.
+    pub fn is_stopping(&self) -> bool {
+        self.parking.is_some() || self.halt.is_some()
+    }
+
+    /// Applies a change that was recorded at a time.
+    pub fn apply(&mut self, change: &TaskChange, at: u64) {
+        match change {
+            TaskChange::Approved => self.approval = None,
+            TaskChange::MovedToFront(position) => {
+                (self.position, self.deferral, self.canary) = (*position, None, None);
+            }
+            TaskChange::Started => {
+                (self.phase, self.deferral) = (Phase::Running, None);
+                self.started_at.get_or_insert(at);
+            }
+            TaskChange::JobWindows(windows) => {
+                (self.has_job, self.windows) = (true, Some(windows.clone()));
+            }
+            TaskChange::Parkable(is_parkable) => self.must_finish = !is_parkable,
+            TaskChange::Parking(reason) => self.parking = Some(reason.clone()),
+            TaskChange::Instructed { halt, .. } => {
+                self.halt = self.halt.max(*halt);
+                // An interrupted job must run once more to follow the instruction.
+                self.deferral.take_if(|_| halt.is_some());
+            }
+            TaskChange::Interrupted => (self.phase, self.is_interrupted) = (Phase::Waiting, true),
+            TaskChange::Deferred { deferral, is_interrupted } => {
+                (self.phase, self.is_interrupted) = (Phase::Waiting, *is_interrupted);
+                self.failed_tries += u32::from(!deferral.is_locked_out);
+                self.parking.take_if(|_| !is_interrupted);
+                self.deferral = Some(deferral.clone());
+            }
+            TaskChange::RunEnded { runs, holds_queue } => {
+                (self.has_job, self.runs, self.holds_queue) = (true, *runs, *holds_queue);
+                (self.is_interrupted, self.must_finish, self.failed_tries) = (false, false, 0);
+                self.fails_fast = false;
+            }
+            TaskChange::Parked(stop_after) => {
+                (self.phase, self.is_parked, self.parking) = (Phase::Waiting, true, None);
+                // Retries and a stolen lease were meant for one run.
+                self.options = ContinueOptions {
+                    stop_after: *stop_after,
+                    allow_long_down: self.options.allow_long_down,
+                    accept_missing_leases: self.options.accept_missing_leases,
+                    ..ContinueOptions::default()
+                };
+            }
+            TaskChange::Ended { result, error } => {
+                let is_settled = matches!(result, TaskResult::Done | TaskResult::Cancelled);
+                let blocks = self.holds_queue && self.needs.is_disruptive && !is_settled;
+                self.phase = if blocks { Phase::Blocked } else { Phase::Ended };
+                (self.result, self.ended_at, self.error) = (Some(*result), Some(at), error.clone());
+                (self.halt, self.parking, self.deferral) = (None, None, None);
+                (self.is_parked, self.is_interrupted) = (false, false);
+            }
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! Operators' requests about tasks: submit, approve, move to the front, stop and continue.
+use crate::{
+    fleet::Fleet,
+    record::Record,
+    refusal::Refusal,
+    request::{ContinueOptions, TaskRequest},
+    task::{Approval, Halt, Needs, Phase, Task, TaskChange, TaskResult},
+    token::{Role, Token},
+};
+
+/// The maximum number of unfinished tasks in one cluster, apart from those of schedules.
+const MAX_QUEUE_LENGTH: usize = 100;
+
+/// A checked request for one or more clusters.
+#[derive(Clone, Debug)]
+pub struct Submission {
+    /// The request.
+    pub request: TaskRequest,
+    /// The clusters, each with the request's needs there. The first goes first, as a canary.
+    pub clusters: Vec<(String, Needs)>,
+    /// See [`Task::fails_fast`].
+    pub fails_fast: bool,
+    /// See [`Task::plan_digest`].
+    pub plan_digest: Option<String>,
+}
+
+impl Token {
+    /// Returns the approval that this caller needs for flags that weaken the quorum check.
+    pub(crate) fn approval_for(&self, flags: Vec<String>) -> Option<Approval> {
+        (!flags.is_empty() && self.role != Role::Admin)
+            .then(|| Approval { requested_by: self.name.clone(), flags })
+    }
+}
+
+fn wrong_state(task: &Task, verb: &str, hint: &str) -> Refusal {
+    let message = format!("cannot {verb} task {}: its state is {}", task.id, task.state());
+    Refusal::conflict("wrong-state", message, hint)
+}
+
+impl Fleet {
+    fn check_room(&self, cluster: &str) -> Result<(), Refusal> {
+        if self.tasks.values().filter(|task| task.cluster == cluster).count() < MAX_QUEUE_LENGTH {
+            return Ok(());
+        }
+        let message = format!("the queue of {cluster} is full: it has {MAX_QUEUE_LENGTH} tasks");
+        Err(Refusal::conflict("queue-full", message, "wait, or cancel tasks; see `quorate queue`"))
+    }
+
+    /// Checks that the caller may control a task.
+    ///
+    /// # Errors
+    /// Its cluster or its command is outside the caller's scope.
+    pub fn check_control(&self, caller: &Token, task: &Task) -> Result<(), Refusal> {
+        self.cluster_for(caller, &task.cluster)?;
+        caller.check_command(&task.request.command)
+    }
+
+    /// Returns the new tasks of a request, one per cluster.
+    ///
+    /// # Errors
+    /// The caller may not run it, or a queue is full.
+    pub fn submit(
+        &self,
+        caller: &Token,
+        Submission { request, clusters, fails_fast, plan_digest }: Submission,
+        now: u64,
+    ) -> Result<Vec<Task>, Refusal> {
+        caller.check_command(&request.command)?;
+        let (mut tasks, mut numbers) = (Vec::<Task>::new(), self.task_numbers());
+        for (name, needs) in clusters {
+            let cluster = self.cluster_for(caller, &name)?;
+            self.check_room(&name)?;
+            let approval = caller.approval_for(request.weakening_flags(&cluster.spec));
+            let canary = tasks.first().filter(|_| needs.affects_clients).map(|it| it.id.clone());
+            let task =
+                Task::new(numbers.next(now), &name, (request.clone(), needs), &caller.name, now);
+            let plan_digest = plan_digest.clone();
+            tasks.push(Task { approval, canary, fails_fast, plan_digest, ..task });
+        }
+        Ok(tasks)
+    }
+
+    /// Approves a task that weakens the quorum check.
+    ///
+    /// # Errors
+    /// It needs no approval, or the caller asked for it.
+    pub fn approve(&self, caller: &Token, task: &Task) -> Result<Record, Refusal> {
+        self.check_control(caller, task)?;
+        match task.approval.as_ref().filter(|_| task.phase == Phase::Waiting) {
+            None => {
+                let message = format!("task {} is not waiting for an approval", task.id);
+                Err(Refusal::conflict("wrong-state", message, "see `quorate queue`"))
+            }
+            Some(approval) if approval.requested_by == caller.name => {
+                let hint = format!("ask a colleague to run `quorate queue approve {}`", task.id);
+                Err(Refusal::forbidden("own-task", "you cannot approve your own request", &hint))
+            }
+            Some(_) => Ok(Record::task(task, TaskChange::Approved)),
+        }
+    }
+
+    /// Moves a waiting task to the front of its queue, and ends its wait for a retry or a canary.
+    ///
+    /// # Errors
+    /// It is not waiting.
+    pub fn move_to_front(&self, caller: &Token, task: &Task) -> Result<Record, Refusal> {
+        self.check_control(caller, task)?;
+        if task.phase != Phase::Waiting {
+            return Err(wrong_state(task, "move", "only a waiting task can move to the front"));
+        }
+        let first = self.tasks.values().map(|it| it.position).fold(0, i64::min);
+        Ok(Record::task(task, TaskChange::MovedToFront(first - 1)))
+    }
+
+    /// Stops or cancels a task. One that has a run in progress ends when its nodes have finished.
+    ///
+    /// # Errors
+    /// It has already ended in that way.
+    pub fn halt(
+        &self,
+        caller: &Token,
+        task: &Task,
+        (halt, text): (Halt, String),
+    ) -> Result<Vec<Record>, Refusal> {
+        self.check_control(caller, task)?;
+        let mut changes = vec![TaskChange::Instructed { text, halt: Some(halt) }];
+        let end = TaskChange::Ended { result: halt.result(), error: None };
+        let is_settled = matches!(task.result, Some(TaskResult::Done | TaskResult::Cancelled));
+        match (task.phase, halt) {
+            (Phase::Running, _) => {}
+            (Phase::Waiting, _) if task.is_interrupted => {}
+            (Phase::Waiting, _) | (Phase::Blocked, Halt::Cancel) => changes.push(end),
+            (Phase::Ended, Halt::Cancel) if !is_settled => {
+                // It has left the fleet, and enters it only for this change.
+                let records = [Record::TaskQueued(Box::new(task.clone())), Record::task(task, end)];
+                return Ok(records.into());
+            }
+            (Phase::Blocked, Halt::Stop) => {
+                return Err(wrong_state(task, "stop", "use `quorate cancel` to end it for good"));
+            }
+            (Phase::Ended, _) => return Err(wrong_state(task, "end", "see `quorate jobs`")),
+        }
+        Ok(self.with_canary_effects(task, changes))
+    }
+
+    /// Returns a blocked or ended task as it enters its queue again. It keeps its old place.
+    ///
+    /// # Errors
+    /// It is unfinished or done, or it was cancelled and `reopen` is not set.
+    pub fn continue_task(
+        &self,
+        caller: &Token,
+        task: &Task,
+        mut options: ContinueOptions,
+    ) -> Result<Task, Refusal> {
+        self.check_control(caller, task)?;
+        let id = &task.id;
+        let is_cancelled = task.result == Some(TaskResult::Cancelled);
+        match (task.phase, task.result) {
+            (Phase::Waiting | Phase::Running, _) => {
+                let hint = "the server continues it by itself; see `quorate queue`";
+                return Err(wrong_state(task, "continue", hint));
+            }
+            (_, Some(TaskResult::Done)) if options.retry.is_empty() => {
+                return Err(wrong_state(task, "continue", &format!("see `quorate show {id}`")));
+            }
+            _ if is_cancelled && !options.reopen => {
+                let hint = format!("to continue it anyway: quorate continue {id} --reopen");
+                return Err(wrong_state(task, "continue", &hint));
+            }
+            (Phase::Ended, _) => self.check_room(&task.cluster)?,
+            (Phase::Blocked, _) => {}
+        }
+        options.reopen = is_cancelled;
+        if !task.has_job {
+            // Its first run is still to come, and a canary must stay one.
+            options.stop_after = options.stop_after.or(task.request.stop_after);
+        }
+        // An approval that was never given is still needed.
+        let mut flags = options.weakening_flags();
+        flags.extend(task.approval.iter().flat_map(|approval| approval.flags.clone()));
+        flags.sort();
+        flags.dedup();
+        Ok(Task {
+            phase: Phase::Waiting,
+            position: task.number as i64,
+            approval: caller.approval_for(flags),
+            options,
+            canary: None,
+            fails_fast: false,
+            failed_tries: 0,
+            ended_at: None,
+            result: None,
+            error: None,
+            ..task.clone()
+        })
+    }
+}

@@ -1,0 +1,103 @@
+//! The times of a schedule: a cron line in a time zone, or a fixed interval.
+use crate::refusal::Refusal;
+use croner::{
+    Cron,
+    parser::{CronParser, FixedTimeRule, Seconds, Year},
+};
+use jiff::{
+    Timestamp,
+    tz::{TimeZone, TimeZoneDatabase},
+};
+use quorate_spec::parse_duration;
+
+const DAY_MS: u64 = 86_400_000;
+
+/// The shortest interval of `@every`.
+const MIN_INTERVAL_MS: u64 = 5_000;
+
+/// The length limit of a cron line.
+const MAX_LINE_BYTES: usize = 200;
+
+const CRON_HINT: &str = "write minute, hour, day, month and weekday, such as '30 2 * * SUN'; or \
+                         @daily, @weekly or '@every 6h'";
+
+/// Parses a duration that may also be given in days, such as `8d`. A number needs a unit.
+///
+/// # Errors
+/// A description of valid durations.
+pub fn parse_period(text: &str) -> Result<u64, String> {
+    let parsed = match text.strip_suffix('d') {
+        Some(days) => days.parse::<u16>().ok().map(|days| u64::from(days) * DAY_MS),
+        None => parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic)),
+    };
+    parsed
+        .filter(|ms| *ms <= 3_650 * DAY_MS)
+        .ok_or_else(|| "expected a number with s, m, h or d, such as 90m or 8d".into())
+}
+
+#[derive(Clone, Debug)]
+enum Rule {
+    Cron(Box<Cron>),
+    EveryMs(u64),
+}
+
+/// A parsed cron line with its zone.
+#[derive(Clone, Debug)]
+pub struct Timing {
+    rule: Rule,
+    zone: TimeZone,
+}
+
+impl Timing {
+    /// Parses five cron fields, a name such as `@daily`, or `@every DURATION`.
+    ///
+    /// # Errors
+    /// The line or the zone is invalid.
+    pub fn parse(line: &str, zone: &str) -> Result<Self, Refusal> {
+        let known = TimeZoneDatabase::bundled().get(zone).ok().filter(|it| !it.is_unknown());
+        let zone = known.ok_or_else(|| {
+            Refusal::invalid("zone", "unknown time zone")
+                .with_hint("use a name such as Europe/Berlin, America/New_York or UTC")
+        })?;
+        let invalid = |why: String| Refusal::invalid("cron", why).with_hint(CRON_HINT);
+        if line.len() > MAX_LINE_BYTES || !line.is_ascii() || line.contains(char::is_control) {
+            return Err(invalid(format!("expected at most {MAX_LINE_BYTES} ASCII characters")));
+        }
+        let rule = match line.trim().strip_prefix("@every") {
+            Some(period) => match parse_period(period.trim()).map_err(invalid)? {
+                ms @ MIN_INTERVAL_MS.. => Rule::EveryMs(ms),
+                _ => return Err(invalid("the shortest interval is 5s".into())),
+            },
+            None => {
+                let parser = CronParser::builder().seconds(Seconds::Disallowed);
+                let parser = parser.year(Year::Disallowed);
+                let parser = parser.fixed_time_rule(FixedTimeRule::NoWildcard).build();
+                Rule::Cron(Box::new(parser.parse(line).map_err(|it| invalid(it.to_string()))?))
+            }
+        };
+        Ok(Self { rule, zone })
+    }
+
+    /// Returns the first slot after a time, in milliseconds since 1970; `None` if there is none.
+    ///
+    /// A fixed time that daylight saving skips runs at the end of the gap, and one that it repeats
+    /// runs once. A line with `*` or `/` in its minute or hour follows the clock as it is.
+    pub fn next_after(&self, after: u64) -> Option<u64> {
+        match &self.rule {
+            Rule::EveryMs(interval) => after.checked_add(*interval),
+            Rule::Cron(cron) => {
+                let second = Timestamp::from_second(i64::try_from(after / 1000).ok()?).ok()?;
+                let from = second.to_zoned_datetime(self.zone.clone());
+                let next = cron.find_next_occurrence(&from, false).ok()?;
+                u64::try_from(next.timestamp().as_millisecond()).ok().filter(|next| *next > after)
+            }
+        }
+    }
+
+    /// Formats a time in the schedule's zone: `Sun 2031-03-02 02:30 CET`.
+    pub fn local_time(&self, at: u64) -> Option<String> {
+        let at = Timestamp::from_millisecond(i64::try_from(at).ok()?).ok()?;
+        let local = at.to_zoned_datetime(self.zone.clone());
+        Some(local.strftime("%a %Y-%m-%d %H:%M %Z").to_string())
+    }
+}

@@ -1,0 +1,107 @@
+//! API tokens, with their roles and scopes.
+use crate::{cluster::Cluster, refusal::Refusal};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a token may do. Each role includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    /// Reads.
+    Viewer,
+    /// Runs, controls and schedules tasks.
+    Operator,
+    /// Needs no approval. Without a scope, also manages clusters and tokens.
+    Admin,
+}
+
+impl Role {
+    /// Returns the role's name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Viewer => "viewer",
+            Self::Operator => "operator",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// A token, without its secret. Times are milliseconds since 1970.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Token {
+    /// The name of its owner, which appears in jobs and in the audit log.
+    pub name: String,
+    /// The SHA-256 digest of its secret.
+    pub digest: String,
+    /// The SHA-256 digest of a client certificate that stands in for the secret.
+    pub certificate: Option<String>,
+    /// Its role.
+    pub role: Role,
+    /// It applies only to clusters that have all these labels.
+    pub labels: BTreeMap<String, String>,
+    /// It may run and control only these commands; all if there are none.
+    pub commands: BTreeSet<String>,
+    /// It may give free text and files, which amount to a shell on the nodes.
+    pub allow_shell: bool,
+    /// The time of its creation.
+    pub created_at: u64,
+    /// The time from which it is refused; `None` for never.
+    pub expires_at: Option<u64>,
+}
+
+/// Checks the name of a token or a schedule.
+///
+/// # Errors
+/// The name is invalid.
+pub fn check_name(name: &str) -> Result<(), Refusal> {
+    quorate_spec::check_job_id(name).map_err(|why| Refusal::invalid("name", why))
+}
+
+impl Token {
+    /// Returns `true` if the token has not expired.
+    pub fn is_valid(&self, now: u64) -> bool {
+        self.expires_at.is_none_or(|end| now < end)
+    }
+
+    /// Returns `true` for an admin without a scope. Only such a token may change clusters and
+    /// tokens, because either would let it leave a scope.
+    pub fn is_full_admin(&self) -> bool {
+        self.role == Role::Admin && self.labels.is_empty() && self.commands.is_empty()
+    }
+
+    /// Returns `true` if the cluster is in the token's scope.
+    pub fn may_see(&self, cluster: &Cluster) -> bool {
+        cluster.has_labels(&self.labels)
+    }
+
+    /// Checks that the token may run and control a command.
+    ///
+    /// # Errors
+    /// The command is outside its scope.
+    pub fn check_command(&self, command: &str) -> Result<(), Refusal> {
+        if self.commands.is_empty() || self.commands.contains(command) {
+            return Ok(());
+        }
+        let allowed = Vec::from_iter(self.commands.iter().map(String::as_str)).join(", ");
+        let message = format!("token {} may use only these commands: {allowed}", self.name);
+        Err(Refusal::forbidden("command-not-allowed", message, "ask an admin for another token"))
+    }
+
+    /// Checks that the token may give free text or a file for an argument.
+    ///
+    /// # Errors
+    /// It may not.
+    pub fn check_shell(&self, argument: &str) -> Result<(), Refusal> {
+        if self.allow_shell || self.is_full_admin() {
+            return Ok(());
+        }
+        let message = format!(
+            "token {} may not set --{argument} to this value: free text and files can run any \
+             program on the nodes",
+            self.name
+        );
+        let hint = "ask an admin to save the value with the cluster, or for a token with \
+                    --allow-shell";
+        Err(Refusal::forbidden("shell-not-allowed", message, hint))
+    }
+}

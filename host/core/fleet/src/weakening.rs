@@ -1,0 +1,95 @@
+//! Finds the options that weaken the quorum check. They need an admin, or a second person.
+use crate::request::{ContinueOptions, TaskRequest};
+use quorate_schedule::{Consistency, Impact};
+use quorate_spec::{ClusterSpec, KeepLevel, LimitSettings, parse_duration};
+
+fn given(flags: &[(&str, bool)]) -> Vec<String> {
+    flags.iter().filter(|(_, is_given)| *is_given).map(|(flag, _)| (*flag).to_owned()).collect()
+}
+
+impl TaskRequest {
+    /// Returns the flags of this request that weaken the quorum check on a cluster.
+    pub fn weakening_flags(&self, cluster: &ClusterSpec) -> Vec<String> {
+        // The pattern names every field, so that somebody decides about a new one.
+        let Self {
+            command: _,
+            arguments: _,
+            words: _,
+            host: _,
+            dc_filter: _,
+            without,
+            strategy,
+            strategy_arg: _,
+            dc_parallel: _,
+            max_concurrency: _,
+            stop_after: _,
+            yes_through: _,
+            max_failures: _,
+            node_done_pause: _,
+            between: _,
+            not_between: _,
+            ignore_down_nodes: _,
+            allow_long_down,
+            keep,
+            keyspace,
+            rf,
+            accept_outage,
+            max_out,
+            allow_topology_change,
+            impact,
+            gate: _,
+            no_gate,
+            timeout: _,
+            stable,
+            round_pause: _,
+            force,
+            steal_lease,
+            accept_missing_leases,
+        } = self;
+        let is_lesser = |text: &String| {
+            !text.parse().is_ok_and(|keep: KeepLevel| keep.level == Consistency::LocalQuorum)
+        };
+        let saved = cluster.settings.get("stable").and_then(|value| value.texts().pop());
+        let to_ms = |text: &String| parse_duration(text).ok();
+        let usual = saved.as_ref().and_then(to_ms).unwrap_or(LimitSettings::default().stable_ms);
+        given(&[
+            ("--force", *force),
+            ("--impact", impact.is_some_and(|impact| impact != Impact::Down)),
+            ("--no-gate", !no_gate.is_empty()),
+            ("--strategy all", strategy.as_deref() == Some("all")),
+            ("--keep", keep.iter().any(is_lesser)),
+            ("--keyspace", !keyspace.is_empty()),
+            ("--rf", !rf.is_empty()),
+            ("--accept-outage", !accept_outage.is_empty()),
+            ("--max-out", max_out.is_some()),
+            ("--stable", stable.as_ref().and_then(to_ms).is_some_and(|ms| ms < usual)),
+            ("--allow-topology-change", *allow_topology_change),
+            ("--allow-long-down", *allow_long_down),
+            ("--steal-lease", steal_lease.is_some()),
+            ("--accept-missing-leases", *accept_missing_leases),
+            ("--without", !without.is_empty()),
+        ])
+    }
+}
+
+impl ContinueOptions {
+    /// Returns the flags that weaken the quorum check.
+    pub fn weakening_flags(&self) -> Vec<String> {
+        let Self {
+            stop_after: _,
+            yes_through: _,
+            retry_failed: _,
+            retry_lost: _,
+            retry: _,
+            reopen: _,
+            allow_long_down,
+            steal_lease,
+            accept_missing_leases,
+        } = self;
+        given(&[
+            ("--allow-long-down", *allow_long_down),
+            ("--steal-lease", steal_lease.is_some()),
+            ("--accept-missing-leases", *accept_missing_leases),
+        ])
+    }
+}
