@@ -1,20 +1,19 @@
 //! [`WasmCommand`]: a loaded command component, which implements [`CommandHost`].
 use crate::{
     action_permissions::Permissions,
-    compile_cache::{CacheUse, CompiledComponent},
+    compile_cache::CacheUse,
     epoch_ticker::WithTicks,
     guest_error::{self, printable},
     guest_limits::GuestLimits,
     guest_state::GuestPurpose,
     import_capabilities::Capability,
-    linked_component::LinkedComponent,
+    linked_component::{LinkedComponent, LoadedComponent},
     manifest_parser::ComponentManifest as _,
     v0_1::{CommandPlugin, GuestRefusal},
 };
 use quorate_contract::{self as contract, Manifest, PlanContext, PlanDocument, wishes};
 use quorate_ports::{BoxFuture, CommandError, CommandHost, HostCalls, Outcome, RunInput};
 use std::sync::Arc;
-use wasmtime::Engine;
 
 /// The maximum length of a guest's final message. The rest is dropped.
 const MAX_MESSAGE_CHARS: usize = 4_000;
@@ -25,29 +24,27 @@ pub struct WasmCommand {
     component: LinkedComponent<CommandPlugin>,
     capabilities: Vec<Capability>,
     permissions: Permissions,
-    pub(crate) manifest: Manifest,
-    pub(crate) digest: String,
-    pub(crate) cache_use: CacheUse,
+    manifest: Manifest,
+    digest: String,
+    cache_use: CacheUse,
 }
 
 impl WasmCommand {
-    /// Checks and links a component, and asks it for its manifest where that isn't known yet.
-    pub(crate) async fn new(
-        engine: &Engine,
-        compiled: &CompiledComponent<Manifest>,
+    /// Creates a command with its own limits and permissions.
+    pub(crate) fn new(
+        loaded: &LoadedComponent<CommandPlugin, Manifest>,
         limits: GuestLimits,
         permissions: Permissions,
-        name: &str,
-    ) -> Result<Self, CommandError> {
-        let (component, manifest) = LinkedComponent::link(engine, compiled, limits, name).await?;
-        Ok(Self {
-            capabilities: component.imports.capabilities(),
+        cache_use: CacheUse,
+    ) -> Self {
+        Self {
+            component: loaded.linked.with_limits(limits),
+            capabilities: loaded.linked.imports.capabilities(),
             permissions,
-            component,
-            manifest,
-            digest: compiled.digest.clone(),
-            cache_use: CacheUse::None,
-        })
+            manifest: loaded.manifest.clone(),
+            digest: loaded.digest.clone(),
+            cache_use,
+        }
     }
 
     /// Returns the capabilities that it imports, beyond what every command may do.

@@ -35,6 +35,8 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// The role that the cache played in loading a component.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheUse {
+    /// The engine had loaded it before: nothing was read, compiled or linked.
+    InMemory,
     /// The compiled form was there: nothing was compiled and no guest code ran.
     Hit,
     /// It was compiled and stored for the next time.

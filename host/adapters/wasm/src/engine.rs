@@ -4,16 +4,20 @@ use crate::{
     command_host::WasmCommand,
     compile_cache::{self, CacheLookup, CacheUse, CompiledComponent, ComponentCache},
     compiler_process::{CompilerProcess, compile_in_process},
-    digest::sha256,
+    component_bytes::ComponentBytes,
     epoch_ticker, guest_error,
     guest_limits::GuestLimits,
     instance_memory::instance_bytes,
+    linked_component::{LinkedComponent, LoadedComponent},
     manifest_parser::ComponentManifest,
+    memory_cache::MemoryCache,
     strategy_host::WasmStrategy,
+    v0_1::{CommandPlugin, Exports, StrategyPlugin},
     wasmtime_config::config,
 };
+use quorate_contract::{Manifest, StrategyManifest};
 use quorate_ports::CommandError;
-use std::{path::PathBuf, sync::Arc};
+use std::{fmt, path::PathBuf, sync::Arc};
 use wasmtime::component::Component;
 
 /// The options of a [`WasmEngine`].
@@ -44,13 +48,21 @@ pub enum WasmEngineError {
 #[derive(Clone)]
 pub struct WasmEngine {
     inner: Arc<EngineInner>,
+    limits: GuestLimits,
+    compiler: Option<CompilerProcess>,
 }
 
 struct EngineInner {
     engine: wasmtime::Engine,
     cache: Option<ComponentCache>,
-    limits: GuestLimits,
-    compiler: Option<CompilerProcess>,
+    commands: MemoryCache<LoadedComponent<CommandPlugin, Manifest>>,
+    strategies: MemoryCache<LoadedComponent<StrategyPlugin, StrategyManifest>>,
+}
+
+impl fmt::Debug for WasmEngine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("WasmEngine").field("limits", &self.limits).finish_non_exhaustive()
+    }
 }
 
 impl WasmEngine {
@@ -59,14 +71,22 @@ impl WasmEngine {
     /// # Errors
     /// The cache's directory isn't this user's alone, or the machine can't run WebAssembly.
     pub fn new(options: WasmEngineOptions) -> Result<Self, WasmEngineError> {
-        let machine = |error: &dyn std::fmt::Display| WasmEngineError::Machine(error.to_string());
+        let machine = |error: &dyn fmt::Display| WasmEngineError::Machine(error.to_string());
         let engine = wasmtime::Engine::new(&config()).map_err(|error| machine(&error))?;
         epoch_ticker::register(&engine).map_err(|error| machine(&error))?;
         let cache =
             options.cache_dir.as_ref().map(|path| ComponentCache::open(path, &engine)).transpose();
         let cache = cache.map_err(WasmEngineError::Cache)?;
         let WasmEngineOptions { limits, compiler, .. } = options;
-        Ok(Self { inner: Arc::new(EngineInner { engine, cache, limits, compiler }) })
+        let (commands, strategies) = (MemoryCache::default(), MemoryCache::default());
+        let inner = Arc::new(EngineInner { engine, cache, commands, strategies });
+        Ok(Self { inner, limits, compiler })
+    }
+
+    /// Returns the same engine, with the same caches, for loads with other limits and another
+    /// compiler. See [`WasmEngineOptions`] for both.
+    pub fn with_limits(&self, limits: GuestLimits, compiler: Option<CompilerProcess>) -> Self {
+        Self { inner: Arc::clone(&self.inner), limits, compiler }
     }
 
     /// Loads a command's component. Errors call it `name`, such as a file name, until its manifest
@@ -80,7 +100,7 @@ impl WasmEngine {
     pub async fn load(
         &self,
         name: &str,
-        bytes: impl Into<Vec<u8>>,
+        bytes: impl Into<ComponentBytes>,
     ) -> Result<Arc<WasmCommand>, CommandError> {
         self.load_with_permissions(name, bytes, Permissions::default()).await
     }
@@ -92,14 +112,11 @@ impl WasmEngine {
     pub async fn load_with_permissions(
         &self,
         name: &str,
-        bytes: impl Into<Vec<u8>>,
+        bytes: impl Into<ComponentBytes>,
         permissions: Permissions,
     ) -> Result<Arc<WasmCommand>, CommandError> {
-        let compiled = self.load_or_compile(name, bytes.into()).await?;
-        let (engine, limits) = (&self.inner.engine, self.inner.limits);
-        let mut command = WasmCommand::new(engine, &compiled, limits, permissions, name).await?;
-        command.cache_use = self.store_in_cache(compiled, &command.manifest).await;
-        Ok(Arc::new(command))
+        let (loaded, cache_use) = self.load_once(&self.inner.commands, name, bytes.into()).await?;
+        Ok(Arc::new(WasmCommand::new(&loaded, self.limits, permissions, cache_use)))
     }
 
     /// Loads a strategy's component, as [`WasmEngine::load`] does a command's.
@@ -110,13 +127,11 @@ impl WasmEngine {
     pub async fn load_strategy(
         &self,
         name: &str,
-        bytes: impl Into<Vec<u8>>,
+        bytes: impl Into<ComponentBytes>,
     ) -> Result<Arc<WasmStrategy>, CommandError> {
-        let compiled = self.load_or_compile(name, bytes.into()).await?;
-        let (engine, limits) = (&self.inner.engine, self.inner.limits);
-        let mut strategy = WasmStrategy::new(engine, &compiled, limits, name).await?;
-        strategy.cache_use = self.store_in_cache(compiled, &strategy.manifest).await;
-        Ok(Arc::new(strategy))
+        let (loaded, cache_use) =
+            self.load_once(&self.inner.strategies, name, bytes.into()).await?;
+        Ok(Arc::new(WasmStrategy::new(&loaded, self.limits, cache_use)))
     }
 
     /// Removes compiled components that were not used for 30 days, and those left by another
@@ -129,19 +144,35 @@ impl WasmEngine {
         cache.map_or(Ok(()), ComponentCache::clean).map_err(WasmEngineError::Cache)
     }
 
-    /// Takes a component from the cache, or compiles it.
-    async fn load_or_compile<M: ComponentManifest>(
+    /// Takes a component from memory, else from the disk cache, else compiles it.
+    async fn load_once<E: Exports, M: ComponentManifest>(
         &self,
+        memory: &MemoryCache<LoadedComponent<E, M>>,
         name: &str,
-        bytes: Vec<u8>,
-    ) -> Result<CompiledComponent<M>, CommandError> {
-        let command_error =
-            |message: String| CommandError { kind: M::KIND, command: name.to_owned(), message };
-        let inner = Arc::clone(&self.inner);
-        tokio::task::spawn_blocking(move || inner.compile(&bytes))
-            .await
-            .map_err(|error| command_error(format!("compiling it was interrupted: {error}")))?
-            .map_err(command_error)
+        bytes: ComponentBytes,
+    ) -> Result<(Arc<LoadedComponent<E, M>>, CacheUse), CommandError> {
+        let fail = |message| CommandError { kind: M::KIND, command: name.to_owned(), message };
+        let interrupted = |error| fail(format!("compiling it was interrupted: {error}"));
+        if !bytes.is_hashed() {
+            let bytes = bytes.clone();
+            let hashed = tokio::task::spawn_blocking(move || {
+                bytes.digest();
+            });
+            hashed.await.map_err(interrupted)?;
+        }
+        let mut cache_use = CacheUse::InMemory;
+        let load = async {
+            let (this, source) = (self.clone(), bytes.clone());
+            let compiled = tokio::task::spawn_blocking(move || this.compile::<M>(&source));
+            let compiled = compiled.await.map_err(interrupted)?.map_err(fail)?;
+            let (linked, manifest) =
+                LinkedComponent::link(&self.inner.engine, &compiled, self.limits, name).await?;
+            let (digest, size) = (compiled.digest.clone(), compiled_size(&compiled.component));
+            cache_use = self.store_in_cache(compiled, &manifest).await;
+            Ok::<_, CommandError>((LoadedComponent { linked, manifest, digest }, size))
+        };
+        let loaded = memory.get_or_load(bytes.digest(), Box::pin(load)).await?;
+        Ok((loaded, cache_use))
     }
 
     /// Stores a newly compiled component in the cache. Returns the role that the cache played.
@@ -163,12 +194,15 @@ impl WasmEngine {
             Err(reason) => CacheUse::NotStored(reason),
         }
     }
-}
 
-impl EngineInner {
-    fn compile<M: ComponentManifest>(&self, bytes: &[u8]) -> Result<CompiledComponent<M>, String> {
-        let (digest, instance_bytes) = (sha256(bytes), instance_bytes(bytes));
-        let cache = match self.cache.as_ref().map(|cache| cache.find(&self.engine, &digest)) {
+    /// Takes a component from the disk cache, or compiles it. Blocks.
+    fn compile<M: ComponentManifest>(
+        &self,
+        bytes: &ComponentBytes,
+    ) -> Result<CompiledComponent<M>, String> {
+        let EngineInner { engine, cache, .. } = &*self.inner;
+        let (digest, instance_bytes) = (bytes.digest().to_owned(), instance_bytes(bytes));
+        let cache = match cache.as_ref().map(|cache| cache.find(engine, &digest)) {
             Some(CacheLookup::Hit(cached)) => {
                 return Ok(CompiledComponent {
                     digest,
@@ -183,15 +217,16 @@ impl EngineInner {
             None => CacheUse::None,
         };
         let component = match &self.compiler {
-            None => compile_in_process(&self.engine, bytes)?,
-            Some(compiler) => compile_cache::deserialize_component(
-                &self.engine,
-                &compiler.run(bytes, &self.limits)?,
-            )?,
+            None => compile_in_process(engine, bytes)?,
+            Some(compiler) => {
+                compile_cache::deserialize_component(engine, &compiler.run(bytes, &self.limits)?)?
+            }
         };
         Ok(CompiledComponent { digest, component, manifest: None, instance_bytes, cache })
     }
+}
 
+impl EngineInner {
     fn store<M: ComponentManifest>(
         &self,
         digest: &str,
@@ -202,4 +237,10 @@ impl EngineInner {
         let compiled = component.serialize().map_err(|error| guest_error::first_line(&error))?;
         cache.store(digest, &compiled, manifest)
     }
+}
+
+/// Returns the bytes of memory that a component's machine code and data take.
+fn compiled_size(component: &Component) -> usize {
+    let image = component.image_range();
+    image.end.addr() - image.start.addr()
 }

@@ -74,7 +74,10 @@ pub(crate) fn register(engine: &Engine) -> std::io::Result<()> {
         thread::Builder::new().name("guest-ticks".into()).spawn(|| TICKER.tick())?;
         *started = true;
     }
-    TICKER.state().engines.push(engine.weak());
+    let mut state = TICKER.state();
+    // Ticks remove dropped engines too, but an engine may never run a guest.
+    state.engines.retain(|engine| engine.upgrade().is_some());
+    state.engines.push(engine.weak());
     Ok(())
 }
 

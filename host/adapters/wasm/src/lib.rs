@@ -5,8 +5,8 @@
 //! environment. Its time and randomness are repeatable. Only the interfaces that it imports are
 //! linked.
 //!
-//! - [`WasmEngine`] loads components: it compiles them once, caches the compiled form, and asks for
-//!   the manifest.
+//! - [`WasmEngine`] loads components: it compiles them once, caches the compiled form on disk and
+//!   in memory, and asks for the manifest.
 //! - [`WasmCommand`] is a loaded command. Every run has its own instance, which ends with the run
 //!   or when its future is dropped.
 //! - [`WasmStrategy`] is the same for a strategy, which is linked to `log` only.
@@ -19,6 +19,7 @@ mod action_permissions;
 mod command_host;
 mod compile_cache;
 mod compiler_process;
+mod component_bytes;
 mod component_info;
 mod digest;
 mod engine;
@@ -31,6 +32,7 @@ mod import_capabilities;
 mod instance_memory;
 mod linked_component;
 mod manifest_parser;
+mod memory_cache;
 mod seeded_rng;
 mod strategy_host;
 mod v0_1;
@@ -42,6 +44,7 @@ pub use action_permissions::{Permissions, program_of};
 pub use command_host::WasmCommand;
 pub use compile_cache::CacheUse;
 pub use compiler_process::{CompilerProcess, compile_stdin};
+pub use component_bytes::ComponentBytes;
 pub use component_info::{ComponentInfo, check_is_webassembly, inspect};
 pub use engine::{WasmEngine, WasmEngineError, WasmEngineOptions};
 pub use guest_limits::GuestLimits;

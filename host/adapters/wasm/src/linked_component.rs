@@ -10,15 +10,23 @@ use crate::{
     v0_1::{self, Exports},
 };
 use quorate_ports::CommandError;
+use std::sync::Arc;
 use wasmtime::{Engine, Store};
 
 /// A component that is ready to be instantiated.
 pub(crate) struct LinkedComponent<E> {
-    pub(crate) exports: E,
-    pub(crate) imports: CheckedImports,
+    pub(crate) exports: Arc<E>,
+    pub(crate) imports: Arc<CheckedImports>,
     pub(crate) limits: GuestLimits,
     engine: Engine,
     instance_bytes: u64,
+}
+
+/// The result of loading a component, which later loads of the same bytes share.
+pub(crate) struct LoadedComponent<E, M> {
+    pub(crate) linked: LinkedComponent<E>,
+    pub(crate) manifest: M,
+    pub(crate) digest: String,
 }
 
 impl<E: Exports> LinkedComponent<E> {
@@ -37,6 +45,7 @@ impl<E: Exports> LinkedComponent<E> {
             .and_then(E::bind)
             .map_err(|error| fail(guest_error::describe_link_error(&error)))?;
         let (engine, instance_bytes) = (engine.clone(), compiled.instance_bytes);
+        let (exports, imports) = (Arc::new(exports), Arc::new(imports));
         let linked = Self { exports, imports, limits, engine, instance_bytes };
         let manifest = match &compiled.manifest {
             Some(manifest) => manifest.clone(),
@@ -49,6 +58,17 @@ impl<E: Exports> LinkedComponent<E> {
             }
         };
         Ok((linked, manifest))
+    }
+
+    /// Returns the same component with other limits.
+    pub(crate) fn with_limits(&self, limits: GuestLimits) -> Self {
+        Self {
+            exports: Arc::clone(&self.exports),
+            imports: Arc::clone(&self.imports),
+            limits,
+            engine: self.engine.clone(),
+            instance_bytes: self.instance_bytes,
+        }
     }
 
     /// Makes the store for one instance.

@@ -1,17 +1,17 @@
 //! [`WasmStrategy`]: a loaded strategy component, which implements [`StrategyHost`].
 use crate::{
-    compile_cache::{CacheUse, CompiledComponent},
+    compile_cache::CacheUse,
     epoch_ticker::WithTicks,
     guest_error::printable,
     guest_limits::GuestLimits,
     guest_state::{GuestPurpose, GuestState},
-    linked_component::LinkedComponent,
+    linked_component::{LinkedComponent, LoadedComponent},
     manifest_parser::ComponentManifest as _,
     v0_1::StrategyPlugin,
 };
 use quorate_contract::{Proposal, StrategyManifest, StrategyView, wishes};
 use quorate_ports::{BoxFuture, CommandError, LogLevel, StrategyHost, StrategyResponse};
-use wasmtime::{Engine, Store};
+use wasmtime::Store;
 
 /// The maximum length of a guest's refusal. The rest is dropped.
 const MAX_MESSAGE_CHARS: usize = 4_000;
@@ -25,21 +25,20 @@ const MAX_EXTRA_NODES: usize = 100;
 /// Its log lines count against its limits and are returned with the response.
 pub struct WasmStrategy {
     component: LinkedComponent<StrategyPlugin>,
-    pub(crate) manifest: StrategyManifest,
-    pub(crate) digest: String,
-    pub(crate) cache_use: CacheUse,
+    manifest: StrategyManifest,
+    digest: String,
+    cache_use: CacheUse,
 }
 
 impl WasmStrategy {
-    /// Checks and links a component, and asks it for its manifest where that isn't known yet.
-    pub(crate) async fn new(
-        engine: &Engine,
-        compiled: &CompiledComponent<StrategyManifest>,
+    /// Creates a strategy with its own limits.
+    pub(crate) fn new(
+        loaded: &LoadedComponent<StrategyPlugin, StrategyManifest>,
         limits: GuestLimits,
-        name: &str,
-    ) -> Result<Self, CommandError> {
-        let (component, manifest) = LinkedComponent::link(engine, compiled, limits, name).await?;
-        Ok(Self { component, manifest, digest: compiled.digest.clone(), cache_use: CacheUse::None })
+        cache_use: CacheUse,
+    ) -> Self {
+        let (manifest, digest) = (loaded.manifest.clone(), loaded.digest.clone());
+        Self { component: loaded.linked.with_limits(limits), manifest, digest, cache_use }
     }
 
     /// Returns the role that the cache played in loading it.

@@ -2,11 +2,15 @@
 //! is bundled: a user's script or plugin may have the same name.
 use crate::EngineError;
 use quorate_bundled::{Bundled, commands, scripts, strategies};
-use quorate_catalog::plugins::ComponentDigest;
 use quorate_catalog::scripts::Script;
 use quorate_contract::Manifest;
 use quorate_ports::ComponentKind;
 use quorate_schedule::Strategy;
+use quorate_wasm::ComponentBytes;
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, PoisonError},
+};
 
 /// The bundled commands whose names no script or plugin could ever have. This list must not grow:
 /// somebody has a script by every other name, and that name has to go on meaning that script.
@@ -36,26 +40,34 @@ pub fn bundled_manifests() -> Result<Vec<Manifest>, EngineError> {
     Ok(all)
 }
 
-/// Returns the bundled component with this name.
+/// Returns the bundled component with this name. Each is built and hashed once per process.
 ///
 /// # Errors
 /// The header of a bundled script is invalid, which is a fault of the build.
-pub(crate) fn component(name: &str, kind: ComponentKind) -> Result<Option<Vec<u8>>, EngineError> {
-    let all = match (kind, find_by_name(scripts(), name)) {
-        (ComponentKind::Command, Some(script)) => {
-            return Ok(Some(Script::bundled(script).component()?));
-        }
-        (ComponentKind::Command, None) => commands(),
-        (ComponentKind::Strategy, _) => strategies(),
+pub(crate) fn component(
+    name: &str,
+    kind: ComponentKind,
+) -> Result<Option<ComponentBytes>, EngineError> {
+    static BUILT: Mutex<BTreeMap<(&str, bool), ComponentBytes>> = Mutex::new(BTreeMap::new());
+    let is_command = kind == ComponentKind::Command;
+    let script = find_by_name(scripts(), name).filter(|_| is_command);
+    let components = if is_command { commands() } else { strategies() };
+    let Some(bundled) = script.or_else(|| find_by_name(components, name)) else { return Ok(None) };
+    let mut built = BUILT.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(bytes) = built.get(&(bundled.name, is_command)) {
+        return Ok(Some(bytes.clone()));
+    }
+    let bytes = match script {
+        Some(script) => ComponentBytes::from(Script::bundled(script).component()?),
+        None => ComponentBytes::from(bundled.bytes()),
     };
-    Ok(find_by_name(all, name).map(|component| component.bytes().to_vec()))
+    built.insert((bundled.name, is_command), bytes.clone());
+    Ok(Some(bytes))
 }
 
 /// Returns the bundled component with this name, if it has this digest.
-pub(crate) fn by_digest(name: &str, kind: ComponentKind, digest: &str) -> Option<Vec<u8>> {
-    component(name, kind)
-        .ok()?
-        .filter(|bytes| ComponentDigest::from_bytes(bytes).to_string() == *digest)
+pub(crate) fn by_digest(name: &str, kind: ComponentKind, digest: &str) -> Option<ComponentBytes> {
+    component(name, kind).ok()?.filter(|bytes| bytes.digest() == digest)
 }
 
 fn find_by_name(all: &'static [Bundled], name: &str) -> Option<&'static Bundled> {

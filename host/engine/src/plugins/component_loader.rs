@@ -2,6 +2,7 @@
 //! them for jobs.
 mod logged_load;
 mod replace_missing;
+mod script_components;
 
 use crate::{
     EngineError,
@@ -19,14 +20,15 @@ use quorate_journal::{GrantRecord, JobCommand, JobDefinition, StrategyComponent}
 use quorate_ports::{CommandHost, ComponentKind, StoreError, StrategyHost};
 use quorate_schedule::Strategy;
 use quorate_store::{Home, PinnedComponents};
-use quorate_wasm::{CompilerProcess, Permissions, WasmEngine, WasmEngineOptions};
+use quorate_wasm::{CompilerProcess, ComponentBytes, Permissions, WasmEngine, WasmEngineOptions};
+use script_components::ScriptComponents;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     path::PathBuf,
     sync::{Arc, Mutex, PoisonError},
 };
 
-/// The loader of components. Each is compiled once and cached.
+/// The loader of components. Each is compiled once and cached. Clones share the cache.
 #[derive(Clone, Debug)]
 pub struct ComponentLoader {
     /// The home directory, in which plugins are installed.
@@ -37,9 +39,9 @@ pub struct ComponentLoader {
     /// The compiler for plugins, which are untrusted. With `None`, this process compiles them
     /// without limits.
     pub compiler: Option<CompilerProcess>,
-    /// The components built from scripts, by digest. A job pins the one that was loaded, even if
-    /// the script changes afterwards.
-    script_components: Arc<Mutex<BTreeMap<String, Vec<u8>>>>,
+    /// The engine of all loads, created on first use.
+    engine: Arc<Mutex<Option<WasmEngine>>>,
+    script_components: Arc<ScriptComponents>,
 }
 
 impl ComponentLoader {
@@ -48,16 +50,24 @@ impl ComponentLoader {
         let pinned = PinnedComponents::new(home);
         let scripts = ScriptDirectories::new(home.root(), std::env::home_dir().as_deref());
         let (home, cache) = (home.root().to_owned(), home.cache());
-        Self { home, cache, pinned, scripts, compiler: None, script_components: Arc::default() }
+        let (engine, script_components) = (Arc::default(), Arc::default());
+        Self { home, cache, pinned, scripts, compiler: None, engine, script_components }
     }
 
-    /// Creates a WebAssembly engine with limits given as `NAME=VALUE`. Bundled components and those
-    /// built from scripts are trusted.
+    /// Returns the WebAssembly engine with limits given as `NAME=VALUE`. Bundled components and
+    /// those built from scripts are trusted.
     fn wasm_engine(&self, given: &[String], trusted: bool) -> Result<WasmEngine, EngineError> {
-        let (limits, cache_dir) = (parse_plugin_limits(given)?, Some(self.cache.clone()));
-        let compiler = self.compiler.clone().filter(|_| !trusted);
-        WasmEngine::new(WasmEngineOptions { cache_dir, limits, compiler })
-            .map_err(EngineError::not_started)
+        let limits = parse_plugin_limits(given)?;
+        let mut shared = self.engine.lock().unwrap_or_else(PoisonError::into_inner);
+        let engine = match &mut *shared {
+            Some(engine) => engine,
+            unset @ None => {
+                let cache_dir = Some(self.cache.clone());
+                let options = WasmEngineOptions { cache_dir, ..WasmEngineOptions::default() };
+                unset.insert(WasmEngine::new(options).map_err(EngineError::not_started)?)
+            }
+        };
+        Ok(engine.with_limits(limits, self.compiler.clone().filter(|_| !trusted)))
     }
 
     /// Loads a command, with limits for its component. A user's plugin or script comes before a
@@ -91,14 +101,12 @@ impl ComponentLoader {
                 ))
             }
             (None, Some(script)) => {
-                let bytes = script.component()?;
+                let bytes = ComponentBytes::from(script.component()?);
                 check_script_allowed(&self.home, name, None)?;
                 let command =
                     logged_load::command(&engine, name, bytes.clone(), Permissions::default())
                         .await?;
-                let mut made =
-                    self.script_components.lock().unwrap_or_else(PoisonError::into_inner);
-                made.insert(command.digest().to_owned(), bytes);
+                self.script_components.keep(&command, bytes);
                 Ok(command)
             }
             (None, None) => {
@@ -188,7 +196,7 @@ impl ComponentLoader {
     }
 
     /// Stores the components of a job that is about to start. Returns the grants of those that are
-    /// plugins.
+    /// plugins. The caller must still hold the loaded command.
     ///
     /// # Errors
     /// The components cannot be written.
@@ -210,19 +218,14 @@ impl ComponentLoader {
         kind: ComponentKind,
         digest: &str,
     ) -> Result<Option<GrantRecord>, EngineError> {
-        let made = self
-            .script_components
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(digest)
-            .cloned();
+        let made = self.script_components.find(digest);
         if let Some(bytes) = made.or_else(|| bundled_lookup::by_digest(name, kind, digest)) {
-            self.pinned.store(digest, &bytes)?;
+            self.store_pinned(digest, &bytes)?;
             return Ok(None);
         }
         match AllowedPlugin::find(&self.home, name, kind)? {
             Some(plugin) if plugin.entry.sha256.to_string() == *digest => {
-                self.pinned.store(digest, &plugin.bytes)?;
+                self.store_pinned(digest, &plugin.bytes)?;
                 Ok(Some(plugin.grant_record()))
             }
             _ => Err(EngineError::not_started(format!(
@@ -230,6 +233,14 @@ impl ComponentLoader {
             ))
             .hint("run the command again")),
         }
+    }
+
+    /// Stores a pinned component. Jobs of one process take turns, because they would write the same
+    /// temporary file.
+    fn store_pinned(&self, digest: &str, bytes: &[u8]) -> Result<(), StoreError> {
+        static WRITING: Mutex<()> = Mutex::new(());
+        let _turn = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+        self.pinned.store(digest, bytes)
     }
 
     /// Removes compiled components that are no longer used.
@@ -269,6 +280,16 @@ impl ComponentLoader {
         permissions: Permissions,
     ) -> Result<Arc<dyn CommandHost>, EngineError> {
         let JobCommand { name, version, digest, limits, .. } = &created.command;
+        // This release may bundle the same component, whatever the name means now.
+        if let Some(bytes) = bundled_lookup::by_digest(name, ComponentKind::Command, digest) {
+            return Ok(logged_load::command(
+                &self.wasm_engine(limits, true)?,
+                name,
+                bytes,
+                permissions,
+            )
+            .await?);
+        }
         let stored = self.pinned.read(digest);
         if let Ok(Some(bytes)) = stored {
             let loaded =
@@ -279,16 +300,6 @@ impl ComponentLoader {
                 EngineError::from(error)
                     .hint("run `quorate continue` with the version of quorate that created the job")
             });
-        }
-        // This release may bundle the same component, whatever the name means now.
-        if let Some(bytes) = bundled_lookup::by_digest(name, ComponentKind::Command, digest) {
-            return Ok(logged_load::command(
-                &self.wasm_engine(limits, true)?,
-                name,
-                bytes,
-                permissions,
-            )
-            .await?);
         }
         match self.load_command(name, limits).await {
             Ok(command) if command.digest() == digest => Ok(command),
@@ -312,6 +323,10 @@ impl ComponentLoader {
             return Ok(None);
         };
         let limits = &created.command.limits;
+        if let Some(bytes) = bundled_lookup::by_digest(name, ComponentKind::Strategy, digest) {
+            let engine = self.wasm_engine(limits, true)?;
+            return Ok(Some(logged_load::strategy(&engine, name, bytes).await?));
+        }
         let stored = self.pinned.read(digest);
         if let Ok(Some(bytes)) = stored {
             return Ok(Some(
@@ -347,4 +362,36 @@ fn missing_component_error(
         "run `quorate continue` with the version of quorate that created the job, or create a \
              new job for the remaining nodes",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_wasm::CacheUse;
+
+    #[tokio::test]
+    async fn clones_share_components_and_forget_unused_scripts() {
+        let directory = tempfile::tempdir().unwrap();
+        let loader = ComponentLoader::new(&Home::open(&directory.path().join("home")).unwrap());
+        let clone = loader.clone();
+        let bundled =
+            || bundled_lookup::component("flush", ComponentKind::Command).unwrap().unwrap();
+        assert_eq!(bundled().as_ptr(), bundled().as_ptr(), "it is built once");
+        let first = loader.wasm_engine(&[], true).unwrap().load("flush", bundled()).await.unwrap();
+        let engine = clone.wasm_engine(&["actions=1".into()], false).unwrap();
+        let second = engine.load("flush", bundled()).await.unwrap();
+        assert_eq!(
+            (first.cache_use(), second.cache_use()),
+            (&CacheUse::Stored, &CacheUse::InMemory)
+        );
+
+        let (old, new) = (ComponentBytes::from("old"), ComponentBytes::from("new"));
+        loader.script_components.keep(&first, old.clone());
+        loader.script_components.keep(&second, new.clone());
+        assert!(clone.script_components.find(old.digest()).is_some());
+        drop(first);
+        loader.script_components.keep(&second, new.clone());
+        assert!(clone.script_components.find(old.digest()).is_none());
+        assert!(clone.script_components.find(new.digest()).is_some());
+    }
 }

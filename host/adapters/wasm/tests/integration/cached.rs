@@ -2,7 +2,7 @@
 
 use crate::support::{FakeCalls, bundled, default_input, hostile, run};
 use quorate_ports::CommandHost;
-use quorate_wasm::{CacheUse, WasmEngine, WasmEngineError, WasmEngineOptions};
+use quorate_wasm::{CacheUse, GuestLimits, WasmEngine, WasmEngineError, WasmEngineOptions};
 use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt,
@@ -134,4 +134,33 @@ async fn unwritable_cache_is_reported_but_not_fatal() {
     fs::remove_dir(&path).unwrap();
     let command = engine.load("run", bundled("run")).await.unwrap();
     assert!(matches!(command.cache_use(), CacheUse::NotStored(_)), "{:?}", command.cache_use());
+}
+
+#[tokio::test]
+async fn concurrent_loads_compile_once() {
+    let home = tempfile::tempdir().unwrap();
+    let engine = engine(&home.path().join("cache"));
+    let mut loads = tokio::task::JoinSet::new();
+    for _ in 0..64 {
+        let engine = engine.with_limits(GuestLimits::default(), None);
+        loads.spawn(async move { engine.load("run", bundled("run")).await.unwrap() });
+    }
+    let loaded = loads.join_all().await;
+    let count = |wanted: CacheUse| loaded.iter().filter(|it| *it.cache_use() == wanted).count();
+    assert_eq!((count(CacheUse::Stored), count(CacheUse::InMemory)), (1, 63));
+}
+
+#[tokio::test]
+async fn loads_of_one_component_have_their_own_limits() {
+    let home = tempfile::tempdir().unwrap();
+    let engine = engine(&home.path().join("cache"));
+    let usual = engine.load("behaves", hostile("behaves")).await.unwrap();
+    let limits = GuestLimits { memory_bytes: 1, ..GuestLimits::default() };
+    let tight = engine.with_limits(limits, None).load("behaves", hostile("behaves")).await.unwrap();
+    assert_eq!(*tight.cache_use(), CacheUse::InMemory);
+    for (command, begins) in [(tight, false), (usual, true)] {
+        let calls = FakeCalls::new();
+        run(&command, default_input(), &calls).await;
+        assert_eq!(calls.lines().iter().any(|line| line == "log Info begin"), begins);
+    }
 }

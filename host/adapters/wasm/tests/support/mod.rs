@@ -99,7 +99,7 @@ pub fn engine(limits: GuestLimits) -> WasmEngine {
     WasmEngine::new(WasmEngineOptions { cache_dir, limits, compiler: None }).unwrap()
 }
 
-/// Creates an engine that compiles each component and calls its `describe` at every load.
+/// Creates an engine without a disk cache: it compiles each component and calls its `describe`.
 pub fn uncached_engine() -> WasmEngine {
     WasmEngine::new(WasmEngineOptions::default()).unwrap()
 }

@@ -10,13 +10,13 @@ use crate::{
     prepare::{command_arguments, stage_validation},
     recover::pending_records::PendingRecords,
 };
-use quorate_catalog::plugins::ComponentDigest;
 use quorate_contract::{Argument, ArgumentKind, Impact, PlanContext, Stage};
 use quorate_journal::{
     ComponentReplacement, ComponentRole, JobCommand, JobView, Record, StrategyComponent,
 };
 use quorate_ports::{CommandHost, ComponentKind, StrategyHost as _};
 use quorate_runner::{RecoveryPlan, node_facts};
+use quorate_wasm::ComponentBytes;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ impl ComponentLoader {
         let defaults = missing_defaults(&manifest.arguments, arguments).map_err(&refusal)?;
         check_plan(&*command, view, &defaults).await.map_err(&refusal)?;
         let (version, digest) = (manifest.version.clone(), command.digest().to_owned());
-        self.pinned.store(&digest, &bytes)?;
+        self.store_pinned(&digest, &bytes)?;
         Ok(Some(replacement_records(
             &old,
             ComponentReplacement { role: ComponentRole::Command, version, digest, defaults },
@@ -105,7 +105,7 @@ impl ComponentLoader {
         let defaults = missing_defaults(&manifest.arguments, arguments)
             .map_err(|why| missing_component_error(&view.definition, &old, None).hint(why))?;
         let (version, digest) = (manifest.version.clone(), strategy.digest().to_owned());
-        self.pinned.store(&digest, &bytes)?;
+        self.store_pinned(&digest, &bytes)?;
         Ok(Some(replacement_records(
             &old,
             ComponentReplacement { role: ComponentRole::Strategy, version, digest, defaults },
@@ -120,16 +120,14 @@ impl ComponentLoader {
         name: &str,
         version: &str,
         digest: &str,
-    ) -> Result<Option<Vec<u8>>, EngineError> {
+    ) -> Result<Option<ComponentBytes>, EngineError> {
         let format = view.definition.format;
         let is_plugin = view.grants.iter().any(|granted| granted.digest == digest);
         if is_plugin || !was_bundled(format, kind, name, version) {
             return Ok(None);
         }
         let bundled = bundled_lookup::component(name, kind)?;
-        let Some(bytes) =
-            bundled.filter(|bytes| ComponentDigest::from_bytes(bytes).to_string() != digest)
-        else {
+        let Some(bytes) = bundled.filter(|bytes| bytes.digest() != digest) else {
             return Ok(None);
         };
         let is_gone = match self.pinned.read(digest) {
