@@ -65,12 +65,12 @@ pub fn check_jump_hosts(text: &str) -> Result<(), String> {
 
 /// Reads the named configuration file, or else the operator's and the system's.
 fn files(options: &SshOptions) -> Result<Vec<ConfigFile>, TransportFault> {
-    let home = &options.home;
+    let (home, ssh) = (&options.home, options.ssh_directory());
     match &options.config_file {
         Some(path) if path.as_os_str() == "none" => Ok(Vec::new()),
-        Some(path) => Ok(vec![ConfigFile::read(path, home, true)?]),
+        Some(path) => Ok(vec![ConfigFile::read_user(path, home, &ssh, true)?]),
         None => {
-            let mut files = vec![ConfigFile::read(&home.join(".ssh/config"), home, false)?];
+            let mut files = vec![ConfigFile::read_user(&ssh.join("config"), home, &ssh, false)?];
             if let Some(path) = &options.system_config {
                 files.push(ConfigFile::read_system(path, home)?);
             }

@@ -4,6 +4,7 @@ use crate::{
     config::{HostConfig, host_label},
     config_loader::SshRoutes,
     connection::SshConnection,
+    handshake_limit::HandshakeLimit,
     key_file::is_locked,
     key_passphrases::Keyring,
     login::LoginCredentials,
@@ -24,7 +25,7 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    sync::{Mutex as AsyncMutex, Semaphore, SemaphorePermit, watch},
+    sync::{Mutex as AsyncMutex, watch},
     time::{Instant, sleep},
 };
 
@@ -53,7 +54,7 @@ struct PoolInner {
     /// The keyring and password for logins.
     credentials: LoginCredentials,
     /// Limits concurrent handshakes.
-    handshakes: Semaphore,
+    handshakes: HandshakeLimit,
     /// Logins that succeeded so far.
     logins: AtomicU64,
     /// Slots of nodes by the host as given, and of jump hosts by their route. A node that is also a
@@ -117,10 +118,15 @@ impl SshConnectionPool {
     /// The configuration file, or one that it includes, can't be read or parsed.
     pub fn new(options: SshOptions) -> Result<Self, TransportError> {
         let routes = SshRoutes::new(options).map_err(|fault| fault.at_host("ssh"))?;
-        let handshakes = Semaphore::new(routes.options.max_handshakes.max(1));
+        let options = &routes.options;
+        let handshakes =
+            HandshakeLimit::new(options.max_handshakes, options.shared_handshakes.clone());
         let credentials = LoginCredentials {
-            keyring: Keyring::new(routes.options.passphrase_prompt.clone()),
-            password: routes.options.password.clone(),
+            keyring: match options.is_isolated {
+                true => Keyring::isolated(),
+                false => Keyring::new(options.passphrase_prompt.clone()),
+            },
+            password: options.password.clone(),
         };
         let (own, owner) = watch::channel(());
         let pool = PoolInner {
@@ -258,7 +264,7 @@ impl PoolInner {
                     }
                     Err(fault) => fault,
                 };
-            drop::<Result<SemaphorePermit<'_>, _>>(permit);
+            drop(permit);
             // Only the kind: the message may quote the output of a `ProxyCommand`.
             let ms = started.elapsed().as_millis();
             tracing::warn!(%to, fault = ?fault.kind, ms, "connection attempt failed");

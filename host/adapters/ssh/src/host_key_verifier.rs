@@ -35,6 +35,8 @@ pub(crate) struct HostKeyVerifier {
     user_files: Vec<PathBuf>,
     global_files: Vec<PathBuf>,
     hash_names: bool,
+    /// The files are a server's, so a login with `ssh` does not add to them.
+    is_isolated: bool,
 }
 
 /// The ground on which a host's key was accepted.
@@ -75,6 +77,7 @@ impl HostKeyVerifier {
             user_files: config.user_known_hosts.clone(),
             global_files: config.global_known_hosts.clone(),
             hash_names: config.hash_known_hosts,
+            is_isolated: config.server_directory.is_some(),
         }
     }
 
@@ -366,6 +369,20 @@ impl HostKeyVerifier {
 
     fn unknown_key_fault(&self, key: &PublicKey) -> TransportFault {
         let host = self.name_without_port.as_deref().unwrap_or(&self.name);
+        // A comment from the host is not to be copied.
+        let line = PublicKey::new(key.key_data().clone(), "").to_openssh();
+        let fix = match (self.is_isolated, self.user_files.first(), line) {
+            (false, ..) => {
+                format!("log in once to accept it: ssh -o StrictHostKeyChecking=ask {host}")
+            }
+            (true, Some(file), Ok(line)) => format!(
+                "add this line to {} on the quorate server: {} {}",
+                file.display(),
+                self.name,
+                line.trim_end()
+            ),
+            (true, ..) => "add the key to a UserKnownHostsFile on the quorate server".to_owned(),
+        };
         TransportFault::new(
             TransportErrorKind::HostKey,
             format!(
@@ -374,10 +391,7 @@ impl HostKeyVerifier {
                 key.fingerprint(HashAlg::Sha256)
             ),
         )
-        .hint(format!(
-            "verify the fingerprint on the host itself, then log in once to accept it: ssh -o \
-             StrictHostKeyChecking=ask {host}"
-        ))
+        .hint(format!("verify the fingerprint on the host itself, then {fix}"))
     }
 
     fn changed_key_fault(&self, known: &[&KnownHostEntry], key: &PublicKey) -> TransportFault {
@@ -399,8 +413,9 @@ impl HostKeyVerifier {
             ),
         )
         .hint(format!(
-            "if the host was reinstalled, verify the fingerprint on the host itself, then run: \
+            "if the host was reinstalled, verify the fingerprint on the host itself, then run{}: \
              ssh-keygen -R '{}' -f '{}'",
+            if self.is_isolated { " on the quorate server" } else { "" },
             self.name,
             nearest.file.display()
         ))

@@ -48,6 +48,7 @@ fn verifier_for(
         user_files: vec![user.clone()],
         global_files: vec![directory.path().join("global")],
         hash_names: false,
+        is_isolated: false,
     };
     (TempFiles { _directory: directory, user }, keys)
 }

@@ -25,6 +25,8 @@ pub(crate) const MAX_KEY_FILE_BYTES: u64 = 1 << 20;
 #[derive(Default)]
 pub(crate) struct Keyring {
     prompt: Option<SecretPrompt>,
+    /// It is a server's, which has neither a prompt nor an agent.
+    is_isolated: bool,
     unlocked: Arc<Mutex<HashMap<PathBuf, Arc<PrivateKey>>>>,
     /// Held during a prompt, so that there is one at a time. Guards the files that could not be
     /// decrypted, with the reasons.
@@ -37,6 +39,11 @@ impl Keyring {
         Self { prompt, ..Self::default() }
     }
 
+    /// Creates the keyring of a server, which decrypts no key.
+    pub(crate) fn isolated() -> Self {
+        Self { is_isolated: true, ..Self::default() }
+    }
+
     /// Returns a key that was decrypted before.
     pub(crate) fn unlocked(&self, path: &Path) -> Option<Arc<PrivateKey>> {
         self.unlocked.lock().unwrap_or_else(PoisonError::into_inner).get(path).cloned()
@@ -47,6 +54,13 @@ impl Keyring {
     /// # Errors
     /// There is no prompt, or the passphrases were wrong. The message contains no passphrase.
     pub(crate) async fn unlock(&self, path: &Path) -> Result<Arc<PrivateKey>, String> {
+        if self.is_isolated {
+            return Err(format!(
+                "is encrypted, and the quorate server cannot ask for its passphrase; remove the \
+                 passphrase with: ssh-keygen -p -N '' -f '{}'",
+                path.display()
+            ));
+        }
         let mut failed = self.prompt_lock.clone().lock_owned().await;
         if let Some(key) = self.unlocked(path) {
             return Ok(key);

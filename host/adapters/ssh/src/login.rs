@@ -17,7 +17,7 @@ use russh::{
     client::{AuthResult, Handle, KeyboardInteractiveAuthResponse},
     keys::{HashAlg, PrivateKeyWithHashAlg},
 };
-use std::{future::Future, time::Duration};
+use std::{future::Future, path::Path, time::Duration};
 use tokio::time::timeout;
 
 /// Time limit for one step. The operator may have to touch a token or confirm in a dialog.
@@ -150,6 +150,9 @@ impl Login<'_> {
             };
             let result = match timeout(limit, self.offer_key(&key)).await {
                 Ok(result) => result,
+                Err(_) if self.config.server_directory.is_some() => {
+                    Err(format!("no answer in {} s", limit.as_secs()))
+                }
                 Err(_) => Err(format!(
                     "no answer in {} s; the agent may be waiting for you to confirm, or to touch \
                      a security key",
@@ -300,6 +303,11 @@ impl Login<'_> {
         if self.session.is_closed() && attempts.tried_methods.contains(&"publickey") {
             attempts.unoffered_keys = self.keys.iter().rev().map(|key| key.label.clone()).collect();
         }
+        if let Some(directory) = &config.server_directory {
+            let hint = server_login_hint(config, directory);
+            let message = attempts.failure_message(config, close_reason);
+            return TransportFault::new(TransportErrorKind::Authentication, message).hint(hint);
+        }
         if !attempts.unoffered_keys.is_empty()
             || close_reason.text().contains(MAX_AUTH_TRIES_MESSAGE)
         {
@@ -346,6 +354,22 @@ impl Login<'_> {
             config.user, config.host_name
         ))
     }
+}
+
+/// Builds the hint for a failed login of a server, which has its keys in `directory`.
+fn server_login_hint(config: &HostConfig, directory: &Path) -> String {
+    // A cluster's settings apply only to nodes.
+    let (user, key) = match config.is_jump {
+        true => ("User in the ssh_config", "IdentityFile in the ssh_config"),
+        false => ("the cluster's ssh-username", "the cluster's ssh-identity-file"),
+    };
+    format!(
+        "check the user ({user}) and the key on the quorate server ({key}; default: {}), and add \
+         the public key to authorized_keys of {} on {}",
+        directory.join("id_ed25519").display(),
+        config.user,
+        config.host_name
+    )
 }
 
 /// Runs one step of a login within `limit`.

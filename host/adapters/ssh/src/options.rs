@@ -1,4 +1,5 @@
 //! The operator's options for all SSH connections.
+use crate::handshake_limit::SharedHandshakeLimit;
 use quorate_ports::{Secret, TransportError, TransportErrorKind};
 use std::{env, fmt, path::PathBuf, sync::Arc};
 
@@ -32,6 +33,11 @@ pub struct SshOptions {
     pub passphrase_prompt: Option<SecretPrompt>,
     /// Limit for concurrent handshakes.
     pub max_handshakes: usize,
+    /// A further limit, which this pool shares with others.
+    pub shared_handshakes: Option<SharedHandshakeLimit>,
+    /// These are a server's options: `home` itself takes the place of `~/.ssh`, and no agent, no
+    /// system-wide `known_hosts` and no passphrase is used.
+    pub is_isolated: bool,
     /// The operator's home directory: `~` in the configuration, and where `.ssh` is.
     pub home: PathBuf,
     /// The operator's user name, used if nothing names another.
@@ -56,6 +62,8 @@ impl SshOptions {
             password: None,
             passphrase_prompt: None,
             max_handshakes: 64,
+            shared_handshakes: None,
+            is_isolated: false,
             home: home.into(),
             local_user: local_user.into(),
             agent_socket: None,
@@ -69,12 +77,6 @@ impl SshOptions {
     /// # Errors
     /// When the environment names no home directory or no user.
     pub fn from_env() -> Result<Self, TransportError> {
-        let missing = |message: &str, hint: &str| TransportError {
-            host: "ssh".into(),
-            kind: TransportErrorKind::Configuration,
-            message: message.into(),
-            hint: hint.into(),
-        };
         let home =
             env::home_dir().filter(|home| !home.as_os_str().is_empty()).ok_or_else(|| {
                 missing(
@@ -82,18 +84,44 @@ impl SshOptions {
                     "set the environment variable HOME",
                 )
             })?;
-        let user = local_user().ok_or_else(|| {
-            missing(
-                "cannot find the local user name in USER, LOGNAME or /etc/passwd",
-                "set the environment variable USER",
-            )
-        })?;
-        let mut options = Self::new(home, user);
+        let mut options = Self::new(home, required_user()?);
         options.system_config = Some("/etc/ssh/ssh_config".into());
         options.agent_socket =
             env::var_os("SSH_AUTH_SOCK").filter(|path| !path.is_empty()).map(PathBuf::from);
         Ok(options)
     }
+
+    /// Defaults for a server, which has its own `directory` in place of `~/.ssh`. See
+    /// [`Self::is_isolated`].
+    ///
+    /// # Errors
+    /// When the environment names no user.
+    pub fn isolated(directory: impl Into<PathBuf>) -> Result<Self, TransportError> {
+        Ok(Self { is_isolated: true, ..Self::new(directory, required_user()?) })
+    }
+
+    /// Returns the directory of `config`, `known_hosts` and the default keys.
+    pub(crate) fn ssh_directory(&self) -> PathBuf {
+        if self.is_isolated { self.home.clone() } else { self.home.join(".ssh") }
+    }
+}
+
+fn missing(message: &str, hint: &str) -> TransportError {
+    TransportError {
+        host: "ssh".into(),
+        kind: TransportErrorKind::Configuration,
+        message: message.into(),
+        hint: hint.into(),
+    }
+}
+
+fn required_user() -> Result<String, TransportError> {
+    local_user().ok_or_else(|| {
+        missing(
+            "cannot find the local user name in USER, LOGNAME or /etc/passwd",
+            "set the environment variable USER",
+        )
+    })
 }
 
 /// The user who runs this process: `USER` or `LOGNAME`, else as `/etc/passwd` has it.

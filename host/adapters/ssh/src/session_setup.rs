@@ -43,7 +43,11 @@ pub(crate) async fn connect(
     let skip_verification = config.trusts_loopback && peer.is_some_and(|peer| peer.is_loopback());
     let host_keys = HostKeyVerifier::new(config, skip_verification);
     let close_reason = CloseReason::default();
-    let (keys, certificates) = host_keys.preferred_algorithms()?;
+    // A `known_hosts` file may have thousands of lines.
+    let verifier = host_keys.clone();
+    let preferred = tokio::task::spawn_blocking(move || verifier.preferred_algorithms()).await;
+    let (keys, certificates) = preferred
+        .map_err(|error| TransportFault::new(TransportErrorKind::Local, error.to_string()))??;
     let algorithms = &config.algorithms;
     let mut ssh = Config::default();
     ssh.preferred = Preferred {

@@ -11,6 +11,7 @@ use quorate_ports::{Cluster, LoginTransport, Secret, Transport};
 use quorate_spec::{CqlSettings, ExecutionSite, LoginSettings};
 use quorate_ssh::SshOptions;
 use std::{sync::Arc, time::Duration};
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// Creates the SSH client for `login`. A password is tried after the keys.
 ///
@@ -27,17 +28,15 @@ pub(crate) fn open_ssh(
             return Err(EngineError::usage(what));
         }
     }
-    let mut options = SshOptions::from_env()?;
+    let mut options = account_or_server_options(caller)?;
     options.config_file.clone_from(&login.config);
     options.user.clone_from(&login.user);
     options.identity_files.clone_from(&login.identity_files);
     options.max_handshakes = login.max_handshakes.max(1);
     options.jump.clone_from(&login.jump);
-    options.password = passwords::ssh_password(caller, login.password.as_ref(), password)?;
-    let (prompter, reporter) = (caller.clone(), caller.clone());
-    options.passphrase_prompt = Some(Arc::new(move |question: &str| -> Option<Secret> {
-        prompter.secret(SecretRequest::Passphrase(question))
-    }));
+    options.password =
+        blocking(|| passwords::ssh_password(caller, login.password.as_ref(), password))?;
+    let reporter = caller.clone();
     options.notice = Arc::new(move |line: &str| reporter.report(line));
     let sudo = login.sudo.clone();
     let actions = ActionOptions {
@@ -46,6 +45,29 @@ pub(crate) fn open_ssh(
         ..ActionOptions::default()
     };
     Ok(Arc::new(SshTransport::new(options, actions)?))
+}
+
+/// Returns the defaults of the client's own SSH setup, or else those of the process's account.
+fn account_or_server_options(caller: &Caller) -> Result<SshOptions, EngineError> {
+    if let Some(environment) = caller.ssh_environment() {
+        let mut options = SshOptions::isolated(environment.directory)?;
+        options.shared_handshakes = Some(environment.handshakes);
+        return Ok(options);
+    }
+    let (mut options, prompter) = (SshOptions::from_env()?, caller.clone());
+    options.passphrase_prompt = Some(Arc::new(move |question: &str| -> Option<Secret> {
+        prompter.secret(SecretRequest::Passphrase(question))
+    }));
+    Ok(options)
+}
+
+/// Runs `work`, which may wait minutes for a password command, while another thread takes over
+/// this thread's tasks.
+fn blocking<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
+        _ => work(),
+    }
 }
 
 /// Returns the transport for a job's actions and queries: SSH, or this machine.
@@ -93,12 +115,29 @@ impl ClusterAccess {
         let timeout = Duration::from_millis(query_options.nodetool_timeout_ms);
         let nodetool =
             Arc::new(Nodetool::new(transport.clone(), query_options.call.clone(), timeout));
-        let cluster: Arc<dyn Cluster> =
-            match cql_options::build_options(caller, query_options.cql, &ssh, query_options.place)?
-            {
-                Some(options) => Arc::new(CqlFirstCluster::new(nodetool, options)),
-                None => nodetool,
-            };
+        let cluster: Arc<dyn Cluster> = match blocking(|| {
+            cql_options::build_options(caller, query_options.cql, &ssh, query_options.place)
+        })? {
+            Some(options) => Arc::new(CqlFirstCluster::new(nodetool, options)),
+            None => nodetool,
+        };
         Ok(Self { logins: ssh, transport, cluster })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{SshEnvironment, session::client::tests::server_caller};
+
+    #[test]
+    fn server_uses_its_own_directory_and_shared_limit() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("config"), "Host n1\nHostName 127.0.0.7\n").unwrap();
+        let caller = server_caller(&SshEnvironment::new(directory.path().to_owned()));
+        let options = account_or_server_options(&caller).unwrap();
+        assert!(options.passphrase_prompt.is_none() && options.shared_handshakes.is_some());
+        let ssh = open_ssh(&caller, &LoginSettings::default(), passwords::PasswordNeed::IfNamed);
+        assert_eq!(ssh.unwrap().host_name("n1").unwrap(), "127.0.0.7");
     }
 }

@@ -41,7 +41,7 @@ pub(crate) async fn prepare_connections(
 ) -> Result<(), EngineError> {
     // The limit was already raised as far as possible.
     if let Ok((limit, _)) = rlimit::Resource::NOFILE.get()
-        && let Some(warning) = check_file_limit(hosts.len() as u64, limit)?
+        && let Some(warning) = reserve_files(caller, &hosts, limit)?
     {
         caller.report(&warning);
     }
@@ -49,11 +49,29 @@ pub(crate) async fn prepare_connections(
     Ok(())
 }
 
-/// Fails if `limit` does not cover one connection per node. Returns a warning if it does not cover
-/// the output files too.
-fn check_file_limit(nodes: u64, limit: u64) -> Result<Option<String>, EngineError> {
+/// Calls [`check_file_limit`]. In a server, the hosts then count against the limit until the
+/// request ends.
+fn reserve_files(
+    caller: &Caller,
+    hosts: &[String],
+    limit: u64,
+) -> Result<Option<String>, EngineError> {
+    match caller.node_reservation() {
+        Some(nodes) => nodes.add(hosts, |own, others| check_file_limit(own, others, limit)),
+        None => check_file_limit(hosts.len() as u64, 0, limit),
+    }
+}
+
+/// Fails if `limit` does not cover one connection per node, with the `others` of other requests.
+/// Returns a warning if it does not cover the output files too.
+fn check_file_limit(own: u64, others: u64, limit: u64) -> Result<Option<String>, EngineError> {
+    let nodes = own + others;
     let wanted = BASE_DESCRIPTORS + DESCRIPTORS_PER_NODE * nodes;
-    let needs = if nodes == 1 { "1 node needs".to_owned() } else { format!("{nodes} nodes need") };
+    let needs = match (nodes, others) {
+        (1, _) => "1 node needs".to_owned(),
+        (_, 0) => format!("{nodes} nodes need"),
+        _ => format!("{nodes} nodes ({others} of them in other jobs and checks) need"),
+    };
     let what =
         format!("{needs} up to {wanted} open files, but the limit (`ulimit -Hn`) is {limit}");
     let hint = format!(
@@ -69,16 +87,39 @@ fn check_file_limit(nodes: u64, limit: u64) -> Result<Option<String>, EngineErro
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        SshEnvironment,
+        session::client::tests::{server_caller, silent_caller},
+    };
+
+    fn hosts(count: usize) -> Vec<String> {
+        (0..count).map(|index| format!("n{index}")).collect()
+    }
+
+    #[test]
+    fn requests_of_a_server_share_the_limit() {
+        let environment = SshEnvironment::new("ssh".into());
+        let (first, second) = (server_caller(&environment), server_caller(&environment));
+        for _ in 0..2 {
+            assert!(reserve_files(&first, &hosts(600), 1024).is_ok(), "a host counts once");
+        }
+        let error = reserve_files(&second, &hosts(600), 1024).unwrap_err();
+        assert!(error.message.contains("1200 nodes (600 of them in other"), "{error}");
+        assert!(reserve_files(&second, &hosts(300), 1024).is_ok(), "refused hosts do not count");
+        assert!(reserve_files(&silent_caller(), &hosts(600), 1024).is_ok());
+        drop(first);
+        assert!(reserve_files(&second, &hosts(900), 1024).is_ok());
+    }
 
     #[test]
     fn low_file_limit_is_reported() {
-        assert!(check_file_limit(1000, 10_000).is_ok());
+        assert!(check_file_limit(1000, 0, 10_000).is_ok());
         assert!(
-            check_file_limit(1000, 1024)
+            check_file_limit(1000, 0, 1024)
                 .unwrap_err()
                 .message
                 .contains("1000 nodes need up to 3064 open files")
         );
-        assert!(check_file_limit(1000, 1100).is_ok(), "a warning");
+        assert!(check_file_limit(1000, 0, 1100).is_ok(), "a warning");
     }
 }

@@ -1,20 +1,24 @@
 //! The [`Client`] trait, through which the engine talks to a command line, a server or a test.
+mod node_budget;
+
 use crate::{
     EngineError, HandoverState, SecretRequest,
     session::{input_files::InputFiles, operator::current_operator},
 };
+use node_budget::{NodeBudget, NodeReservation};
 use quorate_catalog::clusters::KnownRing;
 use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{BoxFuture, JobId, Secret};
 use quorate_runner::{RunnerEvent, StopRequest};
 use quorate_schedule::JobEnd;
 use quorate_spec::ClusterSpec;
+use quorate_ssh::SharedHandshakeLimit;
 use std::{
     fmt,
     future::ready,
     io::Read,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, OnceLock},
 };
 use tokio::sync::{mpsc::UnboundedReceiver, watch};
 
@@ -60,17 +64,25 @@ pub struct ClusterDefinition {
     pub ring: Option<KnownRing>,
 }
 
-/// The SSH setup of a client that does not use that of the process's account.
+/// The limit on concurrent SSH handshakes of all requests that share an [`SshEnvironment`]. One
+/// request gets at most a quarter.
+const MAX_SHARED_HANDSHAKES: usize = 256;
+
+/// The SSH setup of a client that does not use that of the process's account. Clones share the
+/// limits on handshakes and open files.
 #[derive(Clone, Debug)]
 pub struct SshEnvironment {
     /// The directory that takes the place of `~/.ssh`. No agent and no system file is used.
     pub directory: PathBuf,
+    pub(crate) handshakes: SharedHandshakeLimit,
+    nodes: NodeBudget,
 }
 
 impl SshEnvironment {
     /// Creates the setup for all requests of one process.
     pub fn new(directory: PathBuf) -> Self {
-        Self { directory }
+        let handshakes = SharedHandshakeLimit::new(MAX_SHARED_HANDSHAKES);
+        Self { directory, handshakes, nodes: NodeBudget::default() }
     }
 }
 
@@ -180,6 +192,7 @@ async fn apply_events(mut views: Vec<JobView>, mut events: JobEvents) -> Vec<Job
 pub struct Caller {
     client: Arc<dyn Client>,
     files: Arc<InputFiles>,
+    nodes: Arc<OnceLock<Option<NodeReservation>>>,
     /// The secrets and settings that this process, or the one before it, was given.
     pub(crate) handover: HandoverState,
 }
@@ -187,12 +200,17 @@ pub struct Caller {
 impl Caller {
     /// Starts a request of `client`.
     pub fn new(client: Arc<dyn Client>) -> Self {
-        Self { client, files: Arc::default(), handover: HandoverState::default() }
+        Self {
+            client,
+            files: Arc::default(),
+            nodes: Arc::default(),
+            handover: HandoverState::default(),
+        }
     }
 
     /// Returns a caller that takes jobs over with the state of another process.
     pub(crate) fn with_handover(&self, handover: HandoverState) -> Self {
-        Self { client: self.client.clone(), files: Arc::default(), handover }
+        Self { client: self.client.clone(), files: Arc::default(), nodes: Arc::default(), handover }
     }
 
     /// Returns a secret from the handover state, or else asks the client for it.
@@ -206,6 +224,13 @@ impl Caller {
     /// Starts the next request of the same client, which reads all files again.
     pub(crate) fn for_next_request(&self) -> Self {
         Self::new(self.client.clone())
+    }
+
+    /// Returns this request's share of the process's open files; `None` if the client has no
+    /// [`SshEnvironment`]. It is released with the last clone of this caller.
+    pub(crate) fn node_reservation(&self) -> Option<&NodeReservation> {
+        let reserve = || self.client.ssh_environment().map(|it| NodeReservation::new(it.nodes));
+        self.nodes.get_or_init(reserve).as_ref()
     }
 
     /// Reads the file that a flag names; see [`InputFiles::read`].
@@ -235,6 +260,19 @@ pub(crate) mod tests {
     pub(crate) struct SilentClient;
 
     impl Client for SilentClient {}
+
+    struct ServerClient(SshEnvironment);
+
+    impl Client for ServerClient {
+        fn ssh_environment(&self) -> Option<SshEnvironment> {
+            Some(self.0.clone())
+        }
+    }
+
+    /// Returns a caller whose client has this SSH setup.
+    pub(crate) fn server_caller(environment: &SshEnvironment) -> Caller {
+        Caller::new(Arc::new(ServerClient(environment.clone())))
+    }
 
     /// Returns a caller whose client prints nothing and knows no secret.
     pub(crate) fn silent_caller() -> Caller {

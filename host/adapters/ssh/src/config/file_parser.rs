@@ -99,12 +99,23 @@ impl ReadState {
 }
 
 impl ConfigFile {
-    /// Reads a file and what it includes. `home` is what `~` and relative includes start from.
+    /// Reads a file and what it includes. `home` is `~`, and relative includes start from `ssh`.
     ///
     /// # Errors
     /// A file that can't be read or parsed. `must_exist` makes an absent file an error as well.
+    pub(crate) fn read_user(
+        path: &Path,
+        home: &Path,
+        ssh: &Path,
+        must_exist: bool,
+    ) -> Result<Self, TransportFault> {
+        Self::read_from(path, must_exist, home, ssh, false)
+    }
+
+    /// Reads a file of an operator, whose relative includes start from `~/.ssh`.
+    #[cfg(test)]
     pub(crate) fn read(path: &Path, home: &Path, must_exist: bool) -> Result<Self, TransportFault> {
-        Self::read_from(path, must_exist, home, &home.join(".ssh"), false)
+        Self::read_user(path, home, &home.join(".ssh"), must_exist)
     }
 
     /// Reads the system's file; relative includes start from its directory. An absent file counts

@@ -71,6 +71,8 @@ pub(crate) struct HostConfig {
     pub(crate) ignored: Vec<String>,
     /// The host is a jump host. It does not get the password, which is for the nodes.
     pub(crate) is_jump: bool,
+    /// The directory that a server has in place of `~/.ssh`, for messages.
+    pub(crate) server_directory: Option<PathBuf>,
 }
 
 /// An authentication method.
@@ -259,12 +261,12 @@ impl ConfigResolver<'_> {
             home: &self.options.home,
             key_alias: key_alias.as_deref().unwrap_or(&host_name),
         };
-        let ssh = self.options.home.join(".ssh");
+        let ssh = self.options.ssh_directory();
         let mut ignored = values.obsolete_notices();
         Ok(HostConfig {
             identities: identities(&values, overrides.identity_files, &tokens, &ssh)?,
             identities_only: values.flag("identitiesonly")?.unwrap_or(false),
-            agent: self.agent(&values, &tokens)?,
+            agent: self.agent(&values, &tokens, &mut ignored)?,
             host_key_policy: values.policy()?,
             user_known_hosts: values
                 .known_hosts("userknownhostsfile", &tokens)?
@@ -272,9 +274,12 @@ impl ConfigResolver<'_> {
             global_known_hosts: values
                 .known_hosts("globalknownhostsfile", &tokens)?
                 .unwrap_or_else(|| {
-                    ["/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2"]
-                        .map(PathBuf::from)
-                        .to_vec()
+                    let files = ["/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2"];
+                    if self.options.is_isolated {
+                        Vec::new()
+                    } else {
+                        files.map(PathBuf::from).to_vec()
+                    }
                 }),
             hash_known_hosts: values.flag("hashknownhosts")?.unwrap_or(false),
             connect_timeout: values.connect_timeout()?,
@@ -298,6 +303,7 @@ impl ConfigResolver<'_> {
             revoked_key_files: values.known_hosts("revokedhostkeys", &tokens)?.unwrap_or_default(),
             ignored,
             is_jump: false,
+            server_directory: self.options.is_isolated.then_some(ssh),
             host_name,
             port,
             user,
@@ -309,6 +315,7 @@ impl ConfigResolver<'_> {
         &self,
         values: &EffectiveDirectives<'_>,
         tokens: &ConfigTokens<'_>,
+        ignored: &mut Vec<String>,
     ) -> Result<AgentSetting, TransportFault> {
         let from_environment =
             || self.options.agent_socket.clone().map_or(AgentSetting::None, AgentSetting::Socket);
@@ -316,6 +323,14 @@ impl ConfigResolver<'_> {
         let value = line.arguments[0].as_str();
         match value.strip_prefix('$') {
             _ if value == "none" => Ok(AgentSetting::None),
+            _ if self.options.is_isolated => {
+                ignored.push(format!(
+                    "{}:{}: ignoring IdentityAgent because the quorate server uses no SSH agent",
+                    line.file.display(),
+                    line.number
+                ));
+                Ok(AgentSetting::None)
+            }
             _ if value == "SSH_AUTH_SOCK" => Ok(from_environment()),
             Some(name) if !name.starts_with('{') => match std::env::var_os(name) {
                 Some(path) => Ok(AgentSetting::Socket(path.into())),

@@ -515,3 +515,16 @@ fn rejects_invalid_values() {
         );
     }
 }
+
+#[test]
+fn isolated_options_use_only_their_directory() {
+    let config = resolve_with("IdentityAgent /run/agent", "n1", |options| {
+        (options.home, options.is_isolated) = ("/srv/ssh".into(), true);
+    })
+    .unwrap();
+    assert_eq!(paths(&config), ["/srv/ssh/id_ed25519", "/srv/ssh/id_ecdsa", "/srv/ssh/id_rsa"]);
+    assert_eq!(config.user_known_hosts[0], Path::new("/srv/ssh/known_hosts"));
+    assert!(config.global_known_hosts.is_empty());
+    assert!(matches!(config.agent, AgentSetting::None));
+    assert!(config.ignored[0].contains("ignoring IdentityAgent"), "{:?}", config.ignored);
+}

@@ -4,5 +4,6 @@
 mod abandoned;
 mod channels;
 mod endless_logins;
+mod isolated;
 mod server;
 mod silence;
