@@ -68,11 +68,23 @@ impl WebhookReceiver {
     }
 
     fn post(&self, json: &str) -> Result<(), String> {
+        self.post_with_headers(json, &[])
+    }
+
+    /// Posts `json` with further headers, such as a signature. Blocks until the response arrives.
+    ///
+    /// # Errors
+    /// The request fails, or its status is not 2xx. The error quotes neither the address nor a
+    /// header.
+    pub fn post_with_headers(&self, json: &str, headers: &[(&str, String)]) -> Result<(), String> {
         let address = self.address()?;
         let is_secure = address.expose().starts_with("https:");
-        let response = agent(self.timeout, is_secure)?
+        let request = agent(self.timeout, is_secure)?
             .post(address.expose())
-            .header("Content-Type", "application/json")
+            .header("Content-Type", "application/json");
+        let response = headers
+            .iter()
+            .fold(request, |request, (name, value)| request.header(*name, value))
             .send(json)
             .map_err(|error| describe_error(&error, self.timeout))?;
         match response.status().as_u16() {
@@ -125,6 +137,7 @@ fn describe_error(error: &Error, limit: Duration) -> String {
         Error::InvalidProxyUrl | Error::ConnectProxyFailed(_) => {
             "cannot use the proxy that is set in the environment".into()
         }
+        Error::Http(_) => "the URL or a header is invalid".into(),
         _ => "the URL or the response is invalid".into(),
     }
 }
@@ -187,6 +200,22 @@ mod tests {
         assert!(got.starts_with("POST /hook/secret?key=secret HTTP/1.1\r\n"), "{got}");
         assert!(got.to_lowercase().contains("content-type: application/json\r\n"), "{got}");
         assert!(got.ends_with("\r\n\r\n{\"event\":\"held\"}"), "{got}");
+    }
+
+    #[test]
+    fn further_headers_are_sent_and_checked() {
+        let (address, handle) = server("HTTP/1.1 204 No Content\r\n\r\n");
+        let forged = [("webhook-id", "secret\r\nx-forged: 1".to_owned())];
+        let error = at(&address).post_with_headers("{}", &forged).unwrap_err();
+        assert_eq!(error, "the URL or a header is invalid");
+        let headers = [("webhook-id", "7".to_owned()), ("webhook-signature", "v1,aB=".to_owned())];
+        assert_eq!(at(&address).post_with_headers("{}", &headers), Ok(()));
+        let got = handle.join().unwrap();
+        for line in ["webhook-id: 7", "webhook-signature: v1,aB=", "content-type: application/json"]
+        {
+            assert!(got.contains(&format!("\r\n{line}\r\n")), "{got}");
+        }
+        assert!(got.ends_with("\r\n\r\n{}"), "{got}");
     }
 
     #[tokio::test]
