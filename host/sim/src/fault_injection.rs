@@ -162,6 +162,11 @@ impl Sim {
         Ok(())
     }
 
+    /// Freezes a node's SSH server for good: connections stay open and get no answer.
+    pub fn freeze_sshd(&self, node: usize) {
+        self.sshds[node].freeze();
+    }
+
     /// Cuts a node's SSH connections at once and returns their number. New ones are accepted.
     pub fn drop_connections(&self, node: usize) -> usize {
         let dropped = self.sshds[node].drop_connections();

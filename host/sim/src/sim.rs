@@ -309,6 +309,12 @@ impl Sim {
         self.world.with_cluster(|cluster, _| cluster.judge().max_down(dc))
     }
 
+    /// How many SSH connections to a node are open.
+    #[must_use]
+    pub fn ssh_connections(&self, node: usize) -> usize {
+        self.sshds[node].open_connections()
+    }
+
     /// How many commands were run on a node over SSH.
     #[must_use]
     pub fn commands_run(&self, node: usize) -> usize {

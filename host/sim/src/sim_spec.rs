@@ -47,7 +47,7 @@ pub struct SimSpec {
     pub data_directories: usize,
 }
 
-/// The CQL ports. A tunnel through a node's SSH server reaches the node's own address, port 9042.
+/// The CQL ports. A tunnel through a node's SSH server reaches any node's address, port 9042.
 #[derive(Clone, Debug, Default)]
 pub struct CqlSpec {
     /// The user and password that `PasswordAuthenticator` wants; with `None` anybody may ask.

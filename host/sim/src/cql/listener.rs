@@ -7,6 +7,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::connection_io::ServerConnection;
 use super::handshake_and_dispatch::ServerSession;
+use super::port_faults::CqlPortFault;
 use super::tls;
 use crate::SimError;
 use crate::shared_state::World;
@@ -29,8 +30,21 @@ impl CqlServer {
         Ok(Self { world, tls })
     }
 
+    /// Connects from the node `from` to the CQL port at `host`; `None` if that is refused.
+    pub(crate) fn connect_from(&self, from: usize, host: &str) -> Option<ServerConnection> {
+        let is_localhost = host == "127.0.0.1";
+        let named = self.world.members.iter().position(|it| it.address.to_string() == host);
+        let node = if is_localhost { from } else { named? };
+        let accepts = match self.world.with_ports(|ports| ports.faults[node]) {
+            Some(CqlPortFault::LocalhostOnly) => is_localhost,
+            Some(CqlPortFault::RejectsPeers) => !is_localhost && node == from,
+            _ => !is_localhost,
+        };
+        if accepts { self.connect(node) } else { None }
+    }
+
     /// A new connection; `None` where the node's port is closed.
-    pub(crate) fn connect(&self, node: usize) -> Option<ServerConnection> {
+    fn connect(&self, node: usize) -> Option<ServerConnection> {
         let world = &self.world;
         let is_tracked = world.version_of(node) == SimRelease::V3_11_17;
         // The cluster stays locked, so that the node can't die between the check and the

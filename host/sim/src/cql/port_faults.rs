@@ -19,4 +19,9 @@ pub enum CqlPortFault {
     LacksPeer(usize),
     /// The peers tables show other tokens, equal in number, for this node.
     WrongTokens(usize),
+    /// A firewall rejects tunnels from other nodes.
+    RejectsPeers,
+    /// `rpc_address: localhost`, to be set on all nodes: only a tunnel from the node itself to
+    /// 127.0.0.1 reaches the port, and the node's tables show that address for every node.
+    LocalhostOnly,
 }

@@ -52,6 +52,9 @@ pub(super) fn member(context: &QueryContext<'_>, node: usize, column: &str) -> C
         "tokens" => tokens(member.tokens.iter().copied()),
         "native_port" | "native_transport_port" | "rpc_port" => scalar(PORT),
         "port" | "broadcast_port" | "listen_port" | "peer_port" | "storage_port" => scalar(7000),
+        "rpc_address" | "native_address" if context.fault == Some(CqlPortFault::LocalhostOnly) => {
+            scalar("127.0.0.1")
+        }
         _ if column == "peer" || column.ends_with("address") => scalar(member.address),
         _ => CellValue::Null,
     }

@@ -118,9 +118,8 @@ impl Handler for SessionHandler {
             reply.reject(ChannelOpenFailure::AdministrativelyProhibited).await;
             return Ok(());
         }
-        let own = self.shared.world.members[self.node].address.to_string();
-        let is_cql = host == own && port == u32::from(PORT);
-        let connection = if is_cql { self.shared.cql.connect(self.node) } else { None };
+        let is_cql = port == u32::from(PORT);
+        let connection = if is_cql { self.shared.cql.connect_from(self.node, host) } else { None };
         match connection {
             // As with sshd, a tunnel doesn't count towards MaxSessions.
             Some(connection) => {

@@ -12,6 +12,7 @@ use russh::MethodSet;
 use russh::keys::{PrivateKey, PublicKey};
 use russh::server::Config;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::SimError;
@@ -41,6 +42,7 @@ pub(crate) struct Sshd {
     node: usize,
     address: Ipv4Addr,
     state: Mutex<SshdState>,
+    frozen: watch::Sender<bool>,
 }
 
 struct SshdState {
@@ -75,7 +77,7 @@ impl Sshd {
         let config = config(&host_key, shared.world.spec.ssh_password.is_some());
         let state =
             Mutex::new(SshdState { config, host_key, listener: None, connections: Vec::new() });
-        Arc::new(Self { shared, node, address, state })
+        Arc::new(Self { shared, node, address, state, frozen: watch::Sender::new(false) })
     }
 
     /// Where it listens, and did before it was taken down.
@@ -158,17 +160,32 @@ impl Sshd {
         open
     }
 
+    /// Stops all traffic of present and future connections, without closing them.
+    pub(crate) fn freeze(&self) {
+        self.frozen.send_replace(true);
+    }
+
+    pub(crate) fn open_connections(&self) -> usize {
+        self.state().connections.iter().filter(|connection| !connection.is_finished()).count()
+    }
+
     fn serve(&self, stream: TcpStream) {
         let mut state = self.state();
         let config = Arc::clone(&state.config);
         let handler = SessionHandler::new(Arc::clone(&self.shared), self.node);
         state.connections.retain(|connection| !connection.is_finished());
-        state.connections.push(tokio::spawn(connection(stream, config, handler)).abort_handle());
+        let served = connection(stream, config, handler, self.frozen.subscribe());
+        state.connections.push(tokio::spawn(served).abort_handle());
     }
 }
 
 /// The session reads and writes a pipe in memory, so that the socket can be closed over its head.
-async fn connection(mut stream: TcpStream, config: Arc<Config>, handler: SessionHandler) {
+async fn connection(
+    mut stream: TcpStream,
+    config: Arc<Config>,
+    handler: SessionHandler,
+    mut frozen: watch::Receiver<bool>,
+) {
     // Only a matter of speed.
     let _ = stream.set_nodelay(true);
     let (mut near, far) = tokio::io::duplex(PIPE_BYTES);
@@ -182,7 +199,10 @@ async fn connection(mut stream: TcpStream, config: Arc<Config>, handler: Session
         let _ = session.await;
         tokio::time::sleep(LINGER).await;
     };
+    let freezes = async { frozen.wait_for(|frozen| *frozen).await.is_ok() };
     tokio::select! {
+        biased;
+        true = freezes => std::future::pending().await,
         _ = tokio::io::copy_bidirectional(&mut stream, &mut near) => {}
         () = over => {}
     }
