@@ -2,4 +2,5 @@
 
 pub(crate) mod cluster_survey;
 pub(crate) mod plan_preview;
+pub(crate) mod port_prober;
 pub(crate) mod request_check;

@@ -11,12 +11,13 @@ use std::{
 
 /// The address at which one node accepts clients.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ClientAddress {
+pub struct ClientAddress {
     /// The node's broadcast address when this row was read.
-    pub(crate) peer: Address,
-    pub(crate) address: IpAddr,
+    pub peer: Address,
+    /// The address for clients.
+    pub address: IpAddr,
     /// Reported by the node's peers, from 4.0 on.
-    pub(crate) port: Option<u16>,
+    pub port: Option<u16>,
 }
 
 /// Client addresses collected from all sessions. Clones share the data.

@@ -15,7 +15,7 @@ use std::{
 use tokio::time::Instant;
 
 /// Cassandra's `native_transport_port`.
-const DEFAULT_PORT: u16 = 9042;
+pub const DEFAULT_PORT: u16 = 9042;
 
 /// If no port has ever answered, all ports are skipped for this long after a failure.
 const GIVE_UP_PERIOD: Duration = Duration::from_secs(300);

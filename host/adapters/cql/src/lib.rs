@@ -4,7 +4,8 @@
 //! The layers, from the bottom: `response_frame` and `row_decoder` decode, `request_stream` matches
 //! responses to requests, `dial` and `tls` open a wire, `password_auth` turns it into a
 //! `query_session`, `system_table_queries` and `gauge_queries` query, `topology_from_tables` builds
-//! a topology, and `connection_pool` keeps one `node_connection` for each node.
+//! a topology, and `connection_pool` keeps one `node_connection` for each node. `port_probe` asks
+//! a port one question on a connection of its own.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod client_addresses;
@@ -19,6 +20,7 @@ mod nodetool_fallback;
 mod options;
 mod password_auth;
 mod ping;
+mod port_probe;
 mod query_session;
 mod request_stream;
 #[cfg(test)]
@@ -30,7 +32,10 @@ mod system_table_queries;
 mod tls;
 mod topology_from_tables;
 
+pub use client_addresses::ClientAddress;
+pub use connection_pool::DEFAULT_PORT;
 pub use dial::{ByteStream, Dialer, TcpDialer};
 pub use nodetool_fallback::CqlFirstCluster;
 pub use options::{CqlCredentials, CqlOptions};
+pub use port_probe::{AnsweredPort, PROBE_TIMEOUT};
 pub use tls::{ClientTls, TlsFiles};

@@ -1,6 +1,6 @@
 //! Implements the [`Cluster`] port with CQL first and nodetool as the fallback.
 use crate::{
-    CqlOptions,
+    ClientAddress, CqlOptions,
     connection_pool::ConnectionPool,
     topology_from_tables::{ClusterTables, differences},
 };
@@ -8,7 +8,7 @@ use quorate_ports::{
     BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, Cql, CqlError, CqlErrorKind,
     CqlNode, DiscoveredTopology, Gauge, NodeHost, OwnState, ReplicationOverrides, SchemaReport,
 };
-use quorate_ring::{RingMember, Topology};
+use quorate_ring::{Node, RingMember, Topology};
 use std::sync::Arc;
 
 /// Cluster adapter that reads the topology from system tables and exposes the nodes' CQL ports.
@@ -23,6 +23,12 @@ impl CqlFirstCluster {
     /// Creates the adapter without connecting.
     pub fn new(nodetool: Arc<dyn Cluster>, options: CqlOptions) -> Self {
         Self { nodetool, pool: ConnectionPool::new(options) }
+    }
+
+    /// Returns where `node` accepts clients; `None` if no read of the system tables has shown it.
+    pub fn client_address(&self, node: &Node) -> Option<ClientAddress> {
+        let known = self.pool.client_addresses.get(node.host_id.as_ref()?);
+        known.filter(|known| known.peer == node.address)
     }
 
     async fn read_tables(&self, node: &CqlNode) -> Result<Result<ClusterTables, String>, CqlError> {

@@ -13,6 +13,7 @@ pub struct CqlCredentials {
 }
 
 /// Connection and login options for CQL ports.
+#[derive(Clone)]
 pub struct CqlOptions {
     /// Opens streams.
     pub dialer: Arc<dyn Dialer>,

@@ -30,6 +30,9 @@ const BAD_CREDENTIALS: i32 = 0x0100;
 const ROLE_UNREADABLE_PREFIXES: [&str; 2] =
     ["Unable to perform authentication", "Error during authentication"];
 
+/// The end of the message for a refused password.
+pub(crate) const NO_RETRY_SUFFIX: &str = "; not trying again";
+
 /// Maximum number of unanswered logins while no node has accepted the password.
 const UNANSWERED: u32 = 3;
 
@@ -146,7 +149,7 @@ async fn try_password(
             ))
         }
         _ => {
-            let message = format!("the CQL login of {user} was refused; not trying again");
+            let message = format!("the CQL login of {user} was refused{NO_RETRY_SUFFIX}");
             Ok(Err(cql_error(
                 CqlErrorKind::Unauthorised,
                 message,

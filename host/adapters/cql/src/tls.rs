@@ -27,6 +27,7 @@ pub struct TlsFiles<'a> {
 }
 
 /// TLS configuration for CQL streams.
+#[derive(Clone)]
 pub struct ClientTls {
     connector: TlsConnector,
     checks_names: bool,

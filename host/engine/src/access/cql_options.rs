@@ -35,9 +35,7 @@ pub(crate) fn build_options(
             let what = "--local-nodetool opens no SSH connection, so CQL cannot be tunnelled";
             return Err(EngineError::usage(what).hint("add --cql-direct"));
         }
-        ExecutionSite::Local { .. } | ExecutionSite::Node => {
-            Arc::new(ssh_tunnel::SshTunnel(ssh.clone()))
-        }
+        ExecutionSite::Local { .. } | ExecutionSite::Node => tunnel_dialer(ssh),
     };
     let file = spec.cqlshrc.as_deref().map(|path| Cqlshrc::read(path, spec));
     let file = file.transpose()?.unwrap_or_default();
@@ -61,6 +59,11 @@ pub(crate) fn build_options(
         required: spec.via == Some(QueryVia::CqlOnly),
         on_fallback: Arc::new(move |line| reporter.report(line)),
     }))
+}
+
+/// Returns the dialer that reaches each CQL port through its node's SSH connection.
+pub(crate) fn tunnel_dialer(ssh: &Arc<SshTransport>) -> Arc<dyn Dialer> {
+    Arc::new(ssh_tunnel::SshTunnel(ssh.clone()))
 }
 
 fn build_tls(spec: &CqlSettings) -> Result<Option<ClientTls>, EngineError> {

@@ -2,4 +2,5 @@
 #![allow(clippy::unwrap_used)]
 
 mod notices;
+mod port_probes;
 mod sessions;
