@@ -10,7 +10,7 @@ use quorate_engine::EngineError;
 const CHANGING_VERBS: [&str; 7] = ["cancel", "continue", "pause", "resume", "set", "skip", "stop"];
 
 /// Refuses a verb that would change the job `last`, if the variable selects another cluster.
-pub(crate) fn check_last_job(matches: &ArgMatches) -> Result<(), EngineError> {
+pub(crate) async fn check_last_job(matches: &ArgMatches) -> Result<(), EngineError> {
     let Some((verb, matches)) = matches.subcommand().filter(|it| CHANGING_VERBS.contains(&it.0))
     else {
         return Ok(());
@@ -18,12 +18,12 @@ pub(crate) fn check_last_job(matches: &ArgMatches) -> Result<(), EngineError> {
     let job = matches.get_one::<String>("job").filter(|job| *job == "last");
     let Some((job, selected)) = job.zip(cluster_of_variable()) else { return Ok(()) };
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
-    let created = session.view(&session.store.find(job)?)?.definition;
-    if created.cluster_name() == Some(&selected) {
+    let summary = session.job_status(&session.store.find(job).await?).await?.summary;
+    if summary.saved_cluster.as_deref() == Some(&selected) {
         return Ok(());
     }
-    let cluster = created.cluster_name().unwrap_or(created.topology.cluster.as_str());
-    let id = &created.job;
+    let cluster = summary.saved_cluster.as_deref().unwrap_or(&summary.cluster);
+    let id = &summary.job;
     Err(EngineError::usage(format!(
         "the last job, {id}, is on cluster {cluster}, but QUORATE_CLUSTER is {selected}"
     ))

@@ -116,7 +116,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Err(error) => return report_clap_error(&error, tree, &words, is_json),
     };
     logging::init(&matches)?;
-    last_job_check::check_last_job(&matches)?;
+    last_job_check::check_last_job(&matches).await?;
     let named = |name: &str| {
         let name = if name == par::NAME { par::COMPONENT } else { name };
         plugins.manifests.iter().find(|manifest| manifest.name == name)
@@ -148,12 +148,12 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Demo(args) => demo::demo(args).await,
         Verb::Cluster(args) => cluster::cluster(*args).await,
         Verb::Jobs(args) => jobs::jobs(args).await,
-        Verb::Show(args) => show::show(&args),
+        Verb::Show(args) => show::show(&args).await,
         Verb::Watch(args) => watch_::watch(args).await,
         Verb::Successor(args) => successor::take_over(args.job).await,
         Verb::Compile(args) => compile::compile(&args),
         Verb::Logs(args) => logs::logs(&args).await,
-        Verb::Explain(args) => explain::explain(&args),
+        Verb::Explain(args) => explain::explain(&args).await,
         Verb::Topology(args) => topology::topology(*args).await,
         Verb::Doctor(args) => doctor::doctor(*args).await,
         Verb::Health(args) => health::health(*args).await,

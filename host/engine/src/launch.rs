@@ -16,6 +16,7 @@ use crate::{
     prepare::build_jobs::{
         LaunchRequest, PreparedJob, id_taken_error, prepare_jobs, prepare_jobs_from,
     },
+    session::append_with_retries,
 };
 use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ports::{Nonce, StoreError};
@@ -45,12 +46,13 @@ impl Session {
         let session = self.for_next_request();
         let outcome = session.prepare_and_execute(spec).await;
         session.flush_notices(outcome.iter().flat_map(|all| &all.jobs)).await;
+        session.status_tasks.finish().await;
         outcome
     }
 
     async fn prepare_and_execute(&self, spec: Spec) -> Result<LaunchOutcome, EngineError> {
         let request = LaunchRequest::new(self, spec).await?;
-        request.check_id_is_free(self)?;
+        request.check_id_is_free(self).await?;
         notifier_setup::check_receivers(&request.spec.notify)?;
         let access = request.open_access(self)?;
         let mut prepared = prepare_jobs(&request, self, &access).await?;
@@ -283,11 +285,11 @@ impl ClusterLauncher<'_> {
         // alone.
         let lock = loop {
             let held = JobLock::take(&self.session.home, &created.job);
-            let is_known = held.is_ok() && self.session.store.contains(&created.job)?;
+            let is_known = held.is_ok() && self.session.store.contains(&created.job).await?;
             match held {
                 Ok(lock) if !is_known => break lock,
                 Ok(_) | Err(StoreError::Busy { .. }) if self.request.spec.job.is_none() => {
-                    created.job = self.session.unused_job_id()?;
+                    created.job = self.session.unused_job_id().await?;
                 }
                 Ok(_) => return Err(id_taken_error(&created.job)),
                 Err(error) => {
@@ -317,7 +319,8 @@ impl ClusterLauncher<'_> {
         let granted = granted.into_iter().map(|granted| Record::Granted(Box::new(granted)));
         records.extend(granted.map(stamp));
         records.extend(warnings.into_iter().map(|text| stamp(Record::Warning { text })));
-        self.session.append(&created.job, &records).await.map_err(|error| match error {
+        let writer = self.session.store.create(&created.job).await?;
+        append_with_retries(&*writer, &records).await.map_err(|error| match error {
             StoreError::Exists(job) => id_taken_error(&job),
             other => other.into(),
         })?;
@@ -325,7 +328,7 @@ impl ClusterLauncher<'_> {
         for record in &records {
             self.session.caller.on_record(&view, record);
         }
-        Ok(LockedJob { view, strategy, variables, lock, preempted })
+        Ok(LockedJob { view, strategy, variables, lock, writer, preempted })
     }
 
     fn executor(&self, stop_after: Option<u32>) -> JobExecutor<'_> {

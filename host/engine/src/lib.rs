@@ -48,6 +48,7 @@ pub use session::client::{
     SshEnvironment,
 };
 pub use session::handover::HandoverState;
+pub use session::job_status::JobStatus;
 pub use session::operator::current_operator;
 pub use session::secret_request::SecretRequest;
 pub use session::system_clock::SystemClock;

@@ -3,16 +3,22 @@
 pub(crate) mod client;
 pub(crate) mod handover;
 pub(crate) mod input_files;
+pub(crate) mod job_status;
+pub(crate) mod journal_fold;
 pub(crate) mod operator;
 pub(crate) mod secret_request;
+mod status_cache;
+mod status_tasks;
 pub(crate) mod system_clock;
 
 use crate::{
     Caller, Client, ComponentLoader, EngineError, HandoverState, execute::notifier_tasks::Notifiers,
 };
+use journal_fold::JournalFold;
 use quorate_journal::{JobView, JournalEntry};
-use quorate_ports::{Clock, JobId, Store, StoreError};
+use quorate_ports::{Clock, JobId, JournalWriter, Store, StoreError};
 use quorate_store::{Home, SqliteStore, new_job_id};
+use status_tasks::StatusTasks;
 use std::{
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
@@ -29,7 +35,9 @@ pub struct Session {
     /// The home directory.
     pub home: Home,
     /// The journals.
-    pub store: Arc<SqliteStore>,
+    pub store: Arc<dyn Store>,
+    /// The same store, for export and import, which only SQLite has.
+    pub(crate) database: Arc<SqliteStore>,
     /// The clock.
     pub clock: Arc<dyn Clock>,
     /// The loader of commands and strategies.
@@ -38,6 +46,8 @@ pub struct Session {
     pub caller: Caller,
     /// The notifiers of this request's jobs.
     pub(crate) notifiers: Notifiers,
+    /// The tasks that store the statuses of this request's jobs.
+    pub(crate) status_tasks: StatusTasks,
     /// The time in the newest job id, so that no two jobs get the same id.
     last_job_time: Arc<Mutex<u64>>,
 }
@@ -52,11 +62,22 @@ impl Session {
         clock: Arc<dyn Clock>,
         client: Arc<dyn Client>,
     ) -> Result<Self, EngineError> {
-        let store = Arc::new(SqliteStore::open(&home)?);
+        let database = Arc::new(SqliteStore::open(&home)?);
         let components = ComponentLoader::new(&home);
         let (caller, last_job_time) = (Caller::new(client), Arc::default());
-        let notifiers = Notifiers::default();
-        Ok(Self { home, store, clock, components, caller, notifiers, last_job_time })
+        let (store, notifiers, status_tasks) =
+            (database.clone(), Notifiers::default(), StatusTasks::default());
+        Ok(Self {
+            home,
+            store,
+            database,
+            clock,
+            components,
+            caller,
+            notifiers,
+            status_tasks,
+            last_job_time,
+        })
     }
 
     /// Returns the same session for another client.
@@ -70,6 +91,7 @@ impl Session {
         Self {
             caller: self.caller.for_next_request(),
             notifiers: Notifiers::default(),
+            status_tasks: StatusTasks::default(),
             ..self.clone()
         }
     }
@@ -79,42 +101,42 @@ impl Session {
         Self { caller: self.caller.with_handover(handover), ..self.clone() }
     }
 
-    /// Appends records to a job that has no runner yet. Retries for a short time while another
-    /// process holds the database.
-    pub(crate) async fn append(
-        &self,
-        job: &JobId,
-        records: &[JournalEntry],
-    ) -> Result<(), StoreError> {
-        let started = Instant::now();
-        loop {
-            match self.store.append(job, records.to_vec()).await {
-                Err(StoreError::Unavailable { .. }) if started.elapsed() < APPEND_TIMEOUT => {
-                    tokio::time::sleep(RETRY_PAUSE).await;
-                }
-                written => return written,
-            }
-        }
-    }
-
     /// Folds a job's journal into a view.
     ///
     /// # Errors
     /// The job does not exist, or cannot be read.
-    pub fn view(&self, job: &JobId) -> Result<JobView, EngineError> {
-        let records = self.store.read(job)?;
-        JobView::fold(&records).map_err(|error| EngineError::from(error).at(job))
+    pub async fn view(&self, job: &JobId) -> Result<JobView, EngineError> {
+        Ok(JournalFold::read(&*self.store, job, None).await?.view)
     }
 
     /// Returns an id that no job has; several jobs may start in one millisecond.
-    pub(crate) fn unused_job_id(&self) -> Result<JobId, EngineError> {
-        let mut newest = self.last_job_time.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = self.store.jobs()?;
-        let mut at = self.clock.now().max(*newest + 1);
-        while known.contains(&new_job_id(at)) {
-            at += 1;
+    pub(crate) async fn unused_job_id(&self) -> Result<JobId, EngineError> {
+        loop {
+            let job = {
+                let mut newest = self.last_job_time.lock().unwrap_or_else(PoisonError::into_inner);
+                *newest = self.clock.now().max(*newest + 1);
+                new_job_id(*newest)
+            };
+            if !self.store.contains(&job).await? {
+                return Ok(job);
+            }
         }
-        *newest = at;
-        Ok(new_job_id(at))
+    }
+}
+
+/// Appends records to a job that has no runner yet. Retries for a short time while the store is
+/// unavailable.
+pub(crate) async fn append_with_retries(
+    writer: &dyn JournalWriter,
+    records: &[JournalEntry],
+) -> Result<(), StoreError> {
+    let (started, append) = (Instant::now(), writer.number(records.to_vec()));
+    loop {
+        match writer.write(&append).await {
+            Err(StoreError::Unavailable { .. }) if started.elapsed() < APPEND_TIMEOUT => {
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+            written => return written,
+        }
     }
 }

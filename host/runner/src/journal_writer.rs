@@ -2,7 +2,7 @@
 //! is on disk.
 use crate::stop_request::{StopRequest, wait_for_detach};
 use quorate_journal::{Blob, JournalEntry, Record, RecordError, RecordValue};
-use quorate_ports::{Clock, JobId, OutputStream, Store, StoreError};
+use quorate_ports::{Clock, JobId, JournalWriter, OutputStream, StoreError};
 use quorate_ring::NodeId;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -51,7 +51,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 #[derive(Clone)]
 pub(crate) struct RunnerJournal {
     pub(crate) job: JobId,
-    store: Arc<dyn Store>,
+    store: Arc<dyn JournalWriter>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) events: UnboundedSender<RunnerEvent>,
     deferred: UnboundedSender<DeferredWrite>,
@@ -82,7 +82,7 @@ impl RunnerJournal {
     /// `on_failure`. After a detach, writers stop waiting for an unavailable journal.
     pub(crate) fn new(
         job: JobId,
-        store: Arc<dyn Store>,
+        store: Arc<dyn JournalWriter>,
         clock: Arc<dyn Clock>,
         events: UnboundedSender<RunnerEvent>,
         stop: watch::Receiver<StopRequest>,
@@ -143,8 +143,8 @@ impl RunnerJournal {
         Ok(wrapped)
     }
 
-    fn writer(&self) -> JournalWriter {
-        JournalWriter {
+    fn writer(&self) -> Appender {
+        Appender {
             blobs: self.blobs.clone(),
             job: self.job.clone(),
             store: self.store.clone(),
@@ -174,21 +174,23 @@ impl RunnerJournal {
 
 /// The parts needed for appending. Unlike [`RunnerJournal`], it does not keep the queue of deferred
 /// writes open.
-struct JournalWriter {
+struct Appender {
     job: JobId,
-    store: Arc<dyn Store>,
+    store: Arc<dyn JournalWriter>,
     events: UnboundedSender<RunnerEvent>,
     stall: Arc<StallState>,
     blobs: StoredBlobs,
     stop: watch::Receiver<StopRequest>,
 }
 
-impl JournalWriter {
+impl Appender {
     async fn append(&self, records: Vec<JournalEntry>) -> Result<(), StoreError> {
         tracing::trace!(job = %self.job, records = records.len(), "writing to the journal");
         let mut stall_guard = None;
+        // Every try has the same number, because a failed one may have been written.
+        let append = self.store.number(records);
         loop {
-            match self.store.append(&self.job, records.clone()).await {
+            match self.store.write(&append).await {
                 Ok(()) => break,
                 Err(error @ StoreError::Unavailable { .. }) => {
                     tracing::warn!(job = %self.job, %error, "journal write failed; retrying");
@@ -203,7 +205,7 @@ impl JournalWriter {
         }
         drop(stall_guard);
         self.report_recovery();
-        for record in records {
+        for record in append.records {
             if let Record::Blob(Blob { digest, .. }) = &record.record {
                 self.blobs.lock().unwrap_or_else(PoisonError::into_inner).insert(digest.clone());
             }
@@ -214,7 +216,7 @@ impl JournalWriter {
     }
 }
 
-impl JournalWriter {
+impl Appender {
     /// Reports the end of a reported stall, once no writer waits any more.
     fn report_recovery(&self) {
         let StallState { writers, is_reported } = &*self.stall;
@@ -226,10 +228,10 @@ impl JournalWriter {
 }
 
 /// Counts one writer as waiting for the journal, until dropped. The first one reports the stall.
-struct StallGuard<'a>(&'a JournalWriter);
+struct StallGuard<'a>(&'a Appender);
 
 impl<'a> StallGuard<'a> {
-    fn begin(writer: &'a JournalWriter, why: String) -> Self {
+    fn begin(writer: &'a Appender, why: String) -> Self {
         writer.stall.writers.fetch_add(1, Ordering::AcqRel);
         if !writer.stall.is_reported.swap(true, Ordering::AcqRel) {
             // Nobody may be watching.

@@ -3,7 +3,9 @@
 //! journal cannot be written.
 use crate::clock_wait::sleep_until_ms;
 use quorate_journal::{DueNotice, JobView, JournalEntry, Notice, NoticeKind, Record};
-use quorate_ports::{Clock, JobId, NoticeMessage, NoticeReceiver, Store, StoreError};
+use quorate_ports::{
+    Clock, JobId, JournalWriter, NoticeMessage, NoticeReceiver, NumberedAppend, StoreError,
+};
 use quorate_views::{notice_json, notice_text};
 use std::{sync::Arc, time::Duration};
 use tokio::{
@@ -73,12 +75,14 @@ struct DeliveryAttempt {
 /// Creates and delivers the notices of one job.
 pub struct Notifier {
     view: JobView,
-    store: Arc<dyn Store>,
+    store: Arc<dyn JournalWriter>,
     clock: Arc<dyn Clock>,
     receivers: Vec<ReceiverState>,
     deliveries: JoinSet<DeliveryAttempt>,
     /// The notifier's records that are not on disk yet.
     unwritten: Vec<JournalEntry>,
+    /// The append of the first of them, if a try has failed. It may have been written.
+    failed_append: Option<NumberedAppend>,
     write_retry_at: u64,
     stalled: Option<JournalStall>,
     /// The job sends no more events.
@@ -92,7 +96,7 @@ impl Notifier {
     /// them.
     pub fn new(
         view: JobView,
-        store: Arc<dyn Store>,
+        store: Arc<dyn JournalWriter>,
         clock: Arc<dyn Clock>,
         receivers: Vec<Arc<dyn NoticeReceiver>>,
         publish: impl Fn(JournalEntry) + Send + Sync + 'static,
@@ -114,6 +118,7 @@ impl Notifier {
             receivers: receivers.into_iter().map(state).collect(),
             deliveries: JoinSet::new(),
             unwritten: Vec::new(),
+            failed_append: None,
             write_retry_at: 0,
             stalled: None,
             is_finished: false,
@@ -341,20 +346,22 @@ impl Notifier {
     /// Journals the unwritten records, if an attempt is due. If the journal is broken, they are
     /// dropped and the notices are still delivered.
     async fn write_pending(&mut self) -> Result<(), DeposedError> {
-        if self.unwritten.is_empty() || self.write_retry_at > self.clock.now() {
-            return Ok(());
-        }
-        match self.store.append(&self.view.definition.job, self.unwritten.clone()).await {
-            Ok(()) => {
-                self.stalled = None;
-                self.unwritten.drain(..).for_each(&self.publish);
+        while !self.unwritten.is_empty() && self.write_retry_at <= self.clock.now() {
+            let failed = self.failed_append.take();
+            let append = failed.unwrap_or_else(|| self.store.number(self.unwritten.clone()));
+            match self.store.write(&append).await {
+                Ok(()) => {
+                    self.stalled = None;
+                    self.unwritten.drain(..append.records.len()).for_each(&self.publish);
+                }
+                Err(error @ StoreError::Unavailable { .. }) => {
+                    self.failed_append = Some(append);
+                    self.mark_stalled(error.to_string());
+                    self.write_retry_at = self.clock.now().saturating_add(JOURNAL_RETRY_MS);
+                }
+                Err(StoreError::Storage { .. }) => self.unwritten.clear(),
+                Err(_) => return Err(DeposedError),
             }
-            Err(error @ StoreError::Unavailable { .. }) => {
-                self.mark_stalled(error.to_string());
-                self.write_retry_at = self.clock.now().saturating_add(JOURNAL_RETRY_MS);
-            }
-            Err(StoreError::Storage { .. }) => self.unwritten.clear(),
-            Err(_) => return Err(DeposedError),
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use super::{
 };
 use crate::{procedure_helpers::per_node, test_env::CliOutput};
 use quorate_journal::{decode, encode};
+use quorate_ports::Store;
 use quorate_store::{Home, SqliteStore};
 use serde_json::Value;
 use std::{fs, path::PathBuf};
@@ -40,8 +41,8 @@ impl SampleEnv {
     }
 }
 
-#[test]
-fn released_databases_open_with_all_records() {
+#[tokio::test]
+async fn released_databases_open_with_all_records() {
     for dump in of_all_releases("state.sql") {
         let directory = tempfile::tempdir().unwrap();
         let home = Home::open(&directory.path().join("home")).unwrap();
@@ -53,9 +54,15 @@ fn released_databases_open_with_all_records() {
         assert!(!bodies.is_empty());
 
         let store = SqliteStore::open(&home).unwrap();
-        let mut jobs = store.jobs().unwrap();
+        let mut jobs = store.jobs().await.unwrap();
+        assert_eq!(Some(&store.find("last").await.unwrap()), jobs.last());
+        assert_eq!(store.active_jobs().await.unwrap().len(), jobs.len());
         jobs.sort();
-        let read: Vec<_> = jobs.iter().flat_map(|job| store.read(job).unwrap()).collect();
+        let mut read = Vec::new();
+        for job in &jobs {
+            assert_eq!(store.find(&job.0).await.as_ref(), Ok(job));
+            read.extend(store.read(job).await.unwrap());
+        }
         assert_eq!(read.len(), bodies.len(), "{}", dump.display());
         for (record, body) in read.iter().zip(&bodies) {
             assert_eq!(*record, decode(body).unwrap());
@@ -78,7 +85,7 @@ async fn format_2_jobs_continue_with_todays_components() {
     let digest = recorded.journalled("old-par", "$.record.\"component-replaced\".digest");
     assert!(recorded.kept_component(&digest).exists());
     let home = Home::open(&env.home.path().join(".quorate")).unwrap();
-    assert!(SqliteStore::open(&home).unwrap().used_components().unwrap().contains(&digest));
+    assert!(SqliteStore::open(&home).unwrap().used_components().await.unwrap().contains(&digest));
 
     let output =
         recorded.continue_job("old-par", &[]).await.code(0).assert_stdout("all 3 nodes done");

@@ -12,7 +12,7 @@ use std::{
 };
 
 /// The version of the schema, as `user_version` has it.
-const SCHEMA_VERSION: i64 = 3;
+const SCHEMA_VERSION: i64 = 4;
 
 /// How long a statement waits for another process that writes.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,9 +47,12 @@ const CREATE_INSTRUCTIONS: &str = "
         PRIMARY KEY (job, id)
     ) WITHOUT ROWID, STRICT;";
 
+/// The index of jobs, and their summaries.
+const CREATE_JOB_INDEX: &str = include_str!("job_index.sql");
+
 /// The statements that lead from each version of the schema to the next.
 const MIGRATIONS: [&str; SCHEMA_VERSION as usize] =
-    [CREATE_RECORDS, CREATE_OWNERS, CREATE_INSTRUCTIONS];
+    [CREATE_RECORDS, CREATE_OWNERS, CREATE_INSTRUCTIONS, CREATE_JOB_INDEX];
 
 /// Converts an SQLite error. Transient errors become [`StoreError::Unavailable`].
 pub(crate) fn sqlite_error(path: &Path, error: &rusqlite::Error) -> StoreError {

@@ -7,7 +7,6 @@ use crate::{
 };
 use quorate_journal::{JobDefinition, JournalEntry, Record, decode, encode};
 use quorate_ports::{JobId, StoreError as Error};
-use rusqlite::OptionalExtension;
 use std::{
     fs::File,
     io::{self, BufWriter, Write},
@@ -18,19 +17,6 @@ use std::{
 const COMPONENT_REPLACED_TAG: &str = "\"component-replaced\"";
 
 impl SqliteStore {
-    /// Returns the last entry of a job's journal.
-    ///
-    /// # Errors
-    /// There is no such job, or it cannot be read.
-    pub fn last_entry(&self, job: &JobId) -> Result<JournalEntry, Error> {
-        let connection = self.connect()?;
-        let query = "SELECT body FROM record WHERE job = ?1 ORDER BY seq DESC LIMIT 1";
-        let body = connection.query_row(query, [&job.0], |row| row.get(0)).optional();
-        let body: Option<String> = body.map_err(self.error_mapper())?;
-        let body = body.ok_or_else(|| Error::NoSuchJob(job.0.clone()))?;
-        decode(&body).map_err(|error| storage_error(&self.path, &error))
-    }
-
     /// Exports a job: a snapshot of its journal followed by `extra` if given, its components, and
     /// its outputs if wanted. The outputs may be newer than the journal. `name` names the
     /// destination in errors.

@@ -78,7 +78,7 @@ impl Import {
         extra: &JournalEntry,
     ) -> Result<(), StoreError> {
         let job = self.view.definition.job.clone();
-        let is_returning = store.contains(&job)?;
+        let is_returning = store.contains_blocking(&job)?;
         match is_returning {
             // A rejected file must not change anything of the local job.
             true => self.check_returning_job(store, &job)?,

@@ -20,6 +20,11 @@ impl TestMachine {
         Self { dir, home, store }
     }
 
+    /// Takes the job over, and appends records.
+    async fn append(&self, job: &JobId, records: Vec<JournalEntry>) -> Result<(), StoreError> {
+        self.store.take_over(job).await?.append(records).await
+    }
+
     fn export(&self, job: &JobId, more: Option<&JournalEntry>) -> Vec<u8> {
         let mut file = Vec::new();
         let to = (&mut file as &mut dyn std::io::Write, Path::new("x"));
@@ -74,7 +79,7 @@ async fn job_with_outputs() -> (TestMachine, JobId) {
     let (job, node) = (created.job.clone(), created.hosts[1].key.clone());
     PinnedComponents::new(&machine.home).store(&created.command.digest, &component).unwrap();
     let first = JournalEntry { at: 1, record: Record::Created(Box::new(created)) };
-    machine.store.append(&job, vec![first, runner_started(2)]).await.unwrap();
+    machine.store.create(&job).await.unwrap().append(vec![first, runner_started(2)]).await.unwrap();
     let output = FileOutputs::new(&machine.home).open(&job, &node).unwrap();
     output.append(OutputStream::Stdout, &[0, 255, b'\n'].repeat(50_000)).unwrap();
     output.set_status(Exit::Code(3)).unwrap();
@@ -86,9 +91,9 @@ async fn import_brings_journal_components_and_outputs() {
     let (from, job) = job_with_outputs().await;
     let to = TestMachine::new();
     to.import(&from.export(&job, None)).unwrap();
-    let mut records = from.store.read(&job).unwrap();
+    let mut records = from.store.read(&job).await.unwrap();
     records.push(adopted(9));
-    assert_eq!(to.store.read(&job).unwrap(), records);
+    assert_eq!(to.store.read(&job).await.unwrap(), records);
     let view = JobView::fold(&records).unwrap();
     assert!(view.job.nodes().values().all(|run| run.phase == NodePhase::Waiting));
     let pinned = PinnedComponents::new(&to.home);
@@ -101,8 +106,7 @@ async fn import_brings_journal_components_and_outputs() {
         assert_eq!(read(&from, name), read(&to, name), "{name}");
     }
     // The process that takes the job over there may write.
-    to.store.take_over(&job).unwrap();
-    to.store.append(&job, vec![runner_started(10)]).await.unwrap();
+    to.append(&job, vec![runner_started(10)]).await.unwrap();
 }
 
 #[tokio::test]
@@ -110,18 +114,24 @@ async fn last_follows_arrival_on_this_machine() {
     let (from, imported) = job_with_outputs().await;
     let to = TestMachine::new();
     let create = async |id: &str, at: u64| {
-        let record = from.store.read(&imported).unwrap().remove(0).record;
-        to.store.append(&JobId(id.into()), vec![JournalEntry { at, record }]).await.unwrap();
+        let record = from.store.read(&imported).await.unwrap().remove(0).record;
+        to.store
+            .create(&JobId(id.into()))
+            .await
+            .unwrap()
+            .append(vec![JournalEntry { at, record }])
+            .await
+            .unwrap();
     };
     create("before", 5).await;
     // Created at 1, imported at 9.
     to.import(&from.export(&imported, None)).unwrap();
-    assert_eq!(to.store.find("last").unwrap(), imported);
+    assert_eq!(to.store.find("last").await.unwrap(), imported);
     create("after", 10).await;
     let record = Record::Adopted { copy_nonce: Nonce(1), former_nonce: Some(Nonce(2)) };
     let undone_export = vec![handed_over(), JournalEntry { at: 11, record }];
-    to.store.append(&JobId("before".into()), undone_export).await.unwrap();
-    assert_eq!(to.store.find("last").unwrap().0, "after");
+    to.append(&JobId("before".into()), undone_export).await.unwrap();
+    assert_eq!(to.store.find("last").await.unwrap().0, "after");
 }
 
 #[tokio::test]
@@ -138,22 +148,21 @@ async fn import_extends_only_a_returning_job() {
     let lengths = || FileOutputs::new(&from.home).open(&job, &node).unwrap().lengths().unwrap();
     assert_eq!(from.import(&to.export(&job, None)).unwrap_err(), StoreError::Exists(job.clone()));
     assert_eq!(lengths(), [150_000, 0]);
-    from.store.append(&job, vec![handed_over()]).await.unwrap();
+    from.append(&job, vec![handed_over()]).await.unwrap();
     // Another job of this id.
     let (other, _) = self::job_with_outputs().await;
-    other.store.append(&job, vec![runner_started(3), handed_over()]).await.unwrap();
+    other.append(&job, vec![runner_started(3), handed_over()]).await.unwrap();
     let output = FileOutputs::new(&other.home).open(&job, &node).unwrap();
     output.append(OutputStream::Stdout, b"another's").unwrap();
     let refused = from.import(&other.export(&job, None)).unwrap_err().to_string();
     assert!(refused.contains("record 2 of job") && refused.contains("differs"), "{refused}");
-    assert_eq!(from.store.read(&job).unwrap().len(), 3);
+    assert_eq!(from.store.read(&job).await.unwrap().len(), 3);
     assert_eq!(lengths(), [150_000, 0]);
     // An old copy of the same one.
     let old = to.export(&job, None);
-    to.store.take_over(&job).unwrap();
-    to.store.append(&job, vec![runner_started(10)]).await.unwrap();
+    to.append(&job, vec![runner_started(10)]).await.unwrap();
     from.import(&to.export(&job, None)).unwrap();
-    assert_eq!(from.store.read(&job).unwrap().len(), 6);
+    assert_eq!(from.store.read(&job).await.unwrap().len(), 6);
     assert_eq!(lengths(), [150_004, 0], "outputs came twice");
     assert_eq!(from.import(&old).unwrap_err(), StoreError::Exists(job));
 }
@@ -187,7 +196,7 @@ async fn truncated_or_tampered_file_imports_nothing() {
         format!("{body}{{\"end\":\"{:x}\"}}\n", Sha256::digest(body))
     };
     to.import(signed("\"at\":2", "\"at\":3").as_bytes()).unwrap();
-    to.store.remove(&job).unwrap();
+    to.store.remove(&job).await.unwrap();
     remove_outputs(&to.home, &job).unwrap();
     fs::remove_dir_all(to.home.root().join("components")).unwrap();
     let id = format!("\"id\":\"{job}\"");
@@ -210,7 +219,7 @@ async fn truncated_or_tampered_file_imports_nothing() {
     let body = [&text[..component], &text[output..end], &text[component..output]].concat();
     let moved = format!("{body}{{\"end\":\"{:x}\"}}\n", Sha256::digest(&body));
     refuses(moved.as_bytes(), "after the outputs");
-    assert!(!to.store.contains(&job).unwrap());
+    assert!(!to.store.contains(&job).await.unwrap());
     let left = to.files();
     assert!(left.iter().all(|path| path.ends_with("lock")), "{left:?}");
 }

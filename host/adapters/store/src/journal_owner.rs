@@ -34,6 +34,17 @@ pub(crate) fn job_exists(connection: &Connection, job: &JobId) -> rusqlite::Resu
     connection.query_row(query, [&job.0], |row| row.get(0))
 }
 
+pub(crate) fn is_removing(connection: &Connection, job: &JobId) -> rusqlite::Result<bool> {
+    let query = "SELECT EXISTS (SELECT 1 FROM owner WHERE job = ?1 AND removing = 1)";
+    connection.query_row(query, [&job.0], |row| row.get(0))
+}
+
+/// Returns a job's epoch; 0 if it never had an owner.
+pub(crate) fn current_epoch(connection: &Connection, job: &JobId) -> rusqlite::Result<i64> {
+    let query = "SELECT coalesce(max(epoch), 0) FROM owner WHERE job = ?1";
+    connection.query_row(query, [&job.0], |row| row.get(0))
+}
+
 /// Raises a job's epoch and returns it. Returns `None` if there is no such job.
 pub(crate) fn raise_epoch(
     connection: &mut Connection,

@@ -1,7 +1,7 @@
 //! What quorate keeps on the operator's machine: journals in SQLite, outputs in files.
 //!
 //! ```text
-//! HOME/state.db                        journals of all jobs, and what people ask of those that run
+//! HOME/state.db                        journals of all jobs, their index, and instructions
 //! HOME/jobs/JOB/lock                   held while a process runs the job; its pid and start time
 //! HOME/jobs/JOB/NODE/{out,err,status}  outputs of the node's actions, appended; last exit status
 //! HOME/jobs/JOB/background.log         messages of a process that runs the job without a terminal
@@ -13,11 +13,13 @@
 //! Every file of these has mode 0600, whatever the umask is; `jobs` and `cache` have mode 0700.
 //!
 //! A lock keeps two processes of this machine from running one job. What keeps a journal whole is
-//! its **epoch**: a number that rises with each process that takes the job over, and that every
+//! its **epoch**: a number that rises with each writer that takes the job over, and that every
 //! append checks in its transaction. Who has been deposed writes nothing more, whatever became of
 //! the lock. A journal begins with the job's creation, and has one.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod append_receipts;
+mod connection_pool;
 mod database_schema;
 mod export;
 mod export_format;
@@ -25,19 +27,25 @@ mod home;
 mod id;
 mod import;
 mod instruction_queue;
-mod journal_follower;
+mod job_index;
 mod journal_owner;
+mod journal_records;
 mod journal_store;
+mod journal_writer;
 mod lock;
 mod output_files;
 mod pinned_components;
 mod shared_filesystem;
+#[cfg(test)]
+mod store_suite;
+mod waiters;
+mod write_thread;
 
 pub use home::Home;
 pub use id::{new_job_id, new_nonce};
 pub use import::Import;
-pub use journal_follower::JournalFollower;
-pub use journal_store::{LATEST_JOB, SqliteStore};
+pub use job_index::LATEST_JOB;
+pub use journal_store::SqliteStore;
 pub use lock::JobLock;
 pub use output_files::{
     FileOutputs, ensure_no_outputs, open_background_log, output_path, redirect_outputs,

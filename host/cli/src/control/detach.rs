@@ -176,13 +176,13 @@ impl Detacher {
 /// Hands a job over to another process. If that process takes the job and dies before running it,
 /// another successor is started, because this process can no longer write to the job.
 fn hand_over(home: &Home, job: &JobId, handover_state: &HandoverState) -> HandoverStatus {
-    let opened = SqliteStore::open(home).and_then(|store| Ok((store.epoch(job)?, store)));
+    let opened = SqliteStore::open(home).and_then(|store| Ok((store.epoch_blocking(job)?, store)));
     let (before, store) = match opened {
         Ok(opened) => opened,
         Err(error) => return HandoverStatus::Failed(format!("cannot detach job {job}: {error}")),
     };
     // If the epoch cannot be read, nothing can be written either.
-    let is_local = || store.epoch(job).is_ok_and(|now| now == before);
+    let is_local = || store.epoch_blocking(job).is_ok_and(|now| now == before);
     try_successors(job, || spawn_successor(home, job, handover_state), is_local)
 }
 

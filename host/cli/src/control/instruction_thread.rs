@@ -11,8 +11,8 @@ struct SilentClient;
 
 impl Client for SilentClient {}
 
-/// Sends an instruction to a job. This reads the whole journal and waits for the database, so it
-/// runs on its own thread and not on one that drives jobs.
+/// Sends an instruction to a job. Opening the session may wait for the database, so this runs on
+/// its own thread and not on one that drives jobs.
 pub(crate) async fn send_instruction(
     home: Home,
     job: JobId,
@@ -56,7 +56,13 @@ mod tests {
         let job = created.job.clone();
         let record = Record::Created(Box::new(created));
         let store = SqliteStore::open(&home).unwrap();
-        store.append(&job, vec![JournalEntry { at: 1, record }]).await.unwrap();
+        store
+            .create(&job)
+            .await
+            .unwrap()
+            .append(vec![JournalEntry { at: 1, record }])
+            .await
+            .unwrap();
         let other = rusqlite::Connection::open(home.database()).unwrap();
         other.execute_batch("BEGIN IMMEDIATE").unwrap();
         // Runs on the test's thread. A blocking sender would keep it from releasing the lock.

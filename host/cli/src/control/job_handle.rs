@@ -17,15 +17,15 @@ pub(crate) struct JobHandle {
 
 impl JobHandle {
     /// Finds the job whose id starts with `prefix`.
-    pub(crate) fn find(prefix: &str) -> Result<Self, EngineError> {
+    pub(crate) async fn find(prefix: &str) -> Result<Self, EngineError> {
         let session = open_session(DisplayArgs::default(), Passwords::default())?;
-        let job = session.find_job_to_instruct(prefix, |job| command_line_for(prefix, job))?;
+        let job = session.find_job_to_instruct(prefix, |job| command_line_for(prefix, job)).await?;
         Ok(Self { session, job })
     }
 
     /// Returns the current view of the job.
-    pub(crate) fn view(&self) -> Result<JobView, EngineError> {
-        self.session.view(&self.job)
+    pub(crate) async fn view(&self) -> Result<JobView, EngineError> {
+        self.session.view(&self.job).await
     }
 
     /// Sends an instruction and prints the result: `confirmation` if a process is running the job.

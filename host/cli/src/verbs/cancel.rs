@@ -7,7 +7,7 @@ use quorate_schedule::NodePhase;
 
 /// Cancels a job. Returns the exit code.
 pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
-    let handle = JobHandle::find(&args.job)?;
+    let handle = JobHandle::find(&args.job).await?;
     let job = &handle.job;
     let what =
         if args.kill { "running commands will be killed" } else { "running nodes will finish" };
@@ -15,7 +15,7 @@ pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
         format!("job {job} is cancelled: {what}; to undo, run `quorate continue {job} --reopen`");
     let response = handle.instruct(Instruction::Cancel { kill: args.kill }, &confirmation).await?;
     if args.kill && response == InstructionDelivery::Followed {
-        unconfirmed_node_lines(&handle.view()?).iter().for_each(|line| print_line(line));
+        unconfirmed_node_lines(&handle.view().await?).iter().for_each(|line| print_line(line));
         let view = handle.session.wait_until_released(job).await?;
         for (node, run) in view.job.nodes().iter().filter(|(_, run)| run.phase == NodePhase::Failed)
         {

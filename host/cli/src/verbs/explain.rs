@@ -10,11 +10,11 @@ use quorate_store::JobLock;
 use quorate_views::{explain as text, explain_json};
 
 /// Prints the explanation. Returns the exit code.
-pub(crate) fn explain(args: &ExplainArgs) -> Result<u8, EngineError> {
+pub(crate) async fn explain(args: &ExplainArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
-    let job = session.store.find(&args.job)?;
+    let job = session.store.find(&args.job).await?;
     let running = JobLock::is_held(&session.home, &job)?;
-    let mut view = session.view(&job)?;
+    let mut view = session.view(&job).await?;
     let node = Session::find_node(&view, &args.node)?;
     let now = now();
     let reason = view.job.explain(now).remove(&node);

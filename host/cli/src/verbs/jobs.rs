@@ -9,7 +9,7 @@ use crate::{
 use quorate_engine::{EngineError, ExportRequest, Session, TransferredJob};
 use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
-use quorate_views::{JobFilter, JobRow, jobs_json, jobs_table};
+use quorate_views::{JobFilter, JobRow, JobSummary, jobs_json, jobs_table};
 use std::{
     fs::{self, File},
     io::{self, IsTerminal, Read},
@@ -20,18 +20,21 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// The maximum number of jobs that are read at a time.
+const PAGE_SIZE: usize = 256;
+
 /// Runs the subcommand. Returns the exit code.
 pub(crate) async fn jobs(args: JobsArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     match args.verb {
-        None => list(&session, &args),
+        None => list(&session, &args).await,
         Some(JobsVerb::Export(args)) => export(&session, args).await,
         Some(JobsVerb::Import(args)) => import(&session, &args),
     }
 }
 
 async fn export(session: &Session, args: ExportArgs) -> Result<u8, EngineError> {
-    let job = session.find_job_to_change(&args.job)?;
+    let job = session.find_job_to_change(&args.job).await?;
     let path = args.file.unwrap_or_else(|| PathBuf::from(format!("quorate-{job}.jsonl")));
     let fault =
         |error| EngineError::unreadable(format!("cannot write {}: {error}", path.display()));
@@ -117,26 +120,15 @@ fn import(session: &Session, args: &ImportArgs) -> Result<u8, EngineError> {
 }
 
 /// Prints the jobs. Returns the exit code.
-fn list(session: &Session, args: &JobsArgs) -> Result<u8, EngineError> {
-    let (filter, jobs) = (args.filter(now()), session.store.jobs()?);
-    let mut views = Vec::new();
-    // Newest first, so that a limit spares reading the older journals.
-    for job in jobs.iter().rev() {
-        if args.limit.is_some_and(|limit| views.len() == limit.get()) {
-            break;
-        }
-        let running = JobLock::is_held(&session.home, job)?;
-        match session.view(job) {
-            Ok(view) if filter.matches(&JobRow { view: &view, running }) => {
-                views.push((view, running))
-            }
-            Ok(view) if filter.since > Some(view.created_at) => break,
-            Ok(_) => {}
-            Err(error) => eprint_line(&error_output::text(&error)),
-        }
-    }
-    let rows: Vec<_> =
-        views.iter().rev().map(|(view, running)| JobRow { view, running: *running }).collect();
+async fn list(session: &Session, args: &JobsArgs) -> Result<u8, EngineError> {
+    let filter = args.filter(now());
+    let found =
+        newest_matches(session, &filter, args.limit.map_or(usize::MAX, usize::from)).await?;
+    let rows: Vec<_> = found
+        .iter()
+        .rev()
+        .map(|(summary, running)| JobRow { summary, running: *running })
+        .collect();
     match args.output {
         OutputFormat::Json => print_line(&jobs_json(&rows).to_string()),
         OutputFormat::Text if rows.is_empty() && filter != JobFilter::default() => {
@@ -146,4 +138,35 @@ fn list(session: &Session, args: &JobsArgs) -> Result<u8, EngineError> {
         OutputFormat::Text => print_line(jobs_table(&rows).trim_end()),
     }
     Ok(0)
+}
+
+/// Returns up to `limit` matching jobs, newest first, each with whether a process runs it.
+async fn newest_matches(
+    session: &Session,
+    filter: &JobFilter,
+    limit: usize,
+) -> Result<Vec<(JobSummary, bool)>, EngineError> {
+    let (mut found, mut before) = (Vec::new(), None);
+    while found.len() < limit {
+        let mut page =
+            session.store.newest_jobs(before, PAGE_SIZE.min(limit - found.len())).await?;
+        page.retain(|position| filter.since <= Some(position.created_at));
+        let jobs: Vec<_> = page.iter().map(|position| position.job.clone()).collect();
+        let running = jobs.iter().map(|job| JobLock::is_held(&session.home, job));
+        let running = running.collect::<Result<Vec<_>, _>>()?;
+        for (status, running) in session.job_statuses(&jobs).await?.into_iter().zip(running) {
+            match status.map(|status| status.summary) {
+                Ok(summary) if filter.matches(&JobRow { summary: &summary, running }) => {
+                    found.push((summary, running));
+                }
+                Ok(_) => {}
+                Err(error) => eprint_line(&error_output::text(&error)),
+            }
+        }
+        before = page.pop();
+        if before.is_none() {
+            break;
+        }
+    }
+    Ok(found)
 }

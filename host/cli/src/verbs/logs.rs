@@ -25,8 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// Prints outputs. Returns the exit code.
 pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
-    let job = session.store.find(&args.job)?;
-    let view = session.view(&job)?;
+    let job = session.store.find(&args.job).await?;
+    let view = session.view(&job).await?;
     if let Some(name) = &args.node {
         let node = Session::find_node(&view, name)?;
         return print_node(&session, &job, view.key(node), args.follow);
@@ -56,7 +56,7 @@ pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, EngineError> {
 
 /// Prints the new output of all nodes, line by line.
 async fn follow_all(session: &Session, job: JobId) -> Result<u8, EngineError> {
-    let (views, mut events) = session.watch(&[job])?;
+    let (views, mut events) = session.watch(&[job]).await?;
     let Some(mut displayed) = views.into_iter().next().map(DisplayedJob::new) else { return Ok(0) };
     let mut polls = interval(POLL_INTERVAL);
     loop {

@@ -5,7 +5,7 @@ use quorate_ports::Instruction;
 
 /// Changes limits. Returns the exit code.
 pub(crate) async fn set(args: &SetArgs) -> Result<u8, EngineError> {
-    let handle = JobHandle::find(&args.job)?;
+    let handle = JobHandle::find(&args.job).await?;
     let tunables =
         handle.session.parse_tunables(&handle.job, &args.tunables, |_, _| Ok(())).await?;
     for setting in args.settings().into_iter().chain(tunables) {

@@ -9,12 +9,12 @@ use quorate_store::JobLock;
 use quorate_views::{Timeline, TimelineExtent, job_json, job_report};
 
 /// Prints a job. Returns the exit code.
-pub(crate) fn show(args: &ShowArgs) -> Result<u8, EngineError> {
+pub(crate) async fn show(args: &ShowArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
-    let job = session.store.find(&args.job)?;
+    let job = session.store.find(&args.job).await?;
     let running = JobLock::is_held(&session.home, &job)?;
     let extent = if args.timeline { TimelineExtent::Full } else { TimelineExtent::Recent };
-    let timeline = Timeline::from_journal(&session.store.read(&job)?, extent)
+    let timeline = Timeline::from_journal(&session.store.read(&job).await?, extent)
         .map_err(|error| EngineError::from(error).at(&job))?;
     match args.output {
         OutputFormat::Text => {

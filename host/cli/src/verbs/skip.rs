@@ -6,8 +6,8 @@ use quorate_schedule::NodePhase;
 
 /// Skips a node. Returns the exit code.
 pub(crate) async fn skip(args: &SkipArgs) -> Result<u8, EngineError> {
-    let handle = JobHandle::find(&args.job)?;
-    let view = handle.view()?;
+    let handle = JobHandle::find(&args.job).await?;
+    let view = handle.view().await?;
     let node = Session::find_node(&view, &args.node)?;
     let (job, key) = (&handle.job, view.key(node));
     let again = format!("to run on it later, use `quorate continue {job} --retry {key}`");

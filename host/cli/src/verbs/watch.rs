@@ -20,14 +20,10 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
     let session = open_session(args.show.clone(), Passwords::default())?;
     let mut jobs = Vec::new();
     for prefix in &args.job {
-        jobs.push(session.store.find(prefix)?);
+        jobs.push(session.store.find(prefix).await?);
     }
     if jobs.is_empty() {
-        for job in session.store.jobs()? {
-            if JobLock::is_held(&session.home, &job)? {
-                jobs.push(job);
-            }
-        }
+        jobs = session.running_jobs().await?;
     }
     if jobs.is_empty() {
         return Err(EngineError::unreadable("no job is running on this machine").hint(
@@ -35,7 +31,7 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
         ));
     }
     jobs.dedup();
-    let (views, events) = session.watch(&jobs)?;
+    let (views, events) = session.watch(&jobs).await?;
     let monitor = JobMonitor::spectator(views, session.home.clone(), args.show, clock());
     let views = display_mode::display_jobs(
         monitor,

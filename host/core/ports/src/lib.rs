@@ -47,7 +47,10 @@ pub use quorate_schedule::{
 };
 pub use receiver::{NoticeMessage, NoticeReceiver};
 pub use secret::{PrivateFile, Secret};
-pub use store::{Store, StoreError};
+pub use store::{
+    JobPosition, JournalHead, JournalWriter, NumberedAppend, Store, StoreError, StoreFuture,
+    StoredSummary,
+};
 pub use strategy::{StrategyHost, StrategyResponse};
 pub use transport::{
     Action, ActionEnd, ActionListener, KnownActions, Program, Query, QueryOutput, ReadyNode,

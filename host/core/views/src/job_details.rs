@@ -3,10 +3,10 @@ use crate::{
     cluster_warnings::is_initial_warning,
     event_lines::{hold_reason, timeout_text},
     failure_text::failure_text,
-    job_list::job_summary_json,
     job_progress::{
         count_overall_phases, interrupted_text, job_state_word, overall_phases, reported_percent,
     },
+    job_summary::JobSummary,
     json_events::{gate_json, outcome_json},
     rolled_back_nodes::health_suffix,
     stage_text::{dropped_targets, position_suffix, stages_json, stages_table},
@@ -134,7 +134,7 @@ pub fn interrupted_lines(view: &JobView) -> Vec<String> {
 
 /// Renders one job as JSON: its summary and each of its targets.
 pub fn job_json(view: &JobView, running: bool) -> Value {
-    let mut value = job_summary_json(view, running);
+    let mut value = JobSummary::new(view).to_json(running);
     value["format"] = json!(1);
     if let Some(line) = command_line(view) {
         value["line"] = json!(line);

@@ -1,5 +1,5 @@
 //! Selects the jobs that `jobs` lists.
-use crate::{JobRow, job_progress::job_state_word};
+use crate::JobRow;
 
 /// Conditions that a job must meet. An empty one lets every job pass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,15 +17,14 @@ pub struct JobFilter {
 impl JobFilter {
     /// Returns `true` if the job meets every condition.
     pub fn matches(&self, row: &JobRow<'_>) -> bool {
-        let (definition, state) = (&row.view.definition, job_state_word(row.view, row.running));
+        let (summary, state) = (row.summary, row.summary.state(row.running));
         // The summary starts with the name as it was typed: `par` uses the component of `run`.
-        let command = definition.command.summary.split(' ').next();
-        let is_cluster = |name: &str| {
-            name == definition.topology.cluster.as_str() || definition.cluster_name() == Some(name)
-        };
+        let command = summary.command_summary.split(' ').next();
+        let is_cluster =
+            |name: &str| name == summary.cluster || summary.saved_cluster.as_deref() == Some(name);
         (self.states.is_empty() || self.states.iter().any(|wanted| wanted == state))
             && self.command.as_deref().is_none_or(|name| Some(name) == command)
             && self.cluster.as_deref().is_none_or(is_cluster)
-            && self.since.is_none_or(|since| row.view.created_at >= since)
+            && self.since.is_none_or(|since| summary.created_at >= since)
     }
 }

@@ -1,11 +1,5 @@
 //! Renders the output of `jobs`: one line for each job, or JSON.
-use crate::{
-    job_progress::{count_overall_phases, job_state_word},
-    json_events::{counts_json, phase_counts_json},
-    stage_text::position_suffix,
-    time_format::{date_time, timestamp},
-};
-use quorate_journal::JobView;
+use crate::{job_summary::JobSummary, time_format::date_time};
 use serde_json::{Value, json};
 use std::fmt::Write;
 
@@ -13,7 +7,7 @@ use std::fmt::Write;
 #[derive(Clone, Debug)]
 pub struct JobRow<'a> {
     /// The job.
-    pub view: &'a JobView,
+    pub summary: &'a JobSummary,
     /// Whether a process is running it now.
     pub running: bool,
 }
@@ -24,21 +18,21 @@ pub fn jobs_table(rows: &[JobRow<'_>]) -> String {
         "JOB       CREATED (UTC)     STATE       DONE FAILED LEFT  CLUSTER: COMMAND\n",
     );
     for row in rows {
-        let view = row.view;
-        let sum = count_overall_phases(view);
+        let summary = row.summary;
+        let sum = summary.total_counts;
         let left = sum.targets - sum.finished();
         let _ = writeln!(
             table,
             "{:<9} {}  {:<11} {:>4} {:>6} {:>4}  {}: {}{}",
-            view.definition.job,
-            date_time(view.created_at),
-            job_state_word(view, row.running),
+            summary.job,
+            date_time(summary.created_at),
+            summary.state(row.running),
             sum.done + sum.skipped,
             sum.failed,
             left,
-            view.definition.topology.cluster,
-            view.definition.command.summary,
-            position_suffix(view),
+            summary.cluster,
+            summary.command_summary,
+            summary.position_suffix,
         );
     }
     table
@@ -46,20 +40,6 @@ pub fn jobs_table(rows: &[JobRow<'_>]) -> String {
 
 /// Renders all jobs as JSON, oldest first.
 pub fn jobs_json(rows: &[JobRow<'_>]) -> Value {
-    let jobs: Vec<Value> = rows.iter().map(|row| job_summary_json(row.view, row.running)).collect();
+    let jobs: Vec<Value> = rows.iter().map(|row| row.summary.to_json(row.running)).collect();
     json!({ "format": 1, "jobs": jobs })
-}
-
-/// Returns the members that `jobs` and `show` both have in JSON.
-pub(crate) fn job_summary_json(view: &JobView, running: bool) -> Value {
-    json!({
-        "job": view.definition.job.0,
-        "cluster": view.definition.topology.cluster.as_str(),
-        "command": { "name": view.definition.command.name, "summary": view.definition.command.summary },
-        "created": timestamp(view.created_at),
-        "newest": timestamp(view.last_record_at),
-        "state": job_state_word(view, running),
-        "counts": counts_json(view),
-        "total_counts": phase_counts_json(count_overall_phases(view)),
-    })
 }

@@ -8,10 +8,11 @@ use crate::{
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, NodePhase, Outcome, StageRun};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The number of targets in each phase.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhaseCounts {
     /// All targets.
     pub targets: usize,

@@ -18,6 +18,7 @@ mod job_details;
 mod job_filter;
 mod job_list;
 mod job_progress;
+mod job_summary;
 mod json_events;
 mod notice_message;
 mod output_line_splitter;
@@ -47,6 +48,7 @@ pub use job_list::{JobRow, jobs_json, jobs_table};
 pub use job_progress::{
     JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
 };
+pub use job_summary::JobSummary;
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     journal_status_json, not_started_json, output_json, stop_requested_json, waiting_json,

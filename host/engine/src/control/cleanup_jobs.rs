@@ -6,6 +6,7 @@ use crate::{
         passwords::PasswordNeed,
         stored_spec::{stored_login, stored_spec},
     },
+    session::journal_fold::run_blocking,
 };
 use quorate_journal::{ExecutionSite, JobView, JournalEntry, Record};
 use quorate_ports::{JobId, Nonce, StoreError};
@@ -59,18 +60,18 @@ impl Session {
     ) -> Result<usize, EngineError> {
         let now = self.clock.now();
         let mut removed = finish_interrupted_removals(self, what, &mut each).await?;
-        for job in self.store.jobs()? {
+        for job in self.store.jobs().await? {
             if JobLock::is_held(&self.home, &job)?
-                || read_if_expired(self, &job, now, what.max_age_ms)?.is_none()
+                || read_if_expired(self, &job, now, what.max_age_ms).await?.is_none()
             {
                 continue;
             }
-            let locked = lock_if_expired(self, &job, now, what.max_age_ms)?;
+            let locked = lock_if_expired(self, &job, now, what.max_age_ms).await?;
             let Some(ExpiredJob { lock, epoch, records, age_ms, unstarted }) = locked else {
                 continue;
             };
             // If another process took the job with `--take-over` meanwhile, it keeps the job.
-            if !what.dry_run && !self.store.begin_removal(&job, epoch)? {
+            if !what.dry_run && !self.store.begin_removal(&job, epoch).await? {
                 continue;
             }
             removed += 1;
@@ -81,7 +82,7 @@ impl Session {
             each(&RemovedJob { job, age_ms: Some(age_ms), unstarted, leftovers });
         }
         if removed > 0 && !what.dry_run {
-            self.components.retain_pinned(&self.store.used_components()?)?;
+            self.components.retain_pinned(&self.store.used_components().await?)?;
         }
         if !what.dry_run
             && let Err(error) = self.components.clean_cache()
@@ -110,7 +111,7 @@ async fn remove_job(
     };
     // Outputs first: while the journal has the job, no new job can get its id and find them.
     remove_outputs(&session.home, job)?;
-    session.store.remove(job)?;
+    session.store.remove(job).await?;
     lock.remove(&session.home, job)?;
     Ok(left)
 }
@@ -132,7 +133,7 @@ async fn finish_interrupted_removals(
     each: &mut impl FnMut(&RemovedJob),
 ) -> Result<usize, EngineError> {
     let mut ended = 0;
-    for job in session.store.jobs_being_removed()? {
+    for job in session.store.jobs_being_removed().await? {
         if JobLock::is_held(&session.home, &job)? {
             continue;
         }
@@ -148,12 +149,12 @@ async fn finish_interrupted_removals(
             Err(error) => return Err(error.into()),
         };
         // It may have been removed meanwhile, and a new job may have its id.
-        if !session.store.is_removing(&job)? {
+        if !session.store.jobs_being_removed().await?.contains(&job) {
             continue;
         }
-        let records = match session.store.read(&job) {
+        let records = match session.store.read(&job).await {
             Ok(records) => records,
-            Err(StoreError::NoSuchJob(_)) => Vec::new(),
+            Err(StoreError::NoSuchJob(_) | StoreError::Removing(_)) => Vec::new(),
             Err(error) => {
                 session
                     .caller
@@ -179,7 +180,7 @@ struct ExpiredJob {
 
 /// Locks a job that seemed old enough and checks again, since another process may have continued it
 /// meanwhile.
-fn lock_if_expired(
+async fn lock_if_expired(
     session: &Session,
     job: &JobId,
     now: u64,
@@ -190,8 +191,8 @@ fn lock_if_expired(
         Err(StoreError::Busy { .. }) => return Ok(None),
         Err(error) => return Err(error.into()),
     };
-    let epoch = session.store.epoch(job)?;
-    let found = read_if_expired(session, job, now, max_age_ms)?;
+    let epoch = session.store.epoch(job).await?;
+    let found = read_if_expired(session, job, now, max_age_ms).await?;
     Ok(found.map(|(records, age_ms, unstarted)| ExpiredJob {
         lock,
         epoch,
@@ -203,7 +204,7 @@ fn lock_if_expired(
 
 /// Returns the records, the age and the number of unstarted nodes of a finished job that is old
 /// enough. Returns `None` otherwise, and reports the cause unless the job is too young or gone.
-fn read_if_expired(
+async fn read_if_expired(
     session: &Session,
     job: &JobId,
     now: u64,
@@ -211,17 +212,18 @@ fn read_if_expired(
 ) -> Result<Option<(Vec<JournalEntry>, u64, u32)>, EngineError> {
     let report_not_removed =
         |why: &str| session.caller.report(&format!("job {job} is kept: {why}"));
-    let records = match session.store.read(job) {
+    let records = match session.store.read(job).await {
         Ok(records) => records,
         // Another process removed it meanwhile.
-        Err(StoreError::NoSuchJob(_)) => return Ok(None),
+        Err(StoreError::NoSuchJob(_) | StoreError::Removing(_)) => return Ok(None),
         Err(error) => {
             report_not_removed(&error.to_string());
             return Ok(None);
         }
     };
-    let view = match JobView::fold(&records) {
-        Ok(view) => view,
+    let folded = run_blocking(move || JobView::fold(&records).map(|view| (records, view)));
+    let (records, view) = match folded.await? {
+        Ok(folded) => folded,
         Err(error) => {
             report_not_removed(&error.to_string());
             return Ok(None);
@@ -321,7 +323,7 @@ mod tests {
     use super::*;
     use crate::{SystemClock, session::client::tests::SilentClient};
     use quorate_fixtures::ClusterFixture;
-    use quorate_ports::{ActionId, OutputStream, Outputs, Store};
+    use quorate_ports::{ActionId, OutputStream, Outputs};
     use quorate_ring::NodeId;
     use quorate_schedule::Policy;
     use quorate_store::{FileOutputs, Home};
@@ -351,20 +353,19 @@ mod tests {
             step(1, Transition::RunnerStarted { stop_after: Some(0), same_run: false }),
             step(2, Transition::Finished { end: JobEnd::Stopped { left: 1 } }),
         ];
-        cleans.store.append(&job, records).await.unwrap();
-        assert!(read_if_expired(&cleans, &job, 1_000, 10).unwrap().is_some());
+        cleans.store.create(&job).await.unwrap().append(records).await.unwrap();
+        assert!(read_if_expired(&cleans, &job, 1_000, 10).await.unwrap().is_some());
         // Another process continues the job before it is locked, and is interrupted.
         let goes_on = session(&dir.path().join("home"));
         let lock = JobLock::take(&goes_on.home, &job).unwrap();
-        assert!(lock_if_expired(&cleans, &job, 1_000, 10).unwrap().is_none());
-        goes_on.store.take_over(&job).unwrap();
+        assert!(lock_if_expired(&cleans, &job, 1_000, 10).await.unwrap().is_none());
         let taken_up = step(3, Transition::RunnerStarted { stop_after: None, same_run: false });
-        goes_on.store.append(&job, vec![taken_up]).await.unwrap();
+        goes_on.store.take_over(&job).await.unwrap().append(vec![taken_up]).await.unwrap();
         drop(lock);
-        assert!(lock_if_expired(&cleans, &job, 1_000, 10).unwrap().is_none());
+        assert!(lock_if_expired(&cleans, &job, 1_000, 10).await.unwrap().is_none());
         let end = step(4, Transition::Finished { end: JobEnd::Completed });
-        goes_on.store.append(&job, vec![end]).await.unwrap();
-        let found = lock_if_expired(&cleans, &job, 1_000, 10).unwrap().unwrap();
+        goes_on.store.take_over(&job).await.unwrap().append(vec![end]).await.unwrap();
+        let found = lock_if_expired(&cleans, &job, 1_000, 10).await.unwrap().unwrap();
         assert_eq!((found.records.len(), found.age_ms), (5, 996));
         // Other processes are now locked out until the job is removed.
         assert!(matches!(JobLock::take(&goes_on.home, &job), Err(StoreError::Busy { .. })));
@@ -385,21 +386,21 @@ mod tests {
             .unwrap();
         drop(JobLock::take(&Home::open(&root).unwrap(), &job).unwrap());
         let cleans = session(&root);
-        assert!(cleans.store.contains(&job).unwrap());
+        assert!(cleans.store.contains(&job).await.unwrap());
         assert_eq!(
             finish_interrupted_removals(&cleans, &cleanup_request(true), &mut |_| {})
                 .await
                 .unwrap(),
             1
         );
-        assert!(cleans.store.contains(&job).unwrap());
+        assert!(cleans.store.contains(&job).await.unwrap());
         assert_eq!(
             finish_interrupted_removals(&cleans, &cleanup_request(false), &mut |_| {})
                 .await
                 .unwrap(),
             1
         );
-        assert!(!cleans.store.contains(&job).unwrap());
+        assert!(!cleans.store.contains(&job).await.unwrap());
         assert!(!cleans.home.jobs().join("aa").exists());
     }
 
@@ -443,7 +444,7 @@ mod tests {
         };
         let record = |record| JournalEntry { at: 0, record };
         let records = vec![record(Record::Created(Box::new(created))), record(intended)];
-        session.store.append(&job, records.clone()).await.unwrap();
+        session.store.create(&job).await.unwrap().append(records.clone()).await.unwrap();
         let output = FileOutputs::new(&session.home).open(&job, &node).unwrap();
         output.append(OutputStream::Stdout, b"first\n").unwrap();
         (job, records)
@@ -478,7 +479,7 @@ mod tests {
             );
             database.execute_batch(&dies).unwrap();
             let lock = JobLock::take(&session.home, &job).unwrap();
-            let error = match session.store.begin_removal(&job, 1) {
+            let error = match session.store.begin_removal(&job, 1).await {
                 Ok(begun) => {
                     assert!(begun, "{what}");
                     remove_job(&session, &cleanup_request(false), &job, &records, lock)
@@ -493,7 +494,7 @@ mod tests {
             assert!(error.message.contains("no further"), "{what}: {error}");
             assert_eq!(count_files_named(root, "over"), over, "{what}");
             assert_eq!(count_files_named(root, "out"), outputs, "{what}");
-            match session.store.find(&job.0) {
+            match session.store.find(&job.0).await {
                 Err(error) if removing => {
                     assert_eq!(error, StoreError::Removing(job.clone()));
                     assert!(EngineError::from(error).hints[0].contains("quorate cleanup-jobs"));
@@ -501,10 +502,10 @@ mod tests {
                 found => assert_eq!((found, removing), (Ok(job.clone()), false), "{what}"),
             }
             // Its id stays taken, so no new job inherits its files.
-            assert!(session.store.contains(&job).unwrap(), "{what}");
+            assert!(session.store.contains(&job).await.unwrap(), "{what}");
             database.execute_batch("DROP TRIGGER dies").unwrap();
             if !removing {
-                assert!(session.store.begin_removal(&job, 1).unwrap());
+                assert!(session.store.begin_removal(&job, 1).await.unwrap());
             }
             assert_eq!(
                 finish_interrupted_removals(&session, &cleanup_request(false), &mut |_| {})
@@ -513,7 +514,7 @@ mod tests {
                 1,
                 "{what}"
             );
-            assert!(!session.store.contains(&job).unwrap(), "{what}");
+            assert!(!session.store.contains(&job).await.unwrap(), "{what}");
             assert!(!session.home.jobs().join(&job.0).exists(), "{what}");
             assert_eq!(count_files_named(root, "over"), 1, "{what}");
         }

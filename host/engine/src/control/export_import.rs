@@ -2,9 +2,10 @@
 use crate::{
     EngineError, Session, access::stored_spec::stored_spec, execute::notifier_setup,
     preflight::lease_check::job_nonce, recover::pending_records::PendingRecords,
+    session::append_with_retries,
 };
 use quorate_journal::{ExecutionSite, JobView, JournalEntry, Record};
-use quorate_ports::{JobId, StoreError};
+use quorate_ports::{JobId, JournalWriter, StoreError};
 use quorate_schedule::JobEnd;
 use quorate_store::{Import, JobLock, new_nonce};
 use std::{fs::File, io::Read, path::Path};
@@ -34,7 +35,7 @@ pub struct TransferredJob {
 
 impl Session {
     /// Writes a job to a file and hands it over, so that it no longer continues here. A running job
-    /// is only copied. `name` names the file in messages.
+    /// is only copied. `name` names the file in messages. Blocks its thread while it writes.
     ///
     /// # Errors
     /// The job does not exist, or the file cannot be written. The job can then still continue here.
@@ -44,19 +45,20 @@ impl Session {
         to: &mut File,
         name: &Path,
     ) -> Result<TransferredJob, EngineError> {
-        let job = self.store.find(&request.job)?;
+        let job = self.store.find(&request.job).await?;
         let lock = match JobLock::take(&self.home, &job) {
             Err(StoreError::Busy { .. }) => None,
             lock => Some(lock?),
         };
-        if lock.is_some() && !request.copy {
-            // If another process takes the job over from now on, it keeps the job, and the handover
-            // fails.
-            self.store.take_over(&job)?;
-        }
-        let mut view = self.view(&job)?;
+        // If another process takes the job over from now on, it keeps the job, and the handover
+        // fails.
+        let writer = match lock.is_some() && !request.copy {
+            true => Some(self.store.take_over(&job).await?),
+            false => None,
+        };
+        let mut view = self.view(&job).await?;
         if lock.is_some() && !view.handed_over {
-            self.journal_pending_instructions(&mut view).await?;
+            self.journal_pending_instructions(&mut view, writer.as_deref()).await?;
         }
         let lock = lock.filter(|_| !request.copy);
         let is_copy = lock.is_none();
@@ -76,20 +78,21 @@ impl Session {
         }
         let more = JournalEntry { at: self.clock.now(), record: Record::HandedOver };
         let more = hands_over.then_some(&more);
-        self.store.export(&self.home, &job, more, request.outputs, (to, name))?;
+        self.database.export(&self.home, &job, more, request.outputs, (to, name))?;
         let fault =
             |error| EngineError::unreadable(format!("cannot write {}: {error}", name.display()));
         // A pipe has nothing to sync.
         if to.metadata().map_err(fault)?.is_file() {
             to.sync_all().map_err(fault)?;
         }
-        if let Some(more) = more {
-            self.append(&job, std::slice::from_ref(more)).await.map_err(|error| {
+        if let Some((more, writer)) = more.zip(writer) {
+            append_with_retries(&*writer, std::slice::from_ref(more)).await.map_err(|error| {
                 EngineError::from(error)
                     .hint("the export failed; the job can still continue on this machine")
             })?;
             // The reader of a pipe already has the job, so later instructions are not in it.
-            for instruction in self.store.instructions(&job, view.job.last_instruction_id())? {
+            for instruction in self.store.instructions(&job, view.job.last_instruction_id()).await?
+            {
                 let at = instruction
                     .instruction
                     .node()
@@ -106,19 +109,27 @@ impl Session {
     }
 
     /// Journals the pending instructions of a job that no process runs, so that they are exported
-    /// with it.
-    async fn journal_pending_instructions(&self, view: &mut JobView) -> Result<(), EngineError> {
+    /// with it. Without a `writer`, takes the job over if there are any.
+    async fn journal_pending_instructions(
+        &self,
+        view: &mut JobView,
+        writer: Option<&dyn JournalWriter>,
+    ) -> Result<(), EngineError> {
         let mut pending = PendingRecords::default();
-        self.apply_pending_instructions(view, &mut pending, self.clock.now())?;
-        if !pending.0.is_empty() {
-            self.store.take_over(&view.definition.job)?;
-            self.append(&view.definition.job, &pending.0).await?;
+        self.apply_pending_instructions(view, &mut pending, self.clock.now()).await?;
+        match writer {
+            _ if pending.0.is_empty() => {}
+            Some(writer) => append_with_retries(writer, &pending.0).await?,
+            None => {
+                let writer = self.store.take_over(&view.definition.job).await?;
+                append_with_retries(&*writer, &pending.0).await?;
+            }
         }
         Ok(())
     }
 
     /// Imports a job that was exported elsewhere, without running it. `name` names the input in
-    /// messages.
+    /// messages. Blocks its thread.
     ///
     /// # Errors
     /// The input is incomplete, or the job exists here and was not handed over. The failed import
@@ -132,8 +143,8 @@ impl Session {
         let record = Record::Adopted { copy_nonce: new_nonce()?, former_nonce: None };
         let more = JournalEntry { at: self.clock.now(), record };
         let lock = JobLock::take(&self.home, &job)?;
-        if let Err(error) = import.commit(&self.home, &self.store, &lock, &more) {
-            if !self.store.contains(&job)? {
+        if let Err(error) = import.commit(&self.home, &self.database, &lock, &more) {
+            if !self.database.contains_blocking(&job)? {
                 // The first error says more.
                 let _ = lock.remove(&self.home, &job);
             }
@@ -147,9 +158,12 @@ impl Session {
     pub(crate) async fn reclaim_if_exported(
         &self,
         job: &JobId,
+        writer: &dyn JournalWriter,
         takes_over: bool,
     ) -> Result<(), EngineError> {
-        if !matches!(self.store.last_entry(job)?.record, Record::HandedOver) {
+        let last_seq = self.store.length(job).await?.saturating_sub(1);
+        let last = self.store.read_from(job, last_seq, 1).await?;
+        if !last.iter().any(|entry| matches!(entry.record, Record::HandedOver)) {
             return Ok(());
         }
         if !takes_over {
@@ -161,9 +175,9 @@ impl Session {
                      --take-over`"
                 )));
         }
-        let former_nonce = Some(job_nonce(&self.view(job)?));
+        let former_nonce = Some(job_nonce(&self.view(job).await?));
         let record = Record::Adopted { copy_nonce: new_nonce()?, former_nonce };
-        Ok(self.append(job, &[JournalEntry { at: self.clock.now(), record }]).await?)
+        Ok(append_with_retries(writer, &[JournalEntry { at: self.clock.now(), record }]).await?)
     }
 }
 
@@ -187,7 +201,7 @@ mod tests {
     use crate::{SystemClock, session::client::tests::SilentClient};
     use quorate_fixtures::{ClusterFixture, created_record};
     use quorate_journal::{ActionClose, ActionId};
-    use quorate_ports::{Exit, Store};
+    use quorate_ports::Exit;
     use quorate_ring::NodeId;
     use quorate_schedule::{Policy, Transition};
     use quorate_store::Home;
@@ -220,7 +234,7 @@ mod tests {
             intended,
         ];
         let records = records.map(|record| JournalEntry { at: 1, record });
-        session.store.append(&job, records.into()).await.unwrap();
+        session.store.create(&job).await.unwrap().append(records.into()).await.unwrap();
         let request = ExportRequest { job: job.0.clone(), copy: false, outputs: false };
         let export = async || {
             let mut to = tempfile::tempfile().unwrap();
@@ -228,11 +242,18 @@ mod tests {
         };
         let refused = export().await.unwrap_err().to_string();
         assert!(refused.contains("`ssh` may still be running"), "{refused}");
-        assert!(!session.view(&job).unwrap().handed_over);
+        assert!(!session.view(&job).await.unwrap().handed_over);
         let close = ActionClose::Exited(Exit::Code(0));
         let record = Record::Finished { action, node, close };
-        session.store.append(&job, vec![JournalEntry { at: 2, record }]).await.unwrap();
+        session
+            .store
+            .take_over(&job)
+            .await
+            .unwrap()
+            .append(vec![JournalEntry { at: 2, record }])
+            .await
+            .unwrap();
         export().await.unwrap();
-        assert!(session.view(&job).unwrap().handed_over);
+        assert!(session.view(&job).await.unwrap().handed_over);
     }
 }

@@ -19,7 +19,7 @@ impl Session {
         if texts.is_empty() {
             return Ok(Vec::new());
         }
-        let view = self.view(job)?;
+        let view = self.view(job).await?;
         let command = self.components.load_job_command(&view.definition).await?;
         let tunable = || command.manifest().arguments.iter().filter(|argument| argument.tunable);
         let mut all = view.definition.command.arguments.clone();

@@ -1,22 +1,25 @@
 //! Watches jobs that other processes run: turns their journals and output files into runner events.
-use crate::{EngineError, JobEvents, Session};
-use quorate_journal::{JobView, Record};
-use quorate_ports::{Clock, JobId, OutputStream};
+use crate::{
+    EngineError, JobEvents, Session,
+    session::journal_fold::{JournalFold, PAGE_SIZE, run_blocking},
+};
+use quorate_journal::{JobView, JournalEntry, Record};
+use quorate_ports::{Clock, JobId, OutputStream, Store};
 use quorate_ring::NodeId;
 use quorate_runner::RunnerEvent;
 use quorate_schedule::{HoldReason, NodePhase};
-use quorate_store::{Home, JobLock, JournalFollower, output_path};
+use quorate_store::{Home, JobLock, output_path};
 use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, Read, Seek, SeekFrom},
     path::Path,
     sync::Arc,
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-/// The interval at which journals and outputs are polled.
+/// The interval at which locks and outputs are polled, and holds are explained.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum that one poll reads of an output; of more, only the end is read.
 const MAX_READ_BYTES: u64 = 64 << 10;
@@ -27,17 +30,17 @@ impl Session {
     ///
     /// # Errors
     /// A journal cannot be read.
-    pub fn watch(&self, jobs: &[JobId]) -> Result<(Vec<JobView>, JobEvents), EngineError> {
+    pub async fn watch(&self, jobs: &[JobId]) -> Result<(Vec<JobView>, JobEvents), EngineError> {
         let (events, receiver) = unbounded_channel();
         let mut watchers = Vec::new();
         for (index, job) in jobs.iter().enumerate() {
-            let mut journal = self.store.follow(job)?;
-            let view =
-                JobView::fold(&journal.read_new()?).map_err(|e| EngineError::from(e).at(job))?;
+            let JournalFold { view, length } = JournalFold::read(&*self.store, job, None).await?;
             watchers.push(JobWatcher {
                 index,
                 view,
-                journal,
+                next_seq: length,
+                explained_at: None,
+                has_new_records: false,
                 home: self.home.clone(),
                 clock: self.clock.clone(),
                 offsets: BTreeMap::new(),
@@ -46,23 +49,23 @@ impl Session {
             });
         }
         let views = watchers.iter().map(|job| job.view.clone()).collect();
-        for mut job in watchers {
-            // A thread of its own: it reads files, and explaining the holds of a thousand nodes
-            // takes a moment.
-            let name = format!("watch {}", job.view.definition.job);
-            let builder = std::thread::Builder::new().name(name);
-            let spawned = builder.spawn(move || while job.poll() {});
-            spawned.map_err(EngineError::unreadable)?;
+        for watcher in watchers {
+            tokio::spawn(watcher.run(self.store.clone()));
         }
         Ok((views, receiver))
     }
 }
 
-/// The poller of one job.
+/// The follower of one job.
 struct JobWatcher {
     index: usize,
     view: JobView,
-    journal: JournalFollower,
+    /// The number of the next record.
+    next_seq: u64,
+    /// When the holds were last explained.
+    explained_at: Option<Instant>,
+    /// Records were applied since then.
+    has_new_records: bool,
     home: Home,
     clock: Arc<dyn Clock>,
     /// The number of bytes read of each output, by node and by whether it is standard error.
@@ -72,20 +75,40 @@ struct JobWatcher {
 }
 
 impl JobWatcher {
-    /// Polls once, then sleeps. Returns `true` if the job still runs and the events have a
-    /// receiver.
-    fn poll(&mut self) -> bool {
-        // Check the lock before the journal, so that the last records of an ending process are not
-        // missed.
-        let is_running = JobLock::is_held(&self.home, &self.view.definition.job);
-        let records = match self.journal.read_new() {
-            Ok(records) => records,
-            // Another process writes, or the disk is full.
-            Err(_) if is_running == Ok(true) => Vec::new(),
-            Err(_) => return false,
-        };
+    /// Follows the job while it runs and the events have a receiver.
+    async fn run(mut self, store: Arc<dyn Store>) {
+        let job = self.view.definition.job.clone();
+        while !self.events.is_closed() {
+            // Check the lock before the journal, so that the last records of an ending process are
+            // not missed.
+            let is_running = JobLock::is_held(&self.home, &job) == Ok(true);
+            let records = match store.read_from(&job, self.next_seq, PAGE_SIZE).await {
+                Ok(records) => records,
+                // Another process writes, or the disk is full.
+                Err(_) if is_running => {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                    Vec::new()
+                }
+                Err(_) => return,
+            };
+            let is_last = !is_running && records.len() < PAGE_SIZE;
+            // This reads files, and explaining the holds of a thousand nodes takes a moment.
+            let forwarded = run_blocking(move || self.forward(records, is_last).then_some(self));
+            match forwarded.await {
+                Ok(Some(watcher)) if !is_last => self = watcher,
+                _ => return,
+            }
+            // After a failure, the next read fails as well.
+            let _ = tokio::time::timeout(POLL_INTERVAL, store.wait_for_record(&job, self.next_seq))
+                .await;
+        }
+    }
+
+    /// Sends new records and outputs. Returns `false` if watching cannot continue.
+    fn forward(&mut self, records: Vec<JournalEntry>, is_last: bool) -> bool {
         self.forward_outputs();
-        let is_new = !records.is_empty();
+        self.next_seq += records.len() as u64;
+        self.has_new_records |= !records.is_empty();
         for record in records {
             // A short action may have printed all its output since the last poll.
             if let Record::Finished { node, .. } = record.record {
@@ -95,11 +118,12 @@ impl JobWatcher {
                 return false;
             }
         }
-        if is_new || self.holds.is_empty() {
+        let is_due = is_last || self.explained_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL);
+        if is_due && (self.has_new_records || self.holds.is_empty()) {
+            (self.explained_at, self.has_new_records) = (Some(Instant::now()), false);
             self.update_holds();
         }
-        std::thread::sleep(POLL_INTERVAL);
-        is_running == Ok(true) && !self.events.is_closed()
+        true
     }
 
     fn send(&self, event: RunnerEvent) -> bool {

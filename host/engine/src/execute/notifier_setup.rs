@@ -3,7 +3,7 @@
 use crate::{EngineError, JobOutcome, Session, execute::notifier_tasks::NotifierTask};
 use quorate_journal::{JobView, JournalEntry, NotifySettings};
 use quorate_notify::{CommandReceiver, WebhookReceiver};
-use quorate_ports::{JobId, NoticeReceiver};
+use quorate_ports::{JobId, JournalWriter, NoticeReceiver};
 use quorate_runner::{Notifier, NotifierEvent, Undelivered};
 use std::{path::Path, sync::Arc, time::Duration};
 use tokio::{
@@ -86,13 +86,14 @@ impl Session {
     pub(crate) fn start_notifier(
         &self,
         view: &JobView,
+        writer: &Arc<dyn JournalWriter>,
         on_record: impl Fn(JournalEntry) + Send + Sync + 'static,
     ) -> Option<UnboundedSender<NotifierEvent>> {
         let receivers = build_receivers(view.notices.settings());
         if receivers.is_empty() {
             return None;
         }
-        let (store, clock) = (self.store.clone(), self.clock.clone());
+        let (store, clock) = (writer.clone(), self.clock.clone());
         let notifier = Notifier::new(view.clone(), store, clock, receivers, on_record);
         let ((sender, inbox), (cancel, cancelled)) = (unbounded_channel(), oneshot::channel());
         let (job, task) =
@@ -103,9 +104,9 @@ impl Session {
 
     /// Delivers the missing notices of a job that does not continue. Its last process may have died
     /// before it delivered them.
-    pub(crate) fn deliver_missed_notices(&self, view: &JobView) {
+    pub(crate) fn deliver_missed_notices(&self, view: &JobView, writer: &Arc<dyn JournalWriter>) {
         // Dropping the sender tells the notifier that no more events come.
-        drop(self.start_notifier(view, |_| {}));
+        drop(self.start_notifier(view, writer, |_| {}));
     }
 
     /// Waits a limited time for the remaining deliveries, and reports the undelivered notices. Does

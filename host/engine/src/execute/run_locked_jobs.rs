@@ -7,7 +7,8 @@ use crate::{
 };
 use quorate_journal::JobView;
 use quorate_ports::{
-    Cluster, CommandHost, LoginTransport, PreemptedHolder, StoreError, StrategyHost, Transport,
+    Cluster, CommandHost, JournalWriter, LoginTransport, PreemptedHolder, StoreError, StrategyHost,
+    Transport,
 };
 use quorate_runner::{
     LeaseConfig, NotifierEvent, RecoveryPlan, RunnerDeps, RunnerError, RunnerEvent, StopRequest,
@@ -28,6 +29,7 @@ pub(crate) struct LockedJob {
     pub(crate) strategy: Option<Arc<dyn StrategyHost>>,
     pub(crate) variables: NodeVariables,
     pub(crate) lock: JobLock,
+    pub(crate) writer: Arc<dyn JournalWriter>,
     /// The lease holders that this job preempts.
     pub(crate) preempted: Vec<PreemptedHolder>,
 }
@@ -80,9 +82,10 @@ impl JobExecutor<'_> {
         let mut locks = Vec::new();
         let mut notifiers = Vec::new();
         for (index, locked_job) in jobs.into_iter().enumerate() {
-            let LockedJob { view, strategy, variables, lock, preempted } = locked_job;
+            let LockedJob { view, strategy, variables, lock, writer, preempted } = locked_job;
+            self.session.track_status(&view.definition.job);
             let display = events_sender.downgrade();
-            let notifier = self.session.start_notifier(&view, move |record| {
+            let notifier = self.session.start_notifier(&view, &writer, move |record| {
                 // The display may be gone.
                 if let Some(events_sender) = display.upgrade() {
                     let _ = events_sender.send((index, RunnerEvent::Record(record)));
@@ -99,7 +102,8 @@ impl JobExecutor<'_> {
             );
             let span = tracing::info_span!("job", id = %view.definition.job);
             tracing::info!(parent: &span, command = %view.definition.command.name, "runner started");
-            let runner = self.drive(view, strategy, variables, leased, live, stop.clone());
+            let runner =
+                self.drive((view, writer), strategy, variables, leased, live, stop.clone());
             let runner = runner.instrument(span);
             runners.spawn(async move { (index, runner.await) });
             locks.push(Some(lock));
@@ -155,7 +159,7 @@ impl JobExecutor<'_> {
 
     fn drive(
         &self,
-        view: JobView,
+        (view, writer): (JobView, Arc<dyn JournalWriter>),
         strategy: Option<Arc<dyn StrategyHost>>,
         variables: NodeVariables,
         lease_config: Option<LeaseConfig>,
@@ -165,7 +169,7 @@ impl JobExecutor<'_> {
         let fences = self.lease_settings.fences(&self.logins, &*self.cluster, &view);
         let deps = RunnerDeps {
             transport: self.transport.clone(),
-            store: self.session.store.clone(),
+            store: writer,
             control: self.session.store.clone(),
             operator: self.session.caller.operator(),
             outputs: Arc::new(FileOutputs::new(&self.session.home)),

@@ -42,7 +42,7 @@ impl Session {
         mut each: impl FnMut(JobPreview),
     ) -> Result<(), EngineError> {
         let request = LaunchRequest::new(self, spec).await?;
-        request.check_id_is_free(self)?;
+        request.check_id_is_free(self).await?;
         let access = request.open_access(self)?;
         let all = prepare_jobs(&request, self, &access).await?;
         for mut prepared in all {

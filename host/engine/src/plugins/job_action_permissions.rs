@@ -6,7 +6,7 @@ use super::load_authorization::{
 use crate::{ComponentLoader, EngineError, Session, plugins::bundled_lookup};
 use quorate_catalog::plugins::{LockEntry, PermissionRequest, PluginStore, Signature};
 use quorate_catalog::scripts::is_wrapped_script;
-use quorate_journal::{GrantRecord, JobView};
+use quorate_journal::{GrantRecord, JobCommand, JobView, StrategyComponent};
 use quorate_ports::{CommandHost, ComponentKind};
 use quorate_runner::RecoveryPlan;
 use quorate_wasm::Permissions;
@@ -47,14 +47,29 @@ impl ComponentLoader {
     /// Names the cause and the file that forbids it.
     pub(crate) fn check_may_continue(&self, view: &JobView) -> Result<(), EngineError> {
         let (created, cluster) = (&view.definition, view.job.topology().cluster.as_str());
-        let command = (&created.command.name, &created.command.digest, ComponentKind::Command);
-        let strategy = created.strategy.as_ref();
+        self.check_components_allowed(
+            &created.command,
+            created.strategy.as_ref(),
+            &view.grants,
+            cluster,
+        )
+    }
+
+    /// Makes the checks of [`check_may_continue`](Self::check_may_continue) without a job's view.
+    pub(crate) fn check_components_allowed(
+        &self,
+        command: &JobCommand,
+        strategy: Option<&StrategyComponent>,
+        grants: &[GrantRecord],
+        cluster: &str,
+    ) -> Result<(), EngineError> {
+        let arguments = &command.arguments;
+        let command = (&command.name, &command.digest, ComponentKind::Command);
         let strategy = strategy.map(|s| (&s.name, &s.digest, ComponentKind::Strategy));
         for (name, digest, kind) in [command].into_iter().chain(strategy) {
             // Bundled components and scripts have no grant.
-            match view.grants.iter().find(|granted| granted.digest == *digest) {
+            match grants.iter().find(|granted| granted.digest == *digest) {
                 Some(granted) => {
-                    let arguments = &created.command.arguments;
                     self.check_still_allowed((name, kind), granted, cluster, arguments)?;
                 }
                 None if self.is_bundled(name, kind, digest) => {}

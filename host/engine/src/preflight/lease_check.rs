@@ -80,12 +80,11 @@ impl LeaseSettings {
         let nodes = lease_hosts(topology, hosts);
         let place = shared_directory(topology, self.dir.as_deref());
         let mut preempted_earlier = Vec::new();
-        let mut preempt = |tenant: LeaseIdentity| {
+        let mut preempt = |tenant: LeaseIdentity, left: Option<JobView>| {
             if former.contains(&tenant.nonce) {
                 return Ok(PreemptedHolder { nonce: tenant.nonce, run: tenant.run, is_gone: true });
             }
             let steals = self.options.steal.as_ref() == Some(&tenant.holder.job.0);
-            let left = abandoned_job(session, &tenant);
             let is_gone = left.is_some();
             match left.and_then(|view| interrupted_job_error(&view)) {
                 Some(refusal) if !steals => Err(refusal),
@@ -100,8 +99,11 @@ impl LeaseSettings {
             }
         };
         let (others, robbed) = other_lease_holders(logins.clone(), nodes, place, own).await;
-        let mut preempted: Vec<PreemptedHolder> =
-            others.into_iter().map(&mut preempt).collect::<Result<_, _>>()?;
+        let mut preempted = Vec::new();
+        for tenant in others {
+            let left = abandoned_job(session, &tenant).await;
+            preempted.push(preempt(tenant, left)?);
+        }
         // Nor may a holder that an earlier run of this job preempted.
         for victim in preempted_earlier.into_iter().chain(robbed) {
             if !preempted.contains(&victim) {
@@ -166,11 +168,11 @@ impl LeaseSettings {
 
 /// Returns the holder's job if this store has it and no process runs it now. Its lease
 /// may stay on nodes for a while, and blocks nobody.
-fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
+async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
     let job = &tenant.holder.job;
     let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
     let is_left = matches!(JobLock::is_held(&session.home, job), Ok(false));
-    is_left.then(|| session.view(job).ok().filter(is_same)).flatten()
+    if is_left { session.view(job).await.ok().filter(is_same) } else { None }
 }
 
 /// Returns an error if the job was interrupted in the middle of its command. That command may take

@@ -1,7 +1,7 @@
 //! Builds one [`PreparedJob`] per cluster from a spec: targets, policy, command and warnings.
 //! Changes nothing on a node or in a journal.
 use crate::{
-    EngineError, Session,
+    EngineError, JobStatus, Session,
     access::{
         nodetool_jmx_options,
         open_adapters::{ClusterAccess, QueryOptions, open_ssh, open_transport},
@@ -28,7 +28,9 @@ use crate::{
 use quorate_contract::{ArgumentKind, Impact, Manifest, PlanContext, PlanDocument, Stage};
 use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
 use quorate_nodetool::NodetoolCall;
-use quorate_ports::{CommandHost, ComponentKind, JobId, PreemptedHolder, StrategyHost};
+use quorate_ports::{
+    CommandHost, ComponentKind, JobId, JobPosition, PreemptedHolder, StrategyHost,
+};
 use quorate_ring::{HostId, NodeId, Topology};
 use quorate_runner::node_facts;
 use quorate_schedule::{Guard, ReplicationGroup};
@@ -185,9 +187,9 @@ impl LaunchRequest {
     }
 
     /// Refuses an id that another job has.
-    pub(crate) fn check_id_is_free(&self, session: &Session) -> Result<(), EngineError> {
+    pub(crate) async fn check_id_is_free(&self, session: &Session) -> Result<(), EngineError> {
         let Some(id) = self.spec.job.clone().map(JobId) else { return Ok(()) };
-        match session.store.contains(&id)? {
+        match session.store.contains(&id).await? {
             false => Ok(()),
             true => Err(id_taken_error(&id)),
         }
@@ -287,7 +289,7 @@ pub(crate) async fn prepare_jobs_from(
     if prepared.is_empty() {
         return Err(EngineError::not_started("no node matches the selection"));
     }
-    enforce_id(request, session, &mut prepared)?;
+    enforce_id(request, session, &mut prepared).await?;
     Ok(prepared)
 }
 
@@ -349,9 +351,9 @@ async fn prepare_job(
             &request.spec,
             request.command.manifest(),
         )?))),
-        job: session.unused_job_id()?,
+        job: session.unused_job_id().await?,
         nonce: Some(new_nonce()?),
-        durations: past_durations(session, &command.name, &found.topology)?,
+        durations: past_durations(session, &command.name, &found.topology).await?,
         command,
         topology: found.topology,
         hosts,
@@ -415,7 +417,7 @@ async fn resolve_hosts(
 }
 
 /// Gives the job the id of `--enforced-job-id`, if no other job has it.
-fn enforce_id(
+async fn enforce_id(
     request: &LaunchRequest,
     session: &Session,
     prepared: &mut [PreparedJob],
@@ -426,7 +428,7 @@ fn enforce_id(
         return Err(EngineError::usage(what)
             .hint("each cluster has its own job; run the command once per cluster"));
     };
-    request.check_id_is_free(session)?;
+    request.check_id_is_free(session).await?;
     only.created.job = id;
     Ok(())
 }
@@ -502,7 +504,7 @@ fn absolute_path(path: &Path) -> Result<PathBuf, EngineError> {
 
 /// Returns each node's duration in milliseconds, from the newest job of this command that confirmed
 /// the node. Nodes are matched by host id.
-fn past_durations(
+async fn past_durations(
     session: &Session,
     command: &str,
     topology: &Topology,
@@ -511,14 +513,16 @@ fn past_durations(
     let known: BTreeMap<&HostId, NodeId> =
         topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
     // The newest first.
-    for job in session.store.jobs()?.into_iter().rev().take(MAX_PAST_JOBS) {
+    for JobPosition { job, .. } in session.store.newest_jobs(None, MAX_PAST_JOBS).await? {
+        if durations.len() == known.len() {
+            break;
+        }
         // Skip a job that this version cannot read.
-        let Ok(past) = session.view(&job) else { continue };
-        if past.definition.command.name != command
-            || past.definition.topology.cluster != topology.cluster
-        {
+        let Ok(JobStatus { summary, .. }) = session.job_status(&job).await else { continue };
+        if summary.command_name != command || summary.cluster != topology.cluster.as_str() {
             continue;
         }
+        let Ok(past) = session.view(&job).await else { continue };
         for (id, run) in past.job.nodes() {
             let host = past.job.topology().node(*id).host_id.as_ref();
             let Some(node) = host.and_then(|host| known.get(host)) else { continue };

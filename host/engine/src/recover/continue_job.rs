@@ -26,11 +26,12 @@ use crate::{
         pending_records::PendingRecords,
         refresh_addresses::{NodeSearch, NodeSearchResult, carry_over_locations},
     },
+    session::{append_with_retries, journal_fold::run_blocking},
 };
 use messages::{recovery_error, recovery_summary};
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NotifySettings, Record};
 use quorate_ports::{
-    CommandHost, JobId, LoginTransport, PreemptedHolder, StoreError, StrategyHost,
+    CommandHost, JobId, JournalWriter, LoginTransport, PreemptedHolder, StoreError, StrategyHost,
 };
 use quorate_runner::{RecoveryError, RecoveryPlan, RetryOptions};
 use quorate_schedule::JobEnd;
@@ -107,6 +108,7 @@ impl Session {
         let session = self.for_next_request();
         let ended = session.recover_and_execute(request).await;
         session.flush_notices(ended.iter().flatten()).await;
+        session.status_tasks.finish().await;
         ended
     }
 
@@ -115,10 +117,10 @@ impl Session {
         request: &ContinueRequest,
     ) -> Result<Vec<JobOutcome>, EngineError> {
         let started_at = self.clock.now();
-        let job = self.find_job_to_change(&request.job)?;
+        let job = self.find_job_to_change(&request.job).await?;
         // Validate before any takeover, so that a mistake here cannot end a healthy job.
-        let notify = self.updated_receivers(&job, &request.notify)?;
-        let mut earlier = None;
+        let notify = self.updated_receivers(&job, &request.notify).await?;
+        let (mut earlier, mut writer) = (None, None);
         let lock = match JobLock::take(&self.home, &job) {
             Err(StoreError::Busy { .. }) if request.take_over => {
                 // The other process may be healthy: take the job from it only if the job can
@@ -131,14 +133,14 @@ impl Session {
                     RecoveryOutcome::RecoveredJob(ready) => earlier = Some(*ready),
                 }
                 // The database first: if it cannot be written, that process keeps the job.
-                self.store.take_over(&job)?;
+                writer = Some(self.store.take_over(&job).await?);
                 JobLock::take_over(&self.home, &job)?
             }
             Err(StoreError::Busy { .. }) if request.has_only_instructions() => {
                 return self.instruct_running_job(&job, request).await;
             }
             Err(busy @ StoreError::Busy { .. }) => {
-                let error = (match self.view(&job).is_ok_and(|view| view.job.paused().is_some()) {
+                let error = (match self.job_status(&job).await.is_ok_and(|it| it.is_paused) {
                     true => EngineError::unreadable(format!("job {job} is paused"))
                         .hint(format!("quorate resume {job}"))
                         .hint(format!("if its process hangs: quorate continue {job} --take-over")),
@@ -150,19 +152,20 @@ impl Session {
             lock => lock?,
         };
         // From here on the previous owner can journal nothing, and therefore sends nothing.
-        if earlier.is_none() {
-            self.store.take_over(&job)?;
-        }
-        self.reclaim_if_exported(&job, request.take_over).await?;
+        let writer = match writer {
+            Some(writer) => writer,
+            None => self.store.take_over(&job).await?,
+        };
+        self.reclaim_if_exported(&job, &*writer, request.take_over).await?;
         if let Some(notify) = notify {
             let record = Record::ReceiversChanged(Box::new(notify));
-            self.append(&job, &[JournalEntry { at: self.clock.now(), record }]).await?;
+            append_with_retries(&*writer, &[JournalEntry { at: self.clock.now(), record }]).await?;
         }
         let prepared = match earlier {
             // The previous owner was healthy a moment ago, so reuse what was found. No node is
             // queried while the job has no runner.
             Some(earlier) if request.same_run => {
-                self.refresh_after_handover(request, &job, earlier, started_at)
+                self.refresh_after_handover(request, &job, earlier, started_at).await
             }
             earlier => {
                 self.prepare_recovery(
@@ -177,12 +180,14 @@ impl Session {
         let ready = match prepared {
             Ok(RecoveryOutcome::RecoveredJob(ready)) => *ready,
             Ok(RecoveryOutcome::Finished(finished)) => {
-                self.journal_pending(&finished.view, &finished.pending).await?;
-                self.deliver_missed_notices(&finished.view);
+                self.journal_pending(&*writer, &finished.view, &finished.pending).await?;
+                self.deliver_missed_notices(&finished.view, &writer);
                 return self.report_finished(*finished);
             }
             Err(error) => {
-                self.view(&job).iter().for_each(|view| self.deliver_missed_notices(view));
+                if let Ok(view) = self.view(&job).await {
+                    self.deliver_missed_notices(&view, &writer);
+                }
                 return Err(error);
             }
         };
@@ -190,7 +195,7 @@ impl Session {
             view, pending, recovery, command, strategy, host_variables, access, ..
         } = ready;
         recovery_summary(&view, &recovery).iter().for_each(|line| self.caller.report(line));
-        self.journal_pending(&view, &pending).await?;
+        self.journal_pending(&*writer, &view, &pending).await?;
         let ClusterAccess { logins, transport, cluster } = access;
         let (lease_settings, preempted, uploads) = (ready.terms, ready.preempted, ready.uploads);
         let run = JobExecutor {
@@ -203,12 +208,19 @@ impl Session {
             lease_settings,
             uploads,
         };
-        run.execute(vec![LockedJob { view, strategy, variables: host_variables, lock, preempted }])
-            .await
+        run.execute(vec![LockedJob {
+            view,
+            strategy,
+            variables: host_variables,
+            lock,
+            writer,
+            preempted,
+        }])
+        .await
     }
 
     /// Returns the job's new receivers; `None` if the request does not change them.
-    fn updated_receivers(
+    async fn updated_receivers(
         &self,
         job: &JobId,
         now: &NotifyChanges,
@@ -218,26 +230,27 @@ impl Session {
         }
         notifier_setup::check_receivers(&NotifySettings::default().with_changes(now.clone()))?;
         notifier_setup::with_absolute_paths(
-            &self.view(job)?.notices.settings().with_changes(now.clone()),
+            &self.view(job).await?.notices.settings().with_changes(now.clone()),
         )
         .map(Some)
     }
 
     /// Updates a job that was prepared while another process still ran it, with the records which
     /// that process wrote since.
-    fn refresh_after_handover(
+    async fn refresh_after_handover(
         &self,
         request: &ContinueRequest,
         job: &JobId,
         earlier: RecoveredJob,
         started_at: u64,
     ) -> Result<RecoveryOutcome, EngineError> {
-        let records = self.store.read(job)?;
-        let mut view = JobView::fold(&records).map_err(|error| EngineError::from(error).at(job))?;
+        let (records, mut view) = self.read_for_recovery(job).await?;
         let mut pending = PendingRecords::default();
-        self.apply_continue_instructions(request, &mut view, &mut pending, started_at)?;
+        self.apply_continue_instructions(request, &mut view, &mut pending, started_at).await?;
         carry_over_locations(&earlier.view, &earlier.pending, &mut view, &mut pending)?;
-        match RecoveryPlan::for_handover(&view, &records) {
+        let (recovery, view) =
+            run_blocking(move || (RecoveryPlan::for_handover(&view, &records), view)).await?;
+        match recovery {
             Err(RecoveryError::NothingLeft) => {
                 self.conclude_job(view, pending, RecoveryError::NothingLeft)
             }
@@ -249,6 +262,16 @@ impl Session {
                 ..earlier
             }))),
         }
+    }
+
+    /// Returns a job's view with all its records, from which interrupted runs are replayed.
+    async fn read_for_recovery(
+        &self,
+        job: &JobId,
+    ) -> Result<(Vec<JournalEntry>, JobView), EngineError> {
+        let records = self.store.read(job).await?;
+        let folded = run_blocking(move || JobView::fold(&records).map(|view| (records, view)));
+        folded.await?.map_err(|error| EngineError::from(error).at(job))
     }
 
     /// Handles a job with nothing left to run. Its end may not be journalled yet: the last runner
@@ -283,11 +306,12 @@ impl Session {
     /// Appends the pending records to the journal, and passes them to the client.
     async fn journal_pending(
         &self,
+        writer: &dyn JournalWriter,
         view: &JobView,
         pending: &PendingRecords,
     ) -> Result<(), EngineError> {
         if !pending.0.is_empty() {
-            self.append(&view.definition.job, &pending.0).await?;
+            append_with_retries(writer, &pending.0).await?;
             pending.0.iter().for_each(|record| self.caller.on_record(view, record));
         }
         Ok(())
@@ -316,6 +340,7 @@ impl Session {
         let session = self.with_handover(handover);
         let ended = session.recover_and_execute(&request).await;
         session.flush_notices(ended.iter().flatten()).await;
+        session.status_tasks.finish().await;
         ended
     }
 
@@ -330,10 +355,9 @@ impl Session {
         access: Option<ClusterAccess>,
         started_at: u64,
     ) -> Result<RecoveryOutcome, EngineError> {
-        let records = self.store.read(job)?;
-        let mut view = JobView::fold(&records).map_err(|error| EngineError::from(error).at(job))?;
+        let (records, mut view) = self.read_for_recovery(job).await?;
         let mut pending = PendingRecords::default();
-        self.apply_continue_instructions(request, &mut view, &mut pending, started_at)?;
+        self.apply_continue_instructions(request, &mut view, &mut pending, started_at).await?;
         let age = self.clock.now().saturating_sub(view.created_at);
         if let Some(max_age) = request.max_age_ms.filter(|max_age| age > *max_age) {
             let (age, max_age) = (duration(age), duration(max_age));
@@ -341,10 +365,12 @@ impl Session {
             return Err(EngineError::unreadable(what));
         }
         let retry = RetryOptions { failed: request.retry_failed, lost: request.retry_lost };
-        let recovery = match request.same_run || request.after_crash {
-            true => RecoveryPlan::for_handover(&view, &records),
-            false => RecoveryPlan::from_journal(&view, &records, retry),
-        };
+        let keeps_run = request.same_run || request.after_crash;
+        let (recovery, mut view) = run_blocking(move || match keeps_run {
+            true => (RecoveryPlan::for_handover(&view, &records), view),
+            false => (RecoveryPlan::from_journal(&view, &records, retry), view),
+        })
+        .await?;
         let recovery = match recovery {
             // A refused request must not change earlier decisions.
             Err(why @ (RecoveryError::NothingLeft | RecoveryError::Cancelled(_)))
@@ -361,7 +387,6 @@ impl Session {
         };
         let mut recovery =
             RecoveryPlan { stop_after: recovery.stop_after.or(request.stop_after), ..recovery };
-        drop(records);
         self.replace_lost_components(&recovery, &mut view, &mut pending).await?;
         let corrected =
             sudo_service_flags::correction_records(self, request, &view, &recovery).await?;

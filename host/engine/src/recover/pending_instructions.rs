@@ -63,7 +63,7 @@ impl Session {
         job: &JobId,
         request: &ContinueRequest,
     ) -> Result<Vec<JobOutcome>, EngineError> {
-        let view = self.view(job)?;
+        let view = self.view(job).await?;
         let mut asks = Vec::new();
         if request.reopen {
             asks.push((Instruction::Reopen, format!("job {job} is reopened")));
@@ -82,7 +82,7 @@ impl Session {
 
     /// Applies the job's pending instructions, then those of this request. For `started_at`, see
     /// [`apply_pending_instructions`](Self::apply_pending_instructions).
-    pub(crate) fn apply_continue_instructions(
+    pub(crate) async fn apply_continue_instructions(
         &self,
         request: &ContinueRequest,
         view: &mut JobView,
@@ -91,7 +91,7 @@ impl Session {
     ) -> Result<(), EngineError> {
         // Earlier stop requests apply to a run that is taken over.
         let started_at = if request.same_run || request.after_crash { 0 } else { started_at };
-        self.apply_pending_instructions(view, pending, started_at)?;
+        self.apply_pending_instructions(view, pending, started_at).await?;
         let retried = request.retry.iter().map(|name| Self::find_node(view, name));
         let retried = retried.collect::<Result<Vec<NodeId>, _>>()?;
         let requested = request.reopen.then_some(Instruction::Reopen).into_iter();
@@ -118,14 +118,14 @@ impl Session {
     ///
     /// `started_at` is the start of the coming run, in milliseconds since 1970. A stop requested
     /// since then is meant for that run, so it and all later instructions are left for the runner.
-    pub(crate) fn apply_pending_instructions(
+    pub(crate) async fn apply_pending_instructions(
         &self,
         view: &mut JobView,
         pending: &mut PendingRecords,
         started_at: u64,
     ) -> Result<(), EngineError> {
         let requested =
-            self.store.instructions(&view.definition.job, view.job.last_instruction_id())?;
+            self.store.instructions(&view.definition.job, view.job.last_instruction_id()).await?;
         let is_for_run =
             |it: &IssuedInstruction| it.instruction == Instruction::Stop && it.at >= started_at;
         for instructed in requested.into_iter().take_while(|it| !is_for_run(it)) {
@@ -152,7 +152,6 @@ mod tests {
     use crate::{ExportRequest, SystemClock, session::client::tests::SilentClient};
     use quorate_fixtures::{ClusterFixture, created_record};
     use quorate_journal::JournalEntry;
-    use quorate_ports::Store;
     use quorate_schedule::{JobEnd, NodePhase, Policy};
     use quorate_store::{Home, JobLock};
     use std::{
@@ -174,7 +173,7 @@ mod tests {
         let taken_up = Transition::RunnerStarted { stop_after: None, same_run: false };
         let records = [Record::Created(Box::new(created)), Record::Step(taken_up)];
         let records = records.map(|record| JournalEntry { at: 1, record });
-        session.store.append(&job, records.into()).await.unwrap();
+        session.store.create(&job).await.unwrap().append(records.into()).await.unwrap();
         job
     }
 
@@ -192,7 +191,7 @@ mod tests {
             let refused =
                 session.continue_job(&continue_request(&job)).await.unwrap_err().to_string();
             assert!(refused.contains("was cancelled by"), "{refused}");
-            let view = session.view(&job).unwrap();
+            let view = session.view(&job).await.unwrap();
             assert_eq!(view.job.end(), Some(&JobEnd::Stopped { left: 3 }));
         }
         for node in 0..3 {
@@ -203,7 +202,7 @@ mod tests {
             .await
             .unwrap();
         assert_eq!(ended[0].end, Some(JobEnd::Completed));
-        assert_eq!(session.view(&job).unwrap().job.end(), Some(&JobEnd::Completed));
+        assert_eq!(session.view(&job).await.unwrap().job.end(), Some(&JobEnd::Completed));
     }
 
     #[tokio::test]
@@ -217,11 +216,14 @@ mod tests {
         let export = ExportRequest { job: job.0.clone(), copy: false, outputs: false };
         here.export(&export, &mut file, &path).await.unwrap();
         there.import(&mut std::fs::File::open(&path).unwrap(), &path).unwrap();
-        let view = there.view(&job).unwrap();
+        let view = there.view(&job).await.unwrap();
         assert_eq!(view.job.nodes()[&NodeId(1)].phase, NodePhase::Skipped);
         let refused = here.instruct(&job, Instruction::Cancel { kill: true }).await.unwrap_err();
         assert!(refused.message.contains("was exported"), "{refused}");
-        assert_eq!(here.store.instructions(&job, view.job.last_instruction_id()).unwrap(), []);
+        assert_eq!(
+            here.store.instructions(&job, view.job.last_instruction_id()).await.unwrap(),
+            []
+        );
     }
 
     #[tokio::test]
@@ -232,17 +234,29 @@ mod tests {
         let job = interrupted_job(&session).await;
         // More than a pipe holds, so the writer waits for the reader.
         let record = Record::Warning { text: "x".repeat(1 << 20) };
-        session.store.append(&job, vec![JournalEntry { at: 1, record }]).await.unwrap();
+        session
+            .store
+            .take_over(&job)
+            .await
+            .unwrap()
+            .append(vec![JournalEntry { at: 1, record }])
+            .await
+            .unwrap();
         session.instruct(&job, Instruction::Pause).await.unwrap();
         let (mut reader, writer) = std::io::pipe().unwrap();
         let (asks, requested) = (self::session(&home), job.clone());
+        // The export blocks this test's thread, so the reader has a runtime of its own.
         let reads = std::thread::spawn(move || {
-            let started_at = Instant::now();
-            while asks.view(&requested).unwrap().job.last_instruction_id() == 0 {
-                assert!(started_at.elapsed() < Duration::from_secs(60), "nobody answers");
-                std::thread::yield_now();
-            }
-            asks.store.instruct(&requested, 1, "anna@bastion", 2, Instruction::Resume).unwrap();
+            tokio::runtime::Runtime::new().unwrap().block_on(async {
+                let started_at = Instant::now();
+                while asks.view(&requested).await.unwrap().job.last_instruction_id() == 0 {
+                    assert!(started_at.elapsed() < Duration::from_secs(60), "nobody answers");
+                }
+                asks.store
+                    .instruct(&requested, 1, "anna@bastion", 2, Instruction::Resume)
+                    .await
+                    .unwrap();
+            });
             std::io::copy(&mut reader, &mut std::io::sink()).unwrap();
         });
         let mut to = std::fs::File::from(std::os::fd::OwnedFd::from(writer));
@@ -251,7 +265,7 @@ mod tests {
         drop(to);
         reads.join().unwrap();
         // The reader now has the job, and this machine does not.
-        assert!(session.view(&job).unwrap().handed_over);
+        assert!(session.view(&job).await.unwrap().handed_over);
     }
 
     #[tokio::test]
@@ -259,14 +273,15 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let session = session(&dir.path().join("home"));
         let job = interrupted_job(&session).await;
-        let ask = |at, what| session.store.instruct(&job, 0, "anna@bastion", at, what).unwrap();
+        let ask = |at, what| session.store.instruct(&job, 0, "anna@bastion", at, what);
         // The first was for the run that died.
-        ask(5, Instruction::Stop);
-        ask(6, Instruction::Pause);
-        ask(10, Instruction::Stop);
-        ask(11, Instruction::Resume);
-        let (mut view, mut pending) = (session.view(&job).unwrap(), PendingRecords::default());
-        session.apply_pending_instructions(&mut view, &mut pending, 10).unwrap();
+        ask(5, Instruction::Stop).await.unwrap();
+        ask(6, Instruction::Pause).await.unwrap();
+        ask(10, Instruction::Stop).await.unwrap();
+        ask(11, Instruction::Resume).await.unwrap();
+        let (mut view, mut pending) =
+            (session.view(&job).await.unwrap(), PendingRecords::default());
+        session.apply_pending_instructions(&mut view, &mut pending, 10).await.unwrap();
         assert_eq!((view.job.last_instruction_id(), view.job.stopping()), (2, None));
         assert!(view.job.paused().is_some());
         let refused = |it: &&JournalEntry| {
@@ -275,9 +290,10 @@ mod tests {
         assert_eq!(pending.0.iter().filter(refused).count(), 1);
         // After a handover the runner receives all of them.
         let request = ContinueRequest { same_run: true, ..continue_request(&job) };
-        let mut view = session.view(&job).unwrap();
+        let mut view = session.view(&job).await.unwrap();
         session
             .apply_continue_instructions(&request, &mut view, &mut PendingRecords::default(), 10)
+            .await
             .unwrap();
         assert_eq!(view.job.last_instruction_id(), 0);
     }
@@ -289,7 +305,7 @@ mod tests {
         let job = interrupted_job(&session).await;
         let lock = JobLock::take(&session.home, &job).unwrap();
         let dies = async {
-            while session.store.instructions(&job, 0).unwrap().is_empty() {
+            while session.store.instructions(&job, 0).await.unwrap().is_empty() {
                 tokio::task::yield_now().await;
             }
             drop(lock);

@@ -29,7 +29,7 @@ async fn started_job(home: &Home) -> (SqliteStore, JobId) {
         step(Transition::RunnerStarted { stop_after: None, same_run: false }),
         step(Transition::Started { node: NodeId(0), attempt: 1, generation: None }),
     ];
-    store.append(&job, records).await.unwrap();
+    store.create(&job).await.unwrap().append(records).await.unwrap();
     (store, job)
 }
 
@@ -42,7 +42,7 @@ async fn invalid_receiver_does_not_take_job_over() {
     let dir = tempfile::tempdir().unwrap();
     let home = Home::open(&dir.path().join("home")).unwrap();
     let (store, job) = started_job(&home).await;
-    let epoch = store.epoch(&job).unwrap();
+    let epoch = store.epoch(&job).await.unwrap();
     let url_files = vec![PathBuf::from("/no/such/file")];
     let notify = NotifyChanges { url_files, ..NotifyChanges::default() };
     let request = ContinueRequest { job: job.0.clone(), notify, ..ContinueRequest::default() };
@@ -51,7 +51,7 @@ async fn invalid_receiver_does_not_take_job_over() {
         let request = ContinueRequest { take_over, ..request.clone() };
         let error = session(&home).continue_job(&request).await.unwrap_err().to_string();
         assert!(error.contains("/no/such/file"), "{error}");
-        assert_eq!(store.epoch(&job).unwrap(), epoch, "whoever had it can't write any more");
+        assert_eq!(store.epoch(&job).await.unwrap(), epoch, "whoever had it can't write any more");
     }
 }
 
@@ -79,7 +79,7 @@ async fn notify_changes_are_merged_and_stored_with_directory() {
         step(Transition::Confirmed { node }),
         step(Transition::Finished { end: JobEnd::Completed }),
     ];
-    store.append(&job, ends).await.unwrap();
+    store.take_over(&job).await.unwrap().append(ends).await.unwrap();
     let commands = vec!["true".to_owned()];
     let here = std::env::current_dir().unwrap().to_str().unwrap().to_owned();
     let named = NotifySettings {
@@ -96,6 +96,6 @@ async fn notify_changes_are_merged_and_stored_with_directory() {
     ] {
         let request = ContinueRequest { job: job.0.clone(), notify, ..ContinueRequest::default() };
         session(&home).continue_job(&request).await.unwrap();
-        assert_eq!(*session(&home).view(&job).unwrap().notices.settings(), expected);
+        assert_eq!(*session(&home).view(&job).await.unwrap().notices.settings(), expected);
     }
 }

@@ -79,7 +79,7 @@ async fn jobs_run_concurrently_and_continue_in_new_session() {
     let ended = second.continue_job(&request).await.unwrap();
     assert_eq!(ended[0].end, Some(JobEnd::Completed));
     // Each node ran once, in either session.
-    let view = second.view(&job).unwrap();
+    let view = second.view(&job).await.unwrap();
     assert!(view.job.nodes().values().all(|run| run.attempt == 1));
     assert_eq!(client.created.lock().unwrap().len(), 2);
     assert!(client.lines.lock().unwrap().iter().any(|line| line.starts_with("reading the ring")));

@@ -2,7 +2,7 @@
 use super::lease_renewal::LeaseConfig;
 use crate::action_io::upload_content::Uploads;
 use quorate_ports::{
-    Clock, Cluster, CommandHost, InstructionSource, Outputs, Store, StrategyHost, Transport,
+    Clock, Cluster, CommandHost, InstructionSource, JournalWriter, Outputs, StrategyHost, Transport,
 };
 use quorate_ring::NodeId;
 use std::{collections::BTreeMap, sync::Arc};
@@ -12,8 +12,8 @@ use std::{collections::BTreeMap, sync::Arc};
 pub struct RunnerDeps {
     /// Reaches nodes.
     pub transport: Arc<dyn Transport>,
-    /// Stores the journal.
-    pub store: Arc<dyn Store>,
+    /// Appends to the job's journal.
+    pub store: Arc<dyn JournalWriter>,
     /// The source of operators' instructions for the job.
     pub control: Arc<dyn InstructionSource>,
     /// Who runs this process, as `USER@HOST`.

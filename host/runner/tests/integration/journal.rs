@@ -41,6 +41,8 @@ fn assert_all_done(env: &RunnerEnv, nodes: usize) {
     let view = JobView::fold(env.store.records.lock().unwrap().iter()).unwrap();
     assert!(view.job.nodes().values().all(|run| run.phase == NodePhase::Done && !run.out));
     assert_eq!(env.trace.starting_with("act ").len(), nodes, "each once");
+    let unwritten = env.store.faults.unwritten.lock().unwrap();
+    assert!(unwritten.is_empty(), "repeated with another number: {unwritten:?}");
     let journal = env.journal_stalls.lock().unwrap();
     assert_eq!(*journal, [Some("state.db: database is locked".to_owned()), None]);
 }

@@ -40,7 +40,7 @@ pub(crate) async fn plugin(args: PluginArgs) -> Result<u8, EngineError> {
         PluginVerb::Wrap(args) => wrap::wrap(&args),
         PluginVerb::Push(args) => push(&plugins, &args),
         PluginVerb::Test(args) => test::test(&plugins, &args).await,
-        PluginVerb::Why { job, output } => why::why(&job, output),
+        PluginVerb::Why { job, output } => why::why(&job, output).await,
     }
 }
 

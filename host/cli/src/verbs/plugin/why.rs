@@ -16,11 +16,11 @@ use serde_json::{Value, json};
 const MAX_NAMED_NODES: usize = 3;
 
 /// Prints the capabilities that a job used. Returns the exit code.
-pub(crate) fn why(job: &str, output: OutputFormat) -> Result<u8, EngineError> {
+pub(crate) async fn why(job: &str, output: OutputFormat) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
-    let job = session.store.find(job)?;
-    let view = session.view(&job)?;
-    let records = session.store.read(&job)?;
+    let job = session.store.find(job).await?;
+    let view = session.view(&job).await?;
+    let records = session.store.read(&job).await?;
     let all = action_usage(&records).map_err(|error| EngineError::unreadable(error).at(&job))?;
     let JobCommand { name, version, digest, .. } = &view.definition.command;
     let granted = view.grants.iter().find(|granted| granted.digest == *digest);

@@ -361,6 +361,7 @@ fn json_report_shows_state_of_each_node() {
     assert_eq!(report["nodes"][1]["reason"]["kind"], "neighbour-runs");
     // Once no process runs the job, the reason that held a node is out of date.
     assert!(job_json(&view, false)["nodes"][1].get("reason").is_none());
-    let rows = [quorate_views::JobRow { view: &view, running: false }];
+    let summary = quorate_views::JobSummary::new(&view);
+    let rows = [quorate_views::JobRow { summary: &summary, running: false }];
     assert_eq!(jobs_json(&rows)["jobs"][0]["state"], "interrupted");
 }

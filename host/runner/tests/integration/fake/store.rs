@@ -1,16 +1,22 @@
-//! The port `Store`: a journal in memory, with hooks for faults.
+//! The port `JournalWriter`: a journal in memory, with hooks for faults.
 use super::trace::Trace;
 use quorate_journal::JournalEntry;
-use quorate_ports::{BoxFuture, JobId, Store, StoreError};
+use quorate_ports::{JobId, JournalWriter, NumberedAppend, StoreError, StoreFuture};
 use std::{
+    collections::BTreeSet,
     future::ready,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
 /// One append to the journal.
 pub struct Append<'a> {
     pub job: &'a JobId,
+    /// The writer's number of the append.
+    pub number: u64,
     /// The index in the journal of the first record.
     pub index: usize,
     pub records: &'a [JournalEntry],
@@ -37,20 +43,22 @@ pub struct MemoryStore<F> {
     pub faults: F,
 }
 
-impl<F: StoreFaults> Store for MemoryStore<F> {
-    fn append<'a>(
-        &'a self,
-        job: &'a JobId,
-        records: Vec<JournalEntry>,
-    ) -> BoxFuture<'a, Result<(), StoreError>> {
+impl<F: StoreFaults> JournalWriter for MemoryStore<F> {
+    fn number(&self, records: Vec<JournalEntry>) -> NumberedAppend {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        NumberedAppend { number: NEXT.fetch_add(1, Ordering::Relaxed), records }
+    }
+
+    fn write<'a>(&'a self, numbered: &'a NumberedAppend) -> StoreFuture<'a, ()> {
         Box::pin(async move {
             if !F::LATENCY.is_zero() {
                 tokio::time::sleep(F::LATENCY).await;
             }
             let index = self.records.lock().unwrap().len();
-            let append = Append { job, index, records: &records };
+            let (job, NumberedAppend { number, records }) = (&JobId("job".into()), numbered);
+            let append = Append { job, number: *number, index, records };
             self.faults.before(&append).await?;
-            self.records.lock().unwrap().extend_from_slice(&records);
+            self.records.lock().unwrap().extend_from_slice(records);
             self.faults.after(&append).await;
             Ok(())
         })
@@ -64,13 +72,21 @@ pub struct ScriptedStoreFaults {
     appends_until_full: usize,
     /// Appends of a record with this text fail with a transient error.
     pub busy: Mutex<Option<&'static str>>,
+    /// The numbers of the appends that failed so, and were not written since.
+    pub unwritten: Mutex<BTreeSet<u64>>,
     /// Appends of a record with this text fail because another process owns the job now.
     pub deposed: Mutex<Option<&'static str>>,
 }
 
 impl ScriptedStoreFaults {
     pub fn new(trace: Arc<Trace>, appends_until_full: usize) -> Self {
-        Self { trace, appends_until_full, busy: Mutex::default(), deposed: Mutex::default() }
+        Self {
+            trace,
+            appends_until_full,
+            busy: Mutex::default(),
+            unwritten: Mutex::default(),
+            deposed: Mutex::default(),
+        }
     }
 }
 
@@ -85,6 +101,7 @@ impl StoreFaults for ScriptedStoreFaults {
             return Err(StoreError::OwnershipLost(append.job.clone()));
         }
         if fails(&self.busy) {
+            self.unwritten.lock().unwrap().insert(append.number);
             let message = "database is locked".into();
             return Err(StoreError::Unavailable { path: "state.db".into(), message });
         }
@@ -92,6 +109,7 @@ impl StoreFaults for ScriptedStoreFaults {
             let message = "no space left on device".into();
             return Err(StoreError::Storage { path: "state.db".into(), message });
         }
+        self.unwritten.lock().unwrap().remove(&append.number);
         for line in &lines {
             self.trace.push(format!("record {}", line.split_once("\"record\":").unwrap().1));
         }

@@ -1,0 +1,127 @@
+//! The writer of one journal, which owns an epoch and numbers its appends.
+use crate::{
+    append_receipts::AppendReceipts,
+    home::storage_error,
+    id::new_nonce,
+    journal_owner::{FIRST_EPOCH, append_refusal},
+    write_thread::WriteThread,
+};
+use quorate_journal::{JournalEntry, Record, encode};
+use quorate_ports::{JobId, JournalWriter, NumberedAppend, StoreError, StoreFuture};
+use rusqlite::{OptionalExtension, Transaction, params};
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
+/// The identity of a writer.
+#[derive(Clone)]
+struct WriterIdentity {
+    job: JobId,
+    /// The epoch of the takeover; `None` if the writer creates the job.
+    epoch: Option<i64>,
+    /// Distinguishes writers that want to create the same job, and so expect the same epoch.
+    id: u64,
+}
+
+pub(crate) struct SqliteWriter {
+    thread: Arc<WriteThread>,
+    identity: WriterIdentity,
+    next_number: AtomicU64,
+}
+
+impl SqliteWriter {
+    /// Returns the writer of this epoch. Without an epoch, it creates the job.
+    pub(crate) fn open(
+        thread: Arc<WriteThread>,
+        job: &JobId,
+        epoch: Option<i64>,
+    ) -> Result<Arc<dyn JournalWriter>, StoreError> {
+        let identity = WriterIdentity { job: job.clone(), epoch, id: new_nonce()?.0 };
+        Ok(Arc::new(Self { thread, identity, next_number: AtomicU64::new(0) }))
+    }
+}
+
+impl JournalWriter for SqliteWriter {
+    fn number(&self, records: Vec<JournalEntry>) -> NumberedAppend {
+        NumberedAppend { number: self.next_number.fetch_add(1, Ordering::Relaxed), records }
+    }
+
+    fn write<'a>(&'a self, append: &'a NumberedAppend) -> StoreFuture<'a, ()> {
+        Box::pin(async move {
+            let (writer, records) = (self.identity.clone(), &append.records);
+            let is_creation = |entry: &JournalEntry| matches!(entry.record, Record::Created(_));
+            if records.iter().skip(1).any(is_creation) {
+                return Err(StoreError::Exists(writer.job));
+            }
+            let lines = records.iter().map(|entry| Ok((entry.at, encode(entry)?)));
+            let lines = lines.collect::<Result<_, quorate_journal::RecordError>>();
+            let append = EncodedAppend {
+                number: append.number,
+                creates: records.first().is_some_and(is_creation),
+                lines: lines.map_err(|error| storage_error(&self.thread.path, &error))?,
+            };
+            let job = Some(writer.job.clone());
+            self.thread.commit(job, move |transaction| append.write(transaction, &writer)).await
+        })
+    }
+}
+
+struct EncodedAppend {
+    number: u64,
+    /// The first record creates the job.
+    creates: bool,
+    lines: Vec<(u64, String)>,
+}
+
+impl EncodedAppend {
+    /// Inserts the records, unless they are there already. Returns the reason for a refusal.
+    fn write(
+        &self,
+        transaction: &Transaction<'_>,
+        writer: &WriterIdentity,
+    ) -> rusqlite::Result<Option<StoreError>> {
+        let job = &writer.job;
+        let own = read_receipts(transaction, job)?.filter(|receipts| receipts.writer == writer.id);
+        let epoch = match (writer.epoch, &own) {
+            (Some(epoch), _) => Some(epoch),
+            (None, Some(_)) => Some(FIRST_EPOCH),
+            (None, None) if self.creates => None,
+            (None, None) => return Ok(Some(StoreError::OwnershipLost(job.clone()))),
+        };
+        // This comes before the check for a repeat: a deposed writer must not act on a success.
+        if let Some(refusal) = append_refusal(transaction, job, epoch)? {
+            return Ok(Some(refusal));
+        }
+        let mut receipts = own.unwrap_or_else(|| AppendReceipts::new(writer.id));
+        if !receipts.insert(self.number) {
+            return Ok(None);
+        }
+        if self.creates && epoch.is_some() {
+            return Ok(Some(StoreError::Exists(job.clone())));
+        }
+        let mut insert = transaction.prepare(
+            "INSERT INTO record (job, seq, at, body)
+             VALUES (?1, (SELECT coalesce(max(seq) + 1, 0) FROM record WHERE job = ?1), ?2, ?3)",
+        )?;
+        for (at, body) in &self.lines {
+            insert.execute(params![job.0, *at as i64, body])?;
+        }
+        let receipts = serde_json::to_string(&receipts)
+            .map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))?;
+        transaction.execute("UPDATE job SET receipts = ?2 WHERE id = ?1", [&job.0, &receipts])?;
+        transaction.execute("UPDATE job SET active = 1 WHERE id = ?1 AND active = 0", [&job.0])?;
+        Ok(None)
+    }
+}
+
+fn read_receipts(
+    transaction: &Transaction<'_>,
+    job: &JobId,
+) -> rusqlite::Result<Option<AppendReceipts>> {
+    let query = "SELECT receipts FROM job WHERE id = ?1 AND receipts IS NOT NULL";
+    let text: Option<String> =
+        transaction.query_row(query, [&job.0], |row| row.get(0)).optional()?;
+    // Unreadable receipts are those of another version, and so of another writer.
+    Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
+}
