@@ -1,1 +1,36 @@
-//! Server.
+//! `quorate serve`: a long-running manager of many clusters, with a REST API.
+//!
+//! The server is a client of the engine. It decides when a job runs and who may ask for it, by the
+//! rules of `quorate_fleet`, and nothing else.
+//!
+//! 1. `http` accepts a request, and `api` turns it into records.
+//! 2. `state` writes the records to the journal in `store`, and applies them to the fleet.
+//! 3. `runs` starts, parks and recovers the jobs that the fleet asks for.
+//!
+//! Meanwhile `health_monitor` probes the nodes, and `notifications` logs and posts events.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod api;
+mod blobs;
+mod clients;
+mod digest;
+mod directories;
+mod health_monitor;
+mod http;
+mod json;
+mod live;
+mod metrics;
+mod notifications;
+mod options;
+mod problem;
+mod runs;
+mod server;
+mod specs;
+mod state;
+mod store;
+mod tokens;
+mod webhook;
+
+pub use digest::{chain_hash, sha256_hex};
+pub use options::{CommandSource, LogSink, ServerOptions, TlsFiles, WebhookFiles};
+pub use server::Server;

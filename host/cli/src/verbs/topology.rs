@@ -6,9 +6,9 @@ use crate::{
     ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{Caller, ClusterSurvey, EngineError};
-use quorate_ring::{Replication, Topology};
+use quorate_ring::Topology;
 use quorate_schedule::Guard;
-use quorate_views::{TopologyView, ranges_json, ranges_text};
+use quorate_views::{TopologyView, keyspace_with_ranges, ranges_json, ranges_text};
 
 /// Refuses flags that apply only to jobs. `shown` names this verb's output in the error.
 pub(crate) fn reject_job_only_flags(args: &SurveyArgs, shown: &str) -> Result<(), EngineError> {
@@ -80,21 +80,8 @@ fn print_ranges(
     name: &str,
     output: TopologyFormat,
 ) -> Result<(), EngineError> {
-    let keyspace = topology.keyspaces.iter().find(|keyspace| keyspace.name.as_str() == name);
-    let keyspace = keyspace.ok_or_else(|| {
-        let names: Vec<&str> = topology.keyspaces.iter().map(|ks| ks.name.as_str()).collect();
-        EngineError::usage(format!("--ranges: there is no keyspace {name}"))
-            .hint(format!("keyspaces: {}", names.join(", ")))
-    })?;
-    let elsewhere = match &keyspace.replication {
-        Replication::Local => "each node has its own copy (LocalStrategy)",
-        Replication::Meta(_) => "it is stored by the metadata service (MetaStrategy)",
-        _ => "",
-    };
-    if !elsewhere.is_empty() {
-        let what = format!("--ranges: {name} has no token ranges");
-        return Err(EngineError::usage(format!("{what}: {elsewhere}")));
-    }
+    let keyspace = keyspace_with_ranges(topology, name)
+        .map_err(|(what, hint)| EngineError::usage(what).hint(hint))?;
     match output {
         TopologyFormat::Text => match ranges_text(topology, keyspace).trim_end() {
             "" => eprint_line(&format!("quorate: no node holds a range of {name}")),

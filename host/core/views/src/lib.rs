@@ -60,5 +60,5 @@ pub use plural::counted;
 pub use stage_text::stage_lines;
 pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};
 pub use timeline::{Timeline, TimelineExtent};
-pub use topology::{TopologyView, ranges_json, ranges_text};
+pub use topology::{TopologyView, keyspace_with_ranges, ranges_json, ranges_text};
 pub use wait_explanations::{explain, explain_json, reason_json};

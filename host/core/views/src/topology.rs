@@ -8,7 +8,7 @@ use crate::{
 };
 use quorate_ring::{DataCenter, Keyspace, Node, NodeId, Replication, Topology};
 use quorate_schedule::{Consistency, Guard, Policy};
-pub use range_list::{ranges_json, ranges_text};
+pub use range_list::{keyspace_with_ranges, ranges_json, ranges_text};
 pub(crate) use ring_share::{dc_tokens, token_positions};
 use serde_json::{Value, json};
 use std::{collections::BTreeMap, fmt::Write as _};

@@ -3,6 +3,32 @@ use quorate_ring::{Keyspace, NodeId, ReplicaMismatch, Replication, Token, Topolo
 use serde_json::json;
 use std::fmt::Write as _;
 
+/// Finds the keyspace that `--ranges` names.
+///
+/// # Errors
+/// It does not exist, or has no token ranges. Returns the message, and a hint that may be empty.
+pub fn keyspace_with_ranges<'a>(
+    topology: &'a Topology,
+    name: &str,
+) -> Result<&'a Keyspace, (String, String)> {
+    let keyspace = topology.keyspaces.iter().find(|keyspace| keyspace.name.as_str() == name);
+    let keyspace = keyspace.ok_or_else(|| {
+        let names: Vec<&str> = topology.keyspaces.iter().map(|ks| ks.name.as_str()).collect();
+        (
+            format!("--ranges: there is no keyspace {name}"),
+            format!("keyspaces: {}", names.join(", ")),
+        )
+    })?;
+    let elsewhere = match &keyspace.replication {
+        Replication::Local => "each node has its own copy (LocalStrategy)",
+        Replication::Meta(_) => "it is stored by the metadata service (MetaStrategy)",
+        Replication::Simple(_) | Replication::NetworkTopology(_) | Replication::Everywhere => {
+            return Ok(keyspace);
+        }
+    };
+    Err((format!("--ranges: {name} has no token ranges: {elsewhere}"), String::new()))
+}
+
 /// Renders one line per range, `(start, end]  replicas`, with its pending replicas, and then any
 /// doubts. EverywhereStrategy has a single line. The text is empty if the keyspace has no ranges.
 pub fn ranges_text(topology: &Topology, keyspace: &Keyspace) -> String {

@@ -1,0 +1,106 @@
+//! Routes that read the server's journal: as the audit log, and as a stream of events.
+use super::call::Call;
+use crate::{
+    http::reply::{EventSender, KEEP_ALIVE, Reply},
+    json::{Audience, Event},
+    problem::Problem,
+    state::State,
+    store::Entry,
+    tokens::is_still_valid,
+};
+use hyper::StatusCode;
+use quorate_fleet::Token;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use tokio::time::{Instant, sleep_until};
+
+/// Returns an entry with all that is needed to check the chain, even if it cannot be parsed.
+fn entry_json(entry: &Entry) -> Value {
+    let event = entry.parse().ok().map(|body| Event::new(&body.record).into_json(&body));
+    json!({ "seq": entry.seq, "hash": entry.hash, "body": entry.body, "event": event })
+}
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    let (query, head) = (&call.query, { call.state.head.borrow().0 });
+    let newest =
+        (query.switch("tail") == Some(true)).then(|| head.saturating_sub(query.limit() as u64));
+    let after = query.numeric_cursor()?.or(newest).unwrap_or(0);
+    let entries = call.state.reader.entries(after, query.limit() + 1).await?;
+    Ok(query.page(entries.iter().map(|entry| (entry.seq.to_string(), entry_json(entry)))))
+}
+
+struct EventStream {
+    state: Arc<State>,
+    token: Token,
+    cluster: Option<String>,
+    sender: EventSender,
+    /// The number of the last entry that was read.
+    position: u64,
+}
+
+pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
+    let head = { call.state.head.borrow().0 };
+    let position = call.resume_after()?.unwrap_or(head);
+    if position > head {
+        let text = format!("there is no event {position}: the newest is {head}");
+        let hint = "the server's state may have been restored; read it again, and listen from now";
+        return Err(Problem::new(StatusCode::GONE, "unknown-event", text, hint));
+    }
+    let (reply, mut sender) = Reply::events();
+    // This id lets a client resume even if it is cut off before the first event.
+    sender.add("ready", Some(position), json!({ "seq": position }));
+    let follows = call.query.switch("follow") != Some(false);
+    let (cluster, state) = (call.query.text("cluster"), call.state.clone());
+    let mut stream =
+        EventStream { state: call.state, token: call.token, cluster, sender, position };
+    tokio::spawn(async move {
+        tokio::select! {
+            result = stream.follow(follows) => if let Err(problem) = result {
+                stream.sender.add("error", None, problem.to_json());
+                stream.sender.flush().await;
+            },
+            () = state.exiting() => {}
+        }
+    });
+    Ok(reply)
+}
+
+impl EventStream {
+    async fn follow(&mut self, follows: bool) -> Result<(), Problem> {
+        let (mut head, mut keep_alive) = (self.state.head.subscribe(), Instant::now() + KEEP_ALIVE);
+        while is_still_valid(&self.state, &self.token) {
+            let entries = self.state.entries_after(self.position).await?;
+            entries.iter().try_for_each(|entry| self.add(entry))?;
+            if !self.sender.flush().await || entries.is_empty() && !follows {
+                break;
+            }
+            if !entries.is_empty() {
+                continue;
+            }
+            tokio::select! {
+                _ = head.changed() => {}
+                () = self.sender.closed() => break,
+                () = sleep_until(keep_alive) => {
+                    self.sender.add_keep_alive();
+                    keep_alive = Instant::now() + KEEP_ALIVE;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, entry: &Entry) -> Result<(), Problem> {
+        let body = entry.parse()?;
+        let (event, cluster) = (Event::new(&body.record), body.record.cluster());
+        let is_visible = cluster.is_none_or(|name| {
+            self.token.labels.is_empty()
+                || self.state.fleet().cluster_for(&self.token, name).is_ok()
+        });
+        let is_wanted = self.cluster.is_none() || self.cluster.as_deref() == cluster;
+        if event.audience <= Audience::Stream && is_visible && is_wanted {
+            self.sender.add(event.name, Some(entry.seq), event.into_json(&body));
+        }
+        self.position = entry.seq;
+        Ok(())
+    }
+}

@@ -1,0 +1,41 @@
+//! The route that uploads a file for a command's argument.
+use super::call::{Call, Payload};
+use crate::{
+    blobs,
+    http::{body::BodyReader, reply::Reply},
+    live::lock,
+    problem::Problem,
+};
+use data_encoding::HEXLOWER;
+use quorate_fleet::{Record, Refusal, check_digest};
+use ring::digest::{Context, SHA256};
+use tempfile::NamedTempFile;
+use tokio::io::AsyncWriteExt;
+
+const MAX_BLOB_BYTES: u64 = 1 << 30;
+
+pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
+    call.token.check_shell("file")?;
+    let (digest, directory) = (call.name().to_owned(), call.state.directories.blobs.clone());
+    check_digest(&digest).map_err(|why| Refusal::invalid("digest", why))?;
+    let Payload::Stream(body) = &call.payload else { return Err(Problem::internal()) };
+    let body = lock(body).take().ok_or_else(Problem::internal)?;
+    let (mut reader, mut hash) = (BodyReader::new(body, MAX_BLOB_BYTES), Context::new(&SHA256));
+    // The file is removed if the upload fails.
+    let upload = NamedTempFile::new_in(&directory).map_err(Problem::storage)?;
+    let mut file = tokio::fs::File::from_std(upload.reopen().map_err(Problem::storage)?);
+    while let Some(piece) = reader.next().await? {
+        hash.update(&piece);
+        file.write_all(&piece).await.map_err(Problem::storage)?;
+    }
+    file.flush().await.map_err(Problem::storage)?;
+    if HEXLOWER.encode(hash.finish().as_ref()) != digest {
+        return Err(Refusal::invalid("digest", "it is not the SHA-256 of the body").into());
+    }
+    let record = Record::BlobStored { digest: digest.clone(), bytes: reader.bytes };
+    let reply = call.commit(|_, _, _| Ok((vec![record], Reply::no_content()))).await?;
+    let stored =
+        tokio::task::spawn_blocking(move || blobs::store(&directory, &digest, upload)).await;
+    stored.map_err(|_| Problem::internal())?.map_err(Problem::storage)?;
+    Ok(reply)
+}

@@ -1,0 +1,128 @@
+//! Routes for the clusters' settings, their health and the commands.
+use super::{
+    call::{Call, etag},
+    query::bad_query,
+};
+use crate::{
+    clients::{ServerClient, nodes_of, ring_of},
+    http::reply::Reply,
+    json::{cluster_json, health_json},
+    metrics,
+    problem::Problem,
+    specs::check_saved_arguments,
+};
+use hyper::StatusCode;
+use quorate_contract::Manifest;
+use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
+use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings};
+use quorate_spec::{ClusterSpec, check_cluster_name};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    let pair = |text: &String| text.split_once('=').map(|(key, value)| (key.into(), value.into()));
+    let labels: Option<BTreeMap<_, _>> = call.query.texts("label").iter().map(pair).collect();
+    let labels = labels.ok_or_else(|| bad_query("label", "expected KEY=VALUE"))?;
+    let fleet = call.state.fleet();
+    let matches = |it: &(_, &Cluster)| call.token.may_see(it.1) && it.1.has_labels(&labels);
+    Ok(call.query.page_by_name(fleet.clusters.iter().filter(matches), cluster_json))
+}
+
+pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
+    let cluster = call.cluster()?;
+    Ok(Reply::json(&cluster_json(&cluster)).header("etag", etag(cluster.version)))
+}
+
+pub(super) async fn health(call: Call) -> Result<Reply, Problem> {
+    let (cluster, is_blind) = (call.cluster()?, { call.state.fleet().is_blind });
+    Ok(Reply::json(&health_json(&call.state, &cluster, is_blind)))
+}
+
+async fn all_commands(call: &Call) -> Result<Vec<Manifest>, Problem> {
+    let source = call.state.options.commands.clone();
+    Ok(tokio::task::spawn_blocking(move || source()).await.map_err(|_| Problem::internal())??)
+}
+
+pub(super) async fn commands(call: Call) -> Result<Reply, Problem> {
+    Ok(Reply::json(&json!({ "commands": all_commands(&call).await? })))
+}
+
+pub(super) async fn metrics(call: Call) -> Result<Reply, Problem> {
+    let text = tokio::task::spawn_blocking(move || metrics::render(&call.state, &call.token)).await;
+    let text = text.map_err(|_| Problem::internal())?;
+    Ok(Reply::bytes("text/plain; version=0.0.4; charset=utf-8", text))
+}
+
+/// Checks new settings, and reads the ring with them unless the caller says not to.
+async fn check(
+    call: &Call,
+    spec: &ClusterSpec,
+    old: Option<&Cluster>,
+) -> Result<Option<KnownRing>, Problem> {
+    check_remote_settings(spec)?;
+    let commands = all_commands(call).await?;
+    commands.iter().try_for_each(|command| check_saved_arguments(spec, command))?;
+    let client = ServerClient::for_settings(&call.state, &call.token.name, call.name(), spec)?;
+    let definition =
+        ClusterDefinition { spec: client.settings().clone(), ring: old.and_then(ring_of) };
+    let mut values = spec.clone();
+    // While the seeds stay the same, remembered nodes may stand in for them.
+    values
+        .settings
+        .retain(|key, value| old.is_none_or(|old| old.spec.settings.get(key) != Some(value)));
+    let skip_check = call.query.switch("check") == Some(false);
+    let change = ClusterChange { values, skip_check, commands, ..ClusterChange::default() };
+    let _slot = call.inspection_slot()?;
+    Ok(check_cluster(&client.into_caller(), call.name(), definition, &change).await?)
+}
+
+/// Refuses another ring for a cluster whose tasks were meant for the old one.
+fn check_is_idle(fleet: &Fleet, name: &str) -> Result<(), Refusal> {
+    let Some(task) = fleet.tasks.values().find(|task| task.cluster == name) else { return Ok(()) };
+    let message = format!("cannot accept a new ring: {name} has the unfinished task {}", task.id);
+    Err(Refusal::conflict("cluster-in-use", message, "wait for its end, or cancel it"))
+}
+
+pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
+    let (name, precondition) = (call.name().to_owned(), call.precondition());
+    check_cluster_name(&name).map_err(|why| Refusal::invalid("name", why))?;
+    let (spec, what): (ClusterSpec, _) = (call.json()?, format!("cluster {name}"));
+    let old = call.cluster().ok();
+    precondition.check(&what, old.as_ref().map(|old| old.version))?;
+    let is_new_ring = call.query.switch("accept_new_ring") == Some(true);
+    let ring = check(&call, &spec, old.as_ref().filter(|_| !is_new_ring)).await?;
+    call.commit(move |fleet, _, _| {
+        let old = fleet.clusters.get(&name);
+        precondition.check(&what, old.map(|old| old.version))?;
+        let version = fleet.next_version();
+        let mut saved =
+            Cluster { name: name.clone(), spec: spec.clone(), ..old.cloned().unwrap_or_default() };
+        let mut records = vec![Record::ClusterSaved { cluster: name.clone(), spec, version }];
+        if is_new_ring {
+            check_is_idle(fleet, &name)?;
+        }
+        if ring.is_some() || is_new_ring {
+            saved.nodes = ring.as_ref().map(nodes_of).unwrap_or_default();
+            saved.cassandra_name = ring.map(|ring| ring.cluster_name);
+            fleet.check_ring_is_new(&name, &saved.nodes)?;
+            let (cassandra_name, nodes) = (saved.cassandra_name.clone(), saved.nodes.clone());
+            records.push(Record::RingSeen { cluster: name, cassandra_name, nodes });
+        }
+        let status = if old.is_some() { StatusCode::OK } else { StatusCode::CREATED };
+        Ok((
+            records,
+            Reply::json(&cluster_json(&saved)).status(status).header("etag", etag(version)),
+        ))
+    })
+    .await
+}
+
+pub(super) async fn delete(call: Call) -> Result<Reply, Problem> {
+    let (name, precondition) = (call.name().to_owned(), call.precondition());
+    call.commit(move |fleet, token, _| {
+        let version = fleet.cluster_for(token, &name)?.version;
+        precondition.check(&format!("cluster {name}"), Some(version))?;
+        Ok((vec![fleet.remove_cluster(&name)?], Reply::no_content()))
+    })
+    .await
+}

@@ -1,0 +1,127 @@
+//! Routes that read a cluster now, and change nothing: `topology`, `health`, `doctor` and `plan`.
+//!
+//! Each answers with the JSON and the text of the command line's verb.
+use super::call::Call;
+use crate::{
+    clients::ServerClient,
+    http::reply::Reply,
+    live::lock,
+    problem::Problem,
+    specs::{self, plan_digest, plan_view},
+};
+use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError};
+use quorate_fleet::{Refusal, TaskRequest};
+use quorate_ports::LogLevel;
+use quorate_schedule::Guard;
+use quorate_views::{
+    DoctorView, HealthView, TopologyView, keyspace_with_ranges, ranges_json, ranges_text,
+};
+use serde_json::{Value, json};
+use std::sync::{Arc, Mutex};
+use tokio::sync::OwnedSemaphorePermit;
+
+const DEFAULT_MAX_LATENCY_MS: u64 = 250;
+
+/// A cluster that has just been read for a caller.
+struct Inspection {
+    survey: ClusterSurvey,
+    messages: Arc<Mutex<Vec<String>>>,
+    _slot: OwnedSemaphorePermit,
+}
+
+fn report(result: Value, text: &str, is_fine: bool, messages: &Mutex<Vec<String>>) -> Value {
+    let mut report =
+        json!({ "text": text.trim_end(), "fine": is_fine, "messages": *lock(messages) });
+    report["result"] = result;
+    report
+}
+
+impl Inspection {
+    async fn open(call: &Call) -> Result<Self, Problem> {
+        let (cluster, query) = (call.cluster()?, &call.query);
+        let request = TaskRequest {
+            command: "status".into(),
+            host: query.texts("host"),
+            keep: query.texts("keep"),
+            keyspace: query.texts("keyspace"),
+            rf: query.texts("rf"),
+            accept_outage: query.texts("accept_outage"),
+            ..TaskRequest::default()
+        };
+        let (spec, _slot) = (request.to_spec(&cluster.name)?, call.inspection_slot()?);
+        let (client, messages) =
+            ServerClient::new(&call.state, &call.token.name, &cluster)?.collecting();
+        let home = call.state.session.home.clone();
+        let survey = ClusterSurvey::read(&client.into_caller(), spec, || Ok(home)).await?;
+        Ok(Self { survey, messages, _slot })
+    }
+
+    fn discovery(&self) -> Result<&Discovery, Problem> {
+        let found = self.survey.clusters().next();
+        Ok(found.ok_or_else(|| EngineError::not_started("no seed host answered"))?)
+    }
+
+    fn reply(&self, result: Value, text: &str, is_fine: bool) -> Reply {
+        Reply::json(&report(result, text, is_fine, &self.messages))
+    }
+}
+
+pub(super) async fn topology(call: Call) -> Result<Reply, Problem> {
+    let (ranges, is_svg) = (call.query.text("ranges"), call.query.switch("svg") == Some(true));
+    if ranges.is_some() && is_svg {
+        return Err(Refusal::invalid("ranges", "cannot be used with svg").into());
+    }
+    let inspection = Inspection::open(&call).await?;
+    let Discovery { topology, skipped_seeds, notes, .. } = inspection.discovery()?;
+    let view_findings = &inspection.survey.second_view(0).await?;
+    let skipped = skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}"));
+    let hidden = view_findings.iter().filter(|_| ranges.is_some() || is_svg);
+    lock(&inspection.messages).extend(skipped.chain(notes.iter().chain(hidden).cloned()));
+    if let Some(name) = ranges {
+        let keyspace = keyspace_with_ranges(topology, &name)
+            .map_err(|(what, hint)| EngineError::usage(what).hint(hint))?;
+        let result = serde_json::from_str(&ranges_json(topology, keyspace));
+        let result = result.map_err(|_| Problem::internal())?;
+        return Ok(inspection.reply(result, &ranges_text(topology, keyspace), true));
+    }
+    let policy = &inspection.survey.policy(topology)?;
+    let view =
+        TopologyView { topology, guard: &Guard::new(topology, policy), policy, view_findings };
+    Ok(inspection.reply(view.json(), &if is_svg { view.svg() } else { view.text() }, true))
+}
+
+pub(super) async fn checkup(call: Call) -> Result<Reply, Problem> {
+    let (inspection, at) = (Inspection::open(&call).await?, call.state.now());
+    let max_latency_ms = call.query.number("max_latency_ms").unwrap_or(DEFAULT_MAX_LATENCY_MS);
+    let is_quick = call.query.switch("quick") == Some(true);
+    let found = inspection.survey.health(0, max_latency_ms, is_quick, at).await?;
+    let (topology, health) = (&inspection.discovery()?.topology, &found.health);
+    let view = HealthView { topology, keys: &found.keys, health, notes: &found.notes, at };
+    Ok(inspection.reply(view.json(), &view.text(), health.is_healthy()))
+}
+
+pub(super) async fn doctor(call: Call) -> Result<Reply, Problem> {
+    let inspection = Inspection::open(&call).await?;
+    let DoctorReport { keys, preflight, issues, unsettled, notes } =
+        &inspection.survey.doctor(0, call.state.now(), None).await?;
+    let topology = &inspection.discovery()?.topology;
+    let view = DoctorView { topology, keys, preflight, issues, unsettled, notes };
+    Ok(inspection.reply(view.json(), &view.text(), view.is_fine()))
+}
+
+pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {
+    let (cluster, request): (_, TaskRequest) = (call.cluster()?, call.json()?);
+    let spec = specs::build(&call.state, Some(&call.token), &cluster, &request).await?;
+    let _slot = call.inspection_slot()?;
+    let (client, messages) =
+        ServerClient::new(&call.state, &call.token.name, &cluster)?.collecting();
+    let preview = specs::preview(&client.into_session(), spec).await?;
+    let verbose = call.query.switch("verbose") == Some(true);
+    let lines =
+        preview.strategy_lines.iter().filter(|(level, _)| verbose || *level != LogLevel::Debug);
+    lock(&messages).extend(lines.map(|(_, text)| format!("strategy: {text}")));
+    let view = plan_view(&preview, verbose, call.state.now());
+    let mut answer = report(view.json(), &view.text(), true, &messages);
+    answer["digest"] = json!(plan_digest(&preview));
+    Ok(Reply::json(&answer))
+}

@@ -1,0 +1,114 @@
+//! Routes that read a task's job: its nodes, the reason for a wait, and the nodes' output.
+use super::call::Call;
+use crate::{http::reply::Reply, problem::Problem};
+use quorate_engine::{EngineErrorCode, Session};
+use quorate_fleet::{Phase, Refusal, Task};
+use quorate_journal::JobView;
+use quorate_ports::{JobId, NodeKey, OutputStream};
+use quorate_store::output_path;
+use quorate_views::{explain as explain_text, explain_json, job_json};
+use serde_json::{Value, json};
+use std::{
+    fs::File,
+    io::{self, Read, Seek, SeekFrom},
+    path::Path,
+};
+
+/// The size limit of one piece of output.
+pub(super) const MAX_OUTPUT_BYTES: u64 = 1 << 20;
+
+/// Returns the task of the path, and its job.
+async fn task_and_job(call: &Call) -> Result<(Task, JobView), Problem> {
+    let task = call.task().await?;
+    match call.state.session.view(&JobId(task.id.clone())).await {
+        Err(error) if error.code == EngineErrorCode::NoSuchJob => {
+            let why = if task.has_job { "its records were removed" } else { "it has not begun" };
+            let message = format!("task {} has no job: {why}", task.id);
+            Err(Refusal::conflict("no-job", message, &format!("see `quorate show {}`", task.id))
+                .into())
+        }
+        view => Ok((task, view?)),
+    }
+}
+
+fn node_name(call: &Call) -> &str {
+    call.names.get(1).map_or("", String::as_str)
+}
+
+pub(super) async fn job(call: Call) -> Result<Reply, Problem> {
+    let (task, view) = task_and_job(&call).await?;
+    Ok(Reply::json(&job_json(&view, task.phase == Phase::Running)))
+}
+
+pub(super) async fn explain(call: Call) -> Result<Reply, Problem> {
+    let (task, mut view) = task_and_job(&call).await?;
+    let (node, now) = (Session::find_node(&view, node_name(&call))?, call.state.now());
+    let (reason, is_running) = (view.job.explain(now).remove(&node), task.phase == Phase::Running);
+    Ok(Reply::json(&json!({
+        "result": explain_json(&view, node, reason.as_ref(), now, is_running),
+        "text": explain_text(&view, node, reason.as_ref(), now, is_running),
+        "fine": true,
+        "messages": [],
+    })))
+}
+
+pub(super) async fn outputs(call: Call) -> Result<Reply, Problem> {
+    let (_, view) = task_and_job(&call).await?;
+    let listed = tokio::task::spawn_blocking(move || {
+        let size = |node: &NodeKey, stream| {
+            let path = output_path(&call.state.session.home, &view.definition.job, node, stream);
+            path.metadata().map_or(0, |metadata| metadata.len())
+        };
+        let sizes = |node: &NodeKey| {
+            let (out, err) = (size(node, OutputStream::Stdout), size(node, OutputStream::Stderr));
+            json!({ "node": node.0, "out": out, "err": err })
+        };
+        view.definition.targets.iter().map(|node| sizes(view.key(*node))).collect::<Vec<Value>>()
+    });
+    Ok(Reply::json(&json!({ "nodes": listed.await.map_err(|_| Problem::internal())? })))
+}
+
+/// Reads a piece of a file. Returns its offset, the file's size and the bytes.
+fn read_piece(path: &Path, offset: Option<u64>, limit: u64) -> io::Result<(u64, u64, Vec<u8>)> {
+    let mut file = match File::open(path) {
+        // A node that has printed nothing has no file.
+        Err(error)
+            if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) =>
+        {
+            return Ok((0, 0, Vec::new()));
+        }
+        file => file?,
+    };
+    let size = file.metadata()?.len();
+    let (offset, mut bytes) = (offset.unwrap_or(size.saturating_sub(limit)).min(size), Vec::new());
+    file.seek(SeekFrom::Start(offset))?;
+    file.take(limit.min(size - offset)).read_to_end(&mut bytes)?;
+    Ok((offset, size, bytes))
+}
+
+async fn output(call: Call, stream: OutputStream) -> Result<Reply, Problem> {
+    let (job, node) = (JobId(call.task().await?.id), node_name(&call));
+    // The name becomes part of a path. Checking it against the job would fold the whole journal.
+    let is_key = (1..=253).contains(&node.len())
+        && !node.starts_with('.')
+        && node.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c));
+    if !is_key {
+        return Err(Refusal::invalid("node", "expected a node as `quorate show` lists it").into());
+    }
+    let path = output_path(&call.state.session.home, &job, &NodeKey(node.into()), stream);
+    let is_tail = call.query.switch("tail") == Some(true);
+    let offset = Some(call.query.number("offset").unwrap_or(0)).filter(|_| !is_tail);
+    let limit = call.query.number("bytes").unwrap_or(MAX_OUTPUT_BYTES);
+    let read = tokio::task::spawn_blocking(move || read_piece(&path, offset, limit)).await;
+    let (offset, size, bytes) = read.map_err(|_| Problem::internal())?.map_err(Problem::storage)?;
+    let reply = Reply::bytes("application/octet-stream", bytes);
+    Ok(reply.header("quorate-offset", offset).header("quorate-size", size))
+}
+
+pub(super) async fn standard_output(call: Call) -> Result<Reply, Problem> {
+    output(call, OutputStream::Stdout).await
+}
+
+pub(super) async fn standard_error(call: Call) -> Result<Reply, Problem> {
+    output(call, OutputStream::Stderr).await
+}

@@ -1,0 +1,90 @@
+//! Routes for queues and suspensions.
+use super::{call::Call, tasks::add_jobs};
+use crate::{
+    http::reply::Reply,
+    json::{suspension_json, task_json},
+    problem::Problem,
+};
+use quorate_fleet::{Record, Refusal, Suspension, Token, parse_period};
+use quorate_spec::check_job_id;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+const MAX_REASON_CHARS: usize = 500;
+const MAX_SUSPENSION_MS: u64 = 365 * 86_400_000;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct SuspensionRequest {
+    reason: String,
+    duration: String,
+    #[serde(default)]
+    allow: BTreeSet<String>,
+    #[serde(default)]
+    let_finish: bool,
+}
+
+pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
+    let (state, cluster) = (&call.state, call.cluster()?);
+    let now = state.now();
+    let mut tasks: Vec<Value> = {
+        let fleet = state.fleet();
+        let queue = fleet.queue(&cluster.name, now, &state.limits);
+        queue.iter().map(|(task, verdict)| task_json(task, Some(verdict), now)).collect()
+    };
+    add_jobs(state, &mut tasks).await?;
+    let suspension = cluster.suspension.as_ref().map(suspension_json);
+    Ok(Reply::json(&json!({ "cluster": cluster.name, "suspension": suspension, "tasks": tasks })))
+}
+
+/// A suspension affects every command, so a token for some commands may not change it.
+fn check_all_commands(token: &Token) -> Result<(), Refusal> {
+    if token.commands.is_empty() {
+        return Ok(());
+    }
+    let message =
+        format!("token {} is limited to some commands, and a suspension affects all", token.name);
+    Err(Refusal::forbidden("command-not-allowed", message, "ask an admin for another token"))
+}
+
+pub(super) async fn suspend(call: Call) -> Result<Reply, Problem> {
+    check_all_commands(&call.token)?;
+    let cluster = call.cluster()?.name;
+    let SuspensionRequest { reason, duration, allow, let_finish } = call.json()?;
+    let is_line = !reason.contains(char::is_control) && reason.chars().count() <= MAX_REASON_CHARS;
+    if reason.trim().is_empty() || !is_line {
+        return Err(
+            Refusal::invalid("reason", "expected one line of at most 500 characters").into()
+        );
+    }
+    let ms = parse_period(&duration).map_err(|why| Refusal::invalid("duration", why))?;
+    if !(1_000..=MAX_SUSPENSION_MS).contains(&ms) {
+        return Err(Refusal::invalid("duration", "expected 1s to 365d").into());
+    }
+    allow
+        .iter()
+        .try_for_each(|it| check_job_id(it))
+        .map_err(|why| Refusal::invalid("allow", why))?;
+    call.commit(move |fleet, token, now| {
+        fleet.cluster_for(token, &cluster)?;
+        let by = token.name.clone();
+        let suspension = Suspension { reason, by, since: now, until: now + ms, allow, let_finish };
+        let reply = Reply::json(&suspension_json(&suspension));
+        Ok((vec![Record::Suspended { cluster, suspension }], reply))
+    })
+    .await
+}
+
+pub(super) async fn end_suspension(call: Call) -> Result<Reply, Problem> {
+    check_all_commands(&call.token)?;
+    let cluster = call.name().to_owned();
+    call.commit(move |fleet, token, _| {
+        if fleet.cluster_for(token, &cluster)?.suspension.is_none() {
+            let message = format!("cluster {cluster} is not suspended");
+            return Err(Refusal::conflict("wrong-state", message, "see `quorate queue`").into());
+        }
+        Ok((vec![Record::SuspensionEnded { cluster }], Reply::no_content()))
+    })
+    .await
+}

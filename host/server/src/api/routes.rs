@@ -1,0 +1,173 @@
+//! Every route of the server.
+use super::{
+    audit, blob_upload, clusters, inspection,
+    job_details::{self, MAX_OUTPUT_BYTES},
+    query::{CURSOR, Kind, LIMIT, MAX_INTEGER, Parameter},
+    queues,
+    route::{
+        Access::{Admin, Operator, Viewer},
+        Action, Input,
+        Output::{self, Accepted, Created, Json, Media, Nothing, Page, Versioned},
+        Route,
+    },
+    schedules, task_control, task_stream, tasks, token_admin,
+};
+use quorate_fleet::TASK_STATES;
+
+const fn route(
+    method: &'static str,
+    path: &'static str,
+    action: Action,
+    output: Output,
+    summary: &'static str,
+) -> Route {
+    Route { method, path, summary, action, query: &[], input: Input::Nothing, output }
+}
+
+/// Describes a route below `/api/v1` that needs a token.
+macro_rules! api {
+    ($method:ident $path:literal, $access:expr, $handler:path, $output:expr, $summary:literal) => {{
+        let action = Action::Call($access, |call| Box::pin($handler(call)));
+        route(stringify!($method), concat!("/api/v1", $path), action, $output, $summary)
+    }};
+}
+
+const EVENTS: Output = Media("text/event-stream");
+const BYTES: Output = Media("application/octet-stream");
+
+const ON_CLUSTER: Parameter = ("cluster", Kind::Text, "Only those of this cluster");
+const AFTER: Parameter = ("after", Kind::Number(0, MAX_INTEGER), "Resume after this event id");
+const FOLLOW: Parameter = ("follow", Kind::Switch, "With false, end after the past events");
+const OUTPUT: Parameter = ("output", Kind::Switch, "Also send the nodes' output");
+const HOST: Parameter = ("host", Kind::Texts, "As --host");
+const KEEP: Parameter = ("keep", Kind::Texts, "As --keep");
+const KEYSPACE: Parameter = ("keyspace", Kind::Texts, "As --keyspace");
+const RF: Parameter = ("rf", Kind::Texts, "As --rf");
+const ACCEPT_OUTAGE: Parameter = ("accept_outage", Kind::Texts, "As --accept-outage");
+const PIECE: &[Parameter] = &[
+    ("offset", Kind::Number(0, MAX_INTEGER), "The first byte"),
+    ("bytes", Kind::Number(1, MAX_OUTPUT_BYTES), "The most bytes; 1 MiB by default"),
+    ("tail", Kind::Switch, "Read the end instead"),
+];
+
+#[rustfmt::skip]
+pub(super) const ROUTES: &[Route] = &[
+    route("GET", "/livez", Action::Live, Media("text/plain"), "Check that the process runs"),
+    route("GET", "/readyz", Action::Ready, Media("text/plain"), "Check that it can begin tasks"),
+    route("GET", "/api/v1/openapi.json", Action::Document, Json("Object"), "Get this document"),
+    route("GET", "/metrics", Action::Call(Viewer, |call| Box::pin(clusters::metrics(call))),
+        Media("text/plain"), "Get the Prometheus metrics"),
+    api!(GET "/me", Viewer, token_admin::me, Json("Token"), "Get the caller's token"),
+    api!(GET "/commands", Viewer, clusters::commands, Json("Commands"), "List the commands"),
+    api!(PUT "/blobs/{digest}", Operator, blob_upload::put, Nothing, "Upload a file argument")
+        .input(Input::Bytes),
+
+    api!(GET "/clusters", Viewer, clusters::list, Page("Cluster"), "List the clusters")
+        .query(&[LIMIT, CURSOR, ("label", Kind::Texts, "Only those with this KEY=VALUE")]),
+    api!(GET "/clusters/{cluster}", Viewer, clusters::get, Versioned("Cluster"), "Get a cluster"),
+    api!(PUT "/clusters/{cluster}", Admin, clusters::put, Versioned("Cluster"),
+        "Read a cluster, and save its settings")
+        .input(Input::Json("ClusterSettings"))
+        .query(&[
+            ("check", Kind::Switch, "With false, save without connecting"),
+            ("accept_new_ring", Kind::Switch, "Accept that all host ids have changed"),
+        ]),
+    api!(DELETE "/clusters/{cluster}", Admin, clusters::delete, Nothing, "Forget a cluster"),
+    api!(GET "/clusters/{cluster}/health", Viewer, clusters::health, Json("Health"),
+        "Get the nodes' states from the latest probes"),
+    api!(GET "/clusters/{cluster}/topology", Viewer, inspection::topology, Json("Report"),
+        "Run `quorate topology`")
+        .query(&[
+            HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE,
+            ("ranges", Kind::Text, "As --ranges"),
+            ("svg", Kind::Switch, "Make `text` a picture of the ring"),
+        ]),
+    api!(GET "/clusters/{cluster}/checkup", Viewer, inspection::checkup, Json("Report"),
+        "Run `quorate health`")
+        .query(&[
+            HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE,
+            ("quick", Kind::Switch, "As --quick"),
+            ("max_latency_ms", Kind::Number(0, MAX_INTEGER), "As --max-latency"),
+        ]),
+    api!(GET "/clusters/{cluster}/doctor", Viewer, inspection::doctor, Json("Report"),
+        "Run `quorate doctor`")
+        .query(&[HOST, KEEP, KEYSPACE, RF, ACCEPT_OUTAGE]),
+    api!(POST "/clusters/{cluster}/plan", Operator, inspection::plan, Json("Report"),
+        "Run `quorate plan`")
+        .input(Input::Json("Request"))
+        .query(&[("verbose", Kind::Switch, "As -v")]),
+    api!(GET "/clusters/{cluster}/queue", Viewer, queues::get, Json("Queue"),
+        "List the unfinished tasks in queue order"),
+    api!(PUT "/clusters/{cluster}/suspension", Operator, queues::suspend, Json("Suspension"),
+        "Suspend a cluster")
+        .input(Input::Json("NewSuspension")),
+    api!(DELETE "/clusters/{cluster}/suspension", Operator, queues::end_suspension, Nothing,
+        "End a suspension"),
+
+    api!(GET "/tasks", Viewer, tasks::list, Page("Task"), "List tasks, newest first")
+        .query(&[
+            LIMIT, CURSOR, ON_CLUSTER,
+            ("state", Kind::Words(&TASK_STATES), "Only those in these states"),
+            ("command", Kind::Text, "Only those of this command"),
+            ("schedule", Kind::Text, "Only those of this schedule"),
+            ("by", Kind::Text, "Only those of this token"),
+            ("since", Kind::Text, "Only those created since this time in UTC"),
+        ]),
+    api!(POST "/tasks", Operator, tasks::create, Accepted("Tasks"), "Queue a command")
+        .input(Input::Json("NewTask")),
+    api!(GET "/tasks/{task}", Viewer, tasks::get, Json("Task"), "Get a task"),
+    api!(POST "/tasks/{task}/instructions", Operator, task_control::instruct, Json("Delivery"),
+        "Pause, resume, stop, cancel or change a task")
+        .input(Input::Json("Instruction")),
+    api!(POST "/tasks/{task}/continue", Operator, task_control::continue_task, Accepted("Tasks"),
+        "Queue a stopped or failed task again")
+        .input(Input::Json("Continue"))
+        .query(&[("fail_fast", Kind::Switch, "As in a new task")]),
+    api!(POST "/tasks/{task}/approve", Operator, task_control::approve, Json("Task"),
+        "Approve another operator's task"),
+    api!(POST "/tasks/{task}/front", Operator, task_control::front, Json("Task"),
+        "Move a task to the front of its queue"),
+    api!(GET "/tasks/{task}/events", Viewer, task_stream::events, EVENTS,
+        "Follow a task, with the events of `--output json`")
+        .query(&[AFTER, FOLLOW, OUTPUT, ("verbose", Kind::Number(0, 2), "The number of -v")]),
+    api!(GET "/tasks/{task}/journal", Viewer, task_stream::journal, EVENTS,
+        "Follow a task, with the records of its job's journal")
+        .query(&[AFTER, FOLLOW, OUTPUT]),
+    api!(GET "/tasks/{task}/job", Viewer, job_details::job, Json("Object"),
+        "Get a task's job and its nodes"),
+    api!(GET "/tasks/{task}/explain/{node}", Viewer, job_details::explain, Json("Report"),
+        "Run `quorate explain`"),
+    api!(GET "/tasks/{task}/nodes", Viewer, job_details::outputs, Json("Outputs"),
+        "List the sizes of the nodes' output"),
+    api!(GET "/tasks/{task}/nodes/{node}/out", Viewer, job_details::standard_output, BYTES,
+        "Read a node's standard output")
+        .query(PIECE),
+    api!(GET "/tasks/{task}/nodes/{node}/err", Viewer, job_details::standard_error, BYTES,
+        "Read a node's standard error")
+        .query(PIECE),
+
+    api!(GET "/schedules", Viewer, schedules::list, Page("Schedule"), "List the schedules")
+        .query(&[LIMIT, CURSOR, ON_CLUSTER]),
+    api!(GET "/schedules/{schedule}", Viewer, schedules::get, Versioned("Schedule"),
+        "Get a schedule"),
+    api!(PUT "/schedules/{schedule}", Operator, schedules::put, Versioned("Schedule"),
+        "Save a schedule")
+        .input(Input::Json("ScheduleDefinition")),
+    api!(DELETE "/schedules/{schedule}", Operator, schedules::delete, Nothing,
+        "Remove a schedule"),
+    api!(GET "/schedules/{schedule}/slots", Viewer, schedules::slots, Page("Event"),
+        "List what became of a schedule's due times, newest first")
+        .query(&[LIMIT, CURSOR]),
+    api!(POST "/schedules/{schedule}/run", Operator, schedules::run, Accepted("Tasks"),
+        "Queue a schedule's command now"),
+
+    api!(GET "/tokens", Admin, token_admin::list, Page("Token"), "List the tokens")
+        .query(&[LIMIT, CURSOR]),
+    api!(POST "/tokens", Admin, token_admin::create, Created("Token"), "Create a token")
+        .input(Input::Json("NewToken")),
+    api!(DELETE "/tokens/{token}", Admin, token_admin::revoke, Nothing, "Revoke a token"),
+    api!(GET "/audit", Admin, audit::list, Page("AuditEntry"), "Read the audit log, oldest first")
+        .query(&[LIMIT, CURSOR, ("tail", Kind::Switch, "Begin at the last page")]),
+    api!(GET "/events", Viewer, audit::events, EVENTS, "Follow the events of all clusters")
+        .query(&[AFTER, FOLLOW, ON_CLUSTER]),
+];

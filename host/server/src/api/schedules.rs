@@ -1,0 +1,103 @@
+//! Routes for schedules.
+use super::{
+    call::{Call, etag},
+    tasks::enqueue,
+};
+use crate::{
+    http::reply::Reply,
+    json::{Event, schedule_json},
+    problem::Problem,
+    specs,
+};
+use hyper::StatusCode;
+use quorate_fleet::{Fleet, Record, Schedule, ScheduleSpec, check_name};
+
+fn schedule_of(call: &Call) -> Result<Schedule, Problem> {
+    Ok(call.state.fleet().schedule_for(&call.token, call.name())?.clone())
+}
+
+fn versioned(schedule: &Schedule) -> Reply {
+    Reply::json(&schedule_json(schedule)).header("etag", etag(schedule.version))
+}
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    let (fleet, cluster) = (call.state.fleet(), call.query.text("cluster"));
+    let matches = |(_, schedule): &(_, &Schedule)| {
+        cluster.as_ref().is_none_or(|name| *name == schedule.spec.cluster)
+            && fleet.cluster_for(&call.token, &schedule.spec.cluster).is_ok()
+    };
+    Ok(call.query.page_by_name(fleet.schedules.iter().filter(matches), schedule_json))
+}
+
+pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
+    Ok(versioned(&schedule_of(&call)?))
+}
+
+pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
+    let (name, precondition) = (call.name().to_owned(), call.precondition());
+    check_name(&name)?;
+    let spec: ScheduleSpec = call.json()?;
+    spec.validate(call.state.now())?;
+    let cluster = { call.state.fleet().cluster_for(&call.token, &spec.cluster).cloned() }?;
+    // Pausing must work while a plugin or a file is missing, and needs no right to a shell.
+    let only_pauses = |old: &Schedule| spec == ScheduleSpec { paused: true, ..old.spec.clone() };
+    let needs = match schedule_of(&call).ok().filter(only_pauses) {
+        Some(old) => old.needs,
+        None => specs::check(&call.state, &call.token, &cluster, &spec.request).await?,
+    };
+    call.commit(move |fleet, token, now| {
+        let old = fleet.schedules.get(&name).map(|old| old.version);
+        precondition.check(&format!("schedule {name}"), old)?;
+        let record = fleet.save_schedule(token, &name, (spec, needs), now)?;
+        // Applying the record computes the next run.
+        let mut after = Fleet::default();
+        after.apply(&record, now);
+        let reply = after.schedules.get(&name).map(versioned).ok_or_else(Problem::internal)?;
+        Ok((
+            vec![record],
+            reply.status(if old.is_some() { StatusCode::OK } else { StatusCode::CREATED }),
+        ))
+    })
+    .await
+}
+
+pub(super) async fn delete(call: Call) -> Result<Reply, Problem> {
+    let (name, precondition) = (call.name().to_owned(), call.precondition());
+    call.commit(move |fleet, token, _| {
+        let Schedule { spec, version, .. } = fleet.schedule_for(token, &name)?;
+        token.check_command(&spec.request.command)?;
+        precondition.check(&format!("schedule {name}"), Some(*version))?;
+        let record = Record::ScheduleRemoved { schedule: name, cluster: spec.cluster.clone() };
+        Ok((vec![record], Reply::no_content()))
+    })
+    .await
+}
+
+pub(super) async fn run(call: Call) -> Result<Reply, Problem> {
+    let name = call.name().to_owned();
+    call.commit(move |fleet, token, now| {
+        Ok(enqueue(vec![fleet.run_schedule(token, &name, now)?], now))
+    })
+    .await
+}
+
+/// Lists a schedule's slots. They outlive it, for tokens that see all clusters.
+pub(super) async fn slots(call: Call) -> Result<Reply, Problem> {
+    let (query, schedule) = (&call.query, schedule_of(&call));
+    let before = query.numeric_cursor()?;
+    let entries = call.state.reader.slots(call.name().into(), before, query.limit() + 1).await?;
+    let scope = call.scope();
+    if entries.is_empty() && before.is_none() || scope.is_some() {
+        schedule?;
+    }
+    let mut items = Vec::new();
+    for entry in entries {
+        let body = entry.parse()?;
+        let cluster = body.record.cluster().unwrap_or_default();
+        // An earlier schedule of this name may have had another cluster.
+        if scope.as_ref().is_none_or(|names| names.iter().any(|name| name == cluster)) {
+            items.push((entry.seq.to_string(), Event::new(&body.record).into_json(&body)));
+        }
+    }
+    Ok(query.page(items.into_iter()))
+}

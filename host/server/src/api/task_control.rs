@@ -1,0 +1,258 @@
+//! Routes that change a task: instructions, `continue`, approval and the move to the front.
+use super::{call::Call, tasks::enqueue};
+use crate::{
+    clients::ServerClient, http::reply::Reply, json::task_json, problem::Problem, state::State,
+};
+use quorate_contract::Argument;
+use quorate_engine::{EngineError, InstructionDelivery, Session};
+use quorate_fleet::{
+    ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Task, TaskChange, TaskRequest, Token,
+    needs_shell, takes_file,
+};
+use quorate_ports::{Instruction, JobId};
+use quorate_schedule::JobSetting;
+use quorate_spec::{parse_duration, parse_failure_budget, shell_quote};
+use serde::Deserialize;
+use serde_json::json;
+
+/// An instruction, with the flags of its verb.
+#[derive(Deserialize)]
+#[serde(tag = "instruction", rename_all = "lowercase", deny_unknown_fields)]
+enum InstructionRequest {
+    Pause {},
+    Resume {},
+    Stop {},
+    Cancel {
+        #[serde(default)]
+        kill: bool,
+    },
+    Skip {
+        node: String,
+    },
+    Retry {
+        node: String,
+    },
+    Set(Settings),
+}
+
+/// The flags of `set`.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Settings {
+    max_concurrency: Option<std::num::NonZeroU32>,
+    max_failures: Option<String>,
+    node_done_pause: Option<String>,
+    between: Vec<String>,
+    not_between: Vec<String>,
+    any_time: bool,
+    yes_through: Option<String>,
+    soak: Option<String>,
+    /// `NAME=VALUE`.
+    arguments: Vec<String>,
+}
+
+impl Settings {
+    /// Returns all settings but the command's arguments. Windows go first: if they are refused,
+    /// nothing else is changed.
+    fn parse(&self) -> Result<Vec<JobSetting>, Refusal> {
+        let Self { between, not_between, .. } = self;
+        let (between, not_between) = (between.clone(), not_between.clone());
+        let request =
+            TaskRequest { command: "set".into(), between, not_between, ..TaskRequest::default() };
+        let windows = request.to_spec("")?.order.windows;
+        if self.any_time && !windows.is_empty() {
+            return Err(Refusal::invalid("any_time", "cannot be used with windows"));
+        }
+        let time = |key, text: &Option<String>| {
+            text.as_deref()
+                .map(parse_duration)
+                .transpose()
+                .map_err(|why| Refusal::invalid(key, why))
+        };
+        let failures = self.max_failures.as_deref().map(parse_failure_budget).transpose();
+        let all = [
+            (self.any_time || !windows.is_empty()).then_some(JobSetting::Windows(windows)),
+            self.yes_through.clone().map(JobSetting::YesThrough),
+            time("soak", &self.soak)?.map(JobSetting::Soak),
+            self.max_concurrency.map(|max| JobSetting::MaxConcurrency(max.get())),
+            failures
+                .map_err(|why| Refusal::invalid("max_failures", why))?
+                .map(JobSetting::MaxFailures),
+            time("node_done_pause", &self.node_done_pause)?.map(JobSetting::NodeDonePause),
+        ];
+        Ok(all.into_iter().flatten().collect())
+    }
+}
+
+/// Returns a task during a commit, when no other change can come between the read and the write.
+fn current_task(state: &State, fleet: &Fleet, id: &str) -> Result<Task, Problem> {
+    match fleet.tasks.get(id) {
+        Some(task) => Ok(task.clone()),
+        None => state.reader.task_blocking(id),
+    }
+}
+
+/// Commits one record about the task of the path, and answers with the changed task.
+async fn change(
+    call: &Call,
+    decide: fn(&Fleet, &Token, &Task) -> Result<Record, Refusal>,
+) -> Result<Reply, Problem> {
+    let (id, state) = (call.task().await?.id, call.state.clone());
+    call.commit(move |fleet, token, now| {
+        let task = current_task(&state, fleet, &id)?;
+        let records = vec![decide(fleet, token, &task)?];
+        let changed = fleet.tasks_after(&records, now).remove(&id).unwrap_or(task);
+        Ok((records, Reply::json(&task_json(&changed, None, now))))
+    })
+    .await
+}
+
+pub(super) async fn approve(call: Call) -> Result<Reply, Problem> {
+    change(&call, Fleet::approve).await
+}
+
+pub(super) async fn front(call: Call) -> Result<Reply, Problem> {
+    change(&call, Fleet::move_to_front).await
+}
+
+pub(super) async fn continue_task(call: Call) -> Result<Reply, Problem> {
+    let options: ContinueOptions = call.json()?;
+    let fails_fast = call.query.switch("fail_fast") == Some(true);
+    let (id, state) = (call.task().await?.id, call.state.clone());
+    call.commit(move |fleet, token, now| {
+        let task = fleet.continue_task(token, &current_task(&state, fleet, &id)?, options)?;
+        Ok(enqueue(vec![Task { fails_fast, ..task }], now))
+    })
+    .await
+}
+
+fn answer(task: &Task, instructions: &[String], delivery: &str) -> Reply {
+    Reply::json(&json!({ "task": task.id, "instructions": instructions, "delivery": delivery }))
+}
+
+fn delivery_word(delivery: InstructionDelivery) -> &'static str {
+    match delivery {
+        InstructionDelivery::Followed => "followed",
+        InstructionDelivery::Stored => "stored",
+        InstructionDelivery::Unanswered => "unanswered",
+    }
+}
+
+/// Stops or cancels a task. The record alone has that effect; the job's own instruction adds the
+/// operator's name to its journal, and kills commands if asked.
+async fn halt(
+    call: &Call,
+    session: &Session,
+    halt: Halt,
+    instruction: Instruction,
+) -> Result<Reply, Problem> {
+    let (before, texts) = (call.task().await?, [instruction.to_string()]);
+    let (id, text) = (before.id.clone(), texts[0].clone());
+    let (state, token) = (call.state.clone(), call.token.clone());
+    let was_waiting = call
+        .state
+        .commit(Some(token.name.clone()), move |fleet, _| {
+            let task = current_task(&state, fleet, &id)?;
+            let is_active = task.phase == Phase::Running || task.is_interrupted;
+            Ok((fleet.halt(&token, &task, (halt, text))?.into(), !is_active))
+        })
+        .await?;
+    let (job, kills) =
+        (JobId(before.id.clone()), instruction == Instruction::Cancel { kill: true });
+    let delivery = match session.store.contains(&job).await? {
+        true => Some(session.instruct(&job, instruction).await),
+        false => None,
+    };
+    let delivery = match delivery {
+        _ if was_waiting => "dequeued",
+        Some(Ok(InstructionDelivery::Unanswered)) => "unanswered",
+        // The job may have stopped for the record already, but only its instruction kills.
+        Some(Err(error)) if kills => return Err(error.into()),
+        Some(_) | None => "followed",
+    };
+    Ok(answer(&before, &texts, delivery))
+}
+
+/// Returns the instructions of a request for a job that exists, each with its text.
+async fn parse(
+    call: &Call,
+    session: &Session,
+    job: &JobId,
+    request: InstructionRequest,
+) -> Result<Vec<(Instruction, String)>, Problem> {
+    let plain = |instruction: Instruction| (instruction.clone(), instruction.to_string());
+    let for_node = async |name: String, create: fn(_) -> Instruction| {
+        let instruction = create(Session::find_node(&session.view(job).await?, &name)?);
+        let text = format!("{instruction} {}", shell_quote(&name));
+        Ok::<_, Problem>(vec![(instruction, text)])
+    };
+    match request {
+        InstructionRequest::Pause {} => Ok(vec![plain(Instruction::Pause)]),
+        InstructionRequest::Resume {} => Ok(vec![plain(Instruction::Resume)]),
+        InstructionRequest::Stop {} => Ok(vec![plain(Instruction::Stop)]),
+        InstructionRequest::Cancel { kill } => Ok(vec![plain(Instruction::Cancel { kill })]),
+        InstructionRequest::Skip { node } => for_node(node, Instruction::Skip).await,
+        InstructionRequest::Retry { node } => for_node(node, Instruction::Retry).await,
+        InstructionRequest::Set(settings) => {
+            let check = |argument: &Argument, text: &str| match takes_file(argument) {
+                true => Err(EngineError::usage(format!(
+                    "a server cannot set the file {}",
+                    argument.name
+                ))),
+                false if needs_shell(argument, text) => {
+                    call.token.check_shell(&argument.name).map_err(|it| Problem::from(it).into())
+                }
+                false => Ok(()),
+            };
+            let mut all = settings.parse()?;
+            all.extend(
+                session
+                    .parse_tunables(job, &settings.arguments, check)
+                    .await
+                    .map_err(Problem::rejected)?,
+            );
+            match all.is_empty() {
+                true => Err(Refusal::invalid("set", "give at least one setting").into()),
+                false => Ok(all.into_iter().map(Instruction::Set).map(plain).collect()),
+            }
+        }
+    }
+}
+
+pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
+    let (task, request): (_, InstructionRequest) = (call.task().await?, call.json()?);
+    let (state, by) = (&call.state, call.token.name.clone());
+    { state.fleet().check_control(&call.token, &task) }?;
+    let session = ServerClient::for_instructions(state, &by)?.into_session();
+    match request {
+        InstructionRequest::Stop {} => {
+            return halt(&call, &session, Halt::Stop, Instruction::Stop).await;
+        }
+        InstructionRequest::Cancel { kill } => {
+            return halt(&call, &session, Halt::Cancel, Instruction::Cancel { kill }).await;
+        }
+        _ => {}
+    }
+    let job = JobId(task.id.clone());
+    if !session.store.contains(&job).await? {
+        let message = format!("task {job} has not begun: its state is {}", task.state());
+        let hint = format!("wait until it runs, or end it with `quorate cancel {job}`");
+        return Err(Refusal::conflict("no-job", message, &hint).into());
+    }
+    let record = async |change: TaskChange| {
+        let records = vec![Record::task(&task, change)];
+        state.commit(Some(by.clone()), |_, _| Ok((records.into(), ()))).await
+    };
+    let (mut texts, mut delivery) = (Vec::new(), InstructionDelivery::Followed);
+    for (instruction, text) in parse(&call, &session, &job, request).await? {
+        // The audit record precedes the effect.
+        record(TaskChange::Instructed { text: text.clone(), halt: None }).await?;
+        delivery = session.instruct(&job, instruction.clone()).await?;
+        // A parked job reads its instruction only when its window opens.
+        if let Instruction::Set(JobSetting::Windows(windows)) = instruction {
+            record(TaskChange::JobWindows(windows)).await?;
+        }
+        texts.push(text);
+    }
+    Ok(answer(&task, &texts, delivery_word(delivery)))
+}

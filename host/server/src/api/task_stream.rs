@@ -1,0 +1,216 @@
+//! A task as a stream of server-sent events.
+//!
+//! Records are read from the job's journal by their number, which is the event's id. So a client
+//! resumes without a gap or a repeat, even after the server's death, and can never stall a job.
+use super::call::Call;
+use crate::{
+    http::reply::{EventSender, KEEP_ALIVE, Reply},
+    json::task_with_reason,
+    live::LiveEvent,
+    problem::Problem,
+    state::State,
+    tokens::is_still_valid,
+};
+use data_encoding::BASE64;
+use quorate_engine::EngineError;
+use quorate_fleet::{Phase, Task, Token};
+use quorate_journal::{JobView, JournalEntry, encode};
+use quorate_ports::{JobId, OutputStream};
+use quorate_views::event_json;
+use serde_json::{Value, json};
+use std::{sync::Arc, time::Duration};
+use tokio::{
+    sync::broadcast::{Receiver, error::TryRecvError},
+    time::{Instant, sleep},
+};
+
+/// The number of records that are read at a time.
+const PAGE: usize = 256;
+
+/// The interval at which a stream is checked without a wake-up. Another task or the clock can
+/// change the reason for a wait.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The pause after a wake-up, in which a burst of records becomes one read.
+const SETTLE: Duration = Duration::from_millis(20);
+
+/// The form of a job's records.
+enum Form {
+    /// As they are stored.
+    Journal,
+    /// As `--output json` prints them, at a verbosity. This needs the fold of all earlier records.
+    Events(u8, Option<Box<JobView>>),
+}
+
+struct TaskStream {
+    state: Arc<State>,
+    token: Token,
+    job: JobId,
+    sender: EventSender,
+    form: Form,
+    /// The number of the next record to read.
+    next: u64,
+    /// The number of the first record that the client lacks.
+    first_wanted: u64,
+    with_output: bool,
+    /// The task as the client last got it.
+    sent_task: Value,
+}
+
+pub(super) async fn journal(call: Call) -> Result<Reply, Problem> {
+    open(call, Form::Journal).await
+}
+
+pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
+    let verbosity = call.query.number("verbose").unwrap_or(0) as u8;
+    open(call, Form::Events(verbosity, None)).await
+}
+
+async fn open(call: Call, form: Form) -> Result<Reply, Problem> {
+    let first_wanted = call.resume_after()?.map_or(0, |after| after.saturating_add(1));
+    let first_wanted = first_wanted.min(i64::MAX as u64);
+    let (job, (reply, sender)) = (JobId(call.task().await?.id), Reply::events());
+    let follows = call.query.switch("follow") != Some(false);
+    let stream = TaskStream {
+        next: if matches!(form, Form::Journal) { first_wanted } else { 0 },
+        with_output: call.query.switch("output") == Some(true),
+        state: call.state,
+        token: call.token,
+        job,
+        sender,
+        form,
+        first_wanted,
+        sent_task: Value::Null,
+    };
+    tokio::spawn(stream.run(follows));
+    Ok(reply)
+}
+
+impl TaskStream {
+    async fn run(mut self, follows: bool) {
+        let state = self.state.clone();
+        tokio::select! {
+            result = self.follow(follows) => if let Err(problem) = result {
+                self.sender.add("error", None, problem.to_json());
+                self.sender.flush().await;
+            },
+            () = state.exiting() => {}
+        }
+    }
+
+    async fn follow(&mut self, follows: bool) -> Result<(), Problem> {
+        let mut live = self.state.live.subscribe(&self.job.0);
+        let mut kept_alive = Instant::now();
+        // The task comes first: if it has ended, all records of its job are on disk.
+        while let Some(task) = self.visible_task().await? {
+            let is_last = !follows || matches!(task.phase, Phase::Blocked | Phase::Ended);
+            let json = task_with_reason(&self.state, &task);
+            // A new client learns of the task before its job, and of its end after the job's.
+            if self.sent_task.is_null() {
+                self.add_task(&json);
+            }
+            if !self.send_records(&mut live).await? {
+                return Ok(());
+            }
+            self.add_task(&json);
+            if is_last {
+                self.sender.add("end", None, &json);
+            } else if kept_alive.elapsed() >= KEEP_ALIVE {
+                self.sender.add_keep_alive();
+                kept_alive = Instant::now();
+            }
+            if !self.sender.flush().await || is_last {
+                return Ok(());
+            }
+            tokio::select! {
+                event = live.recv() => event.into_iter().for_each(|event| self.add_live(event)),
+                () = sleep(POLL_INTERVAL) => {}
+                () = self.sender.closed() => return Ok(()),
+            }
+            sleep(SETTLE).await;
+        }
+        Ok(())
+    }
+
+    /// Returns the task; `None` if the token may no longer see it.
+    async fn visible_task(&self) -> Result<Option<Task>, Problem> {
+        let task = self.state.task(&self.job.0).await?;
+        let is_visible = |task: &Task| {
+            self.token.labels.is_empty()
+                || self.state.fleet().cluster_for(&self.token, &task.cluster).is_ok()
+        };
+        Ok(task.filter(is_visible).filter(|_| is_still_valid(&self.state, &self.token)))
+    }
+
+    fn add_task(&mut self, json: &Value) {
+        if *json != self.sent_task {
+            self.sender.add("task", None, json);
+            self.sent_task = json.clone();
+        }
+    }
+
+    /// Sends all new records. Returns `false` if the reader is gone.
+    async fn send_records(&mut self, live: &mut Receiver<LiveEvent>) -> Result<bool, Problem> {
+        loop {
+            // Output comes before the record that ends its command.
+            self.drain(live);
+            let records = self.state.session.store.read_from(&self.job, self.next, PAGE).await?;
+            for record in &records {
+                self.add_record(record)?;
+                self.next += 1;
+            }
+            if records.len() < PAGE {
+                return Ok(true);
+            }
+            if !self.sender.flush().await {
+                return Ok(false);
+            }
+        }
+    }
+
+    fn drain(&mut self, live: &mut Receiver<LiveEvent>) {
+        // Only the events that are there now, or a chatty node could keep this loop going.
+        for _ in 0..live.len() {
+            match live.try_recv() {
+                Ok(event) => self.add_live(event),
+                Err(TryRecvError::Lagged(_)) => {}
+                Err(TryRecvError::Empty | TryRecvError::Closed) => return,
+            }
+        }
+    }
+
+    fn add_record(&mut self, record: &JournalEntry) -> Result<(), Problem> {
+        let Form::Events(verbosity, view) = &mut self.form else {
+            self.sender.add("record", Some(self.next), encode(record).map_err(Problem::storage)?);
+            return Ok(());
+        };
+        let view = match view {
+            Some(view) => view.apply(record).map(|()| view),
+            None => JobView::new(record).map(|first| view.insert(Box::new(first))),
+        };
+        let view = view.map_err(EngineError::from)?;
+        if self.next >= self.first_wanted
+            && let Some(event) = event_json(view, record, *verbosity)
+        {
+            self.sender.add("job", Some(self.next), event);
+        }
+        Ok(())
+    }
+
+    fn add_live(&mut self, event: LiveEvent) {
+        let (name, json) = match event {
+            LiveEvent::Output { node, stream, skipped, bytes } if self.with_output => {
+                let stream = if stream == OutputStream::Stdout { "stdout" } else { "stderr" };
+                let base64 = BASE64.encode(&bytes);
+                (
+                    "output",
+                    json!({ "node": node, "stream": stream, "skipped": skipped, "base64": base64 }),
+                )
+            }
+            LiveEvent::Message(text) => ("message", json!({ "text": text })),
+            LiveEvent::Stalled(why) => ("stalled", json!({ "text": why })),
+            LiveEvent::Output { .. } | LiveEvent::Changed => return,
+        };
+        self.sender.add(name, None, json);
+    }
+}

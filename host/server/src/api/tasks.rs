@@ -1,0 +1,132 @@
+//! Routes that create, list and show tasks.
+use super::{call::Call, query::bad_query};
+use crate::{
+    http::reply::Reply,
+    json::{task_json, task_with_reason},
+    problem::Problem,
+    specs,
+    state::State,
+    store::TaskFilter,
+};
+use hyper::StatusCode;
+use quorate_fleet::{Cluster, Record, Refusal, Submission, Task, TaskRequest, check_digest};
+use quorate_ports::JobId;
+use quorate_views::parse_date_time;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NewTask {
+    cluster: Option<String>,
+    labels: Option<BTreeMap<String, String>>,
+    request: TaskRequest,
+    #[serde(default)]
+    fail_fast: bool,
+    plan_digest: Option<String>,
+}
+
+/// Returns the records and the answer for tasks that enter their queues.
+pub(super) fn enqueue(tasks: Vec<Task>, now: u64) -> (Vec<Record>, Reply) {
+    let queued: Vec<Value> = tasks.iter().map(|task| task_json(task, None, now)).collect();
+    let mut reply = Reply::json(&json!({ "tasks": queued })).status(StatusCode::ACCEPTED);
+    if let [task] = &tasks[..] {
+        reply = reply.header("location", format!("/api/v1/tasks/{}", task.id));
+    }
+    (tasks.into_iter().map(|task| Record::TaskQueued(Box::new(task))).collect(), reply)
+}
+
+/// Returns the clusters of a request, by name.
+fn select_clusters(call: &Call, new: &NewTask) -> Result<Vec<Cluster>, Refusal> {
+    let fleet = call.state.fleet();
+    match (&new.cluster, &new.labels) {
+        (Some(name), None) => Ok(vec![fleet.cluster_for(&call.token, name)?.clone()]),
+        (None, Some(_)) if new.plan_digest.is_some() => {
+            Err(Refusal::invalid("plan_digest", "a plan belongs to one cluster, not to labels"))
+        }
+        (None, Some(labels)) if !labels.is_empty() => {
+            let matches = |it: &&Cluster| call.token.may_see(it) && it.has_labels(labels);
+            let found: Vec<Cluster> = fleet.clusters.values().filter(matches).cloned().collect();
+            let none = Refusal::invalid("labels", "no cluster has all of them");
+            Some(found)
+                .filter(|it| !it.is_empty())
+                .ok_or(none.with_hint("see `quorate cluster list`"))
+        }
+        _ => Err(Refusal::invalid("cluster", "give either a cluster or at least one label")),
+    }
+}
+
+pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
+    let new: NewTask = call.json()?;
+    let checked = new.plan_digest.as_deref().map(check_digest).transpose();
+    checked.map_err(|why| Refusal::invalid("plan_digest", why))?;
+    let mut clusters = Vec::new();
+    for cluster in select_clusters(&call, &new)? {
+        let needs = specs::check(&call.state, &call.token, &cluster, &new.request).await?;
+        clusters.push((cluster.name, needs));
+    }
+    let NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
+    let submission = Submission { request, clusters, fails_fast, plan_digest };
+    call.commit(move |fleet, token, now| Ok(enqueue(fleet.submit(token, submission, now)?, now)))
+        .await
+}
+
+/// Adds to each task's JSON the summary of its job, if it has one.
+pub(super) async fn add_jobs(state: &State, tasks: &mut [Value]) -> Result<(), Problem> {
+    let id = |task: &Value| JobId(task["id"].as_str().unwrap_or_default().into());
+    let started = tasks.iter().filter(|task| !task["started"].is_null());
+    let jobs: Vec<JobId> = started.map(id).collect();
+    if jobs.is_empty() {
+        return Ok(());
+    }
+    let summaries = state.session.job_summaries(&jobs).await?;
+    for task in tasks {
+        if let Some(summary) = summaries.get(&id(task)) {
+            task["job"] = summary.to_json(task["state"] == "running");
+        }
+    }
+    Ok(())
+}
+
+/// Returns a task with its reason and its job.
+pub(super) async fn full_json(state: &State, task: &Task) -> Result<Value, Problem> {
+    let mut json = task_with_reason(state, task);
+    add_jobs(state, std::slice::from_mut(&mut json)).await?;
+    Ok(json)
+}
+
+pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
+    Ok(Reply::json(&full_json(&call.state, &call.task().await?).await?))
+}
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    let query = &call.query;
+    let since = query.text("since").map(|text| {
+        let parsed = parse_date_time(text.strip_suffix('Z').unwrap_or(&text));
+        parsed.ok_or_else(|| {
+            bad_query("since", "expected a time in UTC, such as 2031-03-02T04:00:00Z")
+        })
+    });
+    let clusters = match (query.text("cluster"), call.scope()) {
+        (Some(name), scope) => {
+            Some(Vec::from_iter(Some(name).filter(|it| scope.is_none_or(|all| all.contains(it)))))
+        }
+        (None, scope) => scope,
+    };
+    let filter = TaskFilter {
+        clusters,
+        states: query.texts("state"),
+        command: query.text("command"),
+        schedule: query.text("schedule"),
+        by: query.text("by"),
+        id_prefix: None,
+        since: since.transpose()?,
+        before: query.numeric_cursor()?,
+    };
+    let tasks = call.state.reader.tasks(filter, query.limit() + 1).await?;
+    let mut items: Vec<Value> =
+        tasks.iter().map(|task| task_with_reason(&call.state, task)).collect();
+    add_jobs(&call.state, &mut items).await?;
+    Ok(query.page(tasks.iter().map(|task| task.number.to_string()).zip(items)))
+}

@@ -1,0 +1,128 @@
+//! Routes for tokens.
+use super::call::{Call, to_stored};
+use crate::{
+    digest::sha256_hex, http::reply::Reply, json::token_json, problem::Problem, state::Change,
+    tokens::new_secret,
+};
+use hyper::StatusCode;
+use quorate_fleet::{Fleet, Record, Refusal, Role, Token, check_digest, check_name, parse_period};
+use quorate_spec::check_job_id;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+
+const DEFAULT_LIFETIME: &str = "90d";
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NewToken {
+    name: String,
+    role: Role,
+    #[serde(default)]
+    labels: BTreeMap<String, String>,
+    #[serde(default)]
+    commands: BTreeSet<String>,
+    #[serde(default)]
+    allow_shell: bool,
+    expires_in: Option<String>,
+    certificate: Option<String>,
+}
+
+impl NewToken {
+    fn into_token(self, secret: &str, now: u64) -> Result<Token, Refusal> {
+        let Self { name, role, labels, commands, allow_shell, expires_in, certificate } = self;
+        check_name(&name)?;
+        let checked = labels.keys().chain(labels.values()).try_for_each(|it| check_job_id(it));
+        checked.map_err(|why| Refusal::invalid("labels", why))?;
+        let checked = commands.iter().try_for_each(|it| check_job_id(it));
+        checked.map_err(|why| Refusal::invalid("commands", why))?;
+        let checked = certificate.as_deref().map(check_digest).transpose();
+        checked.map_err(|why| Refusal::invalid("certificate", why))?;
+        let lifetime = parse_period(expires_in.as_deref().unwrap_or(DEFAULT_LIFETIME));
+        let expires_at = Some(now + lifetime.map_err(|why| Refusal::invalid("expires_in", why))?);
+        let digest = sha256_hex(secret.as_bytes());
+        Ok(Token {
+            name,
+            digest,
+            certificate,
+            role,
+            labels,
+            commands,
+            allow_shell,
+            created_at: now,
+            expires_at,
+        })
+    }
+}
+
+fn name_taken(name: &str) -> Refusal {
+    let hint = format!(
+        "its secret is shown only once; to replace it, first run `quorate token revoke {name}`"
+    );
+    Refusal::conflict("name-taken", format!("token {name} already exists"), &hint)
+}
+
+fn check_is_new(fleet: &Fleet, new: &Token) -> Result<(), Refusal> {
+    if fleet.tokens.contains_key(&new.name) {
+        return Err(name_taken(&new.name));
+    }
+    match fleet
+        .tokens
+        .values()
+        .find(|it| it.certificate.is_some() && it.certificate == new.certificate)
+    {
+        None => Ok(()),
+        Some(other) => {
+            let message = format!("token {} already has this certificate", other.name);
+            Err(Refusal::conflict("certificate-taken", message, "revoke that token first"))
+        }
+    }
+}
+
+pub(super) async fn me(call: Call) -> Result<Reply, Problem> {
+    let mut me = token_json(&call.token);
+    me["server_version"] = json!(call.state.options.version);
+    Ok(Reply::json(&me))
+}
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    Ok(call.query.page_by_name(call.state.fleet().tokens.iter(), token_json))
+}
+
+pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
+    let (new, secret, key): (NewToken, _, _) =
+        (call.json()?, new_secret()?, call.reply_key.clone());
+    let decide = move |fleet: &Fleet, now| {
+        let token = new.into_token(&secret, now)?;
+        check_is_new(fleet, &token)?;
+        let mut json = token_json(&token);
+        json["secret"] = json!(secret);
+        let mut reply = Reply::json(&json).status(StatusCode::CREATED);
+        // The secret is never stored, so a repeated request learns only that the token exists.
+        let repeated = Reply::from(Problem::from(name_taken(&token.name)));
+        reply.is_stored = true;
+        let records = vec![Record::TokenCreated(Box::new(token))];
+        Ok((Change { records, reply: key.and_then(|key| to_stored(key, &repeated)) }, reply))
+    };
+    call.state.commit(Some(call.token.name.clone()), decide).await
+}
+
+pub(super) async fn revoke(call: Call) -> Result<Reply, Problem> {
+    let name = call.name().to_owned();
+    call.commit(move |fleet, _, now| {
+        if !fleet.tokens.contains_key(&name) {
+            // Somebody may have given the secret instead of the name.
+            let shown = if name.starts_with("qrt_") { "qrt_…" } else { &name };
+            return Err(Refusal::not_found("unknown-token", shown, "quorate token list").into());
+        }
+        let is_other_admin = |it: &Token| it.name != name && it.is_full_admin() && it.is_valid(now);
+        if !fleet.tokens.values().any(is_other_admin) {
+            let message = format!("token {name} is the last admin");
+            return Err(
+                Refusal::conflict("last-admin", message, "create another admin first").into()
+            );
+        }
+        Ok((vec![Record::TokenRevoked { token: name }], Reply::no_content()))
+    })
+    .await
+}

@@ -1,0 +1,78 @@
+//! Files that callers have uploaded for the file arguments of commands.
+//!
+//! A blob is `DIGEST/content`. `DIGEST/as/NAME` is a hard link under the name that a request gave.
+use crate::{problem::Problem, state::State};
+use quorate_fleet::{BlobReference, Refusal, TaskRequest};
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+use tempfile::NamedTempFile;
+
+/// The time for which a blob is kept after its last use, so that a stopped task can be continued.
+const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
+
+/// The age at which an upload counts as abandoned.
+const UPLOAD_LIFETIME: Duration = Duration::from_secs(86_400);
+
+/// Marks a blob as used now.
+fn touch(directory: &Path) -> io::Result<()> {
+    File::open(directory)?.set_modified(SystemTime::now())
+}
+
+/// Stores a complete upload under its digest. Blocks.
+pub(crate) fn store(blobs: &Path, digest: &str, upload: NamedTempFile) -> io::Result<()> {
+    let directory = blobs.join(digest);
+    fs::create_dir_all(directory.join("as"))?;
+    upload.as_file().sync_all()?;
+    if !directory.join("content").exists() {
+        upload.persist(directory.join("content"))?;
+    }
+    touch(&directory)?;
+    [&directory, blobs].iter().try_for_each(|path| File::open(path)?.sync_all())
+}
+
+/// Returns the path and the size of the file that a reference means.
+pub(crate) fn resolve(blobs: &Path, blob: &BlobReference<'_>) -> Result<(PathBuf, u64), Problem> {
+    let directory = blobs.join(blob.digest);
+    let (content, named) = (directory.join("content"), directory.join("as").join(blob.name));
+    let Ok(metadata) = content.metadata() else {
+        let why = format!("the server has no blob {}", blob.digest);
+        let hint = "upload the file with PUT /api/v1/blobs/DIGEST";
+        return Err(Refusal::invalid(blob.name, why).with_hint(hint).into());
+    };
+    match fs::hard_link(&content, &named) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(Problem::storage(error)),
+        _ => touch(&directory).map(|()| (named, metadata.len())).map_err(Problem::storage),
+    }
+}
+
+/// Removes the blobs that no task or schedule has needed for 30 days. Blocks.
+pub(crate) fn remove_unused(state: &State) -> io::Result<()> {
+    let mut wanted = Vec::new();
+    let mut add = |request: &TaskRequest| {
+        let texts = request.arguments.values().flat_map(|it| it.texts()).chain(&request.words);
+        wanted
+            .extend(texts.filter_map(|it| Some(BlobReference::parse(it).ok()?.digest.to_owned())));
+    };
+    let fleet = state.fleet();
+    fleet.tasks.values().for_each(|task| add(&task.request));
+    fleet.schedules.values().for_each(|schedule| add(&schedule.spec.request));
+    drop(fleet);
+    for entry in fs::read_dir(&state.directories.blobs)? {
+        let entry = entry?;
+        let (path, metadata) = (entry.path(), entry.metadata()?);
+        let age = metadata.modified()?.elapsed().unwrap_or_default();
+        match metadata.is_dir() {
+            true if wanted.iter().any(|digest| entry.file_name() == digest.as_str()) => {
+                touch(&path)?
+            }
+            true if age > LIFETIME => fs::remove_dir_all(path)?,
+            false if age > UPLOAD_LIFETIME => fs::remove_file(path)?,
+            true | false => {}
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,166 @@
+//! The server as a client of the engine: who asks, on which cluster, and where messages go.
+use crate::{live::lock, problem::Problem, state::State};
+use quorate_engine::{
+    Caller, Client, ClusterDefinition, EngineError, HandoverState, JobDisplay, JobEvents,
+    KnownNode, KnownRing, Session, SshEnvironment,
+};
+use quorate_fleet::{Cluster, ClusterNode, Record, resolve_paths};
+use quorate_journal::JobView;
+use quorate_ports::BoxFuture;
+use quorate_spec::ClusterSpec;
+use std::sync::{Arc, Mutex};
+
+/// Receives the events of a job, and returns the handles that control it.
+pub(crate) type JobObserver = Box<dyn Fn(Vec<JobView>, JobEvents) -> JobDisplay + Send + Sync>;
+
+/// The engine's client for one request on one cluster. It knows no secret and asks nobody.
+pub(crate) struct ServerClient {
+    state: Arc<State>,
+    /// The name of a token or a schedule.
+    by: String,
+    cluster: String,
+    /// The version of the cluster's settings; `None` for settings that are not saved yet.
+    version: Option<u64>,
+    /// The settings, with absolute paths.
+    spec: ClusterSpec,
+    on_message: Box<dyn Fn(&str) + Send + Sync>,
+    observer: Option<JobObserver>,
+}
+
+pub(crate) fn ring_of(cluster: &Cluster) -> Option<KnownRing> {
+    let known = |node: &ClusterNode| KnownNode {
+        host_id: node.host_id.clone(),
+        address: node.address.clone(),
+    };
+    Some(KnownRing::new(cluster.cassandra_name.clone()?, cluster.nodes.iter().map(known).collect()))
+}
+
+pub(crate) fn nodes_of(ring: &KnownRing) -> Vec<ClusterNode> {
+    let node =
+        |it: &KnownNode| ClusterNode { host_id: it.host_id.clone(), address: it.address.clone() };
+    ring.nodes.iter().map(node).collect()
+}
+
+impl ServerClient {
+    /// Creates a client for settings that are not saved yet.
+    pub(crate) fn for_settings(
+        state: &Arc<State>,
+        by: &str,
+        cluster: &str,
+        spec: &ClusterSpec,
+    ) -> Result<Self, Problem> {
+        Ok(Self {
+            spec: resolve_paths(spec, |name| state.directories.secret(name))?,
+            state: state.clone(),
+            by: by.into(),
+            cluster: cluster.into(),
+            version: None,
+            on_message: Box::new(|_| {}),
+            observer: None,
+        })
+    }
+
+    /// Creates a client for a saved cluster. Fails if one of its files is missing.
+    pub(crate) fn new(state: &Arc<State>, by: &str, cluster: &Cluster) -> Result<Self, Problem> {
+        let client = Self::for_settings(state, by, &cluster.name, &cluster.spec)?;
+        Ok(Self { version: Some(cluster.version), ..client })
+    }
+
+    /// Creates a client that only instructs jobs, and so needs none of the cluster's files.
+    pub(crate) fn for_instructions(state: &Arc<State>, by: &str) -> Result<Self, Problem> {
+        Self::for_settings(state, by, "", &ClusterSpec::default())
+    }
+
+    pub(crate) fn on_message(self, receive: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        Self { on_message: Box::new(receive), ..self }
+    }
+
+    /// Collects the engine's messages, for an answer.
+    pub(crate) fn collecting(self) -> (Self, Arc<Mutex<Vec<String>>>) {
+        let messages = Arc::<Mutex<Vec<String>>>::default();
+        let sink = messages.clone();
+        (self.on_message(move |line| lock(&sink).push(line.into())), messages)
+    }
+
+    pub(crate) fn with_observer(self, observer: JobObserver) -> Self {
+        Self { observer: Some(observer), ..self }
+    }
+
+    pub(crate) fn settings(&self) -> &ClusterSpec {
+        &self.spec
+    }
+
+    pub(crate) fn into_session(self) -> Session {
+        self.state.clone().session.with_client(Arc::new(self))
+    }
+
+    pub(crate) fn into_caller(self) -> Caller {
+        Caller::new(Arc::new(self))
+    }
+}
+
+/// A client that uses the trait's default methods.
+struct DefaultClient;
+
+impl Client for DefaultClient {}
+
+impl Client for ServerClient {
+    fn operator(&self) -> String {
+        format!("{}@{}", self.by, self.state.host)
+    }
+
+    fn ssh_environment(&self) -> Option<SshEnvironment> {
+        Some(self.state.ssh.clone())
+    }
+
+    /// Never returns `None`: the cluster files of the server's account must not be used.
+    fn cluster_definition(&self, _name: &str) -> Option<ClusterDefinition> {
+        let ring = self.state.fleet().clusters.get(&self.cluster).and_then(ring_of);
+        Some(ClusterDefinition { spec: self.spec.clone(), ring })
+    }
+
+    fn on_ring_changed(&self, _name: &str, ring: &KnownRing) -> Result<(), EngineError> {
+        let (cluster, nodes) = (self.cluster.clone(), nodes_of(ring));
+        self.state.fleet().check_ring_is_new(&cluster, &nodes).map_err(Problem::from)?;
+        let Some(version) = self.version else { return Ok(()) };
+        let (state, cassandra_name) = (self.state.clone(), Some(ring.cluster_name.clone()));
+        tokio::spawn(async move {
+            // A failure is logged, and the next read of the ring tries again.
+            let _ = state
+                .record(move |fleet, _| {
+                    let saved = fleet.clusters.get(&cluster);
+                    let is_news = saved
+                        .is_some_and(|it| it.version == version && it.nodes != nodes)
+                        && fleet.check_ring_is_new(&cluster, &nodes).is_ok();
+                    Vec::from_iter(is_news.then_some(Record::RingSeen {
+                        cluster,
+                        cassandra_name,
+                        nodes,
+                    }))
+                })
+                .await;
+        });
+        Ok(())
+    }
+
+    fn report(&self, line: &str) {
+        (self.on_message)(line);
+    }
+
+    /// Requests are strict, so this is not asked. If it were, nobody could answer.
+    fn confirm_outage<'a>(&'a self, _warnings: &'a [String]) -> BoxFuture<'a, bool> {
+        Box::pin(std::future::ready(false))
+    }
+
+    fn display_jobs(
+        &self,
+        views: Vec<JobView>,
+        events: JobEvents,
+        handover: HandoverState,
+    ) -> JobDisplay {
+        match &self.observer {
+            Some(observer) => observer(views, events),
+            None => DefaultClient.display_jobs(views, events, handover),
+        }
+    }
+}

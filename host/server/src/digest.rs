@@ -1,0 +1,16 @@
+//! SHA-256 digests, and the hash chain of the journal.
+use data_encoding::HEXLOWER;
+use ring::digest::{Context, SHA256, digest};
+
+/// Returns the SHA-256 digest of some bytes, in lower-case hexadecimal.
+pub fn sha256_hex(bytes: &[u8]) -> String {
+    HEXLOWER.encode(digest(&SHA256, bytes).as_ref())
+}
+
+/// Returns the hash of a journal entry: the SHA-256 of the previous hash, a line feed and the
+/// entry's body. Before the first entry, the previous hash is empty.
+pub fn chain_hash(previous: &str, body: &str) -> String {
+    let mut context = Context::new(&SHA256);
+    [previous, "\n", body].iter().for_each(|part| context.update(part.as_bytes()));
+    HEXLOWER.encode(context.finish().as_ref())
+}

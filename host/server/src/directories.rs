@@ -1,0 +1,83 @@
+//! The server's files in the home directory.
+//!
+//! ```text
+//! HOME/secrets/              keys, known_hosts and passwords; REST cannot write here
+//! HOME/server/server.db      the journal
+//! HOME/server/admin-token    the first token
+//! HOME/server/blobs/         uploaded files
+//! HOME/server/tls-{cert,key}.pem
+//! ```
+use quorate_engine::EngineError;
+use quorate_store::Home;
+use std::{
+    fs::{self, File, TryLockError},
+    io::{self, Write},
+    os::unix::fs::DirBuilderExt,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+/// A child of a killed server can hold its lock for a moment.
+const LOCK_TRIES: u32 = 20;
+const LOCK_PAUSE: Duration = Duration::from_millis(100);
+
+/// The server's directories, locked against a second server.
+#[derive(Debug)]
+pub(crate) struct Directories {
+    pub(crate) server: PathBuf,
+    pub(crate) secrets: PathBuf,
+    pub(crate) blobs: PathBuf,
+    _lock: File,
+}
+
+pub(crate) fn file_error(path: &Path, error: impl std::fmt::Display) -> EngineError {
+    EngineError::unreadable(format!("cannot use {}: {error}", path.display()))
+}
+
+impl Directories {
+    /// Creates the directories, and takes the lock.
+    pub(crate) async fn open(home: &Home) -> Result<Self, EngineError> {
+        let (server, secrets) = (home.root().join("server"), home.root().join("secrets"));
+        let blobs = server.join("blobs");
+        for path in [&blobs, &secrets] {
+            let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
+            made.map_err(|error| file_error(path, error))?;
+        }
+        let lock = File::open(&server).map_err(|error| file_error(&server, error))?;
+        for _ in 0..LOCK_TRIES {
+            match lock.try_lock() {
+                Ok(()) => return Ok(Self { server, secrets, blobs, _lock: lock }),
+                Err(TryLockError::WouldBlock) => tokio::time::sleep(LOCK_PAUSE).await,
+                Err(TryLockError::Error(error)) => return Err(file_error(&server, error)),
+            }
+        }
+        Err(EngineError::unreadable(format!("another server is using {}", home.root().display()))
+            .hint("stop it first, or set QUORATE_HOME to another directory"))
+    }
+
+    /// Returns the absolute path of a file in the directory of secrets. Refuses a link that leads
+    /// out of it.
+    pub(crate) fn secret(&self, name: &str) -> Result<String, String> {
+        let directory =
+            cap_std::fs::Dir::open_ambient_dir(&self.secrets, cap_std::ambient_authority());
+        match directory.and_then(|directory| directory.metadata(name)) {
+            Ok(found) if found.is_file() => Ok(self.secrets.join(name).display().to_string()),
+            // The name is not quoted: it may be a password in the wrong place.
+            Ok(_) => Err("this is not a regular file".into()),
+            Err(error) => Err(format!("cannot find it in {}: {error}", self.secrets.display())),
+        }
+    }
+}
+
+/// Replaces a file with one that only this user can read.
+pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), EngineError> {
+    let write = || -> io::Result<()> {
+        let directory = path.parent().unwrap_or(Path::new("."));
+        let mut file = tempfile::NamedTempFile::new_in(directory)?;
+        file.write_all(text.as_bytes())?;
+        file.as_file().sync_all()?;
+        file.persist(path)?;
+        File::open(directory)?.sync_all()
+    };
+    write().map_err(|error| file_error(path, error))
+}

@@ -1,0 +1,249 @@
+//! Probes the CQL port of every node, and records the changes.
+//!
+//! The quorum check never reads these states: each job makes its own observations.
+use crate::{
+    clients::ServerClient,
+    digest::sha256_hex,
+    live::{LatestProbe, lock},
+    state::State,
+};
+use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget};
+use quorate_fleet::{Cluster, NodeHealth, ProbeHistory, Record};
+use quorate_schedule::CqlPortState;
+use quorate_spec::{ClusterSelection, Spec, Targets};
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+use tokio::{
+    sync::{Notify, Semaphore, mpsc},
+    task::{AbortHandle, JoinSet},
+    time::{Instant, sleep, timeout},
+};
+
+/// A login costs the node a password hash, so it is tried only at every 40th probe: 10 minutes.
+const PROBES_PER_LOGIN: u32 = 40;
+
+/// The ring is read again after this many probe intervals, which is an hour, and soon after a
+/// change. Reading it starts nodetool on a node.
+const INTERVALS_PER_REFRESH: u32 = 240;
+const MIN_INTERVALS_PER_REFRESH: u32 = 4;
+
+/// The number of rings that are read at a time.
+const MAX_REFRESHES: usize = 8;
+
+/// Probes begin at one of this many moments of the interval, so that few timers wake the process.
+const PHASES: u64 = 60;
+
+/// The time for which changes are collected into one write.
+const BATCH_DELAY: Duration = Duration::from_millis(200);
+
+/// Runs until it is dropped, with one monitor for each cluster.
+pub(crate) async fn run(state: Arc<State>) {
+    let (changes, inbox) = mpsc::unbounded_channel();
+    let mut tasks = JoinSet::new();
+    tasks.spawn(write_changes(state.clone(), inbox));
+    let refreshes = Arc::new(Semaphore::new(MAX_REFRESHES));
+    let mut monitors: HashMap<String, (u64, AbortHandle)> = HashMap::new();
+    let mut head = state.head.subscribe();
+    loop {
+        while tasks.try_join_next().is_some() {}
+        {
+            let fleet = state.fleet();
+            monitors.retain(|name, (version, task)| {
+                let saved = fleet.clusters.get(name).map(|cluster| cluster.version);
+                let is_current = saved == Some(*version) && !task.is_finished();
+                if !is_current {
+                    task.abort();
+                    lock(&state.live.probes).remove(name);
+                    lock(&state.live.ring_errors).remove(name);
+                }
+                is_current
+            });
+            for cluster in fleet.clusters.values() {
+                if monitors.contains_key(&cluster.name) {
+                    continue;
+                }
+                let monitor = Arc::new(Monitor {
+                    state: state.clone(),
+                    cluster: cluster.name.clone(),
+                    changes: changes.clone(),
+                    nodes: Mutex::default(),
+                    has_changed: Notify::new(),
+                });
+                let task = tasks.spawn(monitor.run(refreshes.clone()));
+                monitors.insert(cluster.name.clone(), (cluster.version, task));
+            }
+        }
+        sleep(BATCH_DELAY).await;
+        // The timeout also replaces a monitor that has panicked.
+        let _ = timeout(state.options.probe_interval, head.changed()).await;
+    }
+}
+
+async fn write_changes(state: Arc<State>, mut inbox: mpsc::UnboundedReceiver<Record>) {
+    while let Some(first) = inbox.recv().await {
+        sleep(BATCH_DELAY).await;
+        let mut records = vec![first];
+        records.extend(std::iter::from_fn(|| inbox.try_recv().ok()));
+        // After a failed write, the fleet still has the old state, so the next probe tries again.
+        let _ = state.record(|_, _| records).await;
+    }
+}
+
+#[derive(Default)]
+struct NodeProbes {
+    history: ProbeHistory,
+    /// The number of probes until the next login.
+    until_login: u32,
+}
+
+/// The monitor of one cluster.
+struct Monitor {
+    state: Arc<State>,
+    cluster: String,
+    changes: mpsc::UnboundedSender<Record>,
+    /// By address.
+    nodes: Mutex<BTreeMap<String, NodeProbes>>,
+    has_changed: Notify,
+}
+
+impl Monitor {
+    async fn run(self: Arc<Self>, refreshes: Arc<Semaphore>) {
+        let interval = self.state.options.probe_interval;
+        let prober = loop {
+            match Box::pin(self.open()).await {
+                Ok(prober) => break Arc::new(prober),
+                Err(error) => self.fail_all(&error),
+            }
+            sleep(interval).await;
+        };
+        // The remembered nodes are probed even while the ring cannot be read.
+        let mut _probes = self.start_probes(&prober);
+        let mut retry = MIN_INTERVALS_PER_REFRESH;
+        loop {
+            let slot = refreshes.acquire().await;
+            let read = prober.refresh().await;
+            drop(slot);
+            self.set_ring_error(read.as_ref().err());
+            let pause = match read {
+                Ok(()) => {
+                    (_probes, retry) = (self.start_probes(&prober), MIN_INTERVALS_PER_REFRESH);
+                    INTERVALS_PER_REFRESH
+                }
+                Err(_) => {
+                    retry = (2 * retry).min(INTERVALS_PER_REFRESH);
+                    retry / 2
+                }
+            };
+            sleep(interval * MIN_INTERVALS_PER_REFRESH).await;
+            let rest = interval * (pause - MIN_INTERVALS_PER_REFRESH);
+            let _ = timeout(rest, self.has_changed.notified()).await;
+        }
+    }
+
+    fn saved(&self) -> Option<Cluster> {
+        self.state.fleet().clusters.get(&self.cluster).cloned()
+    }
+
+    async fn open(&self) -> Result<PortProber, EngineError> {
+        let cluster = self.saved().ok_or_else(|| EngineError::usage("the cluster was removed"))?;
+        let caller = ServerClient::new(&self.state, "health", &cluster)?.into_caller();
+        let selection = ClusterSelection { name: cluster.name, ..ClusterSelection::default() };
+        let spec = Spec { cluster: Some(selection), ..Spec::new("", Targets::default()) };
+        PortProber::open(&caller, spec).await
+    }
+
+    fn set_ring_error(&self, error: Option<&EngineError>) {
+        let mut errors = lock(&self.state.live.ring_errors);
+        let Some(error) = error else { return drop(errors.remove(&self.cluster)) };
+        let text = [error.summary()].into_iter().chain(error.hints.clone()).collect::<Vec<_>>();
+        if errors.insert(self.cluster.clone(), text.join("; ")).is_none() {
+            self.state.log(&format!("cannot read cluster {}: {}", self.cluster, text.join("; ")));
+        }
+    }
+
+    /// Counts an unusable setting as a failed probe of every node.
+    fn fail_all(&self, error: &EngineError) {
+        self.set_ring_error(Some(error));
+        let (state, problem) = (CqlPortState::Error, Some(error.summary()));
+        let reading = PortReading { state, latency: None, problem };
+        for node in self.saved().into_iter().flat_map(|cluster| cluster.nodes) {
+            self.observe(&node.address, false, false, reading.clone());
+        }
+    }
+
+    /// Starts a loop for each node. They end when the result is dropped.
+    fn start_probes(self: &Arc<Self>, prober: &Arc<PortProber>) -> JoinSet<()> {
+        let nodes = prober.nodes();
+        let is_known = |address: &String| nodes.iter().any(|node| node.address == *address);
+        lock(&self.nodes).retain(|address, _| is_known(address));
+        if let Some(latest) = lock(&self.state.live.probes).get_mut(&self.cluster) {
+            latest.retain(|address, _| is_known(address));
+        }
+        nodes.into_iter().map(|node| self.clone().probe_node(prober.clone(), node)).collect()
+    }
+
+    async fn probe_node(self: Arc<Self>, prober: Arc<PortProber>, node: ProbeTarget) {
+        let interval = self.state.options.probe_interval;
+        let interval_ms = (interval.as_millis() as u64).max(1);
+        let hash = u64::from_str_radix(&sha256_hex(node.host_id.as_bytes())[..8], 16).unwrap_or(0);
+        let phase_ms = hash % PHASES * interval_ms / PHASES;
+        let wait_ms = (phase_ms + interval_ms - self.state.now() % interval_ms) % interval_ms;
+        let mut ticks =
+            tokio::time::interval_at(Instant::now() + Duration::from_millis(wait_ms), interval);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+        loop {
+            ticks.tick().await;
+            let log_in = lock(&self.nodes).get(&node.address).is_none_or(|it| it.until_login == 0);
+            let reading = Box::pin(prober.probe(&node, log_in)).await;
+            let (data_center, rack) = (node.data_center.clone(), node.rack.clone());
+            let latest =
+                LatestProbe { at: self.state.now(), latency: reading.latency, data_center, rack };
+            let mut probes = lock(&self.state.live.probes);
+            probes.entry(self.cluster.clone()).or_default().insert(node.address.clone(), latest);
+            drop(probes);
+            self.observe(&node.address, node.is_changing, log_in, reading);
+        }
+    }
+
+    fn observe(&self, address: &str, is_changing: bool, tried_login: bool, reading: PortReading) {
+        let fleet = self.state.fleet();
+        let Some(cluster) = fleet.clusters.get(&self.cluster) else { return };
+        let current = cluster.health.get(address).cloned();
+        drop(fleet);
+        let mut nodes = lock(&self.nodes);
+        let probes = nodes.entry(address.into()).or_default();
+        probes.until_login = match tried_login && reading.state >= CqlPortState::Unauthorised {
+            true => PROBES_PER_LOGIN - 1,
+            false => probes.until_login.saturating_sub(1),
+        };
+        let old = current.as_ref().map(|health| health.state);
+        let new = probes.history.observe(reading.state, tried_login, old);
+        drop(nodes);
+        let Some(state) = new.or(old) else { return };
+        let is_expected = state < CqlPortState::Slow
+            && (is_changing || self.state.live.is_out_by_job(&self.cluster, address));
+        if new.is_none() && current.as_ref().is_some_and(|it| it.is_expected == is_expected) {
+            return;
+        }
+        // A node that a job has just verified is not yet seen as up twice; that is no news.
+        if new.is_none()
+            && reading.state >= CqlPortState::Slow
+            && state < CqlPortState::Unauthorised
+        {
+            return;
+        }
+        if old.is_some() && !is_expected && state < CqlPortState::Unauthorised {
+            self.has_changed.notify_one();
+        }
+        let refused =
+            (state == CqlPortState::Unauthorised).then(|| "the CQL login is refused".into());
+        let problem = reading.problem.or(refused).filter(|_| state < CqlPortState::Slow);
+        let health = NodeHealth { state, since: self.state.now(), problem, is_expected };
+        let (cluster, node) = (self.cluster.clone(), address.to_owned());
+        // The receiver lives as long as the monitors.
+        let _ = self.changes.send(Record::HealthChanged { cluster, node, health });
+    }
+}

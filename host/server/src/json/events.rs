@@ -1,0 +1,218 @@
+//! The journal's records as events: a name, a sentence and a few keys.
+use crate::store::EntryBody;
+use quorate_fleet::{Record, SlotOutcome, Task, TaskChange, TaskResult};
+use quorate_views::{counted, date_time, timestamp};
+use serde_json::{Value, json};
+
+/// Who gets an event. Each audience also gets the events of those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Audience {
+    /// Webhooks: an operator may have to act.
+    Webhook,
+    /// The server's log.
+    Log,
+    /// The event stream.
+    Stream,
+    /// Only the audit log.
+    Audit,
+}
+
+/// A record as the API shows it.
+#[derive(Clone, Debug)]
+pub(crate) struct Event {
+    pub(crate) name: &'static str,
+    pub(crate) audience: Audience,
+    pub(crate) text: String,
+    details: Value,
+}
+
+fn event(name: &'static str, audience: Audience, text: String, details: Value) -> Event {
+    Event { name, audience, text, details }
+}
+
+fn queued(task: &Task) -> Event {
+    let (id, line) = (&task.id, task.request.command_line());
+    let details = json!({ "task": id, "schedule": task.schedule, "command": task.request.command });
+    match (&task.approval, task.result) {
+        (_, Some(_)) => {
+            event("task-changed", Audience::Audit, format!("task {id} is changed"), details)
+        }
+        (Some(approval), None) => {
+            let flags = approval.flags.join(", ");
+            let text = format!("task {id} needs an approval for {flags}: {line}");
+            event("approval-needed", Audience::Webhook, text, details)
+        }
+        (None, None) => {
+            event("task-queued", Audience::Log, format!("task {id} is queued: {line}"), details)
+        }
+    }
+}
+
+fn changed(id: &str, change: &TaskChange) -> Event {
+    use Audience::{Audit, Log, Stream, Webhook};
+    let mut details = json!({ "task": id });
+    let (name, audience, text) = match change {
+        TaskChange::Approved => ("task-approved", Log, "is approved".into()),
+        TaskChange::MovedToFront(_) => ("task-moved", Log, "is moved to the front".into()),
+        TaskChange::Started => ("task-started", Log, "begins".into()),
+        TaskChange::Parking(why) => ("task-parking", Stream, format!("is being parked ({why})")),
+        TaskChange::Parked(_) => ("task-parked", Log, "is parked".into()),
+        TaskChange::Instructed { text, .. } => ("task-instructed", Log, format!("gets `{text}`")),
+        TaskChange::Interrupted => {
+            ("task-interrupted", Log, "was interrupted, and continues".into())
+        }
+        TaskChange::Deferred { deferral, is_interrupted: true } => {
+            ("task-not-recovered", Webhook, format!("cannot continue yet: {}", deferral.error.text))
+        }
+        TaskChange::Deferred { deferral, .. } => {
+            ("task-deferred", Log, format!("cannot begin yet: {}", deferral.error.text))
+        }
+        TaskChange::RunEnded { holds_queue: true, .. } => {
+            ("run-ended", Stream, "is half done, or has left a node unavailable".into())
+        }
+        TaskChange::RunEnded { .. } => ("run-ended", Audit, "has ended a run".into()),
+        TaskChange::JobWindows(_) | TaskChange::Parkable(_) => {
+            ("task-changed", Audit, "has news of its job".into())
+        }
+        TaskChange::Ended { result, error } => {
+            details["result"] = json!(result);
+            let verb = if *result == TaskResult::Failed { "has" } else { "is" };
+            let why = error.as_ref().map(|it| format!(": {}", it.text)).unwrap_or_default();
+            ("task-ended", Webhook, format!("{verb} {}{why}", result.as_str()))
+        }
+    };
+    event(name, audience, format!("task {id} {text}"), details)
+}
+
+fn slots(schedule: &str, (first, last): (u64, u64), count: u32, outcome: &SlotOutcome) -> Event {
+    let (name, task) = outcome.parts();
+    let details = json!({
+        "schedule": schedule,
+        "first": timestamp(first),
+        "last": timestamp(last),
+        "count": count,
+        "outcome": name,
+        "task": task,
+    });
+    let which = match count {
+        1 => format!("the run of {} UTC", date_time(last)),
+        _ => format!("{} up to {} UTC", counted(count as usize, "run"), date_time(last)),
+    };
+    let (audience, what) = match outcome {
+        SlotOutcome::Queued(task) => (Audience::Stream, format!("queued {which} as task {task}")),
+        SlotOutcome::Coalesced(task) => {
+            (Audience::Log, format!("merged {which} into task {task}, which is still waiting"))
+        }
+        SlotOutcome::Overlapped(task) => {
+            (Audience::Log, format!("skipped {which}: task {task} has not ended"))
+        }
+        SlotOutcome::Missed => (Audience::Webhook, format!("missed {which}")),
+        SlotOutcome::Suspended => {
+            (Audience::Log, format!("skipped {which}: the cluster is suspended"))
+        }
+        SlotOutcome::Paused => (Audience::Stream, format!("skipped {which}: it is paused")),
+    };
+    event("slot", audience, format!("schedule {schedule} {what}"), details)
+}
+
+impl Event {
+    pub(crate) fn new(record: &Record) -> Self {
+        use Audience::{Audit, Log, Stream, Webhook};
+        let plain = |name, audience, text: &str| event(name, audience, text.into(), json!({}));
+        match record {
+            Record::TaskQueued(task) => queued(task),
+            Record::TaskChanged { task, change, .. } => changed(task, change),
+            Record::Slots { schedule, first, last, count, outcome, .. } => {
+                slots(schedule, (*first, *last), *count, outcome)
+            }
+            Record::ServerStarted { version } => {
+                plain("server-started", Webhook, &format!("quorate {version} has started"))
+            }
+            Record::ClusterSaved { .. } => plain("cluster-saved", Log, "the cluster is saved"),
+            Record::ClusterRemoved { .. } => {
+                plain("cluster-removed", Log, "the cluster is removed")
+            }
+            Record::RingSeen { nodes, .. } => plain(
+                "ring-read",
+                Stream,
+                &format!("the ring has {}", counted(nodes.len(), "node")),
+            ),
+            Record::Suspended { suspension: it, .. } => {
+                let text = format!("suspended until {} UTC: {}", date_time(it.until), it.reason);
+                event("suspended", Webhook, text, json!({ "until": timestamp(it.until) }))
+            }
+            Record::SuspensionEnded { .. } => {
+                plain("suspension-ended", Webhook, "the suspension has ended")
+            }
+            Record::ScheduleSaved(it) => {
+                let (name, line, cron) = (&it.name, it.spec.request.command_line(), &it.spec.cron);
+                let paused = if it.spec.paused { " (paused)" } else { "" };
+                let text = format!("schedule {name} is saved{paused}: '{cron}' {line}");
+                event("schedule-saved", Log, text, json!({ "schedule": name }))
+            }
+            Record::ScheduleRemoved { schedule, .. } => {
+                let text = format!("schedule {schedule} is removed");
+                event("schedule-removed", Log, text, json!({ "schedule": schedule }))
+            }
+            Record::Overdue { schedule, is_overdue, .. } => {
+                let what = if *is_overdue { "is overdue" } else { "is no longer overdue" };
+                let details = json!({ "schedule": schedule, "overdue": is_overdue });
+                event("overdue", Webhook, format!("schedule {schedule} {what}"), details)
+            }
+            Record::HealthChanged { node, health, .. } => {
+                let state = health.state.as_str();
+                let why = health.problem.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
+                let details =
+                    json!({ "node": node, "state": state, "expected": health.is_expected });
+                event("health", Stream, format!("{node} is {state}{why}"), details)
+            }
+            Record::Alarm { nodes, .. } => {
+                let text = match Vec::from_iter(nodes.iter().map(String::as_str)).join(", ") {
+                    list if list.is_empty() => "no node is unhealthy any more".into(),
+                    list => format!("unhealthy: {list}"),
+                };
+                event("alarm", Webhook, text, json!({ "nodes": nodes }))
+            }
+            Record::Blind { is_blind } => {
+                let text = match is_blind {
+                    true => "most clusters do not answer; check the server's network",
+                    false => "most clusters answer again",
+                };
+                event("blind", Webhook, text.into(), json!({ "blind": is_blind }))
+            }
+            Record::TokenCreated(it) => {
+                let text = format!("token {} is created as {}", it.name, it.role.as_str());
+                plain("token-created", Audit, &text)
+            }
+            Record::TokenRevoked { token } => {
+                plain("token-revoked", Audit, &format!("token {token} is revoked"))
+            }
+            Record::BlobStored { digest, bytes } => {
+                plain("blob-stored", Audit, &format!("blob {digest} of {bytes} bytes is stored"))
+            }
+            Record::Refused { method, route, status, code, peer } => {
+                let text = format!("refused {method} {route} from {peer}: {status} {code}");
+                plain("refused", Audit, &text)
+            }
+        }
+    }
+
+    /// Returns the event's JSON, for the entry that it was made from.
+    pub(crate) fn into_json(self, entry: &EntryBody) -> Value {
+        let mut json = self.details;
+        json["seq"] = json!(entry.seq);
+        json["time"] = json!(timestamp(entry.at));
+        json["event"] = json!(self.name);
+        json["by"] = json!(entry.by);
+        json["cluster"] = json!(entry.record.cluster());
+        json["text"] = json!(self.text);
+        json
+    }
+
+    /// Returns the sentence with the cluster and the operator, for a reader without context.
+    pub(crate) fn line(&self, entry: &EntryBody) -> String {
+        let cluster = entry.record.cluster().map(|name| format!("{name}: ")).unwrap_or_default();
+        let by = entry.by.as_ref().map(|name| format!(" (by {name})")).unwrap_or_default();
+        format!("{cluster}{}{by}", self.text)
+    }
+}

@@ -1,0 +1,117 @@
+//! A task as JSON, with the reason why it waits.
+use crate::state::State;
+use quorate_fleet::{Phase, Task, TaskError, Verdict, WaitReason};
+use quorate_views::{date_time, timestamp};
+use serde_json::{Value, json};
+
+fn error_json(TaskError { text, at, hints, exit_code }: &TaskError) -> Value {
+    let at = (!at.is_empty()).then_some(at);
+    json!({ "text": text, "at": at, "hints": hints, "exit_code": exit_code })
+}
+
+fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> Value {
+    let (mut other, mut until) = (None, None);
+    let text = match reason {
+        WaitReason::Approval(approval) => format!(
+            "{} weakens the quorum check; somebody other than {} must run `quorate queue approve {}`",
+            approval.flags.join(", "),
+            approval.requested_by,
+            task.id
+        ),
+        WaitReason::Canary(id) => {
+            format!("waiting until task {} is done on the first cluster", other.insert(id))
+        }
+        WaitReason::Suspended(it) => {
+            let end = date_time(*until.insert(it.until));
+            format!("{} suspended the cluster until {end} UTC: {}", it.by, it.reason)
+        }
+        WaitReason::Window(windows) => {
+            until = windows.next_open(now);
+            match until.and_then(|at| windows.zoned_time(at)) {
+                Some(time) => format!("the window is closed until {}", time.text),
+                None => format!("no window opens any more: {windows}"),
+            }
+        }
+        WaitReason::Deferred(it) => {
+            let next = quorate_views::clock_time(*until.insert(it.until));
+            let at =
+                if it.error.at.is_empty() { String::new() } else { format!("{}: ", it.error.at) };
+            format!("next try at {next}: {at}{}", it.error.text.replace("\n  ", "; "))
+        }
+        WaitReason::Behind(id) => format!("waiting for task {}", other.insert(id)),
+        WaitReason::BlockedBy(id) => format!(
+            "task {0} is half done; continue or cancel it, or run `quorate queue front {1}`",
+            other.insert(id),
+            task.id
+        ),
+        WaitReason::ClusterBusy => "four other tasks are running on this cluster".into(),
+        WaitReason::ServerBusy => "the server is running its maximum number of tasks".into(),
+    };
+    json!({ "kind": reason.kind(), "text": text, "task": other, "until": until.map(timestamp) })
+}
+
+fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
+    let own =
+        |kind: &str, text: &str| json!({ "kind": kind, "text": text, "task": null, "until": null });
+    match verdict {
+        Verdict::Wait(reason) => reason_json(task, reason, now),
+        Verdict::Start => own("starting", "about to begin"),
+        Verdict::Run | Verdict::Park(_) if task.halt.is_some() => {
+            own("stopping", "stopping after the running nodes finish")
+        }
+        Verdict::Run | Verdict::Park(_) if task.parking.is_some() => {
+            own("parking", "parking after the running nodes finish")
+        }
+        Verdict::Park(_) if task.must_finish => {
+            own("not-parked", "not parked, because a node has failed or its strategy plans a pause")
+        }
+        Verdict::Run | Verdict::Park(_) => Value::Null,
+        Verdict::Blocked => {
+            let text = format!(
+                "it is half done or left a node unavailable; run `quorate continue {0}` or \
+                 `quorate cancel {0}`",
+                task.id
+            );
+            own("decision", &text)
+        }
+    }
+}
+
+/// Returns a task without its job. `verdict` is `None` for one that has ended.
+pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) -> Value {
+    let error = task.error.as_ref().or(task.deferral.as_ref().map(|it| &it.error));
+    json!({
+        "id": task.id,
+        "cluster": task.cluster,
+        "command": task.request.command,
+        "line": task.request.command_line(),
+        "request": task.request,
+        "state": task.state(),
+        "result": task.result,
+        "reason": verdict.map(|verdict| verdict_json(task, verdict, now)),
+        "error": error.map(error_json),
+        "disruptive": task.needs.is_disruptive,
+        "front": task.is_front(),
+        "by": task.by,
+        "schedule": task.schedule,
+        "created": timestamp(task.created_at),
+        "started": task.started_at.map(timestamp),
+        "ended": task.ended_at.map(timestamp),
+        "job": null,
+    })
+}
+
+/// Returns a task as the fleet has it now, with its reason. One that has ended is returned as it is.
+pub(crate) fn task_with_reason(state: &State, task: &Task) -> Value {
+    let (fleet, now) = (state.fleet(), state.now());
+    let queue = match task.phase {
+        Phase::Ended => Vec::new(),
+        Phase::Waiting | Phase::Running | Phase::Blocked => {
+            fleet.queue(&task.cluster, now, &state.limits)
+        }
+    };
+    match queue.iter().find(|(it, _)| it.id == task.id) {
+        Some((task, verdict)) => task_json(task, Some(verdict), now),
+        None => task_json(task, None, now),
+    }
+}

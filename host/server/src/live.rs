@@ -1,0 +1,79 @@
+//! What the server knows only while it runs: events for watchers, and the latest measurements.
+use quorate_ports::OutputStream;
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+use tokio::sync::broadcast;
+
+/// The number of events by which a watcher may lag. It then misses output, but never a record.
+const MAX_LAG: usize = 256;
+
+/// Locks a mutex, also after a panic of its last holder.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// An event for the watchers of one task.
+#[derive(Clone, Debug)]
+pub(crate) enum LiveEvent {
+    /// The task has changed, or its job has new records.
+    Changed,
+    /// A node has printed something.
+    Output { node: String, stream: OutputStream, skipped: usize, bytes: Arc<[u8]> },
+    /// The engine has a message for the operator.
+    Message(String),
+    /// The reason why the job's journal cannot be written; `None` once it can.
+    Stalled(Option<String>),
+}
+
+/// The latest probe of a node.
+#[derive(Clone, Debug)]
+pub(crate) struct LatestProbe {
+    pub(crate) at: u64,
+    pub(crate) latency: Option<Duration>,
+    pub(crate) data_center: Option<String>,
+    pub(crate) rack: Option<String>,
+}
+
+/// The nodes that a running job affects.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct JobLoad {
+    /// The addresses of the nodes that it has begun and not yet verified.
+    pub(crate) unavailable: BTreeSet<String>,
+}
+
+/// The state that no record holds.
+#[derive(Default)]
+pub(crate) struct Live {
+    watchers: Mutex<HashMap<String, broadcast::Sender<LiveEvent>>>,
+    /// By cluster, and then by task.
+    pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, JobLoad>>>,
+    /// By cluster, and then by address.
+    pub(crate) probes: Mutex<HashMap<String, BTreeMap<String, LatestProbe>>>,
+    /// The reason why a cluster's ring cannot be read, by cluster.
+    pub(crate) ring_errors: Mutex<HashMap<String, String>>,
+}
+
+impl Live {
+    pub(crate) fn subscribe(&self, task: &str) -> broadcast::Receiver<LiveEvent> {
+        let mut watchers = lock(&self.watchers);
+        watchers.retain(|_, sender| sender.receiver_count() > 0);
+        watchers.entry(task.into()).or_insert_with(|| broadcast::channel(MAX_LAG).0).subscribe()
+    }
+
+    /// Sends an event to a task's watchers, if it has any. Never waits for one.
+    pub(crate) fn publish(&self, task: &str, event: impl FnOnce() -> LiveEvent) {
+        let mut watchers = lock(&self.watchers);
+        if watchers.get(task).is_some_and(|sender| sender.send(event()).is_err()) {
+            watchers.remove(task);
+        }
+    }
+
+    /// Returns `true` if a running job has made the node unavailable.
+    pub(crate) fn is_out_by_job(&self, cluster: &str, address: &str) -> bool {
+        let jobs = lock(&self.jobs);
+        jobs.get(cluster).is_some_and(|it| it.values().any(|job| job.unavailable.contains(address)))
+    }
+}

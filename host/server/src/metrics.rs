@@ -1,0 +1,144 @@
+//! Prometheus metrics. They are read from the fleet at each scrape, so none outlives its node.
+use crate::{live::lock, state::State};
+use quorate_fleet::{Cluster, Fleet, Schedule, Token, Verdict};
+use std::{collections::BTreeMap, fmt::Write, sync::atomic::Ordering};
+
+/// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
+const METRICS: [(&str, &str); 20] = [
+    ("build_info", "The version of the server."),
+    ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
+    ("journal_records_total", "Records in the server's journal."),
+    ("journal_stalled", "1 if the server cannot write its journal."),
+    ("cluster_nodes", "Nodes of the cluster."),
+    ("cluster_ring_unreadable", "1 if the cluster's ring cannot be read."),
+    ("cluster_suspended", "1 if the cluster is suspended."),
+    ("cluster_unavailable_nodes", "Nodes that running jobs have begun and not yet verified."),
+    ("node_state", "1 for the state of the node's CQL port."),
+    ("node_alarm", "1 if the node is unhealthy, and no job or topology change explains it."),
+    ("node_latency_seconds", "Time of the last probe's connect and OPTIONS."),
+    ("tasks", "Unfinished tasks, by state."),
+    ("task_oldest_wait_seconds", "Age of the oldest waiting task, by reason."),
+    ("tasks_ended_total", "Tasks that have ended, by result."),
+    ("schedule_overdue", "1 if the schedule's deadline has passed."),
+    ("schedule_paused", "1 if the schedule is paused."),
+    ("schedule_last_failed", "1 if the schedule's last task did not succeed."),
+    ("schedule_last_success_timestamp_seconds", "End of the schedule's last successful task."),
+    ("schedule_next_run_timestamp_seconds", "Time of the schedule's next run."),
+    ("schedule_slots_total", "Due times of the schedule, by outcome."),
+];
+
+/// The lines of each metric.
+#[derive(Default)]
+struct Samples(BTreeMap<&'static str, String>);
+
+impl Samples {
+    fn add(&mut self, name: &'static str, labels: &[(&str, &str)], value: impl Into<f64>) {
+        debug_assert!(METRICS.iter().any(|(known, _)| *known == name), "{name} has no help");
+        let text = self.0.entry(name).or_default();
+        text.extend(["quorate_", name]);
+        for (index, (key, value)) in labels.iter().enumerate() {
+            let value = value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
+            text.extend([if index == 0 { "{" } else { "," }, key, "=\"", &value, "\""]);
+        }
+        // Writing to a string cannot fail.
+        let _ = writeln!(text, "{} {}", if labels.is_empty() { "" } else { "}" }, value.into());
+    }
+
+    fn add_cluster(&mut self, state: &State, cluster: &Cluster) {
+        let (name, live) = (&cluster.name, &state.live);
+        let own = ("cluster", name.as_str());
+        self.add("cluster_nodes", &[own], cluster.nodes.len() as u32);
+        self.add("cluster_ring_unreadable", &[own], lock(&live.ring_errors).contains_key(name));
+        self.add("cluster_suspended", &[own], cluster.suspension.is_some());
+        let jobs = lock(&live.jobs).get(name).cloned().unwrap_or_default();
+        let unavailable: usize = jobs.values().map(|job| job.unavailable.len()).sum();
+        self.add("cluster_unavailable_nodes", &[own], unavailable as u32);
+        for (result, count) in &cluster.ended_tasks {
+            self.add("tasks_ended_total", &[own, ("result", result)], *count as f64);
+        }
+        let probes = lock(&live.probes);
+        for (address, health) in &cluster.health {
+            let node = ("node", address.as_str());
+            self.add("node_state", &[own, node, ("state", health.state.as_str())], 1);
+            self.add("node_alarm", &[own, node], cluster.alarm.contains(address));
+            if let Some(latency) = probes.get(name).and_then(|it| it.get(address)?.latency) {
+                self.add("node_latency_seconds", &[own, node], latency.as_secs_f64());
+            }
+        }
+    }
+
+    fn add_schedule(&mut self, schedule: &Schedule) {
+        let spec = &schedule.spec;
+        let labels = [
+            ("cluster", spec.cluster.as_str()),
+            ("schedule", &schedule.name),
+            ("command", &spec.request.command),
+        ];
+        self.add("schedule_overdue", &labels, schedule.is_overdue);
+        self.add("schedule_paused", &labels, spec.paused);
+        let has_failed = schedule.last_task.as_ref().is_some_and(|it| it.1.as_str() != "done");
+        self.add("schedule_last_failed", &labels, has_failed);
+        for (name, at) in [
+            ("schedule_last_success_timestamp_seconds", schedule.last_success),
+            ("schedule_next_run_timestamp_seconds", schedule.next_run().filter(|_| !spec.paused)),
+        ] {
+            at.into_iter().for_each(|at| self.add(name, &labels, (at / 1000) as f64));
+        }
+        for (outcome, count) in &schedule.slot_counts {
+            let labels = [&labels[..], &[("outcome", outcome)]].concat();
+            self.add("schedule_slots_total", &labels, *count as f64);
+        }
+    }
+
+    fn add_tasks(&mut self, fleet: &Fleet, caller: &Token, now: u64) {
+        let (mut counts, mut waits) = (BTreeMap::<_, u32>::new(), BTreeMap::<_, u64>::new());
+        for (task, verdict) in fleet.all_queues(now) {
+            if fleet.cluster_for(caller, &task.cluster).is_err() {
+                continue;
+            }
+            *counts.entry((task.cluster.as_str(), task.state())).or_default() += 1;
+            let reason = match &verdict {
+                Verdict::Wait(reason) => reason.kind(),
+                // Any other such task is started before the next scrape.
+                Verdict::Start => "server-busy",
+                Verdict::Run | Verdict::Park(_) | Verdict::Blocked => continue,
+            };
+            let oldest = waits.entry((task.cluster.as_str(), reason)).or_default();
+            *oldest = now.saturating_sub(task.created_at).max(*oldest);
+        }
+        for ((cluster, state), count) in counts {
+            self.add("tasks", &[("cluster", cluster), ("state", state)], count);
+        }
+        for ((cluster, reason), ms) in waits {
+            let labels = [("cluster", cluster), ("reason", reason)];
+            self.add("task_oldest_wait_seconds", &labels, (ms / 1000) as f64);
+        }
+    }
+}
+
+/// Renders the metrics of the clusters in the caller's scope, in Prometheus's text format.
+pub(crate) fn render(state: &State, caller: &Token) -> String {
+    let mut samples = Samples::default();
+    // A copy, so that changes need not wait for the text.
+    let fleet = state.fleet().clone();
+    samples.add("build_info", &[("version", &state.options.version)], 1);
+    samples.add("blind", &[], fleet.is_blind);
+    samples.add("journal_records_total", &[], state.head.borrow().0 as f64);
+    samples.add("journal_stalled", &[], state.is_stalled.load(Ordering::Relaxed));
+    for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {
+        samples.add_cluster(state, cluster);
+    }
+    for schedule in fleet.schedules.values() {
+        if fleet.cluster_for(caller, &schedule.spec.cluster).is_ok() {
+            samples.add_schedule(schedule);
+        }
+    }
+    samples.add_tasks(&fleet, caller, state.now());
+    let mut text = String::new();
+    for (name, help) in METRICS {
+        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+        let _ = writeln!(text, "# HELP quorate_{name} {help}\n# TYPE quorate_{name} {kind}");
+        text.extend(samples.0.remove(name));
+    }
+    text
+}

@@ -1,0 +1,57 @@
+//! The options of a server.
+use quorate_contract::Manifest;
+use quorate_engine::EngineError;
+use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+
+/// Lists the commands of this machine: bundled ones, plugins and scripts.
+pub type CommandSource = Arc<dyn Fn() -> Result<Vec<Manifest>, EngineError> + Send + Sync>;
+
+/// Receives the lines of the server's log. It must not block.
+pub type LogSink = Arc<dyn Fn(&str) + Send + Sync>;
+
+/// The PEM files of the server's TLS.
+#[derive(Clone, Debug)]
+pub struct TlsFiles {
+    /// The certificate, followed by its chain.
+    pub certificate: PathBuf,
+    /// The private key.
+    pub key: PathBuf,
+}
+
+/// The files of a webhook.
+#[derive(Clone, Debug)]
+pub struct WebhookFiles {
+    /// The file with the URL.
+    pub url: PathBuf,
+    /// The file with the key of the signatures.
+    pub secret: PathBuf,
+}
+
+/// The options of a server.
+#[derive(Clone)]
+pub struct ServerOptions {
+    /// The address to listen on. Port 0 takes a free one.
+    pub listen: SocketAddr,
+    /// Without these, a server outside loopback makes a certificate of its own.
+    pub tls: Option<TlsFiles>,
+    /// The CA certificates that sign clients' certificates.
+    pub client_ca: Option<PathBuf>,
+    /// A proxy provides TLS, so plain HTTP is allowed outside loopback.
+    pub behind_proxy: bool,
+    /// The maximum number of running tasks.
+    pub max_running: usize,
+    /// The maximum number of one token's requests per second.
+    pub rate_limit: u32,
+    /// The time between two probes of a node.
+    pub probe_interval: Duration,
+    /// The receivers of notifications.
+    pub webhooks: Vec<WebhookFiles>,
+    /// Replace the token `admin`, whose secret was lost.
+    pub reset_admin_token: bool,
+    /// The version of quorate.
+    pub version: String,
+    /// The commands.
+    pub commands: CommandSource,
+    /// The log.
+    pub log: LogSink,
+}

@@ -1,0 +1,139 @@
+//! The errors of the API, in the form of RFC 9457.
+use hyper::StatusCode;
+use quorate_engine::{EngineError, EngineErrorCode, EngineErrorKind};
+use quorate_fleet::{Refusal, RefusalKind, TaskError};
+use quorate_ports::StoreError;
+use serde_json::{Value, json};
+use std::fmt::Display;
+
+/// A failed request.
+#[derive(Clone, Debug)]
+pub(crate) struct Problem {
+    pub(crate) status: StatusCode,
+    pub(crate) code: &'static str,
+    pub(crate) error: TaskError,
+}
+
+impl Problem {
+    pub(crate) fn new(
+        status: StatusCode,
+        code: &'static str,
+        text: impl Display,
+        hint: &str,
+    ) -> Self {
+        let is_usage = matches!(status, StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY)
+            || code == "unknown-cluster";
+        let (text, hints) = (text.to_string(), vec![hint.to_owned()]);
+        let error =
+            TaskError { text, at: String::new(), hints, exit_code: if is_usage { 2 } else { 3 } };
+        Self { status, code, error }
+    }
+
+    /// Creates the error for a journal or a file of the server that cannot be used.
+    pub(crate) fn storage(cause: impl Display) -> Self {
+        let text = format!("the server cannot use its storage: {cause}");
+        let hint = "check the server's disk and its log, then try again";
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "storage", text, hint)
+    }
+
+    /// Creates the error for a panic.
+    pub(crate) fn internal() -> Self {
+        let hint = "report it, with the server's log";
+        Self::new(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "internal",
+            "internal error of the server",
+            hint,
+        )
+    }
+
+    /// Converts an error of a check that connects to nothing.
+    pub(crate) fn rejected(error: EngineError) -> Self {
+        Self { status: StatusCode::UNPROCESSABLE_ENTITY, code: "invalid-request", ..error.into() }
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        let TaskError { text, at, hints, exit_code } = &self.error;
+        let hint = match hints.is_empty() {
+            true => "correct the request and send it again".into(),
+            false => hints.join("\n"),
+        };
+        json!({
+            "title": self.status.canonical_reason(),
+            "status": self.status.as_u16(),
+            "code": self.code,
+            "detail": text,
+            "at": (!at.is_empty()).then_some(at),
+            "hint": hint,
+            "exit_code": exit_code,
+        })
+    }
+}
+
+/// Returns an engine's error in the form that a task stores.
+pub(crate) fn task_error(error: &EngineError) -> TaskError {
+    let details = error.details.iter().map(|detail| format!("\n  {detail}"));
+    TaskError {
+        text: error.message.clone() + &details.collect::<String>(),
+        at: error.at.clone(),
+        hints: error.hints.clone(),
+        exit_code: match error.kind {
+            EngineErrorKind::OthersStarted => 1,
+            EngineErrorKind::Usage => 2,
+            EngineErrorKind::NotStarted | EngineErrorKind::Unreadable => 3,
+            EngineErrorKind::Lost => 5,
+        },
+    }
+}
+
+/// Returns `true` if the jobs' store caused the error.
+pub(crate) fn is_storage_error(error: &EngineError) -> bool {
+    let cause = std::error::Error::source(error).and_then(|it| it.downcast_ref::<StoreError>());
+    matches!(cause, Some(StoreError::Unavailable { .. } | StoreError::Storage { .. }))
+}
+
+impl From<Refusal> for Problem {
+    fn from(Refusal { kind, code, message, hint }: Refusal) -> Self {
+        let status = match kind {
+            RefusalKind::Invalid => StatusCode::UNPROCESSABLE_ENTITY,
+            RefusalKind::Forbidden => StatusCode::FORBIDDEN,
+            RefusalKind::NotFound => StatusCode::NOT_FOUND,
+            RefusalKind::Conflict => StatusCode::CONFLICT,
+        };
+        Self::new(status, code, message, &hint)
+    }
+}
+
+impl From<EngineError> for Problem {
+    fn from(error: EngineError) -> Self {
+        let (status, code) = match error.kind {
+            _ if is_storage_error(&error) => (StatusCode::SERVICE_UNAVAILABLE, "storage"),
+            _ if error.code == EngineErrorCode::NoSuchJob => (StatusCode::CONFLICT, "no-job"),
+            EngineErrorKind::Usage => (StatusCode::UNPROCESSABLE_ENTITY, "invalid-request"),
+            EngineErrorKind::NotStarted => (StatusCode::FAILED_DEPENDENCY, "cluster-error"),
+            EngineErrorKind::Unreadable
+            | EngineErrorKind::OthersStarted
+            | EngineErrorKind::Lost => (StatusCode::CONFLICT, "job-error"),
+        };
+        Self { status, code, error: task_error(&error) }
+    }
+}
+
+impl From<StoreError> for Problem {
+    fn from(error: StoreError) -> Self {
+        EngineError::from(error).into()
+    }
+}
+
+impl From<rusqlite::Error> for Problem {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::storage(error)
+    }
+}
+
+impl From<Problem> for EngineError {
+    fn from(Problem { error, .. }: Problem) -> Self {
+        let create = if error.exit_code == 2 { Self::usage } else { Self::not_started };
+        create(error.text).at(error.at).hints(error.hints)
+    }
+}

@@ -1,0 +1,103 @@
+//! The dispatcher: advances the fleet, and keeps one executor running for each running task.
+//!
+//! It compares the fleet with the executors and corrects the difference, so it needs no memory of
+//! what has happened, and a restart is no special case.
+mod executor;
+mod job_observer;
+mod job_report;
+
+use crate::{
+    live::lock,
+    state::{Lifecycle, State},
+};
+use quorate_engine::StopRequest;
+use quorate_fleet::{Phase, Record, Task, TaskChange};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+use tokio::sync::watch;
+
+/// The interval at which slots, windows and delays are checked.
+const TICK: Duration = Duration::from_secs(1);
+
+/// The pause after a change, in which more changes can arrive.
+const SETTLE: Duration = Duration::from_millis(10);
+
+/// The executors, each with the channel that stops its job.
+#[derive(Clone)]
+pub(crate) struct Runs {
+    state: Arc<State>,
+    stops: Arc<Mutex<BTreeMap<String, watch::Sender<StopRequest>>>>,
+}
+
+impl Runs {
+    pub(crate) fn new(state: Arc<State>) -> Self {
+        Self { state, stops: Arc::default() }
+    }
+
+    /// Runs until the server exits.
+    pub(crate) async fn dispatch(self) {
+        let (state, limits) = (&self.state, self.state.limits);
+        while state.lifecycle() != Lifecycle::Exiting {
+            // A failed write is logged, and the next round decides again.
+            let _ = state.record(move |fleet, now| fleet.tick(now, &limits)).await;
+            let lifecycle = state.lifecycle.subscribe();
+            let _ = state
+                .record(move |fleet, now| match *lifecycle.borrow() {
+                    Lifecycle::Serving => fleet.advance_queues(now, &limits),
+                    Lifecycle::Draining => {
+                        fleet.tasks.values().filter_map(park_for_shutdown).collect()
+                    }
+                    Lifecycle::Exiting => Vec::new(),
+                })
+                .await;
+            self.reconcile();
+            let _ = tokio::time::timeout(TICK, state.changed.notified()).await;
+            tokio::time::sleep(SETTLE).await;
+        }
+    }
+
+    /// Starts the missing executors, and passes stop requests on.
+    pub(crate) fn reconcile(&self) {
+        // Lock first: an executor leaves the map only after its task has left the running phase.
+        let mut stops = lock(&self.stops);
+        if self.state.lifecycle() == Lifecycle::Exiting {
+            return stops.values().for_each(|stop| drop(stop.send_replace(StopRequest::Detach)));
+        }
+        let fleet = self.state.fleet();
+        for task in fleet.tasks.values().filter(|task| task.phase == Phase::Running) {
+            let stop = stops.entry(task.id.clone()).or_insert_with(|| {
+                let (stop, stopped) = watch::channel(StopRequest::Continue);
+                let (runs, task) = (self.clone(), task.clone());
+                tokio::spawn(async move {
+                    executor::execute(&runs.state, &task, stopped).await;
+                    lock(&runs.stops).remove(&task.id);
+                    runs.state.changed.notify_one();
+                });
+                stop
+            });
+            if task.is_stopping() && *stop.borrow() == StopRequest::Continue {
+                stop.send_replace(StopRequest::StopStarting);
+            }
+        }
+    }
+
+    /// Returns `true` if no executor is left.
+    pub(crate) fn is_idle(&self) -> bool {
+        lock(&self.stops).is_empty()
+    }
+}
+
+/// Returns `true` if a shutdown should wait for the task, so that it leaves no node down.
+pub(crate) fn delays_shutdown(task: &Task) -> bool {
+    task.phase == Phase::Running
+        && task.needs.is_disruptive
+        && (task.is_stopping() || !task.must_finish)
+}
+
+fn park_for_shutdown(task: &Task) -> Option<Record> {
+    (delays_shutdown(task) && !task.is_stopping())
+        .then(|| Record::task(task, TaskChange::Parking("shutdown".into())))
+}

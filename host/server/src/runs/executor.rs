@@ -1,0 +1,194 @@
+//! One try of a task: launches its job, or continues it, and reports the outcome to the fleet.
+//!
+//! A task's id is its job's, and the job's journal alone says what has happened. So the job is
+//! launched only if it does not exist, whatever the server knew before a crash.
+use super::{
+    job_observer::observer,
+    job_report::{has_unfinished_run, report},
+};
+use crate::{
+    clients::ServerClient,
+    live::LiveEvent,
+    problem::{Problem, is_storage_error, task_error},
+    specs,
+    state::{Lifecycle, State},
+};
+use quorate_engine::{
+    ContinueRequest, EngineError, EngineErrorCode, EngineErrorKind, Session, StopRequest,
+};
+use quorate_fleet::{Cluster, RefusalCause, RunOutcome, Task};
+use quorate_journal::JobView;
+use quorate_ports::{Instruction, JobId};
+use quorate_schedule::JobEnd;
+use quorate_spec::LeaseOptions;
+use std::{sync::Arc, time::Duration};
+use tokio::sync::watch;
+
+/// The pause before an outcome that could not be written is written again.
+const WRITE_RETRY: Duration = Duration::from_secs(1);
+
+/// Runs one try, and records its outcome. A server that exits records nothing: the next one reads
+/// the outcome from the job.
+pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiver<StopRequest>) {
+    let attempt = Attempt { state: state.clone(), task: task.clone(), job: JobId(task.id.clone()) };
+    // A task of its own, so that a panic ends only this try.
+    let outcome = tokio::spawn(attempt.run(stop)).await;
+    let outcome = outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error));
+    while state.lifecycle() != Lifecycle::Exiting {
+        let (id, outcome) = (task.id.clone(), outcome.clone());
+        if state.record(move |fleet, now| fleet.finish_try(&id, outcome, now)).await.is_ok() {
+            return;
+        }
+        tokio::time::sleep(WRITE_RETRY).await;
+    }
+}
+
+fn refused(error: &EngineError) -> RunOutcome {
+    let cause = match error.code {
+        EngineErrorCode::LeaseHeld | EngineErrorCode::JobBusy => RefusalCause::Locked,
+        _ if error.kind == EngineErrorKind::NotStarted || is_storage_error(error) => {
+            RefusalCause::Temporary
+        }
+        EngineErrorCode::Other | EngineErrorCode::NoSuchJob => RefusalCause::Invalid,
+    };
+    RunOutcome::Refused(cause, task_error(error))
+}
+
+struct Attempt {
+    state: Arc<State>,
+    task: Task,
+    job: JobId,
+}
+
+impl Attempt {
+    async fn run(self, stop: watch::Receiver<StopRequest>) -> RunOutcome {
+        let before = match self.view().await {
+            Ok(view) => view,
+            // A journal that cannot be read may hide a node that is down.
+            Err(error) => return RunOutcome::Interrupted(task_error(&error)),
+        };
+        let result = match &before {
+            // The run ended, and the last server died before it recorded that.
+            Some(view) if self.has_new_end(view) => return RunOutcome::Ended(report(view)),
+            Some(view) if self.task.halt.is_some() && !has_unfinished_run(view) => {
+                Err(EngineError::not_started("stopped before it continued"))
+            }
+            Some(view) => self.continue_job(view, stop).await,
+            None => self.launch(stop).await,
+        };
+        drop(before);
+        match (self.view().await, result) {
+            (Err(error), _) => RunOutcome::Interrupted(task_error(&error)),
+            (Ok(Some(view)), _) if self.has_new_end(&view) => RunOutcome::Ended(report(&view)),
+            (Ok(Some(view)), Ok(())) if view.job.end() == Some(&JobEnd::Completed) => {
+                RunOutcome::Ended(report(&view))
+            }
+            (Ok(view), result) => {
+                let error =
+                    result.err().unwrap_or_else(|| EngineError::lost("the job did not end"));
+                match view.as_ref().is_some_and(has_unfinished_run) {
+                    true => RunOutcome::Interrupted(task_error(&error)),
+                    false => refused(&error),
+                }
+            }
+        }
+    }
+
+    async fn view(&self) -> Result<Option<JobView>, EngineError> {
+        match self.state.session.view(&self.job).await {
+            Err(error) if error.code == EngineErrorCode::NoSuchJob => Ok(None),
+            view => view.map(Some),
+        }
+    }
+
+    /// Returns `true` if the job has ended a run that the fleet does not know of.
+    fn has_new_end(&self, view: &JobView) -> bool {
+        view.job.end().is_some() && view.job.run_number() > self.task.runs
+    }
+
+    fn open_session(
+        &self,
+        stop: watch::Receiver<StopRequest>,
+    ) -> Result<(Session, Cluster), EngineError> {
+        let Self { state, task, .. } = self;
+        let cluster = state.fleet().clusters.get(&task.cluster).cloned();
+        let cluster = cluster.ok_or_else(|| EngineError::usage("the cluster was removed"))?;
+        // A missing file may be back at the next try.
+        let client = ServerClient::new(state, &task.by, &cluster)
+            .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
+        let (shared, id) = (state.clone(), task.id.clone());
+        let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {
+            shared.log(&format!("task {id}: {line}"));
+            shared.live.publish(&id, || LiveEvent::Message(line.into()));
+        });
+        Ok((client.into_session(), cluster))
+    }
+
+    fn lease_options(&self) -> LeaseOptions {
+        let options = &self.task.options;
+        LeaseOptions {
+            steal: options.steal_lease.clone(),
+            accept_missing: options.accept_missing_leases,
+        }
+    }
+
+    async fn launch(&self, stop: watch::Receiver<StopRequest>) -> Result<(), EngineError> {
+        let Self { state, task, job } = self;
+        if task.has_job {
+            return Err(EngineError::unreadable(format!("the records of job {job} were removed"))
+                .hint("check the nodes, then run the command again"));
+        }
+        if task.halt.is_some() {
+            return Err(EngineError::not_started("stopped before it began"));
+        }
+        let (session, cluster) = self.open_session(stop)?;
+        let mut spec = specs::build(state, None, &cluster, &task.request).await?;
+        spec.job = Some(job.0.clone());
+        spec.lease = self.lease_options();
+        spec.order.stop_after = task.options.stop_after;
+        spec.order.allow_long_down |= task.options.allow_long_down;
+        spec.order.yes_through = task.options.yes_through.clone().or(spec.order.yes_through);
+        if let Some(digest) = &task.plan_digest
+            && specs::plan_digest(&specs::preview(&session, spec.clone()).await?) != *digest
+        {
+            return Err(EngineError::unreadable("the plan has changed since it was reviewed")
+                .hint("review the plan again, and send its new digest"));
+        }
+        session.launch(spec).await.map(drop)
+    }
+
+    async fn continue_job(
+        &self,
+        view: &JobView,
+        stop: watch::Receiver<StopRequest>,
+    ) -> Result<(), EngineError> {
+        let (session, _) = self.open_session(stop)?;
+        let (job, options) = (self.job.0.clone(), self.task.options.clone());
+        let common = ContinueRequest {
+            job,
+            lease: self.lease_options(),
+            allow_long_down: options.allow_long_down,
+            ..ContinueRequest::default()
+        };
+        if self.task.is_interrupted && has_unfinished_run(view) {
+            return session
+                .continue_job(&ContinueRequest { after_crash: true, ..common })
+                .await
+                .map(drop);
+        }
+        if options.reopen && view.job.cancelled().is_none() {
+            // The task was cancelled, and the job may not know it. If it does, this is refused.
+            let _ = session.instruct(&self.job, Instruction::Cancel { kill: false }).await;
+        }
+        let request = ContinueRequest {
+            stop_after: options.stop_after,
+            yes_through: options.yes_through,
+            retry_failed: options.retry_failed,
+            retry_lost: options.retry_lost,
+            retry: options.retry,
+            reopen: options.reopen,
+            ..common
+        };
+        session.continue_job(&request).await.map(drop)
+    }
+}

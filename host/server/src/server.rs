@@ -1,0 +1,162 @@
+//! Starts the server's parts, and shuts them down.
+use crate::{
+    api::Api,
+    blobs,
+    directories::Directories,
+    health_monitor,
+    http::{listener, tls::Tls},
+    notifications,
+    options::ServerOptions,
+    runs::{Runs, delays_shutdown},
+    state::{Lifecycle, State},
+    tokens::{admin_token_path, ensure_admin_token},
+    webhook::Webhook,
+};
+use quorate_engine::{EngineError, Session};
+use quorate_fleet::Record;
+use std::{
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+use tokio::{
+    net::TcpListener,
+    task::JoinSet,
+    time::{sleep, timeout},
+};
+
+/// The time that jobs get to let go of their nodes when the server exits.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+const BLOB_CLEANUP_INTERVAL: Duration = Duration::from_secs(86_400);
+
+/// A running server.
+pub struct Server {
+    state: Arc<State>,
+    runs: Runs,
+    tls: Option<Arc<Tls>>,
+    address: SocketAddr,
+    has_new_admin_token: bool,
+    /// The loops that end when the server is dropped.
+    _loops: JoinSet<()>,
+}
+
+impl Server {
+    /// Opens the state in the session's home directory, listens, and continues unfinished tasks.
+    ///
+    /// # Errors
+    /// Another server uses the directory, the address is taken, or a file is unusable.
+    pub async fn start(session: Session, options: ServerOptions) -> Result<Self, EngineError> {
+        let directories = Directories::open(&session.home).await?;
+        let tls = Tls::open(&options, &directories)?.map(Arc::new);
+        let cannot_listen = |error| {
+            EngineError::unreadable(format!("cannot listen on {}: {error}", options.listen))
+                .hint("choose another address or port with --listen")
+        };
+        let socket = TcpListener::bind(options.listen).await.map_err(cannot_listen)?;
+        let address = socket.local_addr().map_err(cannot_listen)?;
+        let opened = tokio::task::spawn_blocking(|| State::open(session, directories, options));
+        let state = Arc::new(opened.await.map_err(EngineError::unreadable)??);
+        let mut webhooks = Vec::new();
+        for files in &state.options.webhooks {
+            webhooks.push(Webhook::open(&state, files).await?);
+        }
+        let (logged, version) = (state.head.borrow().0, state.options.version.clone());
+        let started = Record::ServerStarted { version };
+        state.record(|fleet, _| [vec![started], fleet.recover()].concat()).await?;
+        let has_new_admin_token = ensure_admin_token(&state).await?;
+        let (runs, mut loops) = (Runs::new(state.clone()), JoinSet::new());
+        for webhook in webhooks {
+            loops.spawn(webhook.run());
+        }
+        loops.spawn(notifications::run(state.clone(), logged));
+        loops.spawn(runs.clone().dispatch());
+        loops.spawn(health_monitor::run(state.clone()));
+        loops.spawn(clean_blobs(state.clone()));
+        loops.spawn(listener::run(socket, tls.clone(), Arc::new(Api::new(state.clone()))));
+        Ok(Self { state, runs, tls, address, has_new_admin_token, _loops: loops })
+    }
+
+    /// Returns the URL at which the server is reached.
+    pub fn url(&self) -> String {
+        let scheme = if self.tls.is_some() { "https" } else { "http" };
+        match self.address.ip().is_unspecified() {
+            true => format!("{scheme}://{}:{}", self.state.host, self.address.port()),
+            false => format!("{scheme}://{}", self.address),
+        }
+    }
+
+    /// Returns the file of the first admin token, and `true` if this start has written it.
+    pub fn admin_token_file(&self) -> (PathBuf, bool) {
+        (admin_token_path(&self.state), self.has_new_admin_token)
+    }
+
+    /// Returns the directory for SSH keys, `known_hosts` and passwords.
+    pub fn secrets_directory(&self) -> &Path {
+        &self.state.directories.secrets
+    }
+
+    /// Returns the certificate that clients must trust, if the server has made it itself.
+    pub fn own_certificate(&self) -> Option<&Path> {
+        self.tls.as_ref()?.own_certificate()
+    }
+
+    /// Reads the TLS files again, and logs the result. After a failure the old ones stay in use.
+    pub fn reload_tls(&self) {
+        self.state.log(&match self.tls.as_ref().map(|tls| tls.reload()) {
+            None => "nothing to reload: the server uses no TLS".into(),
+            Some(Ok(())) => "reloaded the TLS files".into(),
+            Some(Err(error)) => format!("still using the old TLS files: {}", error.message),
+        });
+    }
+
+    /// Begins no further task, parks the disruptive ones, and waits until their nodes are back.
+    pub async fn drain(&self) {
+        self.state.lifecycle.send_replace(Lifecycle::Draining);
+        self.state.changed.notify_one();
+        let waiting = || self.state.fleet().tasks.values().filter(|it| delays_shutdown(it)).count();
+        if let count @ 1.. = waiting() {
+            let tasks = quorate_views::counted(count, "task");
+            self.state.log(&format!(
+                "stopping after the running nodes of {tasks} finish; another signal stops at once"
+            ));
+        }
+        while waiting() > 0 {
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Stops at once. Commands that run on nodes go on there, and the next start continues their
+    /// jobs.
+    pub async fn stop(self) {
+        self.state.lifecycle.send_replace(Lifecycle::Exiting);
+        self.runs.reconcile();
+        let ended = async {
+            // The first pause lets the event streams end.
+            loop {
+                sleep(POLL_INTERVAL).await;
+                if self.runs.is_idle() {
+                    break;
+                }
+            }
+        };
+        // A job that is still connecting is abandoned, as in a crash.
+        let _ = timeout(EXIT_TIMEOUT, ended).await;
+        notifications::log_head(&self.state);
+    }
+}
+
+async fn clean_blobs(state: Arc<State>) {
+    loop {
+        let shared = state.clone();
+        if let Ok(Err(error)) =
+            tokio::task::spawn_blocking(move || blobs::remove_unused(&shared)).await
+        {
+            state.log(&format!("cannot remove old uploads: {error}"));
+        }
+        sleep(BLOB_CLEANUP_INTERVAL).await;
+    }
+}

@@ -1,0 +1,158 @@
+//! Turns a request into the spec that the engine runs. Every request passes through here, when it
+//! arrives and again when it begins, because a plugin may have been updated in between.
+use crate::{blobs, clients::ServerClient, digest::sha256_hex, problem::Problem, state::State};
+use quorate_contract::{Argument, ArgumentKind, Manifest};
+use quorate_engine::{JobPreview, Session};
+use quorate_fleet::{
+    BlobReference, Cluster, Needs, Refusal, Role, TaskRequest, Token, needs_shell, takes_file,
+};
+use quorate_schedule::Strategy;
+use quorate_spec::{ArgumentValue, ClusterSpec, SHARED_ARGUMENTS, Spec};
+use quorate_views::PlanView;
+use serde_json::json;
+use std::sync::Arc;
+
+/// The size limit of a file whose text is an argument, and so becomes part of the job's journal.
+const MAX_TEXT_FILE_BYTES: u64 = 4 << 20;
+
+/// Refuses a saved argument that names a file. The engine would read it on this machine.
+pub(crate) fn check_saved_arguments(
+    cluster: &ClusterSpec,
+    command: &Manifest,
+) -> Result<(), Refusal> {
+    let is_saved = |name: &str| {
+        SHARED_ARGUMENTS.contains(&name) && cluster.settings.contains_key(name)
+            || cluster.arguments.get(&command.name).is_some_and(|saved| saved.contains_key(name))
+    };
+    match command.arguments.iter().find(|it| takes_file(it) && is_saved(&it.name)) {
+        None => Ok(()),
+        Some(argument) => {
+            let key = format!("arguments.{}.{}", command.name, argument.name);
+            Err(Refusal::invalid(&key, "a server cannot save a file as an argument")
+                .with_hint("remove it from the cluster, and give the file with each request"))
+        }
+    }
+}
+
+/// Checks one value of an argument. Replaces a reference to a blob with the blob's path.
+fn resolve_value(
+    state: &State,
+    caller: Option<&Token>,
+    argument: &Argument,
+    text: &mut String,
+) -> Result<(), Problem> {
+    let name = &argument.name;
+    if argument.secret {
+        return Err(
+            Refusal::invalid(name, "a server would store this secret in its journal").into()
+        );
+    }
+    if needs_shell(argument, text) {
+        caller.map_or(Ok(()), |caller| caller.check_shell(name))?;
+    }
+    if !takes_file(argument) {
+        return Ok(());
+    }
+    let blob = BlobReference::parse(text).map_err(|why| Refusal::invalid(name, why))?;
+    let (path, bytes) = blobs::resolve(&state.directories.blobs, &blob)?;
+    *text = match (argument.kind == ArgumentKind::File, blob.rest) {
+        (true, Some(_)) => return Err(Refusal::invalid(name, "expected DIGEST/NAME").into()),
+        (true, None) if bytes > MAX_TEXT_FILE_BYTES => {
+            return Err(Refusal::invalid(name, "the file is larger than 4 MiB").into());
+        }
+        (_, Some(rest)) => format!("{}:{rest}", path.display()),
+        (_, None) => path.display().to_string(),
+    };
+    Ok(())
+}
+
+/// Refuses a strategy's argument that names a file.
+async fn check_strategy(session: &Session, spec: &Spec, command: &Manifest) -> Result<(), Problem> {
+    let name = spec.order.strategy.as_ref().or(command.strategy.as_ref());
+    let is_plugin = |name: &&String| Strategy::from_native_name(name).is_none();
+    let Some(name) = name.filter(is_plugin).filter(|_| !spec.order.strategy_args.is_empty()) else {
+        return Ok(());
+    };
+    let strategy = session.components.load_strategy(name, &[]).await.map_err(Problem::rejected)?;
+    let is_given = |argument: &&Argument| {
+        spec.order.strategy_args.iter().any(|it| it.split('=').next() == Some(&argument.name))
+    };
+    match strategy.manifest().arguments.iter().filter(is_given).find(|it| takes_file(it)) {
+        None => Ok(()),
+        Some(it) => {
+            Err(Refusal::invalid(&it.name, "a strategy cannot get a file on a server").into())
+        }
+    }
+}
+
+/// Refuses a health check that replaces one of the command's own, which could loosen its limit.
+fn check_gates(caller: &Token, request: &TaskRequest, command: &Manifest) -> Result<(), Refusal> {
+    let name = |gate: &String| gate.split('<').next().unwrap_or_default().trim().to_owned();
+    let declared: Vec<String> = command.gates.iter().map(name).collect();
+    let replaces = |gate: &&String| gate.contains('<') && declared.contains(&name(gate));
+    match request.gate.iter().find(replaces).filter(|_| caller.role != Role::Admin) {
+        None => Ok(()),
+        Some(gate) => {
+            let message = format!("only an admin may change the limit of the check {}", name(gate));
+            Err(Refusal::forbidden("admin-needed", message, "remove this --gate, or ask an admin"))
+        }
+    }
+}
+
+/// Returns the spec of a request. With a caller, also checks that it may give these arguments.
+pub(crate) async fn build(
+    state: &State,
+    caller: Option<&Token>,
+    cluster: &Cluster,
+    request: &TaskRequest,
+) -> Result<Spec, Problem> {
+    caller.map_or(Ok(()), |caller| caller.check_command(&request.command))?;
+    let mut spec = request.to_spec(&cluster.name)?;
+    let loaded = state.session.components.load_command(&spec.command, &[]).await;
+    let command = loaded.map_err(Problem::rejected)?;
+    let manifest = command.manifest();
+    check_saved_arguments(&cluster.spec, manifest)?;
+    caller.map_or(Ok(()), |caller| check_gates(caller, request, manifest))?;
+    check_strategy(&state.session, &spec, manifest).await?;
+    for argument in &manifest.arguments {
+        let texts = match spec.arguments.get_mut(&argument.name) {
+            _ if argument.trailing => &mut spec.words,
+            Some(ArgumentValue::Texts(texts)) => texts,
+            Some(ArgumentValue::Flag(_)) | None => continue,
+        };
+        texts.iter_mut().try_for_each(|text| resolve_value(state, caller, argument, text))?;
+    }
+    Ok(spec)
+}
+
+/// Makes all checks of a new request that need no connection.
+pub(crate) async fn check(
+    state: &Arc<State>,
+    caller: &Token,
+    cluster: &Cluster,
+    request: &TaskRequest,
+) -> Result<Needs, Problem> {
+    let spec = build(state, Some(caller), cluster, request).await?;
+    let session = ServerClient::new(state, &caller.name, cluster)?.into_session();
+    let checked = session.check_request(spec).await.map_err(Problem::rejected)?;
+    Ok(Needs { is_disruptive: checked.needs_lease, affects_clients: checked.affects_clients })
+}
+
+/// Reads the cluster, and returns what a spec would do there.
+pub(crate) async fn preview(session: &Session, spec: Spec) -> Result<JobPreview, Problem> {
+    let mut first = None;
+    session.plan(spec, |preview| drop(first.get_or_insert(preview))).await?;
+    first.ok_or_else(Problem::internal)
+}
+
+pub(crate) fn plan_view(preview: &JobPreview, verbose: bool, now: u64) -> PlanView<'_> {
+    let JobPreview { created, waves, warnings, .. } = preview;
+    PlanView { created, waves, warnings, verbose, wall_clock_ms: now }
+}
+
+/// Returns the digest of a plan: its plugin, its arguments, its guarantee and its waves.
+pub(crate) fn plan_digest(preview: &JobPreview) -> String {
+    let (plan, command) = (plan_view(preview, false, 0).json(), &preview.created.command);
+    let parts = json!([command.digest, command.arguments, plan["keeps"], plan["stages"]]);
+    sha256_hex(parts.to_string().as_bytes())
+}

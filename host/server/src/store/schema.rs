@@ -1,0 +1,81 @@
+//! The schema of `server.db`.
+use crate::directories::file_error;
+use quorate_engine::EngineError;
+use rusqlite::Connection;
+use std::{fs::File, io, os::unix::fs::OpenOptionsExt, path::Path, time::Duration};
+
+/// The version of the schema and of the records in it, as `user_version` has it.
+const VERSION: i64 = 1;
+
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// `record` is the journal. `snapshot` and `task` are derived from it.
+const TABLES: &str = "
+    BEGIN;
+    CREATE TABLE record (
+        seq      INTEGER PRIMARY KEY,
+        body     TEXT NOT NULL,
+        hash     TEXT NOT NULL,
+        schedule TEXT
+    ) STRICT;
+    CREATE INDEX record_by_schedule ON record (schedule, seq) WHERE schedule IS NOT NULL;
+    CREATE TABLE snapshot (seq INTEGER PRIMARY KEY, body TEXT NOT NULL) STRICT;
+    CREATE TABLE task (
+        number     INTEGER PRIMARY KEY,
+        id         TEXT    NOT NULL UNIQUE,
+        cluster    TEXT    NOT NULL,
+        command    TEXT    NOT NULL,
+        state      TEXT    NOT NULL,
+        by         TEXT    NOT NULL,
+        schedule   TEXT,
+        created_at INTEGER NOT NULL,
+        body       TEXT    NOT NULL
+    ) STRICT;
+    CREATE INDEX task_by_cluster ON task (cluster, number);
+    CREATE INDEX task_by_state ON task (state, number);
+    CREATE INDEX task_by_operator ON task (by, number);
+    CREATE TABLE reply (
+        token   TEXT    NOT NULL,
+        key     TEXT    NOT NULL,
+        request TEXT    NOT NULL,
+        at      INTEGER NOT NULL,
+        status  INTEGER NOT NULL,
+        body    TEXT    NOT NULL,
+        PRIMARY KEY (token, key)
+    ) STRICT;
+    CREATE INDEX reply_by_time ON reply (at);
+    CREATE TABLE webhook (name TEXT PRIMARY KEY, seq INTEGER NOT NULL) STRICT;
+    PRAGMA user_version = 1;
+    COMMIT;";
+
+pub(super) fn connect(path: &Path) -> rusqlite::Result<Connection> {
+    let connection = Connection::open(path)?;
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    // A record must survive a power cut: WAL alone does not flush at every commit.
+    connection.pragma_update(None, "synchronous", "FULL")?;
+    Ok(connection)
+}
+
+/// Opens the database for writing, and creates it if it is missing.
+pub(super) fn open(path: &Path) -> Result<Connection, EngineError> {
+    match File::options().write(true).create_new(true).mode(0o600).open(path) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
+            return Err(file_error(path, error));
+        }
+        _ => {}
+    }
+    let open = || -> rusqlite::Result<(Connection, i64)> {
+        let connection = connect(path)?;
+        let version = connection.query_row("PRAGMA user_version", [], |row| row.get(0))?;
+        if version == 0 {
+            connection.pragma_update(None, "journal_mode", "WAL")?;
+            connection.execute_batch(TABLES)?;
+        }
+        Ok((connection, version))
+    };
+    match open().map_err(|error| file_error(path, error))? {
+        (connection, 0..=VERSION) => Ok(connection),
+        (_, newer) => Err(file_error(path, format!("a newer quorate wrote it (schema {newer})"))
+            .hint("start that version of quorate")),
+    }
+}

@@ -1,0 +1,85 @@
+//! Makes the secrets of tokens, and finds the token of a request.
+use crate::{digest::sha256_hex, directories::write_private, problem::Problem, state::State};
+use data_encoding::BASE64URL_NOPAD;
+use hyper::StatusCode;
+use quorate_engine::EngineError;
+use quorate_fleet::{Fleet, Record, Role, Token};
+use ring::rand::{SecureRandom, SystemRandom};
+use std::{path::PathBuf, sync::Arc};
+
+/// The name of the first token.
+const ADMIN: &str = "admin";
+
+/// Returns a new secret: a prefix that scanners can find, and 256 random bits.
+pub(crate) fn new_secret() -> Result<String, Problem> {
+    let mut bits = [0; 32];
+    SystemRandom::new().fill(&mut bits).map_err(|_| Problem::internal())?;
+    Ok(format!("qrt_{}", BASE64URL_NOPAD.encode(&bits)))
+}
+
+pub(crate) fn admin_token_path(state: &State) -> PathBuf {
+    state.directories.server.join("admin-token")
+}
+
+/// Creates the token `admin` if no admin can log in, or the operator asks for it. Returns `true` if
+/// it did.
+pub(crate) async fn ensure_admin_token(state: &Arc<State>) -> Result<bool, EngineError> {
+    let now = state.now();
+    let has_admin = state.fleet().tokens.values().any(|it| it.is_full_admin() && it.is_valid(now));
+    if has_admin && !state.options.reset_admin_token {
+        return Ok(false);
+    }
+    let secret = new_secret()?;
+    // The file comes first: after a crash in between, the next start makes another token.
+    write_private(&admin_token_path(state), &format!("{secret}\n"))?;
+    let token = Token {
+        name: ADMIN.into(),
+        digest: sha256_hex(secret.as_bytes()),
+        certificate: None,
+        role: Role::Admin,
+        labels: Default::default(),
+        commands: Default::default(),
+        allow_shell: true,
+        created_at: now,
+        expires_at: None,
+    };
+    state.record(|_, _| vec![Record::TokenCreated(Box::new(token))]).await?;
+    Ok(true)
+}
+
+/// Returns the token of an `Authorization` header, or else that of a client certificate's digest.
+pub(crate) fn authenticate(
+    fleet: &Fleet,
+    header: Option<&[u8]>,
+    certificate: Option<&str>,
+    now: u64,
+) -> Result<Token, Problem> {
+    let refuse =
+        |code, text: &str, hint| Err(Problem::new(StatusCode::UNAUTHORIZED, code, text, hint));
+    let mut tokens = fleet.tokens.values();
+    let found = match (header, certificate) {
+        (Some(header), _) => {
+            let bearer =
+                header.split_at_checked(7).filter(|it| it.0.eq_ignore_ascii_case(b"Bearer "));
+            // Comparing digests leaks nothing about a secret through its timing.
+            let digest = bearer.map(|(_, secret)| sha256_hex(secret.trim_ascii()));
+            tokens.find(|token| Some(&token.digest) == digest.as_ref())
+        }
+        (None, Some(_)) => tokens.find(|token| token.certificate.as_deref() == certificate),
+        (None, None) => {
+            let hint = "set QUORATE_TOKEN_FILE, or send the header `Authorization: Bearer TOKEN`";
+            return refuse("no-token", "the server needs a token", hint);
+        }
+    };
+    let hint = "ask an admin to run `quorate token create`";
+    match found {
+        Some(token) if token.is_valid(now) => Ok(token.clone()),
+        Some(token) => refuse("expired-token", &format!("token {} has expired", token.name), hint),
+        None => refuse("wrong-token", "the server does not know this token", hint),
+    }
+}
+
+/// Returns `true` if a token that was authenticated earlier still exists and has not expired.
+pub(crate) fn is_still_valid(state: &State, token: &Token) -> bool {
+    state.fleet().tokens.get(&token.name) == Some(token) && token.is_valid(state.now())
+}

@@ -1,0 +1,164 @@
+//! Posts events to a webhook, in order and at least once, signed as Standard Webhooks specifies.
+use crate::{
+    directories::file_error,
+    json::{Audience, Event},
+    options::WebhookFiles,
+    problem::Problem,
+    state::State,
+    store::{Entry, EntryBody},
+};
+use data_encoding::BASE64;
+use quorate_engine::EngineError;
+use quorate_notify::WebhookReceiver;
+use ring::hmac;
+use serde_json::json;
+use std::{fs::File, io::Read, path::Path, sync::Arc, time::Duration};
+
+/// The time after an event for which its delivery is tried.
+const DELIVERY_WINDOW_MS: u64 = 86_400_000;
+
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(300);
+
+/// The length limits of a key, in bytes.
+const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=1_024;
+
+/// Reads the key from the first line of a file: `whsec_` and base64, or any other text as it is.
+fn read_key(path: &Path) -> Result<hmac::Key, EngineError> {
+    let mut text = String::new();
+    let read = File::open(path).and_then(|file| file.take(4_096).read_to_string(&mut text));
+    read.map_err(|error| file_error(path, error))?;
+    let line = text.trim_start_matches('\u{feff}').trim().lines().next().unwrap_or_default().trim();
+    let key = match line.strip_prefix("whsec_") {
+        Some(encoded) => BASE64.decode(encoded.as_bytes()).ok(),
+        None => Some(line.as_bytes().to_vec()).filter(|_| !line.contains('\0')),
+    };
+    match key.filter(|key| KEY_BYTES.contains(&key.len())) {
+        Some(key) => Ok(hmac::Key::new(hmac::HMAC_SHA256, &key)),
+        None => Err(file_error(path, "expected a key of 16 to 1024 bytes on the first line")
+            .hint("make one with: echo whsec_$(openssl rand -base64 32)")),
+    }
+}
+
+fn signature(key: &hmac::Key, id: &str, seconds: u64, body: &str) -> String {
+    let tag = hmac::sign(key, format!("{id}.{seconds}.{body}").as_bytes());
+    format!("v1,{}", BASE64.encode(tag.as_ref()))
+}
+
+pub(crate) struct Webhook {
+    state: Arc<State>,
+    /// The path of the file with its URL, which identifies it across restarts.
+    name: String,
+    receiver: WebhookReceiver,
+    key: hmac::Key,
+    /// The number of the last entry that it has handled.
+    position: u64,
+}
+
+impl Webhook {
+    pub(crate) async fn open(
+        state: &Arc<State>,
+        files: &WebhookFiles,
+    ) -> Result<Self, EngineError> {
+        let path = std::path::absolute(&files.url).map_err(|it| file_error(&files.url, it))?;
+        let (name, receiver) = (path.display().to_string(), WebhookReceiver::from_file(path));
+        receiver.address().map_err(|why| file_error(&files.url, why))?;
+        let (key, id) = (read_key(&files.secret)?, name.clone());
+        let position =
+            state.with_writer(move |_, writer| Ok(writer.webhook_position(&id)?)).await?;
+        Ok(Self { state: state.clone(), name, receiver, key, position })
+    }
+
+    /// Runs until it is dropped.
+    pub(crate) async fn run(mut self) {
+        let mut head = self.state.head.subscribe();
+        loop {
+            match self.deliver_next().await {
+                Ok(true) => {}
+                Ok(false) => drop(head.changed().await),
+                // The storage is failing, which the writer or a request reports.
+                Err(_) => tokio::time::sleep(FIRST_PAUSE).await,
+            }
+        }
+    }
+
+    /// Handles the next entries. Returns `false` if there are none.
+    async fn deliver_next(&mut self) -> Result<bool, Problem> {
+        let entries = self.state.entries_after(self.position).await?;
+        for entry in &entries {
+            let body = entry.parse()?;
+            let event = Event::new(&body.record);
+            self.position = entry.seq;
+            if event.audience == Audience::Webhook {
+                self.deliver(entry, &body, event).await;
+                let (name, seq) = (self.name.clone(), entry.seq);
+                self.state
+                    .with_writer(move |_, it| Ok(it.set_webhook_position(&name, seq)?))
+                    .await?;
+            }
+        }
+        Ok(!entries.is_empty())
+    }
+
+    async fn deliver(&self, entry: &Entry, body: &EntryBody, event: Event) {
+        let line = event.line(body);
+        let mut payload = event.into_json(body);
+        // Chat services show `text`, so it must stand alone.
+        payload["text"] = json!(line);
+        payload["audit_head"] = json!(format!("{}:{}", entry.seq, entry.hash));
+        let (id, payload) = (format!("{}-{}", entry.seq, &entry.hash[..16]), payload.to_string());
+        let mut pause = FIRST_PAUSE;
+        while self.state.now() < body.at + DELIVERY_WINDOW_MS {
+            let seconds = self.state.now() / 1000;
+            let headers = [
+                ("webhook-signature", signature(&self.key, &id, seconds, &payload)),
+                ("webhook-timestamp", seconds.to_string()),
+                ("webhook-id", id.clone()),
+            ];
+            let (receiver, json) = (self.receiver.clone(), payload.clone());
+            let posted =
+                tokio::task::spawn_blocking(move || receiver.post_with_headers(&json, &headers));
+            let Err(why) = posted.await.unwrap_or_else(|panic| Err(panic.to_string())) else {
+                return;
+            };
+            self.state.log(&format!("cannot post event {} to {}: {why}", entry.seq, self.name));
+            tokio::time::sleep(pause).await;
+            pause = MAX_PAUSE.min(2 * pause);
+        }
+        self.state.log(&format!("gave up posting event {} to {}: {line}", entry.seq, self.name));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key_from(text: &[u8]) -> Result<hmac::Key, EngineError> {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), text).unwrap();
+        read_key(file.path())
+    }
+
+    /// The expected value is that of Python's `hmac` for the same input.
+    #[test]
+    fn signature_ignores_how_the_key_was_saved() {
+        let spellings: [&[u8]; 3] = [
+            b"0123456789abcdef",
+            b"\xef\xbb\xbf0123456789abcdef \r\n",
+            b"\nwhsec_MDEyMzQ1Njc4OWFiY2RlZg==\n",
+        ];
+        for text in spellings {
+            assert_eq!(
+                signature(&key_from(text).unwrap(), "7-a", 9, "{}"),
+                "v1,RNzI+YDkOXmENP2V6UWBcWWdGtdJyMIYn0gJ8/V4+88="
+            );
+        }
+    }
+
+    #[test]
+    fn rejects_short_or_garbled_key() {
+        for text in [&b"short"[..], b"whsec_!!!!!!!!!!!!!!!!!!!!!!!!", b"", b"\xff\xfea\0b\0"] {
+            assert!(key_from(text).is_err());
+        }
+    }
+}
