@@ -123,7 +123,7 @@ impl Fleet {
         running.map(|task| Record::task(task, TaskChange::Interrupted)).collect()
     }
 
-    /// Returns the tasks that `records` concern, as they will be after them.
+    /// Returns the tasks that `records` change, as they will be after them.
     pub fn tasks_after(&self, records: &[Record], at: u64) -> BTreeMap<String, Task> {
         let mut changed = BTreeMap::new();
         for record in records {
@@ -135,6 +135,13 @@ impl Fleet {
             {
                 task.apply(change, at);
                 changed.insert(id.clone(), task);
+                if let TaskChange::Ended { result: TaskResult::Done, .. } = change {
+                    for follower in self.tasks.values().filter(|it| it.canary.as_ref() == Some(id))
+                    {
+                        let entry = changed.entry(follower.id.clone());
+                        entry.or_insert_with(|| follower.clone()).canary = None;
+                    }
+                }
             }
         }
         changed
@@ -218,8 +225,7 @@ impl Fleet {
         task.apply(change, at);
         let TaskChange::Ended { result, .. } = change else { return };
         let schedule = task.schedule.as_ref().and_then(|name| self.schedules.get_mut(name));
-        // A task that is older than the schedule belongs to a removed one of the same name.
-        if let Some(schedule) = schedule.filter(|it| it.created_at <= task.created_at) {
+        if let Some(schedule) = schedule.filter(|it| it.owns(task)) {
             schedule.last_task = Some((task.id.clone(), *result));
             if *result == TaskResult::Done {
                 schedule.last_success = Some(at);

@@ -51,8 +51,8 @@ pub struct ProbeHistory {
 impl ProbeHistory {
     /// Adds a probe. Returns the node's state from now on; `None` if `current` stays.
     ///
-    /// A change needs two of the last three probes. Three different bad results also count, since
-    /// the node is certainly not healthy. A node without a state is up after one good probe.
+    /// A change needs two of the last three probes. A bad probe also counts if all three differ
+    /// from `current`. A node without a state is up after one good probe.
     pub fn observe(
         &mut self,
         probe: CqlPortState,
@@ -60,6 +60,10 @@ impl ProbeHistory {
         current: Option<CqlPortState>,
     ) -> Option<CqlPortState> {
         let answers = probe >= CqlPortState::Unauthorised;
+        if self.earlier[0].is_none() {
+            // The state may be older than this history, which a restart of the server empties.
+            self.is_login_refused = current == Some(CqlPortState::Unauthorised);
+        }
         if tried_login && answers {
             self.is_login_refused = probe == CqlPortState::Unauthorised;
         }
@@ -68,7 +72,8 @@ impl ProbeHistory {
         let earlier = self.earlier;
         self.earlier = [Some(probe), earlier[0]];
         let is_first_success = current.is_none() && probe == CqlPortState::Up;
-        let is_disproved = earlier.iter().all(|it| it.is_some() && *it != current);
+        let is_disproved =
+            probe < CqlPortState::Slow && earlier.iter().all(|it| it.is_some() && *it != current);
         (current != Some(probe)
             && (earlier.contains(&Some(probe)) || is_first_success || is_disproved))
             .then_some(probe)

@@ -6,6 +6,7 @@ use crate::{
     cluster::{Cluster, Suspension},
     fleet::{Fleet, Limits},
     record::Record,
+    run_outcome::MAX_RECOVERY_DELAY_MS,
     task::{Approval, Deferral, Phase, Task, TaskChange},
 };
 use quorate_schedule::Windows;
@@ -82,7 +83,9 @@ fn pause_reason<'a>(cluster: &'a Cluster, task: &Task, now: u64) -> Option<WaitR
 }
 
 fn deferral_of(task: &Task, now: u64) -> Option<&Deferral> {
-    task.deferral.as_ref().filter(|deferral| now < deferral.until)
+    // A clock that went back must not delay a recovery, since a node may be down.
+    let longest = if task.is_interrupted { MAX_RECOVERY_DELAY_MS } else { u64::MAX };
+    task.deferral.as_ref().filter(|it| now < it.until && it.until - now <= longest)
 }
 
 /// Returns the reason why a waiting task may not begin, whatever the other tasks do.
@@ -99,6 +102,10 @@ fn is_active(task: &Task) -> bool {
     task.phase == Phase::Running || task.is_interrupted
 }
 
+fn is_active_and_light(task: &Task) -> bool {
+    is_active(task) && !task.needs.is_disruptive
+}
+
 /// Decides about the unfinished tasks of one cluster, and returns them in queue order.
 fn judge<'a>(
     cluster: &'a Cluster,
@@ -108,12 +115,12 @@ fn judge<'a>(
     tasks.sort_by_key(|task| (!is_active(task), task.position));
     let disruptive = || tasks.iter().copied().filter(|task| task.needs.is_disruptive);
     let active = disruptive().find(|task| is_active(task));
+    let holder = disruptive().find(|task| task.holds_queue && !is_active(task));
     let mut next = active;
-    let mut light = tasks.iter().filter(|it| is_active(it) && !it.needs.is_disruptive).count();
+    let mut light = tasks.iter().filter(|it| is_active_and_light(it)).count();
     let mut overtaker = None;
     let mut verdicts = Vec::new();
     for task in tasks.iter().copied() {
-        let holder = disruptive().find(|other| other.holds_queue && !is_active(other));
         // A task that is half done itself may be finished, even beside another such task.
         let holder = holder.filter(|_| !task.is_front() && !task.holds_queue);
         let verdict = match task.phase {
@@ -194,8 +201,12 @@ impl Fleet {
         let tasks = self.tasks.values().filter(|task| task.cluster == cluster.name).collect();
         let mut verdicts = judge(cluster, tasks, now);
         if !verdicts.is_empty() && self.running_count() >= limits.max_running {
+            // The light tasks that would fill the cluster do not begin either.
+            let light = verdicts.iter().filter(|(task, _)| is_active_and_light(task)).count();
             for (task, verdict) in &mut verdicts {
-                if *verdict == Verdict::Start && !task.is_interrupted {
+                if *verdict == Verdict::Start && !task.is_interrupted
+                    || *verdict == Verdict::Wait(WaitReason::ClusterBusy) && light < MAX_LIGHT_TASKS
+                {
                     *verdict = Verdict::Wait(WaitReason::ServerBusy);
                 }
             }

@@ -11,7 +11,10 @@ use crate::{
 const RETRY_DELAYS_MS: [u64; 3] = [60_000, 300_000, 900_000];
 
 /// The delays before further tries to recover an interrupted job. The last one repeats.
-const RECOVERY_DELAYS_MS: [u64; 4] = [2_000, 5_000, 15_000, 60_000];
+const RECOVERY_DELAYS_MS: [u64; 4] = [2_000, 5_000, 15_000, MAX_RECOVERY_DELAY_MS];
+
+/// The longest time for which an interrupted job waits.
+pub(crate) const MAX_RECOVERY_DELAY_MS: u64 = 60_000;
 
 /// The delay before a foreign lease is checked again.
 const LEASE_DELAY_MS: u64 = 20_000;
@@ -58,7 +61,7 @@ pub struct JobReport {
 /// The end of one try of a task's job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunOutcome {
-    /// No run began, and nothing was touched.
+    /// No run began, none is unfinished, and nothing was touched.
     Refused(RefusalCause, TaskError),
     /// A run is unfinished, and no longer has a process.
     Interrupted(TaskError),

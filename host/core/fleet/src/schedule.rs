@@ -2,17 +2,21 @@
 use crate::{
     refusal::Refusal,
     request::TaskRequest,
-    task::{Needs, TaskResult},
+    task::{Needs, Task, TaskResult},
     timing::{Timing, parse_period},
 };
+use quorate_spec::duration_text;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, iter::successors};
 
 /// The default time within which a missed slot still runs.
 const DEFAULT_GRACE_MS: u64 = 3_600_000;
 
 /// A slot that is noticed within this time is never missed, whatever the grace is.
 const MIN_GRACE_MS: u64 = 60_000;
+
+/// The number of coming slots whose distances limit the jitter.
+const SLOTS_FOR_JITTER: usize = 64;
 
 /// What happens to a slot while an earlier task of the schedule has not ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +62,8 @@ impl ScheduleSpec {
     /// Checks the times. `now` is milliseconds since 1970.
     ///
     /// # Errors
-    /// A value is invalid, or the cron line names no time in the future.
+    /// A value is invalid, the cron line names no time in the future, or the jitter is longer than
+    /// the time between two slots.
     pub fn validate(&self, now: u64) -> Result<(), Refusal> {
         for (key, text) in
             [("grace", &self.grace), ("jitter", &self.jitter), ("deadline", &self.deadline)]
@@ -66,9 +71,23 @@ impl ScheduleSpec {
             let parsed = text.as_deref().map(parse_period).transpose();
             parsed.map_err(|why| Refusal::invalid(key, why))?;
         }
-        match Timing::parse(&self.cron, &self.zone)?.next_after(now) {
-            Some(_) => Ok(()),
-            None => Err(Refusal::invalid("cron", "no date matches this line")),
+        let timing = Timing::parse(&self.cron, &self.zone)?;
+        let Some(first) = timing.next_after(now) else {
+            return Err(Refusal::invalid("cron", "no date matches this line"));
+        };
+        let Some(jitter) = period_ms(&self.jitter) else { return Ok(()) };
+        // A slot that is delayed past the next one would count as missed.
+        let slots = successors(Some(first), |slot| timing.next_after(*slot));
+        let slots: Vec<u64> = slots.take(SLOTS_FOR_JITTER).collect();
+        match slots.windows(2).map(|pair| pair[1] - pair[0]).min().filter(|gap| *gap < jitter) {
+            None => Ok(()),
+            Some(gap) => {
+                let gap = duration_text(gap);
+                Err(Refusal::invalid(
+                    "jitter",
+                    format!("the maximum is {gap}, the time between runs"),
+                ))
+            }
         }
     }
 }
@@ -122,6 +141,14 @@ impl Schedule {
     /// Returns the time from which the schedule is overdue, unless a task succeeds before.
     pub fn deadline_at(&self) -> Option<u64> {
         Some(self.last_success.unwrap_or(self.created_at) + period_ms(&self.spec.deadline)?)
+    }
+
+    /// Returns `true` for a task of this schedule, and not of a removed one with the same name.
+    pub(crate) fn owns(&self, task: &Task) -> bool {
+        task.schedule.as_ref() == Some(&self.name)
+            && self.created_at <= task.created_at
+            && (&self.spec.cluster, &self.spec.request.command)
+                == (&task.cluster, &task.request.command)
     }
 
     pub(crate) fn set_handled_until(&mut self, at: u64) {

@@ -23,7 +23,7 @@ impl Fleet {
             .ok_or_else(|| Refusal::not_found("unknown-schedule", name, "quorate schedule list"))
     }
 
-    /// Creates or replaces a schedule. Its slots count from now, and its last success stays.
+    /// Creates or replaces a schedule. New times count from now. Its last success stays.
     ///
     /// # Errors
     /// The schedule is invalid, or the caller may not save it.
@@ -56,6 +56,15 @@ impl Fleet {
                 return Err(Refusal::conflict("name-taken", message, "choose another name"));
             }
         }
+        let handled_until = match old {
+            None => now,
+            // Otherwise each save would postpone an interval, and drop a slot that jitter delays.
+            Some(old) if (&old.spec.cron, &old.spec.zone) == (&spec.cron, &spec.zone) => {
+                old.handled_until
+            }
+            // A clock that went back must not repeat a slot.
+            Some(old) => old.handled_until.max(now),
+        };
         Ok(Record::ScheduleSaved(Box::new(Schedule {
             name: name.into(),
             spec,
@@ -63,8 +72,7 @@ impl Fleet {
             by: caller.name.clone(),
             version: self.next_version(),
             created_at: old.map_or(now, |old| old.created_at),
-            // A clock that went back must not repeat a slot.
-            handled_until: old.map_or(now, |old| old.handled_until.max(now)),
+            handled_until,
             last_success: old.and_then(|old| old.last_success),
             last_task: old.and_then(|old| old.last_task.clone()),
             is_overdue: old.is_some_and(|old| old.is_overdue),
@@ -80,7 +88,7 @@ impl Fleet {
     pub fn run_schedule(&self, caller: &Token, name: &str, now: u64) -> Result<Task, Refusal> {
         let schedule = self.schedule_for(caller, name)?;
         caller.check_command(&schedule.spec.request.command)?;
-        if let Some(task) = self.tasks_of_schedule(name).find(|task| has_not_begun(task)) {
+        if let Some(task) = self.tasks_of_schedule(schedule).find(|task| has_not_begun(task)) {
             let message = format!("task {} of schedule {name} is already waiting", task.id);
             return Err(Refusal::conflict(
                 "already-waiting",
@@ -94,8 +102,8 @@ impl Fleet {
         Ok(Task { by: caller.name.clone(), approval, ..task })
     }
 
-    fn tasks_of_schedule(&self, name: &str) -> impl Iterator<Item = &Task> {
-        self.tasks.values().filter(move |task| task.schedule.as_deref() == Some(name))
+    fn tasks_of_schedule(&self, schedule: &Schedule) -> impl Iterator<Item = &Task> {
+        self.tasks.values().filter(|task| schedule.owns(task))
     }
 
     /// Returns the records of all due slots, and of deadlines that have passed or were met.
@@ -163,7 +171,8 @@ impl Fleet {
         if now - due > schedule.grace_ms() {
             return Some(SlotOutcome::Missed);
         }
-        let mut unfinished = self.tasks_of_schedule(&schedule.name);
+        // A manual run that is never approved must not take the place of all later slots.
+        let mut unfinished = self.tasks_of_schedule(schedule).filter(|it| it.approval.is_none());
         match spec.overlap {
             Overlap::Skip => unfinished.next().map(|task| SlotOutcome::Overlapped(task.id.clone())),
             Overlap::Queue => unfinished
@@ -181,6 +190,8 @@ fn has_not_begun(task: &Task) -> bool {
 fn scheduled_task(schedule: &Schedule, number: u64, now: u64) -> Task {
     let ScheduleSpec { cluster, request, .. } = &schedule.spec;
     let by = format!("schedule:{}", schedule.name);
-    let task = Task::new(number, cluster, (request.clone(), schedule.needs), &by, now);
+    // The schedule must own its task even if the clock went back.
+    let created_at = now.max(schedule.created_at);
+    let task = Task::new(number, cluster, (request.clone(), schedule.needs), &by, created_at);
     Task { schedule: Some(schedule.name.clone()), ..task }
 }

@@ -355,8 +355,10 @@ impl Task {
             }
             TaskChange::Interrupted => (self.phase, self.is_interrupted) = (Phase::Waiting, true),
             TaskChange::Deferred { deferral, is_interrupted } => {
+                // A task that was just parked gets only a delay: no try of it has failed.
+                let has_failed = self.phase == Phase::Running && !deferral.is_locked_out;
+                self.failed_tries += u32::from(has_failed);
                 (self.phase, self.is_interrupted) = (Phase::Waiting, *is_interrupted);
-                self.failed_tries += u32::from(!deferral.is_locked_out);
                 self.parking.take_if(|_| !is_interrupted);
                 self.deferral = Some(deferral.clone());
             }

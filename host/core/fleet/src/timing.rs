@@ -1,7 +1,7 @@
 //! The times of a schedule: a cron line in a time zone, or a fixed interval.
 use crate::refusal::Refusal;
 use croner::{
-    Cron,
+    Cron, JobType,
     parser::{CronParser, FixedTimeRule, Seconds, Year},
 };
 use jiff::{
@@ -87,9 +87,29 @@ impl Timing {
             Rule::EveryMs(interval) => after.checked_add(*interval),
             Rule::Cron(cron) => {
                 let second = Timestamp::from_second(i64::try_from(after / 1000).ok()?).ok()?;
-                let from = second.to_zoned_datetime(self.zone.clone());
-                let next = cron.find_next_occurrence(&from, false).ok()?;
-                u64::try_from(next.timestamp().as_millisecond()).ok().filter(|next| *next > after)
+                let next = if cron.determine_job_type() == JobType::FixedTime {
+                    self.next_fixed_time(cron, second)?
+                } else {
+                    let from = second.to_zoned_datetime(self.zone.clone());
+                    cron.find_next_occurrence(&from, false).ok()?.timestamp()
+                };
+                u64::try_from(next.as_millisecond()).ok().filter(|next| *next > after)
+            }
+        }
+    }
+
+    /// Searches in local time and applies the zone here, because croner drops a skipped time if
+    /// its gap ends on another day, as it does every spring in America/Nuuk.
+    fn next_fixed_time(&self, cron: &Cron, after: Timestamp) -> Option<Timestamp> {
+        let mut local = self.zone.to_datetime(after);
+        loop {
+            local = cron.find_next_occurrence(&local, false).ok()?;
+            let mut next = self.zone.to_ambiguous_timestamp(local).earlier().ok()?;
+            if self.zone.to_datetime(next) != local {
+                next = self.zone.following(next).next()?.timestamp();
+            }
+            if next > after {
+                return Some(next);
             }
         }
     }

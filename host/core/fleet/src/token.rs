@@ -77,8 +77,13 @@ impl Token {
     /// Checks that the token may run and control a command.
     ///
     /// # Errors
-    /// The command is outside its scope.
+    /// It is a viewer's, or the command is outside its scope.
     pub fn check_command(&self, command: &str) -> Result<(), Refusal> {
+        if self.role < Role::Operator {
+            let message = format!("token {} has the role viewer, which may only read", self.name);
+            let hint = "ask an admin for a token with the role operator";
+            return Err(Refusal::forbidden("operator-needed", message, hint));
+        }
         if self.commands.is_empty() || self.commands.contains(command) {
             return Ok(());
         }

@@ -26,7 +26,7 @@ impl TaskRequest {
             yes_through: _,
             max_failures: _,
             node_done_pause: _,
-            between: _,
+            between,
             not_between: _,
             ignore_down_nodes: _,
             allow_long_down,
@@ -63,6 +63,8 @@ impl TaskRequest {
             ("--accept-outage", !accept_outage.is_empty()),
             ("--max-out", max_out.is_some()),
             ("--stable", stable.as_ref().and_then(to_ms).is_some_and(|ms| ms < usual)),
+            // It replaces the saved windows, like `--without between`.
+            ("--between", !between.is_empty() && cluster.settings.contains_key("between")),
             ("--allow-topology-change", *allow_topology_change),
             ("--allow-long-down", *allow_long_down),
             ("--steal-lease", steal_lease.is_some()),

@@ -1,0 +1,88 @@
+//! The arguments of bundled commands that need a shell permission, and references to blobs.
+use crate::fixtures::from_json;
+use quorate_contract::{Argument, ArgumentKind};
+use quorate_fleet::{BlobReference, needs_shell, takes_file};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+const MANIFESTS: &str = include_str!("../../../../support/bundled/manifests.json");
+
+const SCRIPTS: [&str; 8] = [
+    include_str!("../../../../../plugins/scripts/change-compaction.sh"),
+    include_str!("../../../../../plugins/scripts/cleanup.sh"),
+    include_str!("../../../../../plugins/scripts/clear-snapshots.sh"),
+    include_str!("../../../../../plugins/scripts/compact.sh"),
+    include_str!("../../../../../plugins/scripts/flush.sh"),
+    include_str!("../../../../../plugins/scripts/snapshot.sh"),
+    include_str!("../../../../../plugins/scripts/status.sh"),
+    include_str!("../../../../../plugins/scripts/upgradesstables.sh"),
+];
+
+/// Returns the arguments of all bundled commands and scripts that take a text or a file.
+fn bundled_arguments() -> Vec<Argument> {
+    let manifests: Vec<Value> = serde_json::from_str(MANIFESTS).unwrap();
+    let of_commands = manifests.iter().filter_map(|it| it["arguments"].as_array()).flatten();
+    let lines = SCRIPTS.iter().flat_map(|script| script.lines());
+    let of_scripts = lines.filter_map(|line| line.strip_prefix("# C* argument: ")).map(|header| {
+        let header: Value = serde_json::from_str(header).unwrap();
+        let name = header["option"].as_str().unwrap().trim_start_matches('-');
+        json!({"name": name, "kind": "text", "help": "", "default": header["default"]})
+    });
+    let all = of_commands.cloned().chain(of_scripts).map(from_json::<Argument>);
+    all.filter(|it| it.kind == ArgumentKind::Text || takes_file(it)).collect()
+}
+
+/// Returns the names of the arguments that take this value without a shell permission.
+fn open_to(value: &str) -> String {
+    let open = bundled_arguments().into_iter().filter(|it| !needs_shell(it, value));
+    Vec::from_iter(BTreeSet::from_iter(open.map(|it| it.name))).join(" ")
+}
+
+/// Before a name is added here, read how its command uses the value.
+#[test]
+fn only_reviewed_arguments_take_a_word() {
+    let names = "apply heap intensity keep-tags keyspace-name label mode parallelism sstable \
+                 storage-mode table tag to ttl";
+    assert_eq!(open_to("reboot"), names);
+    let added_by = |value| {
+        let open = open_to(value);
+        let added = open.split(' ').filter(|name| !names.split(' ').any(|it| it == *name));
+        Vec::from_iter(added).join(" ")
+    };
+    assert_eq!(added_by("4"), "days jobs");
+    assert_eq!(added_by("yes"), "check-space dry-run include-all split-output stop-compactions");
+}
+
+#[test]
+fn no_argument_takes_a_path_or_shell_syntax() {
+    let values = ["/bin/sh", "..", "a/../b", "-rf", "a b", "a;b", "a$(b)", "a`b`", "a\nb", "*", ""];
+    for value in values {
+        assert_eq!(open_to(value), "", "{value}");
+    }
+}
+
+#[test]
+fn kind_decides_before_the_name() {
+    let needs = |kind: &str, key: &str| {
+        let argument = json!({"name": "table", "kind": kind, "help": "", key: true});
+        needs_shell(&from_json(argument), "5")
+    };
+    assert!(needs("text", "program") && needs("text", "trailing"));
+    assert!(needs("file", "required") && needs("upload", "required"));
+    assert!(["text", "flag", "integer", "duration"].iter().all(|kind| !needs(kind, "required")));
+}
+
+#[test]
+fn blob_reference_names_no_path() {
+    let digest = "0f".repeat(32);
+    let text = format!("{digest}/jvm.options:/etc/jvm.options:644");
+    let (name, rest) = ("jvm.options", Some("/etc/jvm.options:644"));
+    assert_eq!(BlobReference::parse(&text), Ok(BlobReference { digest: &digest, name, rest }));
+    assert_eq!(BlobReference::parse(&format!("{digest}/a")).unwrap().rest, None);
+    let names = ["", ".", "..", "../a", "a/b", "/a", "a\0", "..:x", &"a".repeat(201)];
+    let digests = ["", "..", &digest[1..], &digest.to_uppercase(), &format!("/{digest}")];
+    let bad_names = names.map(|name| format!("{digest}/{name}"));
+    for text in digests.map(|it| format!("{it}/a")).iter().chain(&bad_names).chain([&digest]) {
+        assert!(BlobReference::parse(text).is_err(), "{text}");
+    }
+}

@@ -1,0 +1,120 @@
+//! Values and helpers that several tests share.
+use quorate_fleet::{
+    Fleet, JobReport, Limits, Needs, Record, Role, ScheduleSpec, StopReason, Submission, Task,
+    TaskRequest, TaskResult, Token,
+};
+use quorate_spec::ClusterSpec;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+pub(crate) const MINUTE: u64 = 60_000;
+pub(crate) const HOUR: u64 = 60 * MINUTE;
+pub(crate) const DAY: u64 = 24 * HOUR;
+
+/// 2031-01-01 00:00 UTC.
+pub(crate) const START: u64 = 22_280 * DAY;
+
+pub(crate) const LIMITS: Limits = Limits { max_running: 64, alarm_delay_ms: MINUTE };
+pub(crate) const DISRUPTIVE: Needs = Needs { is_disruptive: true, affects_clients: true };
+pub(crate) const LIGHT: Needs = Needs { is_disruptive: false, affects_clients: false };
+
+/// The report of a run that has finished all its nodes.
+pub(crate) const DONE: JobReport = JobReport {
+    runs: 1,
+    result: TaskResult::Done,
+    stop_reason: StopReason::Other,
+    starts: 1,
+    is_parkable: true,
+    holds_queue: false,
+};
+
+pub(crate) fn from_json<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+/// Returns a token without a scope.
+pub(crate) fn token(name: &str, role: Role) -> Token {
+    Token {
+        name: name.into(),
+        digest: String::new(),
+        certificate: None,
+        role,
+        labels: Default::default(),
+        commands: Default::default(),
+        allow_shell: false,
+        created_at: START,
+        expires_at: None,
+    }
+}
+
+pub(crate) fn admin() -> Token {
+    token("admin", Role::Admin)
+}
+
+pub(crate) fn request(command: &str) -> TaskRequest {
+    TaskRequest { command: command.into(), ..TaskRequest::default() }
+}
+
+/// Returns a cluster with a seed and these further settings.
+pub(crate) fn cluster_spec(mut settings: Value) -> ClusterSpec {
+    settings["seed-host"] = json!("n1");
+    from_json(json!({ "settings": settings }))
+}
+
+/// Returns a fleet with these clusters. Each has its name as the label `team`.
+pub(crate) fn fleet_of(clusters: &[&str]) -> Fleet {
+    let mut fleet = Fleet::default();
+    for name in clusters {
+        let mut spec = cluster_spec(json!({}));
+        spec.labels.insert("team".into(), (*name).into());
+        let version = fleet.next_version();
+        fleet.apply(&Record::ClusterSaved { cluster: (*name).into(), spec, version }, START);
+    }
+    fleet
+}
+
+/// Applies the records that `decide` returns, and returns them.
+pub(crate) fn commit(
+    fleet: &mut Fleet,
+    at: u64,
+    decide: impl FnOnce(&Fleet) -> Vec<Record>,
+) -> Vec<Record> {
+    let records = decide(fleet);
+    records.iter().for_each(|record| fleet.apply(record, at));
+    records
+}
+
+pub(crate) fn queued(task: Task) -> Record {
+    Record::TaskQueued(Box::new(task))
+}
+
+pub(crate) fn submission(cluster: &str, request: TaskRequest, needs: Needs) -> Submission {
+    let clusters = vec![(cluster.into(), needs)];
+    Submission { request, clusters, fails_fast: false, plan_digest: None }
+}
+
+/// Returns a schedule of backups on the cluster `a`.
+pub(crate) fn backup_schedule(cron: &str) -> ScheduleSpec {
+    let (cluster, cron, zone) = ("a".into(), cron.into(), "UTC".into());
+    ScheduleSpec { cluster, request: request("backup"), cron, zone, ..ScheduleSpec::default() }
+}
+
+/// Seeded random numbers (SplitMix64).
+pub(crate) struct Random(pub(crate) u64);
+
+impl Random {
+    pub(crate) fn below(&mut self, end: u64) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        (mixed ^ (mixed >> 31)) % end
+    }
+
+    pub(crate) fn one_in(&mut self, count: u64) -> bool {
+        self.below(count) == 0
+    }
+
+    pub(crate) fn pick<T: Clone>(&mut self, values: &[T]) -> T {
+        values[self.below(values.len() as u64) as usize].clone()
+    }
+}

@@ -1,0 +1,96 @@
+//! Single rules of schedules. `simulation` tests their combinations.
+use crate::fixtures::*;
+use quorate_fleet::{Fleet, Record, Role, RunOutcome, ScheduleSpec};
+
+fn save(fleet: &mut Fleet, spec: &ScheduleSpec, now: u64) {
+    let record = fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT), now).unwrap();
+    fleet.apply(&record, now);
+}
+
+/// Returns the outcome and the count of each record of slots.
+fn tick(fleet: &mut Fleet, now: u64) -> Vec<(&'static str, u32)> {
+    let slots = |record| match record {
+        Record::Slots { outcome, count, .. } => Some((outcome.parts().0, count)),
+        _ => None,
+    };
+    commit(fleet, now, |it| it.tick(now, &LIMITS)).into_iter().filter_map(slots).collect()
+}
+
+#[test]
+fn saving_again_does_not_postpone_an_interval() {
+    let (mut fleet, spec) = (fleet_of(&["a"]), backup_schedule("@every 6h"));
+    (0..6).for_each(|hour| save(&mut fleet, &spec, START + hour * HOUR));
+    assert_eq!(tick(&mut fleet, START + 6 * HOUR), [("queued", 1)]);
+}
+
+#[test]
+fn edit_keeps_a_slot_that_jitter_delays() {
+    let mut fleet = fleet_of(&["a"]);
+    let spec = ScheduleSpec { jitter: Some("1h".into()), ..backup_schedule("0 2 * * *") };
+    save(&mut fleet, &spec, START);
+    let due = fleet.schedules["s"].next_run().unwrap();
+    assert_eq!(tick(&mut fleet, due - 1), []);
+    save(&mut fleet, &ScheduleSpec { deadline: Some("2d".into()), ..spec }, due - 1);
+    assert_eq!(tick(&mut fleet, due), [("queued", 1)]);
+}
+
+#[test]
+fn new_times_count_from_now() {
+    let mut fleet = fleet_of(&["a"]);
+    save(&mut fleet, &backup_schedule("0 9 * * *"), START);
+    save(&mut fleet, &backup_schedule("0 2 * * *"), START + 2 * HOUR + MINUTE);
+    assert_eq!(fleet.schedules["s"].next_run(), Some(START + DAY + 2 * HOUR));
+}
+
+#[test]
+fn jitter_must_fit_between_slots() {
+    let check = |cron: &str, jitter: &str| {
+        let spec = ScheduleSpec { jitter: Some(jitter.into()), ..backup_schedule(cron) };
+        spec.validate(START).map_err(|it| it.message)
+    };
+    assert_eq!(check("@every 15m", "15m"), Ok(()));
+    assert!(check("@every 15m", "16m").unwrap_err().starts_with("jitter: "));
+    assert!(check("0 0,23 * * *", "2h").unwrap_err().contains("3600s"));
+}
+
+#[test]
+fn rejects_line_without_a_date() {
+    let refusal = backup_schedule("0 0 30 2 *").validate(START).unwrap_err();
+    assert_eq!(refusal.message, "cron: no date matches this line");
+}
+
+#[test]
+fn unapproved_manual_run_does_not_replace_slots() {
+    let (mut fleet, mut spec) = (fleet_of(&["a"]), backup_schedule("@daily"));
+    spec.request.force = true;
+    save(&mut fleet, &spec, START);
+    let task = fleet.run_schedule(&token("one", Role::Operator), "s", START).unwrap();
+    assert!(task.approval.is_some());
+    fleet.apply(&queued(task), START);
+    assert_eq!(tick(&mut fleet, START + DAY), [("queued", 1)]);
+}
+
+#[test]
+fn task_of_removed_schedule_is_not_its_successors() {
+    let mut fleet = fleet_of(&["a", "b"]);
+    save(&mut fleet, &backup_schedule("@hourly"), START);
+    assert_eq!(tick(&mut fleet, START + HOUR), [("queued", 1)]);
+    let old = fleet.tasks.keys().next().unwrap().clone();
+    let now = START + HOUR;
+    fleet.apply(&Record::ScheduleRemoved { schedule: "s".into(), cluster: "a".into() }, now);
+    save(&mut fleet, &ScheduleSpec { cluster: "b".into(), ..backup_schedule("@hourly") }, now);
+    let now = now + HOUR;
+    assert_eq!(tick(&mut fleet, now), [("queued", 1)]);
+    commit(&mut fleet, now, |it| it.advance_queues(now, &LIMITS));
+    commit(&mut fleet, now, |it| it.finish_try(&old, RunOutcome::Ended(DONE), now));
+    assert_eq!(fleet.schedules["s"].last_success, None);
+}
+
+#[test]
+fn long_downtime_is_counted_in_parts() {
+    let mut fleet = fleet_of(&["a"]);
+    save(&mut fleet, &backup_schedule("@every 5s"), START);
+    assert_eq!(tick(&mut fleet, START + DAY), [("missed", 10_000)]);
+    assert_eq!(tick(&mut fleet, START + DAY), [("missed", 7_279), ("queued", 1)]);
+    assert_eq!(tick(&mut fleet, START + DAY), []);
+}

@@ -1,0 +1,72 @@
+//! The limits on a cluster's settings that arrive over REST.
+use crate::fixtures::cluster_spec;
+use quorate_fleet::{check_remote_settings, resolve_paths};
+use quorate_spec::{ClusterSpec, SECRET_FLAGS, SETTINGS, SettingKind, Spec, Targets};
+use serde_json::{Value, json};
+
+const OUTSIDE: [&str; 6] = ["/hidden", "../hidden", "a/../../hidden", "~/hidden", "hidden/", "-"];
+
+/// Returns a cluster with this setting, and the users that passwords need.
+fn with(key: &str, value: Value) -> ClusterSpec {
+    cluster_spec(json!({"jmx-username": "u", "cql-username": "u", key: value}))
+}
+
+fn assert_refused(key: &str, value: Value) {
+    let refusal = check_remote_settings(&with(key, value.clone())).unwrap_err();
+    assert!(refusal.message.starts_with(&format!("{key}: ")), "{value}: {refusal}");
+    assert!(!format!("{refusal:?}").contains("hidden"), "{refusal:?}");
+}
+
+/// Returns the local paths of a job on this cluster.
+fn paths_of(cluster: &ClusterSpec) -> Vec<String> {
+    let resolved = resolve_paths(cluster, |name| Ok(format!("/secrets/{name}"))).unwrap();
+    let mut spec = Spec::new("restart", Targets::default());
+    // A value that a setting does not accept cannot be a path.
+    let _ = resolved.apply(&mut spec, |_| true);
+    spec.paths_mut().map(|path| path.display().to_string()).collect()
+}
+
+#[test]
+fn every_path_stays_in_the_secrets_directory() {
+    for setting in SETTINGS {
+        let prefix = match setting.kind {
+            SettingKind::Path | SettingKind::Paths => "",
+            SettingKind::Secret => "file:",
+            _ => {
+                assert_eq!(paths_of(&with(setting.key, json!("/a"))), [""; 0], "{}", setting.key);
+                continue;
+            }
+        };
+        for name in ["prod/key", "7"] {
+            let cluster = with(setting.key, json!(format!("{prefix}{name}")));
+            assert_eq!(check_remote_settings(&cluster), Ok(()));
+            assert_eq!(paths_of(&cluster), [format!("/secrets/{name}")], "{}", setting.key);
+        }
+        for path in OUTSIDE {
+            assert_refused(setting.key, json!(format!("{prefix}{path}")));
+            assert_refused(setting.key, json!([format!("{prefix}key"), format!("{prefix}{path}")]));
+        }
+    }
+    assert_eq!(paths_of(&with("cql-ca", json!(7))), ["/secrets/7"]);
+    assert_eq!(paths_of(&with("ssh-config", json!("none"))), ["none"]);
+}
+
+#[test]
+fn passwords_come_only_from_files() {
+    for setting in SETTINGS.iter().filter(|it| it.kind == SettingKind::Secret) {
+        for value in ["env:hidden", "exec:hidden", "hidden"] {
+            assert_refused(setting.key, json!(value));
+        }
+    }
+    SECRET_FLAGS.iter().for_each(|(key, _)| assert_refused(key, json!("hidden")));
+    assert_refused("ask-ssh-password", json!(true));
+}
+
+#[test]
+fn refuses_local_commands_and_unknown_keys() {
+    assert_refused("notify", json!(["hidden"]));
+    assert_refused("output-directory", json!("hidden"));
+    let mut cluster = cluster_spec(json!({}));
+    cluster.labels.insert("env".into(), "a\"b".into());
+    assert!(check_remote_settings(&cluster).unwrap_err().message.starts_with("labels: "));
+}
