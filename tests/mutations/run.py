@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Deliberate mistakes in the guard, in leases, in how journals are written and in the protocol of actions; a test must
-catch each.
+"""Deliberate mistakes in the guard, in leases, in how journals are written, in the protocol of actions and in the
+server's rules; a test must catch each.
 
     python3 tests/mutations/run.py                all of them
     python3 tests/mutations/run.py NAME...        some of them
@@ -20,6 +20,7 @@ from pathlib import Path
 
 from actions import ACTIONS
 from durable import DURABLE
+from fleet import FLEET
 from leases import LEASES
 from lookout import LOOKOUT
 from outages import OUTAGES
@@ -30,16 +31,16 @@ ROOT = Path(__file__).resolve().parents[2]
 # What is built on another stands behind it.
 CRATES = [
     "wit", "host/core/ring", "host/core/schedule", "host/core/spec", "host/core/journal", "host/core/views",
-    "host/core/ports", "host/runner", "host/adapters/nodetool", "host/adapters/store", "host/support/signals",
-    "host/adapters/ssh", "host/adapters/actions", "tests/oracle", "tests/fixtures",
+    "host/core/ports", "host/core/fleet", "host/runner", "host/adapters/nodetool", "host/adapters/store",
+    "host/support/signals", "host/adapters/ssh", "host/adapters/actions", "tests/oracle", "tests/fixtures",
 ]
 # Beside what the workspace has built, and always the same: nothing is built twice, and nothing
 # piles up.
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR") or ROOT / "target").absolute()
 WORK = TARGET / "mutations"
 # What tests of theirs read.
-SAMPLES = ["tests/cassandra/samples", "tests/golden"]
-MUTATIONS = GUARDS + ACTIONS + DURABLE + LEASES + LOOKOUT + OUTAGES + STAGES
+SAMPLES = ["tests/cassandra/samples", "tests/golden", "host/support/bundled", "plugins/scripts"]
+MUTATIONS = GUARDS + ACTIONS + DURABLE + FLEET + LEASES + LOOKOUT + OUTAGES + STAGES
 # Seconds until a build from nothing, with the tests behind it, counts as one that is stuck.
 BUILD_TIMEOUT = 600
 # Seconds until the tests of a mutation count as some that never end; and until a single one does.
