@@ -17,6 +17,7 @@ mod logging;
 mod manifest_flags;
 #[cfg(test)]
 mod released_tests;
+mod remote;
 mod terminal_client;
 mod ui;
 mod usage_errors;
@@ -36,8 +37,8 @@ use terminal_client::Passwords;
 use ui::stdout_stderr::{eprint_line, print_line};
 use verbs::{
     cancel, cleanup_jobs, cluster, command, compile, completions, continue_, demo, doctor, explain,
-    health, jobs, logs, man, par, pause, plan, plugin, resume, set, show, skip, stop, successor,
-    topology, watch as watch_,
+    health, jobs, logs, man, par, pause, plan, plugin, resume, serve, set, show, skip, stop,
+    successor, topology, watch as watch_,
 };
 
 /// How long this process waits at exit for tasks that are still running.
@@ -165,6 +166,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Set(args) => set::set(&args).await,
         Verb::Skip(args) => skip::skip(&args).await,
         Verb::CleanupJobs(args) => cleanup_jobs::cleanup(args).await,
+        Verb::Serve(args) => serve::serve(*args).await,
         Verb::Plugin(args) => plugin::plugin(args).await,
         Verb::Completions(args) => completions::completions(args, tree),
         Verb::Man(args) => man::man(&args, tree),

@@ -64,7 +64,9 @@ impl Runs {
         // Lock first: an executor leaves the map only after its task has left the running phase.
         let mut stops = lock(&self.stops);
         if self.state.lifecycle() == Lifecycle::Exiting {
-            return stops.values().for_each(|stop| drop(stop.send_replace(StopRequest::Detach)));
+            return stops
+                .values()
+                .for_each(|stop| stop.send_modify(|it| *it = StopRequest::Detach));
         }
         let fleet = self.state.fleet();
         for task in fleet.tasks.values().filter(|task| task.phase == Phase::Running) {

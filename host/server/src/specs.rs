@@ -85,20 +85,6 @@ async fn check_strategy(session: &Session, spec: &Spec, command: &Manifest) -> R
     }
 }
 
-/// Refuses a health check that replaces one of the command's own, which could loosen its limit.
-fn check_gates(caller: &Token, request: &TaskRequest, command: &Manifest) -> Result<(), Refusal> {
-    let name = |gate: &String| gate.split('<').next().unwrap_or_default().trim().to_owned();
-    let declared: Vec<String> = command.gates.iter().map(name).collect();
-    let replaces = |gate: &&String| gate.contains('<') && declared.contains(&name(gate));
-    match request.gate.iter().find(replaces).filter(|_| caller.role != Role::Admin) {
-        None => Ok(()),
-        Some(gate) => {
-            let message = format!("only an admin may change the limit of the check {}", name(gate));
-            Err(Refusal::forbidden("admin-needed", message, "remove this --gate, or ask an admin"))
-        }
-    }
-}
-
 /// Returns the spec of a request. With a caller, also checks that it may give these arguments.
 pub(crate) async fn build(
     state: &State,
@@ -112,7 +98,6 @@ pub(crate) async fn build(
     let command = loaded.map_err(Problem::rejected)?;
     let manifest = command.manifest();
     check_saved_arguments(&cluster.spec, manifest)?;
-    caller.map_or(Ok(()), |caller| check_gates(caller, request, manifest))?;
     check_strategy(&state.session, &spec, manifest).await?;
     for argument in &manifest.arguments {
         let texts = match spec.arguments.get_mut(&argument.name) {
@@ -135,14 +120,19 @@ pub(crate) async fn check(
     let spec = build(state, Some(caller), cluster, request).await?;
     let session = ServerClient::new(state, &caller.name, cluster)?.into_session();
     let checked = session.check_request(spec).await.map_err(Problem::rejected)?;
+    if let Some(gate) = checked.changed_gate.filter(|_| caller.role != Role::Admin) {
+        let message = format!("only an admin may change the command's own health check to {gate}");
+        let hint = "remove this --gate, or ask an admin";
+        return Err(Refusal::forbidden("admin-needed", message, hint).into());
+    }
     Ok(Needs { is_disruptive: checked.needs_lease, affects_clients: checked.affects_clients })
 }
 
 /// Reads the cluster, and returns what a spec would do there.
 pub(crate) async fn preview(session: &Session, spec: Spec) -> Result<JobPreview, Problem> {
-    let mut first = None;
-    session.plan(spec, |preview| drop(first.get_or_insert(preview))).await?;
-    first.ok_or_else(Problem::internal)
+    let mut found = None;
+    session.plan(spec, |preview| found = Some(preview)).await?;
+    found.ok_or_else(Problem::internal)
 }
 
 pub(crate) fn plan_view(preview: &JobPreview, verbose: bool, now: u64) -> PlanView<'_> {

@@ -16,6 +16,7 @@ mod notify;
 mod order;
 mod plugin;
 mod secret_reference;
+mod serve;
 mod setting_flags;
 mod shorthand;
 mod ssh;
@@ -43,6 +44,7 @@ pub(crate) use plugin::{
     AddArgs, BuildArgs, ConsentArgs, InfoArgs, NewArgs, PluginArgs, PluginVerb, PushArgs, TestArgs,
     UpdateArgs, UpdateSdkArgs, WrapArgs,
 };
+pub(crate) use serve::ServeArgs;
 pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};
 pub(crate) use verbs::{
@@ -108,6 +110,8 @@ pub(crate) enum Verb {
     Skip(SkipArgs),
     /// Delete the records of old jobs
     CleanupJobs(CleanupArgs),
+    /// Run a server with queues, schedules and a REST API
+    Serve(Box<ServeArgs>),
     /// Install, write and inspect plugins
     Plugin(PluginArgs),
     /// Print a shell completion script

@@ -19,6 +19,7 @@ pub(crate) mod pause;
 pub(crate) mod plan;
 pub(crate) mod plugin;
 pub(crate) mod resume;
+pub(crate) mod serve;
 pub(crate) mod set;
 pub(crate) mod show;
 pub(crate) mod skip;

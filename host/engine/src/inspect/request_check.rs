@@ -1,5 +1,6 @@
 //! Checks a request without connecting to its cluster, for a client that runs it later.
 use crate::{EngineError, Session, prepare::build_jobs::LaunchRequest};
+use quorate_schedule::Gate;
 use quorate_spec::Spec;
 
 /// What a valid request will need of its cluster.
@@ -9,6 +10,8 @@ pub struct CheckedRequest {
     pub needs_lease: bool,
     /// Its job affects clients, so the cluster's saved windows apply to it.
     pub affects_clients: bool,
+    /// A gate of the request that gives one of the command's own gates another limit.
+    pub changed_gate: Option<Gate>,
 }
 
 impl Session {
@@ -17,8 +20,14 @@ impl Session {
     /// # Errors
     /// The spec is invalid, or a file that it names cannot be read.
     pub async fn check_request(&self, spec: Spec) -> Result<CheckedRequest, EngineError> {
-        let LaunchRequest { needs_lease, affects_clients, .. } =
+        let LaunchRequest { needs_lease, affects_clients, spec, command, stages, .. } =
             LaunchRequest::new(&self.for_next_request(), spec).await?;
-        Ok(CheckedRequest { needs_lease, affects_clients })
+        let declared =
+            command.manifest().gates.iter().chain(stages.iter().flat_map(|it| &it.gates));
+        let declared: Vec<Gate> = declared.flat_map(|name| name.parse()).collect();
+        let changes =
+            |gate: &Gate| declared.iter().any(|own| own.name() == gate.name() && own != gate);
+        let changed_gate = spec.gates.into_iter().find(changes);
+        Ok(CheckedRequest { needs_lease, affects_clients, changed_gate })
     }
 }

@@ -69,6 +69,8 @@ pub(crate) struct LaunchRequest {
     pub(crate) needs_lease: bool,
     /// The job will affect clients, as far as the arguments decide that.
     pub(crate) affects_clients: bool,
+    /// The command's stages, as far as the arguments decide them.
+    pub(crate) stages: Vec<Stage>,
 }
 
 impl LaunchRequest {
@@ -102,6 +104,7 @@ impl LaunchRequest {
             uploads: quorate_runner::Uploads::default(),
             needs_lease: false,
             affects_clients: false,
+            stages: Vec::new(),
             command,
             cluster,
             spec,
@@ -118,7 +121,8 @@ impl LaunchRequest {
         // The cluster is not known yet.
         let plan =
             request.plan_command(PlanContext::default()).await.map_err(EngineError::usage)?;
-        let draft = request.draft_policy(session, &request.validate_stages(plan)?).await?;
+        request.stages = request.validate_stages(plan)?;
+        let draft = request.draft_policy(session, &request.stages).await?;
         request.needs_lease = draft.needs_lease();
         request.affects_clients = draft.affects_clients();
         // A saved maintenance window does not delay a question such as `status`.

@@ -1,0 +1,53 @@
+//! Arguments of `serve`.
+use super::parse_duration;
+use clap::Args;
+use std::{net::SocketAddr, path::PathBuf};
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct ServeArgs {
+    /// Address to listen on; outside loopback, TLS is used
+    #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:8742", value_parser = parse_address)]
+    pub(crate) listen: SocketAddr,
+    /// Certificate chain in PEM format [default: self-signed]
+    #[arg(long, value_name = "FILE", requires = "tls_key")]
+    pub(crate) tls_cert: Option<PathBuf>,
+    /// Private key of --tls-cert; SIGHUP reloads both
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    pub(crate) tls_key: Option<PathBuf>,
+    /// CA of client certificates that stand in for tokens
+    #[arg(long, value_name = "FILE")]
+    pub(crate) tls_client_ca: Option<PathBuf>,
+    /// Serve plain HTTP, because a proxy provides TLS
+    #[arg(long, conflicts_with_all = ["tls_cert", "tls_client_ca"])]
+    pub(crate) behind_proxy: bool,
+    /// Run at most N tasks at a time, in all clusters
+    #[arg(long, value_name = "N", default_value = "64", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) max_running: u16,
+    /// Accept at most N requests a second per token
+    #[arg(long, value_name = "N", default_value = "500", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) rate_limit: u32,
+    /// Time between two health probes of a node
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_interval)]
+    pub(crate) probe_interval: u64,
+    /// Post notifications to the URL in this file; may be repeated
+    #[arg(long, value_name = "FILE", requires = "webhook_secret_file")]
+    pub(crate) webhook_url_file: Vec<PathBuf>,
+    /// Sign notifications with the key in this file
+    #[arg(long, value_name = "FILE", requires = "webhook_url_file")]
+    pub(crate) webhook_secret_file: Option<PathBuf>,
+    /// Replace the token `admin`, if its secret is lost
+    #[arg(long)]
+    pub(crate) reset_admin_token: bool,
+}
+
+fn parse_address(text: &str) -> Result<SocketAddr, &'static str> {
+    text.parse()
+        .map_err(|_| "expected an IP address and a port, such as 0.0.0.0:8742 or [::1]:8742")
+}
+
+fn parse_interval(text: &str) -> Result<u64, String> {
+    match parse_duration(text)? {
+        ms @ 100..=3_600_000 => Ok(ms),
+        _ => Err("expected 100ms to 1h".into()),
+    }
+}

@@ -1,0 +1,237 @@
+//! A blocking client of the server's REST API.
+use super::connection_settings::{ServerUrl, read_token, tls_config};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate_engine::EngineError;
+use quorate_store::new_nonce;
+use serde_json::Value;
+use std::time::Duration;
+use ureq::{
+    Agent, AsSendBody, Body,
+    http::{Request, Response},
+};
+use zeroize::Zeroizing;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time limit for an answer to begin. `doctor` on a large cluster takes minutes.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(900);
+
+/// The size limit of an answer in JSON.
+const MAX_ANSWER_BYTES: u64 = 256 << 20;
+
+/// The pauses before a request is repeated. A POST keeps its idempotency key.
+const RETRY_PAUSES: [Duration; 3] =
+    [Duration::from_millis(500), Duration::from_secs(1), Duration::from_secs(2)];
+
+/// A failed request.
+#[derive(Clone, Debug)]
+pub(crate) struct ApiError {
+    /// The problem's `code`; `None` if the server did not answer.
+    pub(crate) code: Option<String>,
+    /// The same request may succeed later.
+    pub(crate) is_temporary: bool,
+    pub(crate) error: Box<EngineError>,
+}
+
+impl From<ApiError> for EngineError {
+    fn from(failure: ApiError) -> Self {
+        *failure.error
+    }
+}
+
+/// Creates an error that gives this exit code.
+pub(crate) fn error_with_exit_code(code: Option<u64>, text: &str) -> EngineError {
+    match code {
+        Some(2) => EngineError::usage(text),
+        Some(5) => EngineError::lost(text),
+        _ => EngineError::unreadable(text),
+    }
+}
+
+/// Encodes a name for a path or a query.
+pub(crate) fn encoded(name: &str) -> String {
+    utf8_percent_encode(name, NON_ALPHANUMERIC).to_string()
+}
+
+/// Appends parameters to a path.
+pub(crate) fn with_query<'a>(
+    path: &str,
+    query: impl IntoIterator<Item = (&'a str, String)>,
+) -> String {
+    query.into_iter().fold(path.to_owned(), |path, (name, value)| {
+        format!("{path}{}{name}={}", if path.contains('?') { '&' } else { '?' }, encoded(&value))
+    })
+}
+
+/// A server, with the caller's credentials. Paths are relative to `/api/v1`.
+#[derive(Clone)]
+pub(crate) struct ApiClient {
+    agent: Agent,
+    url: String,
+    token: Option<Zeroizing<String>>,
+}
+
+impl ApiClient {
+    /// Creates a client with the token and the TLS files that the environment names.
+    pub(crate) fn from_environment(url: &str) -> Result<Self, EngineError> {
+        ServerUrl::parse(url)?;
+        Self::new(url, read_token()?)
+    }
+
+    pub(crate) fn new(url: &str, token: Option<Zeroizing<String>>) -> Result<Self, EngineError> {
+        let url = ServerUrl::parse(url)?;
+        let mut config = Agent::config_builder()
+            .timeout_connect(Some(CONNECT_TIMEOUT))
+            .timeout_recv_response(Some(ANSWER_TIMEOUT))
+            // Shorter than the server's limit for an idle connection.
+            .max_idle_age(Duration::from_secs(5))
+            .max_redirects(0)
+            .http_status_as_error(false)
+            .user_agent("quorate");
+        if url.is_loopback {
+            // A proxy would see the token, and its loopback is not this machine's.
+            config = config.proxy(None);
+        }
+        if url.is_secure {
+            config = config.tls_config(tls_config()?);
+        }
+        Ok(Self { agent: config.build().into(), url: url.base, token })
+    }
+
+    pub(crate) fn url(&self) -> &str {
+        &self.url
+    }
+
+    fn no_answer(&self, cause: &dyn std::fmt::Display) -> ApiError {
+        let cause = cause.to_string();
+        let is_tls = cause.contains("certificate");
+        let hint = match is_tls {
+            true => {
+                "set QUORATE_SERVER_CA to the server's certificate or its CA, and use a name in it"
+            }
+            false => "check that `quorate serve` runs there, and the URL's scheme and port",
+        };
+        let error = EngineError::unreadable(format!("no answer from {}: {cause}", self.url));
+        ApiError { code: None, is_temporary: !is_tls, error: Box::new(error.hint(hint)) }
+    }
+
+    fn problem(&self, mut response: Response<Body>) -> ApiError {
+        let status = response.status();
+        let is_temporary = matches!(status.as_u16(), 429 | 502..=504);
+        let problem = self.read_json(&mut response).unwrap_or_default();
+        let text = |key: &str| problem[key].as_str().unwrap_or_default();
+        if text("code").is_empty() {
+            let cause = format!("HTTP status {status}, but not from quorate");
+            return ApiError { is_temporary, ..self.no_answer(&cause) };
+        }
+        let error = error_with_exit_code(problem["exit_code"].as_u64(), text("detail"));
+        ApiError {
+            code: Some(text("code").into()),
+            is_temporary: is_temporary || text("code") == "key-in-use",
+            error: Box::new(error.at(text("at")).hints(text("hint").lines())),
+        }
+    }
+
+    fn read_json(&self, response: &mut Response<Body>) -> Result<Value, ApiError> {
+        let bytes = response.body_mut().with_config().limit(MAX_ANSWER_BYTES).read_to_vec();
+        match bytes.map_err(|error| self.no_answer(&error))? {
+            bytes if bytes.is_empty() => Ok(Value::Null),
+            bytes => serde_json::from_slice(&bytes).map_err(|_| self.no_answer(&"it is not JSON")),
+        }
+    }
+
+    /// Sends a request once. Returns a successful answer, with its body still to be read.
+    pub(crate) fn send(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: impl AsSendBody,
+    ) -> Result<Response<Body>, ApiError> {
+        let mut request =
+            Request::builder().method(method).uri(format!("{}/api/v1{path}", self.url));
+        if let Some(token) = &self.token {
+            request = request.header("authorization", format!("Bearer {}", token.as_str()));
+        }
+        let request =
+            headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        let request = request.body(body).map_err(|error| self.no_answer(&error))?;
+        match self.agent.run(request).map_err(|error| self.no_answer(&error))? {
+            response if response.status().is_success() => Ok(response),
+            response => Err(self.problem(response)),
+        }
+    }
+
+    /// Sends a request, and returns the answer with its ETag. Repeats it only if that is harmless:
+    /// a PUT or a DELETE that was done would fail the second time.
+    pub(crate) fn call(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: Option<&Value>,
+    ) -> Result<(Value, Option<String>), ApiError> {
+        let once = || {
+            let mut response = match body {
+                Some(body) => {
+                    let headers = [headers, &[("content-type", "application/json")]].concat();
+                    self.send(method, path, &headers, body.to_string())?
+                }
+                None => self.send(method, path, headers, ())?,
+            };
+            let etag =
+                response.headers().get("etag").and_then(|it| it.to_str().ok()).map(str::to_owned);
+            Ok((self.read_json(&mut response)?, etag))
+        };
+        let may_repeat = |failure: &ApiError| {
+            failure.is_temporary && (failure.code.is_some() || matches!(method, "GET" | "POST"))
+        };
+        for pause in RETRY_PAUSES {
+            match once() {
+                Err(failure) if may_repeat(&failure) => std::thread::sleep(pause),
+                result => return result,
+            }
+        }
+        once()
+    }
+
+    pub(crate) fn get(&self, path: &str) -> Result<Value, ApiError> {
+        Ok(self.call("GET", path, &[], None)?.0)
+    }
+
+    /// Posts with a new idempotency key, so that a repeat changes nothing twice.
+    pub(crate) fn post(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
+        let random = || new_nonce().map(|nonce| nonce.0).map_err(|error| self.no_answer(&error));
+        let key = format!("{:016x}{:016x}", random()?, random()?);
+        Ok(self.call("POST", path, &[("idempotency-key", &key)], Some(body))?.0)
+    }
+
+    /// Passes the items of a list to `each`, page by page, until it returns `false`.
+    pub(crate) fn for_each_item(
+        &self,
+        path: &str,
+        mut each: impl FnMut(Value) -> bool,
+    ) -> Result<(), ApiError> {
+        let mut cursor: Option<String> = None;
+        loop {
+            let mut page = self.get(&with_query(path, cursor.map(|it| ("cursor", it))))?;
+            cursor = page["next"].as_str().map(str::to_owned);
+            let Value::Array(items) = page["items"].take() else {
+                return Err(self.no_answer(&"it is not a list"));
+            };
+            if !items.into_iter().all(&mut each) || cursor.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns all items of a list.
+    pub(crate) fn list(&self, path: &str) -> Result<Vec<Value>, ApiError> {
+        let mut all = Vec::new();
+        self.for_each_item(&with_query(path, [("limit", "1000".into())]), |item| {
+            all.push(item);
+            true
+        })?;
+        Ok(all)
+    }
+}

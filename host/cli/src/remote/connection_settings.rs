@@ -1,0 +1,136 @@
+//! Reads from the environment how a server is reached: the token and the TLS files.
+use quorate_engine::EngineError;
+use std::{env, fs::File, io::Read, net::IpAddr, path::PathBuf, sync::Arc};
+use ureq::{
+    http::Uri,
+    tls::{
+        Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, TlsProvider, parse_pem,
+    },
+};
+use zeroize::Zeroizing;
+
+const TOKEN: &str = "QUORATE_TOKEN";
+const TOKEN_FILE: &str = "QUORATE_TOKEN_FILE";
+const SERVER_CA: &str = "QUORATE_SERVER_CA";
+const CLIENT_CERT: &str = "QUORATE_CLIENT_CERT";
+const CLIENT_KEY: &str = "QUORATE_CLIENT_KEY";
+
+/// The size limit of a token file or a PEM file.
+const MAX_FILE_BYTES: u64 = 1 << 20;
+
+/// A checked URL of a server.
+pub(super) struct ServerUrl {
+    /// Without a slash at its end.
+    pub(super) base: String,
+    pub(super) is_secure: bool,
+    pub(super) is_loopback: bool,
+}
+
+impl ServerUrl {
+    /// No error quotes the URL, which may hold a password.
+    pub(super) fn parse(text: &str) -> Result<Self, EngineError> {
+        let invalid = |why: &str| EngineError::usage(format!("invalid server URL: {why}"));
+        let uri = text.trim().parse::<Uri>().ok().filter(|uri| uri.host().is_some());
+        let Some(uri) = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https"))) else {
+            return Err(invalid("expected http://HOST:PORT or https://HOST:PORT"));
+        };
+        if text.contains(['@', '?', '#']) {
+            return Err(invalid("it cannot have a user, a password or a query")
+                .hint(format!("put the token into a file, and set {TOKEN_FILE}")));
+        }
+        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+        let is_loopback =
+            host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+        let is_secure = uri.scheme_str() == Some("https");
+        if !is_secure && !is_loopback {
+            return Err(invalid("http:// would send the token unencrypted")
+                .hint("use https://, or an SSH tunnel to localhost"));
+        }
+        let base = text.trim().trim_end_matches('/').trim_end_matches("/api/v1").to_owned();
+        Ok(Self { base, is_secure, is_loopback })
+    }
+}
+
+/// Reads the file that a variable names, without a byte order mark; `None` if it is not set.
+fn read_named_file(variable: &str) -> Result<Option<Zeroizing<Vec<u8>>>, EngineError> {
+    let Some(path) = env::var_os(variable).filter(|it| !it.is_empty()).map(PathBuf::from) else {
+        return Ok(None);
+    };
+    if path.to_string_lossy().starts_with("qrt_") {
+        return Err(EngineError::usage(format!(
+            "{variable} holds a token, not the name of a file"
+        ))
+        .hint(format!("use {TOKEN} for the token itself")));
+    }
+    let mut bytes = Zeroizing::new(Vec::new());
+    let read = File::open(&path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
+    read.map_err(|error| {
+        EngineError::usage(format!("{variable}: cannot read {}: {error}", path.display()))
+    })?;
+    if bytes.starts_with(b"\xef\xbb\xbf") {
+        bytes.drain(..3);
+    }
+    Ok(Some(bytes))
+}
+
+/// Returns the token; `None` if only a client certificate may identify the caller.
+pub(super) fn read_token() -> Result<Option<Zeroizing<String>>, EngineError> {
+    let given = env::var_os(TOKEN).filter(|it| !it.is_empty());
+    let (variable, bytes) = match given {
+        Some(token) => (TOKEN, Zeroizing::new(token.into_encoded_bytes())),
+        None => match read_named_file(TOKEN_FILE)? {
+            Some(bytes) => (TOKEN_FILE, bytes),
+            None => return Ok(None),
+        },
+    };
+    let is_token = |text: &&str| {
+        text.starts_with("qrt_")
+            && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
+    };
+    match std::str::from_utf8(bytes.trim_ascii()).ok().filter(is_token) {
+        Some(token) => Ok(Some(Zeroizing::new(token.to_owned()))),
+        None => {
+            Err(EngineError::usage(format!("{variable}: expected one token that begins with qrt_"))
+                .hint("give only the token, as UTF-8 text, without quotes or comments"))
+        }
+    }
+}
+
+fn read_certificates(variable: &str) -> Result<Option<Vec<Certificate<'static>>>, EngineError> {
+    let Some(pem) = read_named_file(variable)? else { return Ok(None) };
+    let certificate = |item| if let Ok(PemItem::Certificate(it)) = item { Some(it) } else { None };
+    let found: Vec<_> = parse_pem(&pem).filter_map(certificate).collect();
+    match found.is_empty() {
+        true => {
+            Err(EngineError::usage(format!("{variable}: expected a certificate in PEM format")))
+        }
+        false => Ok(Some(found)),
+    }
+}
+
+/// Returns the TLS settings. Without `QUORATE_SERVER_CA`, this machine's CAs are trusted.
+pub(super) fn tls_config() -> Result<TlsConfig, EngineError> {
+    let roots = match read_certificates(SERVER_CA)? {
+        Some(roots) => roots,
+        None => {
+            let all = quorate_tls::system_authorities().map_err(EngineError::unreadable)?;
+            all.iter().map(|it| Certificate::from_der(it).to_owned()).collect()
+        }
+    };
+    let client = match (read_certificates(CLIENT_CERT)?, read_named_file(CLIENT_KEY)?) {
+        (None, None) => None,
+        (Some(chain), Some(key)) => {
+            let wrong = |_| {
+                EngineError::usage(format!("{CLIENT_KEY}: expected a private key in PEM format"))
+            };
+            Some(ClientCert::new_with_certs(&chain, PrivateKey::from_pem(&key).map_err(wrong)?))
+        }
+        _ => return Err(EngineError::usage(format!("set both {CLIENT_CERT} and {CLIENT_KEY}"))),
+    };
+    Ok(TlsConfig::builder()
+        .provider(TlsProvider::Rustls)
+        .unversioned_rustls_crypto_provider(Arc::new(quorate_tls::crypto_provider()))
+        .root_certs(RootCerts::Specific(Arc::new(roots)))
+        .client_cert(client)
+        .build())
+}

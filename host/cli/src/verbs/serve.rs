@@ -1,0 +1,86 @@
+//! `serve`: runs the server until a signal stops it.
+use crate::{
+    args::ServeArgs,
+    clock::clock,
+    command_catalog::load_commands,
+    control::signals::{SignalReceiver, StopSignal},
+    terminal_client::{Passwords, SurveyClient, home},
+    ui::stdout_stderr::{eprint_line, print_line, queue_stderr},
+    verbs::compile::compiler,
+};
+use quorate_engine::{EngineError, Session};
+use quorate_server::{Server, ServerOptions, TlsFiles, WebhookFiles};
+use quorate_spec::shell_quote;
+use quorate_store::Home;
+use std::{path::Path, sync::Arc, time::Duration};
+
+/// Runs the server. Returns the exit code.
+pub(crate) async fn serve(args: ServeArgs) -> Result<u8, EngineError> {
+    let mut signals = SignalReceiver::new();
+    let server = start(home()?, args).await?;
+    run_until_stopped(server, &mut signals).await;
+    Ok(0)
+}
+
+fn options(args: ServeArgs) -> ServerOptions {
+    let webhook = |url| Some(WebhookFiles { url, secret: args.webhook_secret_file.clone()? });
+    ServerOptions {
+        listen: args.listen,
+        tls: args
+            .tls_cert
+            .zip(args.tls_key)
+            .map(|(certificate, key)| TlsFiles { certificate, key }),
+        client_ca: args.tls_client_ca,
+        behind_proxy: args.behind_proxy,
+        max_running: args.max_running.into(),
+        rate_limit: args.rate_limit,
+        probe_interval: Duration::from_millis(args.probe_interval),
+        webhooks: args.webhook_url_file.into_iter().filter_map(webhook).collect(),
+        reset_admin_token: args.reset_admin_token,
+        version: crate::version::VERSION.into(),
+        commands: Arc::new(|| Ok(load_commands(&[])?.manifests)),
+        log: Arc::new(eprint_line),
+    }
+}
+
+/// Starts the server, and prints how to reach it.
+async fn start(home: Home, args: ServeArgs) -> Result<Server, EngineError> {
+    // A reader of the log that stalls must not stall the server.
+    queue_stderr();
+    let mut session =
+        Session::open(home, Arc::new(clock()), SurveyClient::new(Passwords::default()))?;
+    session.components.compiler = Some(compiler()?);
+    let server = Server::start(session, options(args)).await?;
+    let (url, (token_file, is_new)) = (server.url(), server.admin_token_file());
+    let quoted = |path: &Path| shell_quote(&path.to_string_lossy());
+    print_line(&format!("listening on {url}"));
+    if is_new {
+        print_line(&format!("wrote the admin token to {}", token_file.display()));
+    }
+    let secrets = server.secrets_directory().display();
+    print_line(&format!("SSH keys, known_hosts and passwords are read from {secrets}"));
+    print_line("to use the server:");
+    print_line(&format!("  export QUORATE_SERVER={}", shell_quote(&url)));
+    print_line(&format!("  export QUORATE_TOKEN_FILE={}", quoted(&token_file)));
+    if let Some(certificate) = server.own_certificate() {
+        print_line(&format!("  export QUORATE_SERVER_CA={}", quoted(certificate)));
+    }
+    Ok(server)
+}
+
+/// Waits for SIGINT or SIGTERM. SIGHUP reloads the TLS files.
+async fn wait_for_stop(server: &Server, signals: &mut SignalReceiver) {
+    while signals.next().await == StopSignal::HangUp {
+        server.reload_tls();
+    }
+}
+
+/// The first signal lets running nodes finish; the second stops at once.
+async fn run_until_stopped(server: Server, signals: &mut SignalReceiver) {
+    wait_for_stop(&server, signals).await;
+    tokio::select! {
+        () = server.drain() => {}
+        () = wait_for_stop(&server, signals) => {}
+    }
+    server.stop().await;
+}
