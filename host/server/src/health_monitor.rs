@@ -5,6 +5,7 @@ use crate::{
     clients::ServerClient,
     digest::sha256_hex,
     live::{LatestProbe, lock},
+    problem::Problem,
     state::State,
 };
 use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget};
@@ -17,6 +18,7 @@ use std::{
     time::Duration,
 };
 use tokio::{
+    runtime::Handle,
     sync::{Notify, Semaphore, mpsc},
     task::{AbortHandle, JoinSet},
     time::{Instant, sleep, timeout},
@@ -39,8 +41,8 @@ const PHASES: u64 = 60;
 /// The time for which changes are collected into one write.
 const BATCH_DELAY: Duration = Duration::from_millis(200);
 
-/// Runs until it is dropped, with one monitor for each cluster.
-pub(crate) async fn run(state: Arc<State>) {
+/// Runs until it is dropped, with one monitor for each cluster. Rings are read on `workers`.
+pub(crate) async fn run(state: Arc<State>, workers: Handle) {
     let (changes, inbox) = mpsc::unbounded_channel();
     let mut tasks = JoinSet::new();
     tasks.spawn(write_changes(state.clone(), inbox));
@@ -72,7 +74,7 @@ pub(crate) async fn run(state: Arc<State>) {
                     nodes: Mutex::default(),
                     has_changed: Notify::new(),
                 });
-                let task = tasks.spawn(monitor.run(refreshes.clone()));
+                let task = tasks.spawn(monitor.run(refreshes.clone(), workers.clone()));
                 monitors.insert(cluster.name.clone(), (cluster.version, task));
             }
         }
@@ -90,6 +92,15 @@ async fn write_changes(state: Arc<State>, mut inbox: mpsc::UnboundedReceiver<Rec
         // After a failed write, the fleet still has the old state, so the next probe tries again.
         let _ = state.record(|_, _| records).await;
     }
+}
+
+/// Reads a ring on another runtime, because parsing a large one would delay the probes.
+async fn refresh_on(workers: &Handle, prober: Arc<PortProber>) -> Result<(), EngineError> {
+    // Dropping the set ends the read.
+    let mut read = JoinSet::new();
+    read.spawn_on(async move { prober.refresh().await }, workers);
+    let ended = read.join_next().await.and_then(Result::ok);
+    ended.unwrap_or_else(|| Err(Problem::internal().into()))
 }
 
 #[derive(Default)]
@@ -110,7 +121,7 @@ struct Monitor {
 }
 
 impl Monitor {
-    async fn run(self: Arc<Self>, refreshes: Arc<Semaphore>) {
+    async fn run(self: Arc<Self>, refreshes: Arc<Semaphore>, workers: Handle) {
         let interval = self.state.options.probe_interval;
         let prober = loop {
             match Box::pin(self.open()).await {
@@ -124,7 +135,7 @@ impl Monitor {
         let mut retry = MIN_INTERVALS_PER_REFRESH;
         loop {
             let slot = refreshes.acquire().await;
-            let read = prober.refresh().await;
+            let read = refresh_on(&workers, prober.clone()).await;
             drop(slot);
             self.set_ring_error(read.as_ref().err());
             let pause = match read {

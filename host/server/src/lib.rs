@@ -23,6 +23,7 @@ mod metrics;
 mod notifications;
 mod options;
 mod problem;
+mod retention;
 mod runs;
 mod server;
 mod specs;

@@ -37,19 +37,15 @@ pub(crate) struct LatestProbe {
     pub(crate) rack: Option<String>,
 }
 
-/// The nodes that a running job affects.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct JobLoad {
-    /// The addresses of the nodes that it has begun and not yet verified.
-    pub(crate) unavailable: BTreeSet<String>,
-}
+/// The addresses of the nodes that a running job has begun and not yet verified.
+pub(crate) type UnavailableNodes = BTreeSet<String>;
 
 /// The state that no record holds.
 #[derive(Default)]
 pub(crate) struct Live {
     watchers: Mutex<HashMap<String, broadcast::Sender<LiveEvent>>>,
     /// By cluster, and then by task.
-    pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, JobLoad>>>,
+    pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, UnavailableNodes>>>,
     /// By cluster, and then by address.
     pub(crate) probes: Mutex<HashMap<String, BTreeMap<String, LatestProbe>>>,
     /// The reason why a cluster's ring cannot be read, by cluster.
@@ -74,6 +70,6 @@ impl Live {
     /// Returns `true` if a running job has made the node unavailable.
     pub(crate) fn is_out_by_job(&self, cluster: &str, address: &str) -> bool {
         let jobs = lock(&self.jobs);
-        jobs.get(cluster).is_some_and(|it| it.values().any(|job| job.unavailable.contains(address)))
+        jobs.get(cluster).is_some_and(|it| it.values().any(|job| job.contains(address)))
     }
 }

@@ -51,7 +51,7 @@ impl Samples {
         self.add("cluster_ring_unreadable", &[own], lock(&live.ring_errors).contains_key(name));
         self.add("cluster_suspended", &[own], cluster.suspension.is_some());
         let jobs = lock(&live.jobs).get(name).cloned().unwrap_or_default();
-        let unavailable: usize = jobs.values().map(|job| job.unavailable.len()).sum();
+        let unavailable: usize = jobs.values().map(|job| job.len()).sum();
         self.add("cluster_unavailable_nodes", &[own], unavailable as u32);
         for (result, count) in &cluster.ended_tasks {
             self.add("tasks_ended_total", &[own, ("result", result)], *count as f64);
@@ -124,7 +124,7 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
     samples.add("build_info", &[("version", &state.options.version)], 1);
     samples.add("blind", &[], fleet.is_blind);
     samples.add("journal_records_total", &[], state.head.borrow().0 as f64);
-    samples.add("journal_stalled", &[], state.is_stalled.load(Ordering::Relaxed));
+    samples.add("journal_stalled", &[], state.is_stalled.unavailable(Ordering::Relaxed));
     for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {
         samples.add_cluster(state, cluster);
     }

@@ -44,6 +44,8 @@ pub struct ServerOptions {
     pub rate_limit: u32,
     /// The time between two probes of a node.
     pub probe_interval: Duration,
+    /// The time after a task's end for which its job's journal and output are kept.
+    pub keep_jobs: Duration,
     /// The receivers of notifications.
     pub webhooks: Vec<WebhookFiles>,
     /// Replace the token `admin`, whose secret was lost.

@@ -1,12 +1,12 @@
 //! Starts the server's parts, and shuts them down.
 use crate::{
     api::Api,
-    blobs,
     directories::Directories,
     health_monitor,
     http::{listener, tls::Tls},
     notifications,
     options::ServerOptions,
+    retention,
     runs::{Runs, delays_shutdown},
     state::{Lifecycle, State},
     tokens::{admin_token_path, ensure_admin_token},
@@ -22,6 +22,7 @@ use std::{
 };
 use tokio::{
     net::TcpListener,
+    runtime::{self, Handle, Runtime},
     task::JoinSet,
     time::{sleep, timeout},
 };
@@ -30,8 +31,6 @@ use tokio::{
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-const BLOB_CLEANUP_INTERVAL: Duration = Duration::from_secs(86_400);
 
 /// A running server.
 pub struct Server {
@@ -42,6 +41,9 @@ pub struct Server {
     has_new_admin_token: bool,
     /// The loops that end when the server is dropped.
     _loops: JoinSet<()>,
+    /// The probes have a thread of their own. Otherwise a job that computes for a second would make
+    /// healthy nodes look slow.
+    probes: Option<Runtime>,
 }
 
 impl Server {
@@ -68,16 +70,27 @@ impl Server {
         let started = Record::ServerStarted { version };
         state.record(|fleet, _| [vec![started], fleet.recover()].concat()).await?;
         let has_new_admin_token = ensure_admin_token(&state).await?;
+        let mut probes = runtime::Builder::new_multi_thread();
+        let probes = probes.worker_threads(1).thread_name("probes").enable_all().build();
+        let probes = probes.map_err(EngineError::unreadable)?;
         let (runs, mut loops) = (Runs::new(state.clone()), JoinSet::new());
         for webhook in webhooks {
             loops.spawn(webhook.run());
         }
         loops.spawn(notifications::run(state.clone(), logged));
         loops.spawn(runs.clone().dispatch());
-        loops.spawn(health_monitor::run(state.clone()));
-        loops.spawn(clean_blobs(state.clone()));
+        loops.spawn_on(health_monitor::run(state.clone(), Handle::current()), probes.handle());
+        loops.spawn(retention::run(state.clone()));
         loops.spawn(listener::run(socket, tls.clone(), Arc::new(Api::new(state.clone()))));
-        Ok(Self { state, runs, tls, address, has_new_admin_token, _loops: loops })
+        Ok(Self {
+            state,
+            runs,
+            tls,
+            address,
+            has_new_admin_token,
+            _loops: loops,
+            probes: Some(probes),
+        })
     }
 
     /// Returns the URL at which the server is reached.
@@ -145,18 +158,15 @@ impl Server {
         };
         // A job that is still connecting is abandoned, as in a crash.
         let _ = timeout(EXIT_TIMEOUT, ended).await;
+        // Without a snapshot, the next start only takes a moment longer.
+        let _ = self.state.with_writer(|state, writer| Ok(writer.snapshot(&state.fleet())?)).await;
         notifications::log_head(&self.state);
     }
 }
 
-async fn clean_blobs(state: Arc<State>) {
-    loop {
-        let shared = state.clone();
-        if let Ok(Err(error)) =
-            tokio::task::spawn_blocking(move || blobs::remove_unused(&shared)).await
-        {
-            state.log(&format!("cannot remove old uploads: {error}"));
-        }
-        sleep(BLOB_CLEANUP_INTERVAL).await;
+impl Drop for Server {
+    fn drop(&mut self) {
+        // Dropping a runtime would block this thread, which runs other tasks.
+        self.probes.take().into_iter().for_each(Runtime::shutdown_background);
     }
 }

@@ -47,6 +47,9 @@ fn resolve_value(
             Refusal::invalid(name, "a server would store this secret in its journal").into()
         );
     }
+    if text.contains('\0') {
+        return Err(Refusal::invalid(name, "an argument cannot contain a NUL character").into());
+    }
     if needs_shell(argument, text) {
         caller.map_or(Ok(()), |caller| caller.check_shell(name))?;
     }

@@ -29,6 +29,9 @@ pub(crate) struct ServeArgs {
     /// Time between two health probes of a node
     #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_interval)]
     pub(crate) probe_interval: u64,
+    /// Remove the journal and output of a job this long after its end
+    #[arg(long, value_name = "TIME", default_value = "90d", value_parser = parse_retention)]
+    pub(crate) keep_jobs: u64,
     /// Post notifications to the URL in this file; may be repeated
     #[arg(long, value_name = "FILE", requires = "webhook_secret_file")]
     pub(crate) webhook_url_file: Vec<PathBuf>,
@@ -49,5 +52,12 @@ fn parse_interval(text: &str) -> Result<u64, String> {
     match parse_duration(text)? {
         ms @ 100..=3_600_000 => Ok(ms),
         _ => Err("expected 100ms to 1h".into()),
+    }
+}
+
+fn parse_retention(text: &str) -> Result<u64, String> {
+    match quorate_fleet::parse_period(text)? {
+        ms @ 1_000.. => Ok(ms),
+        _ => Err("the minimum is 1s".into()),
     }
 }

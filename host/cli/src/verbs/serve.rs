@@ -35,6 +35,7 @@ fn options(args: ServeArgs) -> ServerOptions {
         max_running: args.max_running.into(),
         rate_limit: args.rate_limit,
         probe_interval: Duration::from_millis(args.probe_interval),
+        keep_jobs: Duration::from_millis(args.keep_jobs),
         webhooks: args.webhook_url_file.into_iter().filter_map(webhook).collect(),
         reset_admin_token: args.reset_admin_token,
         version: crate::version::VERSION.into(),

@@ -58,28 +58,13 @@ impl Session {
         what: &CleanupRequest,
         mut each: impl FnMut(&RemovedJob),
     ) -> Result<usize, EngineError> {
-        let now = self.clock.now();
-        let mut removed = finish_interrupted_removals(self, what, &mut each).await?;
-        for job in self.store.jobs().await? {
-            if JobLock::is_held(&self.home, &job)?
-                || read_if_expired(self, &job, now, what.max_age_ms).await?.is_none()
-            {
-                continue;
+        let mut removed = 0;
+        // Removals that an earlier call started come first.
+        for job in [self.store.jobs_being_removed().await?, self.store.jobs().await?].concat() {
+            if let Some(job) = self.remove_if_expired(job, what).await? {
+                removed += 1;
+                each(&job);
             }
-            let locked = lock_if_expired(self, &job, now, what.max_age_ms).await?;
-            let Some(ExpiredJob { lock, epoch, records, age_ms, unstarted }) = locked else {
-                continue;
-            };
-            // If another process took the job with `--take-over` meanwhile, it keeps the job.
-            if !what.dry_run && !self.store.begin_removal(&job, epoch).await? {
-                continue;
-            }
-            removed += 1;
-            let leftovers = match what.dry_run {
-                true => Vec::new(),
-                false => remove_job(self, what, &job, &records, lock).await?,
-            };
-            each(&RemovedJob { job, age_ms: Some(age_ms), unstarted, leftovers });
         }
         if removed > 0 && !what.dry_run {
             self.components.retain_pinned(&self.store.used_components().await?)?;
@@ -90,6 +75,41 @@ impl Session {
             self.caller.report(&error.message);
         }
         Ok(removed)
+    }
+
+    /// Removes one job if it has ended long enough ago, or if its removal was interrupted. Returns
+    /// `None` if the job stays.
+    ///
+    /// # Errors
+    /// Local state cannot be read or removed.
+    pub async fn remove_if_expired(
+        &self,
+        job: JobId,
+        what: &CleanupRequest,
+    ) -> Result<Option<RemovedJob>, EngineError> {
+        let now = self.clock.now();
+        if JobLock::is_held(&self.home, &job)? {
+            return Ok(None);
+        }
+        if self.store.jobs_being_removed().await?.contains(&job) {
+            return finish_interrupted_removal(self, what, job).await;
+        }
+        if read_if_expired(self, &job, now, what.max_age_ms).await?.is_none() {
+            return Ok(None);
+        }
+        let locked = lock_if_expired(self, &job, now, what.max_age_ms).await?;
+        let Some(ExpiredJob { lock, epoch, records, age_ms, unstarted }) = locked else {
+            return Ok(None);
+        };
+        // If another process took the job with `--take-over` meanwhile, it keeps the job.
+        if !what.dry_run && !self.store.begin_removal(&job, epoch).await? {
+            return Ok(None);
+        }
+        let leftovers = match what.dry_run {
+            true => Vec::new(),
+            false => remove_job(self, what, &job, &records, lock).await?,
+        };
+        Ok(Some(RemovedJob { job, age_ms: Some(age_ms), unstarted, leftovers }))
     }
 }
 
@@ -126,47 +146,37 @@ fn owns_node_files(records: &[JournalEntry]) -> bool {
     !newest.is_some_and(left)
 }
 
-/// Finishes the removals that an earlier call started, regardless of age. Returns their number.
-async fn finish_interrupted_removals(
+/// Finishes a removal that an earlier call started, regardless of the job's age.
+async fn finish_interrupted_removal(
     session: &Session,
     what: &CleanupRequest,
-    each: &mut impl FnMut(&RemovedJob),
-) -> Result<usize, EngineError> {
-    let mut ended = 0;
-    for job in session.store.jobs_being_removed().await? {
-        if JobLock::is_held(&session.home, &job)? {
-            continue;
-        }
-        if what.dry_run {
-            ended += 1;
-            each(&RemovedJob { job, age_ms: None, unstarted: 0, leftovers: Vec::new() });
-            continue;
-        }
-        let lock = match JobLock::take(&session.home, &job) {
-            Ok(lock) => lock,
-            // Another process is removing it.
-            Err(StoreError::Busy { .. }) => continue,
-            Err(error) => return Err(error.into()),
-        };
-        // It may have been removed meanwhile, and a new job may have its id.
-        if !session.store.jobs_being_removed().await?.contains(&job) {
-            continue;
-        }
-        let records = match session.store.read(&job).await {
-            Ok(records) => records,
-            Err(StoreError::NoSuchJob(_) | StoreError::Removing(_)) => Vec::new(),
-            Err(error) => {
-                session
-                    .caller
-                    .report(&format!("cannot remove the files of job {job} on the nodes: {error}"));
-                Vec::new()
-            }
-        };
-        let leftovers = remove_job(session, what, &job, &records, lock).await?;
-        ended += 1;
-        each(&RemovedJob { job, age_ms: None, unstarted: 0, leftovers });
+    job: JobId,
+) -> Result<Option<RemovedJob>, EngineError> {
+    if what.dry_run {
+        return Ok(Some(RemovedJob { job, age_ms: None, unstarted: 0, leftovers: Vec::new() }));
     }
-    Ok(ended)
+    let lock = match JobLock::take(&session.home, &job) {
+        Ok(lock) => lock,
+        // Another process is removing it.
+        Err(StoreError::Busy { .. }) => return Ok(None),
+        Err(error) => return Err(error.into()),
+    };
+    // It may have been removed meanwhile, and a new job may have its id.
+    if !session.store.jobs_being_removed().await?.contains(&job) {
+        return Ok(None);
+    }
+    let records = match session.store.read(&job).await {
+        Ok(records) => records,
+        Err(StoreError::NoSuchJob(_) | StoreError::Removing(_)) => Vec::new(),
+        Err(error) => {
+            session
+                .caller
+                .report(&format!("cannot remove the files of job {job} on the nodes: {error}"));
+            Vec::new()
+        }
+    };
+    let leftovers = remove_job(session, what, &job, &records, lock).await?;
+    Ok(Some(RemovedJob { job, age_ms: None, unstarted: 0, leftovers }))
 }
 
 /// A job that may be removed, locked so that no process recovers it.
@@ -387,19 +397,9 @@ mod tests {
         drop(JobLock::take(&Home::open(&root).unwrap(), &job).unwrap());
         let cleans = session(&root);
         assert!(cleans.store.contains(&job).await.unwrap());
-        assert_eq!(
-            finish_interrupted_removals(&cleans, &cleanup_request(true), &mut |_| {})
-                .await
-                .unwrap(),
-            1
-        );
+        assert_eq!(cleans.cleanup(&cleanup_request(true), |_| {}).await.unwrap(), 1);
         assert!(cleans.store.contains(&job).await.unwrap());
-        assert_eq!(
-            finish_interrupted_removals(&cleans, &cleanup_request(false), &mut |_| {})
-                .await
-                .unwrap(),
-            1
-        );
+        assert_eq!(cleans.cleanup(&cleanup_request(false), |_| {}).await.unwrap(), 1);
         assert!(!cleans.store.contains(&job).await.unwrap());
         assert!(!cleans.home.jobs().join("aa").exists());
     }
@@ -508,9 +508,7 @@ mod tests {
                 assert!(session.store.begin_removal(&job, 1).await.unwrap());
             }
             assert_eq!(
-                finish_interrupted_removals(&session, &cleanup_request(false), &mut |_| {})
-                    .await
-                    .unwrap(),
+                session.cleanup(&cleanup_request(false), |_| {}).await.unwrap(),
                 1,
                 "{what}"
             );

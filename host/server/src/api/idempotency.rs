@@ -2,6 +2,7 @@
 use super::{
     call::{Call, to_stored},
     route::RouteHandler,
+    tasks::with_location,
 };
 use crate::{
     digest::sha256_hex,
@@ -12,6 +13,7 @@ use crate::{
     store::{ReplyKey, StoredReply},
 };
 use hyper::StatusCode;
+use serde_json::Value;
 use std::{collections::HashSet, sync::Mutex};
 
 const MAX_KEY_BYTES: usize = 255;
@@ -47,7 +49,10 @@ fn replay(stored: StoredReply, key: &ReplyKey) -> Result<Reply, Problem> {
     }
     let status = StatusCode::from_u16(stored.status).map_err(Problem::storage)?;
     let media = if status.is_success() { "application/json" } else { "application/problem+json" };
-    Ok(Reply::bytes(media, stored.body).status(status).header("idempotency-replayed", true))
+    let body: Value = serde_json::from_str(&stored.body).unwrap_or_default();
+    let reply =
+        Reply::bytes(media, stored.body).status(status).header("idempotency-replayed", true);
+    Ok(with_location(reply, &body))
 }
 
 impl KeysInUse {

@@ -27,13 +27,19 @@ struct NewTask {
     plan_digest: Option<String>,
 }
 
+/// Adds the `Location` of the task, if the body lists exactly one.
+pub(super) fn with_location(reply: Reply, body: &Value) -> Reply {
+    match body["tasks"][0]["id"].as_str().filter(|_| body["tasks"][1].is_null()) {
+        Some(id) => reply.header("location", format!("/api/v1/tasks/{id}")),
+        None => reply,
+    }
+}
+
 /// Returns the records and the answer for tasks that enter their queues.
 pub(super) fn enqueue(tasks: Vec<Task>, now: u64) -> (Vec<Record>, Reply) {
     let queued: Vec<Value> = tasks.iter().map(|task| task_json(task, None, now)).collect();
-    let mut reply = Reply::json(&json!({ "tasks": queued })).status(StatusCode::ACCEPTED);
-    if let [task] = &tasks[..] {
-        reply = reply.header("location", format!("/api/v1/tasks/{}", task.id));
-    }
+    let body = json!({ "tasks": queued });
+    let reply = with_location(Reply::json(&body).status(StatusCode::ACCEPTED), &body);
     (tasks.into_iter().map(|task| Record::TaskQueued(Box::new(task))).collect(), reply)
 }
 

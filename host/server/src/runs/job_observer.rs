@@ -2,7 +2,7 @@
 use super::job_report::is_parkable;
 use crate::{
     clients::JobObserver,
-    live::{JobLoad, LiveEvent, lock},
+    live::{LiveEvent, UnavailableNodes, lock},
     state::State,
 };
 use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
@@ -24,7 +24,7 @@ pub(super) fn observer(
             state: state.clone(),
             windows: task.windows.clone(),
             is_parkable: !task.must_finish,
-            load: JobLoad::default(),
+            unavailable: UnavailableNodes::default(),
             task: task.clone(),
         };
         JobDisplay { stop: stop.clone(), views: Box::pin(follower.follow(views, events)) }
@@ -38,7 +38,7 @@ struct Follower {
     windows: Option<Windows>,
     /// What the fleet knows of whether the job can be parked.
     is_parkable: bool,
-    load: JobLoad,
+    unavailable: UnavailableNodes,
 }
 
 impl Follower {
@@ -75,13 +75,13 @@ impl Follower {
     async fn update(&mut self, view: &JobView) {
         let out = view.job.nodes().iter().filter(|(_, run)| run.out);
         let addresses = out.map(|(node, _)| view.job.topology().node(*node).address.to_string());
-        let load = JobLoad { unavailable: addresses.collect() };
-        if load != self.load {
+        let unavailable = UnavailableNodes::from_iter(addresses);
+        if unavailable != self.unavailable {
             let mut jobs = lock(&self.state.live.jobs);
             jobs.entry(self.task.cluster.clone())
                 .or_default()
-                .insert(self.task.id.clone(), load.clone());
-            self.load = load;
+                .insert(self.task.id.clone(), unavailable.clone());
+            self.unavailable = unavailable;
         }
         let (windows, can_park) = (&view.job.policy().windows, is_parkable(view));
         let changes = [

@@ -103,6 +103,11 @@ impl Writer {
         if self.seq - self.snapshot_seq < SNAPSHOT_INTERVAL {
             return Ok(());
         }
+        self.snapshot(fleet)
+    }
+
+    /// Stores the fleet as it is after the last entry.
+    pub(crate) fn snapshot(&mut self, fleet: &Fleet) -> rusqlite::Result<()> {
         // A failure is not retried at once: it would slow every request.
         self.snapshot_seq = self.seq;
         let transaction = self.connection.transaction()?;

@@ -1,0 +1,61 @@
+//! Removes old jobs and uploads every day. Tasks and the audit log stay.
+use crate::{blobs, clients::ServerClient, problem::Problem, state::State};
+use quorate_engine::CleanupRequest;
+use quorate_fleet::{Phase, Task};
+use quorate_ports::JobId;
+use std::{sync::Arc, time::Duration};
+use tokio::time::sleep;
+
+const INTERVAL: Duration = Duration::from_secs(86_400);
+
+/// The delay of the first round, so that it does not compete with the recovery of jobs.
+const FIRST_DELAY: Duration = Duration::from_secs(600);
+
+/// Runs until it is dropped.
+pub(crate) async fn run(state: Arc<State>) {
+    let keep = state.options.keep_jobs;
+    sleep(FIRST_DELAY.min(keep)).await;
+    loop {
+        if let Err(problem) = remove_old_jobs(&state).await {
+            state.log(&format!("cannot remove old jobs: {}", problem.error.text));
+        }
+        let shared = state.clone();
+        let removed = tokio::task::spawn_blocking(move || blobs::remove_unused(&shared)).await;
+        if let Ok(Err(error)) = removed {
+            state.log(&format!("cannot remove old uploads: {error}"));
+        }
+        sleep(INTERVAL.min(keep)).await;
+    }
+}
+
+/// Removes the jobs of tasks that have ended long ago. Other jobs in the store are not the server's.
+async fn remove_old_jobs(state: &Arc<State>) -> Result<(), Problem> {
+    let (store, max_age_ms) = (&state.session.store, state.options.keep_jobs.as_millis() as u64);
+    let oldest_kept = state.now().saturating_sub(max_age_ms);
+    for job in [store.jobs_being_removed().await?, store.jobs().await?].concat() {
+        let Some(task) = state.task(&job.0).await? else { continue };
+        if task.phase == Phase::Ended && task.ended_at.is_some_and(|at| at < oldest_kept) {
+            // One cluster's missing key must not keep the jobs of all others.
+            if let Err(problem) = remove_job(state, &task, max_age_ms).await {
+                state.log(&format!("cannot remove old job {job}: {}", problem.error.text));
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn remove_job(state: &Arc<State>, task: &Task, max_age_ms: u64) -> Result<(), Problem> {
+    let cluster = state.fleet().clusters.get(&task.cluster).cloned();
+    // The nodes of a removed cluster may be somebody else's by now.
+    let request =
+        CleanupRequest { max_age_ms, dry_run: false, local: cluster.is_none(), password: None };
+    let client = ServerClient::new(state, "cleanup", &cluster.unwrap_or_default())?;
+    let removed = client.into_session().remove_if_expired(JobId(task.id.clone()), &request).await?;
+    if let Some(removed) = removed {
+        let left = removed.leftovers.first();
+        let left =
+            left.map(|(node, why)| format!("; files remain on {node}: {why}")).unwrap_or_default();
+        state.log(&format!("{}: removed the records of old job {}{left}", task.cluster, task.id));
+    }
+    Ok(())
+}
