@@ -228,6 +228,25 @@ async fn backup() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn server() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    install_aws(&reader);
+    // The page copies the key and the host keys. Only the simulator's port and user are added.
+    let config = fs::read_to_string(reader.env.sim.ssh_config()).unwrap();
+    let config = config.lines().filter(|line| !line.contains("File"));
+    reader.write(".quorate/secrets/config", &Vec::from_iter(config).join("\n"));
+    for name in ["id_ed25519", "known_hosts"] {
+        let file = reader.env.sim.ssh_config().with_file_name(name);
+        reader.write(&format!(".ssh/{name}"), &fs::read_to_string(file).unwrap());
+    }
+    reader.follow("docs/how-to/server.md").await;
+    reader.assert_printed("weekly-repair");
+    assert_eq!(fs::read_dir(reader.path("store/backups")).unwrap().count(), 1);
+    assert_eq!(reader.env.launch_counts(), [1; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore() {
     let mut reader = prod().await;
     install_aws(&reader);

@@ -103,7 +103,7 @@ impl Reader {
         let commands = page::command_lines(&page::read(path));
         assert!(!commands.is_empty(), "{path} has no commands");
         let other_machine = home_with_shared_cache();
-        let (mut demo, mut background_jobs) = (None, Vec::new());
+        let (mut service, mut background_jobs) = (None, Vec::new());
         for command in commands {
             let line = command.without_comment();
             if RUN_BY_TIERS.iter().any(|(listed, _)| *listed == line) {
@@ -114,7 +114,9 @@ impl Reader {
                 self.prepare(&format!("export QUORATE_HOME='{}'", home.display())).await;
             }
             if line.contains("--keep-running") {
-                demo = Some(self.start_demo(line).await);
+                service = Some(self.start_demo(line).await);
+            } else if line.starts_with("nohup quorate serve ") {
+                service = Some(self.start_server().await);
             } else if line.contains("--detach") {
                 // The job stays on its first node until the page watches it.
                 self.env.sim.hold("drain");
@@ -128,9 +130,9 @@ impl Reader {
                 self.run(path, &command).await;
             }
         }
-        if let Some(demo) = demo {
-            send_signal(&demo.child, "TERM");
-            demo.finish().await.code(0);
+        if let Some(service) = service {
+            send_signal(&service.child, "TERM");
+            service.finish().await.code(0);
         }
     }
 
@@ -152,6 +154,15 @@ impl Reader {
         self.replace("127.111.153.1", value("--seed-host"));
         self.replace("/tmp/quorate-sim-XXXXXX/ssh_config", value("-F"));
         demo
+    }
+
+    /// Starts a server on a free port, which takes the place of the default one.
+    async fn start_server(&mut self) -> RunningCli {
+        let line = "exec quorate serve --listen 127.0.0.1:0 2>serve.log";
+        let mut server = RunningCli::new(self.spawn(line));
+        let line = server.wait_for_line("listening on ").await;
+        self.replace("http://127.0.0.1:8742", line.trim_end().trim_start_matches("listening on "));
+        server
     }
 
     /// Asserts that a command of the page has printed `text`.
