@@ -15,11 +15,14 @@ mod nodetool;
 mod notify;
 mod order;
 mod plugin;
+mod schedule;
 mod secret_reference;
 mod serve;
+mod server_verbs;
 mod setting_flags;
 mod shorthand;
 mod ssh;
+mod token;
 mod verbs;
 mod windows;
 
@@ -44,9 +47,14 @@ pub(crate) use plugin::{
     AddArgs, BuildArgs, ConsentArgs, InfoArgs, NewArgs, PluginArgs, PluginVerb, PushArgs, TestArgs,
     UpdateArgs, UpdateSdkArgs, WrapArgs,
 };
+pub(crate) use schedule::{ScheduleAddArgs, ScheduleVerb};
 pub(crate) use serve::ServeArgs;
+pub(crate) use server_verbs::{
+    AuditArgs, AuditVerb, ChainHead, FormatArg, QueueArgs, QueueVerb, ServerVerb, SuspendArgs,
+};
 pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};
+pub(crate) use token::{TokenCreateArgs, TokenVerb};
 pub(crate) use verbs::{
     CleanupArgs, CompileArgs, CompletionsArgs, ContinueArgs, DoctorArgs, ExplainArgs, HealthArgs,
     LogsArgs, ManArgs, ShellName, SurveyArgs, TopologyArgs, TopologyFormat, WatchArgs,

@@ -1,0 +1,47 @@
+//! Arguments of `token`.
+use super::FormatArg;
+use clap::{Args, Subcommand};
+use std::path::PathBuf;
+
+/// The subcommands of `token`.
+#[derive(Clone, Debug, Subcommand)]
+pub(crate) enum TokenVerb {
+    /// Create a token, and print its secret once
+    Create(Box<TokenCreateArgs>),
+    /// List the tokens, without their secrets
+    List(FormatArg),
+    /// Revoke a token
+    Revoke {
+        /// The token's name
+        name: String,
+    },
+}
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct TokenCreateArgs {
+    /// The owner's name, which appears in jobs and in the audit log
+    pub(crate) name: String,
+    /// A viewer reads, an operator runs commands, an admin manages
+    #[arg(long, value_parser = ["viewer", "operator", "admin"])]
+    pub(crate) role: String,
+    /// Only for clusters with this label; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label)]
+    pub(crate) label: Vec<(String, String)>,
+    /// Only for this command; may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub(crate) command: Vec<String>,
+    /// Allow free text and files, which give a shell on the nodes
+    #[arg(long)]
+    pub(crate) allow_shell: bool,
+    /// Lifetime of the token [default: 90d]
+    #[arg(long, value_name = "TIME")]
+    pub(crate) expires_in: Option<String>,
+    /// Also accept this client certificate instead of the secret
+    #[arg(long, value_name = "PEM_FILE")]
+    pub(crate) certificate: Option<PathBuf>,
+}
+
+fn parse_label(text: &str) -> Result<(String, String), &'static str> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as env=prod")?;
+    Ok((key.into(), value.into()))
+}

@@ -1,0 +1,52 @@
+//! Prints the server's JSON objects, as table cells or as JSON output.
+use crate::{
+    args::{FormatArg, OutputFormat},
+    ui::stdout_stderr::print_line,
+};
+use quorate_views::{date_time, parse_date_time, table};
+use serde_json::{Value, json};
+
+/// Returns a string on one line, or `-` for a missing value.
+pub(super) fn cell(value: &Value) -> String {
+    match value {
+        Value::Null => "-".into(),
+        Value::String(text) => text.replace(['\n', '\t'], " "),
+        other => other.to_string(),
+    }
+}
+
+/// Returns a timestamp to the minute, in UTC, or `-` for a missing one.
+pub(super) fn time_cell(value: &Value) -> String {
+    value.as_str().and_then(parse_date_time).map_or_else(|| cell(value), date_time)
+}
+
+/// Returns the elements of an array; none for any other value.
+pub(super) fn elements(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Returns the elements of an array with commas between them; `None` if there are none.
+pub(super) fn joined(value: &Value) -> Option<String> {
+    let cells: Vec<String> = elements(value).iter().map(cell).collect();
+    (!cells.is_empty()).then(|| cells.join(", "))
+}
+
+/// Renders a table without a final line break.
+pub(super) fn titled_table<const N: usize>(
+    titles: [&str; N],
+    rows: impl IntoIterator<Item = [String; N]>,
+) -> String {
+    let lines: Vec<_> = [titles.map(String::from)].into_iter().chain(rows).collect();
+    table(&lines).trim_end().to_owned()
+}
+
+/// Prints either the text, or the JSON object with the version of its format.
+pub(super) fn print_as(format: FormatArg, text: &str, mut object: Value) {
+    match format.output {
+        OutputFormat::Text => print_line(text),
+        OutputFormat::Json => {
+            object["format"] = json!(1);
+            print_line(&object.to_string());
+        }
+    }
+}

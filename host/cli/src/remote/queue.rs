@@ -1,0 +1,143 @@
+//! `queue`: lists unfinished tasks with the reasons why they wait, and moves or approves one.
+use super::{
+    api_client::{ApiClient, encoded, with_query},
+    listing::{cell, elements, print_as, time_cell, titled_table},
+    suspend::suspension_line,
+};
+use crate::{
+    args::{QueueArgs, QueueVerb},
+    ui::stdout_stderr::print_line,
+};
+use quorate_engine::EngineError;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+const UNFINISHED_STATES: [&str; 5] = ["queued", "running", "parked", "interrupted", "blocked"];
+
+pub(super) fn run(args: QueueArgs, client: &ApiClient) -> Result<(), EngineError> {
+    let (task, action, result) = match args.verb {
+        Some(QueueVerb::Front { task }) => (task, "front", "is at the front of its queue"),
+        Some(QueueVerb::Approve { task }) => (task, "approve", "is approved"),
+        None => {
+            let queues = match &args.cluster {
+                Some(cluster) => vec![read_queue(client, cluster)?],
+                None => read_all_queues(client)?,
+            };
+            print_as(args.format, &queues_text(&queues), json!({ "queues": queues }));
+            return Ok(());
+        }
+    };
+    let task = client.post(&format!("/tasks/{}/{action}", encoded(&task)), &json!({}))?;
+    let id = cell(&task["id"]);
+    print_line(&format!("task {id} {result}: {}", cell(&task["line"])));
+    if let Some(reason) = task["reason"]["text"].as_str() {
+        print_line(reason);
+    }
+    print_line(&format!("follow it with `quorate watch {id}`"));
+    Ok(())
+}
+
+fn read_queue(client: &ApiClient, cluster: &str) -> Result<Value, EngineError> {
+    Ok(client.get(&format!("/clusters/{}/queue", encoded(cluster)))?)
+}
+
+/// Reads the queues that have a task or a suspension, without a request for each cluster.
+fn read_all_queues(client: &ApiClient) -> Result<Vec<Value>, EngineError> {
+    let path = with_query("/tasks", UNFINISHED_STATES.map(|state| ("state", state.to_owned())));
+    let mut queues = group_by_cluster(client.list(&path)?, &client.list("/clusters")?);
+    for queue in &mut queues {
+        // Only the server knows the order after a move.
+        if elements(&queue["tasks"]).iter().any(|task| task["front"] == true) {
+            *queue = read_queue(client, &cell(&queue["cluster"]))?;
+        }
+    }
+    Ok(queues)
+}
+
+/// Builds the queues that are not empty: active tasks first, then the others by arrival.
+fn group_by_cluster(newest_first: Vec<Value>, clusters: &[Value]) -> Vec<Value> {
+    let mut queues = BTreeMap::<String, (Value, Vec<Value>)>::new();
+    for cluster in clusters.iter().filter(|cluster| !cluster["suspension"].is_null()) {
+        queues.entry(cell(&cluster["name"])).or_default().0 = cluster["suspension"].clone();
+    }
+    for task in newest_first.into_iter().rev() {
+        queues.entry(cell(&task["cluster"])).or_default().1.push(task);
+    }
+    let queues = queues.into_iter().map(|(cluster, (suspension, mut tasks))| {
+        tasks.sort_by_key(|task| task["state"] != "running" && task["state"] != "interrupted");
+        json!({ "cluster": cluster, "suspension": suspension, "tasks": tasks })
+    });
+    queues.collect()
+}
+
+fn queues_text(queues: &[Value]) -> String {
+    let tasks: Vec<&Value> = queues.iter().flat_map(|queue| elements(&queue["tasks"])).collect();
+    let suspended = queues.iter().filter(|queue| !queue["suspension"].is_null());
+    let mut lines: Vec<String> =
+        suspended.map(|it| suspension_line(&cell(&it["cluster"]), &it["suspension"])).collect();
+    if !lines.is_empty() {
+        lines.push(String::new());
+    }
+    if tasks.is_empty() {
+        lines.push("no task is running or waiting; `quorate jobs` lists the finished ones".into());
+        return lines.join("\n");
+    }
+    let row = |task: &Value| {
+        let [id, cluster, state, by, line] =
+            ["id", "cluster", "state", "by", "line"].map(|key| cell(&task[key]));
+        let by = task["schedule"].as_str().map_or(by, |name| format!("schedule {name}"));
+        [id, cluster, state, time_cell(&task["created"]), by, line]
+    };
+    let titles = ["TASK", "CLUSTER", "STATE", "CREATED (UTC)", "BY", "COMMAND"];
+    let table = titled_table(titles, tasks.iter().copied().map(row));
+    let mut rows = table.lines().map(String::from);
+    lines.extend(rows.next());
+    for (row, task) in rows.zip(tasks) {
+        lines.push(row);
+        // A reason is too long for a column.
+        let reason = &task["reason"]["text"];
+        lines.extend(reason.is_string().then(|| format!("  {}", cell(reason))));
+    }
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn task(id: &str, cluster: &str, state: &str) -> Value {
+        json!({
+            "id": id, "cluster": cluster, "state": state, "by": "ops", "line": "restart",
+            "created": "2031-03-02T04:05:06.000Z",
+        })
+    }
+
+    #[test]
+    fn shows_suspensions_and_reasons_in_queue_order() {
+        let mut waiting = task("t1", "b", "queued");
+        waiting["reason"] = json!({ "text": "waiting for\ntask t2" });
+        waiting["schedule"] = json!("weekly");
+        let suspension = json!({
+            "until": "2031-03-03T00:00:00.000Z", "by": "ops", "reason": "sale", "allow": ["backup"],
+        });
+        let clusters = [json!({ "name": "a", "suspension": suspension }), json!({ "name": "c" })];
+        let tasks = vec![task("t3", "b", "queued"), task("t2", "b", "running"), waiting];
+        let queues = group_by_cluster(tasks, &clusters);
+        assert_eq!(queues.len(), 2);
+        assert_eq!(
+            queues_text(&queues),
+            "a is suspended until 2031-03-03 00:00 UTC by ops: sale (allowed: backup)\n\
+             \n\
+             TASK  CLUSTER  STATE    CREATED (UTC)     BY               COMMAND\n\
+             t2    b        running  2031-03-02 04:05  ops              restart\n\
+             t1    b        queued   2031-03-02 04:05  schedule weekly  restart\n  \
+             waiting for task t2\n\
+             t3    b        queued   2031-03-02 04:05  ops              restart"
+        );
+    }
+
+    #[test]
+    fn empty_queue_names_next_command() {
+        assert!(queues_text(&[]).starts_with("no task is running or waiting; `quorate jobs`"));
+    }
+}

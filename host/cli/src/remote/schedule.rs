@@ -1,0 +1,238 @@
+//! `schedule`: saves, lists, runs and removes the server's schedules.
+use super::{
+    api_client::{ApiClient, encoded, with_query},
+    listing::{cell, elements, print_as, time_cell, titled_table},
+};
+use crate::{
+    args::{ScheduleAddArgs, ScheduleVerb},
+    ui::stdout_stderr::print_line,
+};
+use quorate_engine::EngineError;
+use quorate_fleet::{ScheduleSpec, TaskRequest};
+use quorate_views::table;
+use serde_json::{Value, json};
+
+/// Turns the arguments after `--` into a cluster's name and a request, and uploads its files.
+pub(crate) type RequestParser<'a> =
+    &'a dyn Fn(&[String]) -> Result<(String, TaskRequest), EngineError>;
+
+/// The number of slots that `show` lists.
+const RECENT_SLOTS: usize = 10;
+
+pub(super) fn run(
+    verb: ScheduleVerb,
+    client: &ApiClient,
+    parse_request: RequestParser<'_>,
+) -> Result<(), EngineError> {
+    match verb {
+        ScheduleVerb::Add(args) => add(*args, client, parse_request)?,
+        ScheduleVerb::List { cluster, format } => {
+            if let Some(cluster) = &cluster {
+                // A misspelt name must not look like a cluster without schedules.
+                client.get(&format!("/clusters/{}", encoded(cluster)))?;
+            }
+            let all = client.list(&with_query("/schedules", cluster.map(|it| ("cluster", it))))?;
+            print_as(format, &list_text(&all), json!({ "schedules": all }));
+        }
+        ScheduleVerb::Show { schedule, format } => {
+            let path = path_of(&schedule.name);
+            let schedule = client.get(&path)?;
+            let page = client.get(&format!("{path}/slots?limit={RECENT_SLOTS}"))?;
+            let slots = elements(&page["items"]);
+            let text = show_text(&schedule, slots);
+            print_as(format, &text, json!({ "schedule": schedule, "slots": slots }));
+        }
+        ScheduleVerb::Run(schedule) => {
+            let queued = client.post(&format!("{}/run", path_of(&schedule.name)), &json!({}))?;
+            let id = cell(&queued["tasks"][0]["id"]);
+            print_line(&format!("queued task {id}; follow it with `quorate watch {id}`"));
+        }
+        ScheduleVerb::Pause(schedule) => set_paused(client, &schedule.name, true)?,
+        ScheduleVerb::Resume(schedule) => set_paused(client, &schedule.name, false)?,
+        ScheduleVerb::Remove(schedule) => {
+            let path = path_of(&schedule.name);
+            let (_, etag) = client.call("GET", &path, &[], None)?;
+            client.call("DELETE", &path, &[precondition(etag.as_deref())], None)?;
+            print_line(&format!("removed schedule {}", schedule.name));
+        }
+    }
+    Ok(())
+}
+
+fn path_of(name: &str) -> String {
+    format!("/schedules/{}", encoded(name))
+}
+
+/// Returns the header that refuses a change if the schedule is no longer as it was read.
+fn precondition(etag: Option<&str>) -> (&'static str, &str) {
+    etag.map_or(("if-none-match", "*"), |etag| ("if-match", etag))
+}
+
+fn add(
+    args: ScheduleAddArgs,
+    client: &ApiClient,
+    parse_request: RequestParser<'_>,
+) -> Result<(), EngineError> {
+    let ScheduleAddArgs { name, cron, zone, deadline, grace, overlap, jitter, replace, command } =
+        args;
+    let path = path_of(&name);
+    let (old, etag) = match client.call("GET", &path, &[], None) {
+        Err(failure) if failure.code.as_deref() == Some("unknown-schedule") => (Value::Null, None),
+        answer => answer?,
+    };
+    if !old.is_null() && !replace {
+        return Err(EngineError::usage(format!("schedule {name} already exists"))
+            .hint(format!("see `quorate schedule show {name}`; add --replace to replace it")));
+    }
+    let (cluster, request) = parse_request(&command)?;
+    // An edit must not resume what another operator has paused.
+    let (overlap, paused) = (overlap.into(), old["definition"]["paused"] == true);
+    let spec =
+        ScheduleSpec { cluster, request, cron, zone, grace, overlap, jitter, deadline, paused };
+    let (saved, _) =
+        client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&json!(spec)))?;
+    print_line(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved["line"])));
+    print_line(&next_run_line(&saved));
+    print_line(&format!("to try it now, run `quorate schedule run {name}`"));
+    Ok(())
+}
+
+fn set_paused(client: &ApiClient, name: &str, paused: bool) -> Result<(), EngineError> {
+    let path = path_of(name);
+    let (mut schedule, etag) = client.call("GET", &path, &[], None)?;
+    if schedule["definition"]["paused"] != paused {
+        let mut definition = schedule["definition"].take();
+        definition["paused"] = json!(paused);
+        (schedule, _) =
+            client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&definition))?;
+    }
+    print_line(&next_run_line(&schedule));
+    Ok(())
+}
+
+fn next_run_line(schedule: &Value) -> String {
+    let name = cell(&schedule["name"]);
+    match schedule["next_run_local"].as_str() {
+        Some(time) => format!("next run: {time}"),
+        None if schedule["definition"]["paused"] == true => {
+            format!("schedule {name} is paused; resume it with `quorate schedule resume {name}`")
+        }
+        None => format!("schedule {name} has no next run: no later date matches its cron line"),
+    }
+}
+
+fn state(schedule: &Value) -> String {
+    let state = match (schedule["overdue"] == true, schedule["definition"]["paused"] == true) {
+        (true, true) => "OVERDUE, paused",
+        (true, false) => "OVERDUE",
+        (false, true) => "paused",
+        (false, false) => "active",
+    };
+    state.into()
+}
+
+fn list_text(schedules: &[Value]) -> String {
+    if schedules.is_empty() {
+        return "there are no schedules yet; to add one, see `quorate schedule add --help`".into();
+    }
+    let row = |it: &Value| {
+        let [name, last, next, line] =
+            ["name", "last_result", "next_run_local", "line"].map(|key| cell(&it[key]));
+        [name, cell(&it["definition"]["cluster"]), state(it), last, next, line]
+    };
+    let titles = ["SCHEDULE", "CLUSTER", "STATE", "LAST RUN", "NEXT RUN", "COMMAND"];
+    let mut text = titled_table(titles, schedules.iter().map(row));
+    for schedule in schedules.iter().filter(|it| it["overdue"] == true) {
+        let (name, deadline) = (cell(&schedule["name"]), cell(&schedule["definition"]["deadline"]));
+        text += &format!(
+            "\n{name} has not succeeded within {deadline}; see `quorate schedule show {name}`"
+        );
+    }
+    text
+}
+
+fn show_text(schedule: &Value, slots: &[Value]) -> String {
+    let defined = |key: &str| schedule["definition"][key].as_str().map(String::from);
+    let given = |key: &str| schedule[key].as_str().map(String::from);
+    let utc = |key: &str| given(key).map(|_| format!("{} UTC", time_cell(&schedule[key])));
+    let pair = |(first, second): (String, String)| format!("{first} ({second})");
+    let overdue_from = utc("overdue_from").map(|time| format!("overdue from {time}"));
+    let fields = [
+        ("schedule", given("name")),
+        ("state", Some(state(schedule))),
+        ("cluster", defined("cluster")),
+        ("command", given("line")),
+        ("cron", defined("cron").zip(defined("zone")).map(pair)),
+        ("overlap", defined("overlap")),
+        ("grace", defined("grace")),
+        ("jitter", defined("jitter")),
+        ("deadline", defined("deadline").zip(overdue_from).map(pair).or(defined("deadline"))),
+        ("next run", given("next_run_local")),
+        ("last task", given("last_task").zip(given("last_result")).map(pair)),
+        ("last success", Some(utc("last_success").unwrap_or("never".into()))),
+        ("saved by", given("by")),
+    ];
+    let fields: Vec<_> =
+        fields.into_iter().filter_map(|(title, value)| Some([title.to_owned(), value?])).collect();
+    let row = |slot: &Value| {
+        let outcome = match slot["count"].as_u64() {
+            Some(count @ 2..) => format!("{} ({count} runs)", cell(&slot["outcome"])),
+            _ => cell(&slot["outcome"]),
+        };
+        [time_cell(&slot["last"]), outcome, cell(&slot["task"])]
+    };
+    let recent = match slots {
+        [] => "no run has been due yet".into(),
+        _ => titled_table(["DUE (UTC)", "OUTCOME", "TASK"], slots.iter().rev().map(row)),
+    };
+    format!("{}\n{recent}", table(&fields))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn overdue() -> Value {
+        json!({
+            "name": "weekly", "line": "repair", "by": "ops", "overdue": true,
+            "overdue_from": "2031-03-01T02:00:00.000Z", "last_task": "t1", "last_result": "failed",
+            "next_run_local": "Sun 2031-03-09 02:00 CET",
+            "definition": {
+                "cluster": "prod", "cron": "0 2 * * SUN", "zone": "Europe/Berlin",
+                "deadline": "8d", "paused": false,
+            },
+        })
+    }
+
+    #[test]
+    fn list_marks_and_explains_overdue() {
+        assert_eq!(
+            list_text(&[overdue()]),
+            "SCHEDULE  CLUSTER  STATE    LAST RUN  NEXT RUN                  COMMAND\n\
+             weekly    prod     OVERDUE  failed    Sun 2031-03-09 02:00 CET  repair\n\
+             weekly has not succeeded within 8d; see `quorate schedule show weekly`"
+        );
+    }
+
+    #[test]
+    fn pausing_does_not_hide_overdue() {
+        let mut schedule = overdue();
+        schedule["definition"]["paused"] = json!(true);
+        schedule["next_run_local"] = Value::Null;
+        assert_eq!(state(&schedule), "OVERDUE, paused");
+        assert!(next_run_line(&schedule).ends_with("`quorate schedule resume weekly`"));
+    }
+
+    #[test]
+    fn show_lists_slots_oldest_first() {
+        let slots = [
+            json!({ "last": "2031-03-02T01:00:00Z", "outcome": "queued", "count": 1, "task": "t1" }),
+            json!({ "last": "2031-02-23T01:00:00Z", "outcome": "missed", "count": 2 }),
+        ];
+        let text = show_text(&overdue(), &slots);
+        assert!(text.contains("deadline      8d (overdue from 2031-03-01 02:00 UTC)\n"), "{text}");
+        assert!(text.contains("last success  never\n") && !text.contains("jitter"), "{text}");
+        let end = "2031-02-23 01:00  missed (2 runs)  -\n2031-03-02 01:00  queued           t1";
+        assert!(text.ends_with(end), "{text}");
+    }
+}

@@ -1,0 +1,47 @@
+//! `suspend`: begins or ends the suspension of a cluster.
+use super::{
+    api_client::{ApiClient, encoded},
+    listing::{cell, joined, time_cell},
+};
+use crate::{
+    args::{SuspendArgs, cluster_of_variable},
+    ui::stdout_stderr::print_line,
+};
+use quorate_engine::EngineError;
+use serde_json::{Value, json};
+
+pub(super) fn run(args: SuspendArgs, client: &ApiClient) -> Result<(), EngineError> {
+    let SuspendArgs { cluster, duration, reason, allow, let_finish, end } = args;
+    let cluster = cluster.or_else(cluster_of_variable).ok_or_else(|| {
+        EngineError::usage("no cluster is given").hint("add -c NAME; see `quorate cluster list`")
+    })?;
+    let path = format!("/clusters/{}/suspension", encoded(&cluster));
+    if end {
+        client.call("DELETE", &path, &[], None)?;
+        print_line(&format!("{cluster} is no longer suspended; see `quorate queue -c {cluster}`"));
+        return Ok(());
+    }
+    let body =
+        json!({ "reason": reason, "duration": duration, "allow": allow, "let_finish": let_finish });
+    let (suspension, _) = client.call("PUT", &path, &[], Some(&body))?;
+    print_line(&suspension_line(&cluster, &suspension));
+    let running = match let_finish {
+        true => "running tasks finish",
+        false => "running tasks are parked after their current nodes",
+    };
+    print_line(&format!("{running}; see `quorate queue -c {cluster}`"));
+    print_line(&format!("to end it early, run `quorate suspend -c {cluster} --end`"));
+    Ok(())
+}
+
+/// Describes a suspension in one line.
+pub(super) fn suspension_line(cluster: &str, suspension: &Value) -> String {
+    let allowed = joined(&suspension["allow"]).map(|list| format!(" (allowed: {list})"));
+    format!(
+        "{cluster} is suspended until {} UTC by {}: {}{}",
+        time_cell(&suspension["until"]),
+        cell(&suspension["by"]),
+        cell(&suspension["reason"]),
+        allowed.unwrap_or_default()
+    )
+}

@@ -1,0 +1,133 @@
+//! `token`: creates, lists and revokes the server's tokens.
+use super::{
+    api_client::{ApiClient, encoded},
+    listing::{cell, joined, print_as, time_cell, titled_table},
+};
+use crate::{
+    args::{TokenCreateArgs, TokenVerb},
+    clock::now,
+    ui::stdout_stderr::{eprint_line, print_line},
+};
+use quorate_engine::EngineError;
+use quorate_server::sha256_hex;
+use quorate_views::parse_date_time;
+use serde_json::{Value, json};
+use std::{collections::BTreeMap, fs::File, io::Read, path::Path};
+use ureq::tls::Certificate;
+use zeroize::Zeroizing;
+
+const MAX_PEM_BYTES: u64 = 1 << 20;
+
+pub(super) fn run(verb: TokenVerb, client: &ApiClient) -> Result<(), EngineError> {
+    match verb {
+        TokenVerb::Create(args) => create(*args, client)?,
+        TokenVerb::List(format) => {
+            let tokens = client.list("/tokens")?;
+            print_as(format, &list_text(&tokens, now()), json!({ "tokens": tokens }));
+        }
+        TokenVerb::Revoke { name } => {
+            client.call("DELETE", &format!("/tokens/{}", encoded(&name)), &[], None)?;
+            print_line(&format!("revoked token {name}"));
+        }
+    }
+    Ok(())
+}
+
+fn create(args: TokenCreateArgs, client: &ApiClient) -> Result<(), EngineError> {
+    let mut labels = BTreeMap::new();
+    for (key, value) in &args.label {
+        if labels.insert(key, value).is_some() {
+            return Err(EngineError::usage(format!("--label {key} is given twice"))
+                .hint("create one token for each value"));
+        }
+    }
+    let body = json!({
+        "name": args.name,
+        "role": args.role,
+        "labels": labels,
+        "commands": args.command,
+        "allow_shell": args.allow_shell,
+        "expires_in": args.expires_in,
+        "certificate": args.certificate.as_deref().map(certificate_digest).transpose()?,
+    });
+    let token = client.post("/tokens", &body)?;
+    eprint_line(&format!(
+        "quorate: created token {}, valid until {} UTC; its secret is shown only once",
+        args.name,
+        time_cell(&token["expires"])
+    ));
+    print_line(&cell(&token["secret"]));
+    Ok(())
+}
+
+/// Returns the SHA-256 of the first certificate of a PEM file, in DER, as the server sees it.
+fn certificate_digest(path: &Path) -> Result<String, EngineError> {
+    let cannot_read = |why: &dyn std::fmt::Display| {
+        EngineError::usage(format!("--certificate: cannot read {}: {why}", path.display()))
+    };
+    // The file may also hold the private key.
+    let mut pem = Zeroizing::new(Vec::new());
+    let read = File::open(path).and_then(|file| file.take(MAX_PEM_BYTES).read_to_end(&mut pem));
+    read.map_err(|error| cannot_read(&error))?;
+    let certificate = Certificate::from_pem(pem.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&pem))
+        .map_err(|_| cannot_read(&"expected a certificate in PEM format"))?;
+    Ok(sha256_hex(certificate.der()))
+}
+
+fn list_text(tokens: &[Value], now: u64) -> String {
+    let row = |token: &Value| {
+        let labels = token["labels"].as_object().into_iter().flatten();
+        let labels: Value = labels.map(|(key, value)| format!("{key}={}", cell(value))).collect();
+        let expires = match token["expires"].as_str().and_then(parse_date_time) {
+            None => "never".into(),
+            Some(at) if at <= now => format!("{} EXPIRED", time_cell(&token["expires"])),
+            Some(_) => time_cell(&token["expires"]),
+        };
+        let yes_no = |is_set: bool| String::from(if is_set { "yes" } else { "no" });
+        [
+            cell(&token["name"]),
+            cell(&token["role"]),
+            joined(&labels).unwrap_or("all".into()),
+            joined(&token["commands"]).unwrap_or("all".into()),
+            yes_no(token["allow_shell"] == true),
+            yes_no(token["certificate"].is_string()),
+            expires,
+        ]
+    };
+    let titles = ["TOKEN", "ROLE", "CLUSTERS", "COMMANDS", "SHELL", "CERTIFICATE", "EXPIRES (UTC)"];
+    titled_table(titles, tokens.iter().map(row))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn list_shows_scope_and_expiry() {
+        let tokens = [
+            json!({ "name": "admin", "role": "admin", "allow_shell": true }),
+            json!({
+                "name": "ci", "role": "operator", "labels": { "env": "test" },
+                "commands": ["repair"], "certificate": "ab", "expires": "1970-01-02T00:00:00.000Z",
+            }),
+        ];
+        assert_eq!(
+            list_text(&tokens, 86_400_000),
+            "TOKEN  ROLE      CLUSTERS  COMMANDS  SHELL  CERTIFICATE  EXPIRES (UTC)\n\
+             admin  admin     all       all       yes    no           never\n\
+             ci     operator  env=test  repair    no     yes          1970-01-02 00:00 EXPIRED"
+        );
+    }
+
+    #[test]
+    fn digest_covers_der_of_first_certificate() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let block = |kind, body| format!("-----BEGIN {kind}-----\n{body}\n-----END {kind}-----\n");
+        let key = block("PRIVATE KEY", "a2V5");
+        let chain = [key.clone(), block("CERTIFICATE", "b25l"), block("CERTIFICATE", "dHdv")];
+        std::fs::write(file.path(), chain.concat()).unwrap();
+        assert_eq!(certificate_digest(file.path()).unwrap(), sha256_hex(b"one"));
+        std::fs::write(file.path(), key).unwrap();
+        assert!(certificate_digest(file.path()).unwrap_err().message.contains("PEM format"));
+    }
+}
