@@ -35,6 +35,13 @@ const TASKS: [(&str, &[&str]); 6] = [
     ("Manage quorate", &["plugin", "cleanup-jobs", "completions", "man"]),
 ];
 
+/// The verbs of the server. They share one line, so that the top page fits one screen.
+const SERVER_VERBS: [&str; 6] = ["serve", "schedule", "queue", "suspend", "token", "audit"];
+
+/// The end of the help of each verb that needs a server.
+const SERVER_NOTE: &str = "\nThis command needs a server: add --server URL, or set QUORATE_SERVER.\n\
+                           Set QUORATE_TOKEN_FILE or QUORATE_TOKEN to your token.\n";
+
 /// The shared flags that a command's help shows, in this order.
 const COMMON_FLAGS: [&str; 11] = [
     "cluster",
@@ -179,6 +186,9 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     if common.len() < shared.len() {
         page.push_str("\nAll other options (SSH, JMX, CQL, order, quorum): quorate help options\n");
     }
+    if path.get(1).is_some_and(|verb| verb != "serve" && SERVER_VERBS.contains(&verb.as_str())) {
+        page.push_str(SERVER_NOTE);
+    }
     page
 }
 
@@ -193,6 +203,11 @@ fn task_sections(program: &str, tree: &Command, width: usize) -> String {
         // Without a blank line, so that all tasks fit one screen.
         page.push_str(&section(task, &taken, width)[usize::from(!page.is_empty())..]);
     }
+    rows.retain(|row| !SERVER_VERBS.contains(&row.0.as_str()));
+    page.push_str(&format!(
+        "Run a server, and use it with --server URL:\n  {}\n",
+        SERVER_VERBS.join(", ")
+    ));
     let own: Vec<Row> = rows.into_iter().map(aligned).collect();
     page.push_str(&section("Your plugins and scripts", &own, width));
     page.push_str(&format!(
@@ -235,7 +250,8 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
 pub(crate) fn options_page(width: usize) -> String {
     let mut page = "Options of all commands that run on nodes\n\n\
                     `quorate cluster add` saves the options that describe a cluster.\n\
-                    A TIME is a number with ms, s, m or h. Without a unit, it is in seconds.\n"
+                    A TIME is a number with ms, s, m or h. Without a unit, it is in seconds.\n\
+                    --server URL, or QUORATE_SERVER, runs the command on a `quorate serve`.\n"
         .to_owned();
     for (heading, flags) in shared_flags() {
         let rows: Vec<Row> = flags.iter().map(flag_table::long_flag_row).collect();

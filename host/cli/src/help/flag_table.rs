@@ -42,7 +42,8 @@ fn spelling(arg: &Arg) -> String {
     let Some(long) = arg.get_long() else {
         let dots = if matches!(arg.get_action(), ArgAction::Append) { "..." } else { "" };
         return match (arg.is_last_set(), arg.is_required_set()) {
-            (true, _) => format!("[-- {value}...]"),
+            (true, true) => format!("-- {value}..."),
+            (true, false) => format!("[-- {value}...]"),
             (false, true) => format!("{value}{dots}"),
             (false, false) => format!("[{value}{dots}]"),
         };

@@ -51,6 +51,16 @@ fn every_bundled_command_belongs_to_a_task() {
 }
 
 #[test]
+fn server_verbs_exist_and_name_server_flag() {
+    let tree = tree();
+    for verb in SERVER_VERBS {
+        let path = ["quorate".into(), verb.into()];
+        let page = command_page(&path, tree.find_subcommand(verb).unwrap(), 80);
+        assert_eq!(page.contains(SERVER_NOTE), verb != "serve", "{page}");
+    }
+}
+
+#[test]
 fn examples_parse_and_are_shown() {
     let tree = tree();
     let pages = walk(&[], &tree).into_iter().map(|(path, it)| command_page(&path, it, 80));
