@@ -5,6 +5,9 @@ use std::{net::SocketAddr, path::PathBuf};
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ServeArgs {
+    /// Try the server on two simulated clusters; nothing is kept
+    #[arg(long, conflicts_with_all = ["tls_cert", "tls_client_ca", "behind_proxy", "reset_admin_token"])]
+    pub(crate) demo: bool,
     /// Address to listen on; outside loopback, TLS is used
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:8742", value_parser = parse_address)]
     pub(crate) listen: SocketAddr,

@@ -23,21 +23,13 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
             counted((args.racks * args.nodes).into(), "node")
         )));
     }
-    let mut spec = SimSpec::uniform(args.dcs.into(), args.racks.into(), args.nodes.into());
-    spec.cluster_name = args.name.clone();
-    spec.seed = args
-        .name
-        .bytes()
-        .fold(0, |seed: u64, byte| seed.wrapping_mul(31).wrapping_add(byte.into()));
+    let layout = SimSpec::uniform(args.dcs.into(), args.racks.into(), args.nodes.into());
+    let mut spec = demo_spec(layout, &args.name, args.rf.into());
     spec.version = args.cassandra_version.into();
-    spec.cql = Some(CqlSpec::default());
-    // Without files of their own, the nodes' shells would find a real Cassandra of this machine.
-    spec.data_directories = if args.keep_running { 2 } else { 0 };
     spec.vnodes = args.vnodes.into();
-    let names: Vec<String> = spec.data_centers.iter().map(|dc| dc.name.clone()).collect();
-    let factors: Vec<_> = names.iter().map(|name| (name.as_str(), usize::from(args.rf))).collect();
-    spec.keyspaces = KeyspaceSpec::stock();
-    spec.keyspaces.push(KeyspaceSpec::network_topology("shop", &factors));
+    if !args.keep_running {
+        spec.data_directories = 0;
+    }
     // A successor process would find no cluster.
     detach::forbid_detach();
     // While the cluster is up, a stop signal must shut it down first.
@@ -88,6 +80,20 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     }
 }
 
+/// Completes a layout of nodes with a name, CQL, files and the keyspace `shop`.
+pub(super) fn demo_spec(mut spec: SimSpec, name: &str, rf: usize) -> SimSpec {
+    spec.cluster_name = name.into();
+    spec.seed =
+        name.bytes().fold(0, |seed: u64, byte| seed.wrapping_mul(31).wrapping_add(byte.into()));
+    spec.cql = Some(CqlSpec::default());
+    // Without files of their own, the nodes' shells would find a real Cassandra of this machine.
+    spec.data_directories = 2;
+    spec.keyspaces = KeyspaceSpec::stock();
+    let factors: Vec<_> = spec.data_centers.iter().map(|dc| (dc.name.as_str(), rf)).collect();
+    spec.keyspaces.push(KeyspaceSpec::network_topology("shop", &factors));
+    spec
+}
+
 /// Returns the display flags to pass on.
 fn display_flags(show: &DisplayArgs) -> Vec<String> {
     let mut flags = vec!["-v".to_owned(); usize::from(show.verbose)];
@@ -102,7 +108,7 @@ fn display_flags(show: &DisplayArgs) -> Vec<String> {
 }
 
 /// Describes the quorum losses that the simulator found with its own placement oracle.
-fn verdict(losses: &[String]) -> String {
+pub(super) fn verdict(losses: &[String]) -> String {
     match losses.first() {
         None => "The simulator checked every token range: LOCAL_QUORUM was never lost.".into(),
         Some(first) if losses.len() == 1 => {
@@ -115,7 +121,7 @@ fn verdict(losses: &[String]) -> String {
 }
 
 /// Returns the path that this program was invoked by.
-fn invoked_path() -> String {
+pub(super) fn invoked_path() -> String {
     std::env::args().next().unwrap_or_else(|| "quorate".into())
 }
 
@@ -139,7 +145,7 @@ fn next_version(version: SimRelease) -> Option<SimRelease> {
 }
 
 /// Quotes a word for the operator's shell. Paths contain no NUL, the only unquotable character.
-fn quoted(word: &str) -> String {
+pub(super) fn quoted(word: &str) -> String {
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
 

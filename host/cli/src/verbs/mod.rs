@@ -20,6 +20,7 @@ pub(crate) mod plan;
 pub(crate) mod plugin;
 pub(crate) mod resume;
 pub(crate) mod serve;
+mod serve_demo;
 pub(crate) mod set;
 pub(crate) mod show;
 pub(crate) mod skip;

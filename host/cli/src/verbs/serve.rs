@@ -6,9 +6,9 @@ use crate::{
     control::signals::{SignalReceiver, StopSignal},
     terminal_client::{Passwords, SurveyClient, home},
     ui::stdout_stderr::{eprint_line, print_line, queue_stderr},
-    verbs::compile::compiler,
+    verbs::{compile::compiler, serve_demo::ServerDemo},
 };
-use quorate_engine::{EngineError, Session};
+use quorate_engine::{EngineError, Session, bundled_manifests};
 use quorate_server::{Server, ServerOptions, TlsFiles, WebhookFiles};
 use quorate_spec::shell_quote;
 use quorate_store::Home;
@@ -17,9 +17,43 @@ use std::{path::Path, sync::Arc, time::Duration};
 /// Runs the server. Returns the exit code.
 pub(crate) async fn serve(args: ServeArgs) -> Result<u8, EngineError> {
     let mut signals = SignalReceiver::new();
-    let server = start(home()?, args).await?;
+    if args.demo {
+        return serve_demo(args, &mut signals).await;
+    }
+    let server = start(home()?, options(args)).await?;
+    print_access(&server);
     run_until_stopped(server, &mut signals).await;
     Ok(0)
+}
+
+/// Runs a server on simulated clusters. Nothing is worth waiting for, so any signal ends it.
+async fn serve_demo(args: ServeArgs, signals: &mut SignalReceiver) -> Result<u8, EngineError> {
+    if !args.listen.ip().is_loopback() {
+        return Err(EngineError::usage(
+            "--demo listens only on loopback: its nodes run commands on this machine",
+        )
+        .hint("use --listen 127.0.0.1:PORT"));
+    }
+    // The usual list of commands would open the operator's own home directory.
+    let options = ServerOptions { commands: Arc::new(bundled_manifests), ..options(args) };
+    let demo = ServerDemo::start().await?;
+    let served: Result<(), EngineError> = async {
+        let server = start(demo.home()?, options).await?;
+        let filled = tokio::select! {
+            result = demo.fill(&server) => Some(result),
+            _ = signals.next() => None,
+        };
+        if let Some(Ok(())) = filled {
+            print_access(&server);
+            demo.print_suggestions();
+            signals.next().await;
+        }
+        server.stop().await;
+        filled.unwrap_or(Ok(()))
+    }
+    .await;
+    let stopped = demo.stop().await;
+    served.and(stopped).map(|()| 0)
 }
 
 fn options(args: ServeArgs) -> ServerOptions {
@@ -43,14 +77,17 @@ fn options(args: ServeArgs) -> ServerOptions {
     }
 }
 
-/// Starts the server, and prints how to reach it.
-async fn start(home: Home, args: ServeArgs) -> Result<Server, EngineError> {
+async fn start(home: Home, options: ServerOptions) -> Result<Server, EngineError> {
     // A reader of the log that stalls must not stall the server.
     queue_stderr();
     let mut session =
         Session::open(home, Arc::new(clock()), SurveyClient::new(Passwords::default()))?;
     session.components.compiler = Some(compiler()?);
-    let server = Server::start(session, options(args)).await?;
+    Server::start(session, options).await
+}
+
+/// Prints how to reach the server.
+fn print_access(server: &Server) {
     let (url, (token_file, is_new)) = (server.url(), server.admin_token_file());
     let quoted = |path: &Path| shell_quote(&path.to_string_lossy());
     print_line(&format!("listening on {url}"));
@@ -65,7 +102,6 @@ async fn start(home: Home, args: ServeArgs) -> Result<Server, EngineError> {
     if let Some(certificate) = server.own_certificate() {
         print_line(&format!("  export QUORATE_SERVER_CA={}", quoted(certificate)));
     }
-    Ok(server)
 }
 
 /// Waits for SIGINT or SIGTERM. SIGHUP reloads the TLS files.

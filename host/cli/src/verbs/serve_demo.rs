@@ -1,0 +1,153 @@
+//! The parts of `serve --demo`: a temporary home, simulated clusters and their schedules.
+use super::demo::{demo_spec, invoked_path, quoted, verdict};
+use crate::{remote::api_client::ApiClient, ui::stdout_stderr::print_line};
+use quorate_engine::EngineError;
+use quorate_server::Server;
+use quorate_sim::{Sim, SimSpec};
+use quorate_store::Home;
+use serde_json::{Value, json};
+use std::{fs, io, os::unix::fs::DirBuilderExt, path::Path};
+use tempfile::TempDir;
+use zeroize::Zeroizing;
+
+/// Each cluster's name, and its number of data centers. No real cluster should have such a name:
+/// a suggestion may be pasted into a terminal that selects no server, or another one.
+const CLUSTERS: [(&str, usize); 2] = [("demo-east", 1), ("demo-west", 2)];
+
+/// The racks of a data center, each with one node, and the replication factor.
+const RACKS: usize = 3;
+
+/// Commands that work when pasted in this order.
+const SUGGESTIONS: [&str; 11] = [
+    "cluster list",
+    "schedule list",
+    "suspend -c demo-west --for 1h --reason 'release day'",
+    "restart -c demo-west --detach",
+    "queue",
+    "suspend -c demo-west --end",
+    "watch last",
+    "flush -c env=demo",
+    "schedule run weekly-repair",
+    "jobs",
+    "audit verify",
+];
+
+/// The simulated clusters, and the directory that is the server's home.
+pub(super) struct ServerDemo {
+    clusters: Vec<Sim>,
+    directory: TempDir,
+}
+
+fn file_error(path: &Path) -> impl Fn(io::Error) -> EngineError {
+    move |error| EngineError::not_started(format!("cannot use {}: {error}", path.display()))
+}
+
+impl ServerDemo {
+    pub(super) async fn start() -> Result<Self, EngineError> {
+        let directory = tempfile::Builder::new().prefix("quorate-demo-").tempdir();
+        let directory = directory.map_err(file_error(&std::env::temp_dir()))?;
+        let mut demo = Self { clusters: Vec::new(), directory };
+        for (name, dcs) in CLUSTERS {
+            let started = Sim::start(demo_spec(SimSpec::uniform(dcs, RACKS, 1), name, RACKS)).await;
+            demo.clusters.push(started.map_err(EngineError::not_started)?);
+        }
+        Ok(demo)
+    }
+
+    pub(super) fn home(&self) -> Result<Home, EngineError> {
+        Ok(Home::open(&self.directory.path().join("home"))?)
+    }
+
+    /// Adds the clusters and the schedules through the API, as an operator would.
+    pub(super) async fn fill(&self, server: &Server) -> Result<(), EngineError> {
+        let mut objects = Vec::new();
+        for sim in &self.clusters {
+            let name = &sim.spec().cluster_name;
+            let directory = server.secrets_directory().join(name);
+            copy_ssh_files(sim, &directory).map_err(file_error(&directory))?;
+            let settings = json!({
+                "seed-host": [sim.seed()],
+                "ssh-config": format!("{name}/config"),
+                "stable": "2s",
+            });
+            let labels = json!({ "env": "demo", "region": name.trim_start_matches("demo-") });
+            let cluster = json!({ "settings": settings, "labels": labels });
+            objects.push((format!("/clusters/{name}"), cluster));
+        }
+        objects.extend(schedules().map(|(name, it)| (format!("/schedules/{name}"), it)));
+        let (token_file, _) = server.admin_token_file();
+        let token = fs::read_to_string(&token_file).map_err(file_error(&token_file))?;
+        let client = ApiClient::new(&server.url(), Some(Zeroizing::new(token.trim().into())))?;
+        let put_all = move || -> Result<(), EngineError> {
+            for (path, object) in objects {
+                client.call("PUT", &path, &[("if-none-match", "*")], Some(&object))?;
+            }
+            Ok(())
+        };
+        tokio::task::spawn_blocking(put_all).await.map_err(EngineError::not_started)?
+    }
+
+    pub(super) fn print_suggestions(&self) {
+        print_line("");
+        for sim in &self.clusters {
+            let (spec, nodes) = (sim.spec(), sim.nodes().len());
+            print_line(&format!(
+                "{} is simulated in this process: {nodes} nodes of Cassandra {}.",
+                spec.cluster_name, spec.version
+            ));
+        }
+        print_line("A schedule runs `status` every minute, and another one a repair every Sunday.");
+        print_line("In another terminal, paste the export lines above. Then try:");
+        let program = quoted(&invoked_path());
+        SUGGESTIONS.iter().for_each(|words| print_line(&format!("  {program} {words}")));
+        print_line("Press Ctrl-C to stop the demo and remove its files.");
+    }
+
+    /// Stops the clusters and removes the home directory.
+    pub(super) async fn stop(self) -> Result<(), EngineError> {
+        let losses: Vec<String> = self.clusters.iter().flat_map(Sim::quorum_losses).collect();
+        let mut result = Ok(());
+        for sim in self.clusters {
+            result = result.and(sim.stop().await.map_err(EngineError::lost));
+        }
+        if !losses.is_empty() {
+            print_line(&verdict(&losses));
+        }
+        let path = self.directory.path().to_owned();
+        result.and(self.directory.close().map_err(file_error(&path)))
+    }
+}
+
+fn schedules() -> [(&'static str, Value); 2] {
+    let status = json!({
+        "cluster": CLUSTERS[0].0,
+        "request": { "command": "status" },
+        "cron": "* * * * *",
+        "zone": "UTC",
+        "overlap": "skip",
+    });
+    let repair = json!({
+        "cluster": CLUSTERS[0].0,
+        "request": {
+            "command": "repair",
+            "arguments": { "keyspace-name": "shop", "segments": "1" },
+        },
+        "cron": "0 2 * * SUN",
+        "zone": "UTC",
+        "deadline": "8d",
+    });
+    [("status-every-minute", status), ("weekly-repair", repair)]
+}
+
+/// Copies a cluster's key and `known_hosts` into a new directory, with a `config` that names them.
+fn copy_ssh_files(sim: &Sim, directory: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().mode(0o700).create(directory)?;
+    let mut config = fs::read_to_string(sim.ssh_config())?;
+    let known_hosts = sim.ssh_config().with_file_name("known_hosts");
+    for (source, name) in [(sim.identity_file(), "key"), (&known_hosts, "known_hosts")] {
+        let copy = directory.join(name);
+        fs::copy(source, &copy)?;
+        config = config.replace(&*source.to_string_lossy(), &copy.to_string_lossy());
+    }
+    fs::write(directory.join("config"), config)
+}
