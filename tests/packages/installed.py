@@ -15,6 +15,8 @@ MAX_BINARY_BYTES = 35_000_000
 # Below the prefix, in every package.
 COMMON_FILES = [
     "bin/quorate",
+    "lib/systemd/system/quorate.service",
+    "lib/sysusers.d/quorate.conf",
     "share/bash-completion/completions/quorate",
     "share/doc/quorate/LICENSE",
     "share/doc/quorate/THIRD-PARTY-LICENSES",
@@ -22,6 +24,8 @@ COMMON_FILES = [
     "share/fish/vendor_completions.d/quorate.fish",
     "share/man/man1/quorate.1.gz",
     "share/man/man1/quorate-restart.1.gz",
+    "share/quorate/alerts.yml",
+    "share/quorate/grafana.json",
 ]
 # Run in a mount namespace of its own, so that no mount outlives the command.
 ENTER_ROOT = 'mount -t proc proc "$1/proc" && mount --rbind /dev "$1/dev" && exec chroot "$@"'
@@ -85,7 +89,9 @@ def rpm_has_the_files_of_the_tarball(directory: Path) -> None:
         expected.append([f"/{name}", "-rwxr-xr-x" if name == "usr/bin/quorate" else "-rw-r--r--", "root", digest])
     assert sorted(row for row in rows if row[1].startswith("-")) == sorted(expected)
     needs = run(*rpm, "-qp", "--requires", package("*.rpm")).splitlines()
-    assert all(need.startswith("rpmlib(") for need in needs), needs
+    assert all(need.startswith("rpmlib(") or need == "/bin/sh" for need in needs), needs
+    scripts = run(*rpm, "-qp", "--scripts", package("*.rpm"))
+    assert "systemd-sysusers quorate.conf" in scripts and "enable" not in scripts, scripts
 
 
 def debian_mirror() -> tuple[str, str]:
@@ -115,6 +121,13 @@ def deb_runs_demo_in_fresh_debian(directory: Path) -> None:
     assert not list(root.glob("usr/bin/cstar*"))
     run(*inside, "useradd", "--create-home", "ann", env=env)
     assert_runs_demo([*inside, "runuser", "--user", "ann", "--", "quorate"], directory, env)
+
+    # Only with systemd does the package create the service's user.
+    run(*inside, "apt-get", "install", "--yes", "--no-install-recommends", "systemd", env=env)
+    run(*inside, "dpkg", "--install", "/tmp/quorate.deb", env=env)
+    assert ":/var/lib/quorate:" in run(*inside, "getent", "passwd", "quorate", env=env)
+    run(*inside, "systemd-analyze", "verify", "--man=no", "quorate.service", env=env)
+    assert not list(root.glob("etc/systemd/system/**/quorate.service")), "installing must not enable the service"
 
     cluster = root / "etc/quorate/clusters/prod.toml"
     cluster.touch()

@@ -15,6 +15,26 @@ const COMPLETIONS: [(&str, &str); 3] = [
     ("zsh", "share/zsh/site-functions/_quorate"),
 ];
 
+/// The server's files in the checkout, and where each is installed.
+const SERVER_FILES: [(&str, &str); 4] = [
+    ("host/server/systemd/quorate.service", "lib/systemd/system/quorate.service"),
+    ("host/server/systemd/sysusers.conf", "lib/sysusers.d/quorate.conf"),
+    ("host/server/monitoring/alerts.yml", "share/quorate/alerts.yml"),
+    ("host/server/monitoring/grafana.json", "share/quorate/grafana.json"),
+];
+
+/// The script that follows an installation or an upgrade. It neither enables nor restarts the
+/// service: the operator chooses when running jobs are parked.
+pub(super) const AFTER_INSTALL: &str = "\
+if command -v systemd-sysusers >/dev/null; then systemd-sysusers quorate.conf; fi
+if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
+";
+
+/// The script that precedes a removal, but no upgrade. The user and the server's state stay.
+pub(super) const BEFORE_REMOVAL: &str = "\
+if [ -d /run/systemd/system ]; then systemctl disable --now quorate.service || true; fi
+";
+
 /// The directories of `ScriptDirectories` that an empty home does not hide.
 const SYSTEM_SCRIPTS: [&str; 3] =
     ["/etc/quorate/commands", "/etc/cstar/commands", "/usr/lib/cstar/commands"];
@@ -42,6 +62,9 @@ pub(super) fn assemble(
     files::copy(binary, &prefix.join("bin/quorate"))?;
     for name in ["LICENSE", "README.md", "docs"] {
         files::copy(&root.join(name), &prefix.join(DOC_DIRECTORY).join(name))?;
+    }
+    for (source, file) in SERVER_FILES {
+        files::copy(&root.join(source), &prefix.join(file))?;
     }
     let notices = licences::third_party(root, &release.triple())?;
     files::write(&prefix.join(DOC_DIRECTORY).join("THIRD-PARTY-LICENSES"), notices)?;

@@ -1,6 +1,6 @@
 //! Packs the Debian package.
 use super::{
-    contents::DOC_DIRECTORY,
+    contents::{AFTER_INSTALL, BEFORE_REMOVAL, DOC_DIRECTORY},
     files,
     release::{CLUSTERS_DIRECTORY, DESCRIPTION, Release, SUMMARY, VERSION},
     tools,
@@ -36,6 +36,9 @@ pub(super) fn pack(
     let sums = tools::output(tools::isolated("md5sum").args(&installed).current_dir(&tree))?;
     files::write(&tree.join("DEBIAN/md5sums"), sums)?;
     files::write(&tree.join("DEBIAN/control"), control(release, kibibytes))?;
+    files::write_script(&tree.join("DEBIAN/postinst"), AFTER_INSTALL)?;
+    let unless_upgrade = format!("[ \"$1\" = remove ] || exit 0\n{BEFORE_REMOVAL}");
+    files::write_script(&tree.join("DEBIAN/prerm"), &unless_upgrade)?;
 
     let name = format!("quorate_{VERSION}_{}.deb", release.debian_architecture);
     let mut dpkg = release.packer("dpkg-deb");

@@ -36,6 +36,12 @@ pub(super) fn write(path: &Path, bytes: impl AsRef<[u8]>) -> Result<(), String> 
     set_mode(path, 0o644)
 }
 
+/// Writes a shell script that everyone can run, and that ends at its first error.
+pub(super) fn write_script(path: &Path, commands: &str) -> Result<(), String> {
+    write(path, format!("#!/bin/sh\nset -e\n{commands}"))?;
+    set_mode(path, 0o755)
+}
+
 /// Copies a file, or all files below a directory. Only files directly in `bin` are executable.
 pub(super) fn copy(from: &Path, to: &Path) -> Result<(), String> {
     if from.is_dir() {

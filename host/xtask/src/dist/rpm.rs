@@ -1,6 +1,6 @@
 //! Packs the RPM package.
 use super::{
-    contents::DOC_DIRECTORY,
+    contents::{AFTER_INSTALL, BEFORE_REMOVAL, DOC_DIRECTORY},
     files,
     release::{CLUSTERS_DIRECTORY, DESCRIPTION, Release, SUMMARY, VERSION},
     tools,
@@ -62,7 +62,13 @@ AutoReqProv: no
 mkdir -p "$RPM_BUILD_ROOT/{CLUSTERS_DIRECTORY}"
 cp -R "$QUORATE_PREFIX" "$RPM_BUILD_ROOT/usr"
 
+%post
+{AFTER_INSTALL}
+%preun
+[ "$1" = 0 ] || exit 0
+{BEFORE_REMOVAL}
 %files
+%dir /usr/share/quorate
 %dir /etc/quorate
 %dir /{CLUSTERS_DIRECTORY}
 {listed}

@@ -1,0 +1,193 @@
+# Run with: promtool test rules alerts_test.yml
+rule_files: [alerts.yml]
+
+tests:
+  - name: QuorateServerDown
+    interval: 1m
+    input_series:
+      - series: up{job="quorate"}
+        values: 1x10 0x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateServerDown, exp_alerts: []}
+      - eval_time: 16m
+        alertname: QuorateServerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorate}
+            exp_annotations:
+              summary: The quorate server does not answer.
+              description: >-
+                No schedule runs, and no job continues. Check `systemctl status quorate` and the token of
+                Prometheus.
+
+  - name: QuorateJournalStalled
+    interval: 1m
+    input_series:
+      - series: quorate_journal_stalled
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateJournalStalled, exp_alerts: []}
+      - eval_time: 13m
+        alertname: QuorateJournalStalled
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: The quorate server cannot write its journal.
+              description: No task can begin. Check the disk of the server's QUORATE_HOME.
+
+  - name: QuorateServerBlind
+    interval: 1m
+    input_series:
+      - series: quorate_blind
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateServerBlind, exp_alerts: []}
+      - eval_time: 14m
+        alertname: QuorateServerBlind
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: Most clusters do not answer the quorate server.
+              description: Check the server's network. Alerts about nodes are off meanwhile.
+
+  - name: QuorateNodeUnhealthy
+    interval: 1m
+    input_series:
+      - series: quorate_node_alarm{cluster="prod",node="10.0.0.1"}
+        values: 1x70
+      - series: quorate_node_alarm{cluster="prod",node="10.0.0.2"}
+        values: 0x70
+      - series: quorate_blind
+        values: 1x10 0x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateNodeUnhealthy, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateNodeUnhealthy
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, node: 10.0.0.1}
+            exp_annotations:
+              summary: Node 10.0.0.1 of prod is unhealthy.
+              description: No job explains it. Run `quorate health -c prod`.
+
+  - name: QuorateRingUnreadable
+    interval: 1m
+    input_series:
+      - series: quorate_cluster_ring_unreadable{cluster="prod"}
+        values: 1x70
+      - series: quorate_blind
+        values: 1x10 0x60
+    alert_rule_test:
+      - {eval_time: 35m, alertname: QuorateRingUnreadable, exp_alerts: []}
+      - eval_time: 42m
+        alertname: QuorateRingUnreadable
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: The ring of prod cannot be read.
+              description: Its jobs cannot begin. Run `quorate doctor -c prod`.
+
+  - name: QuorateTaskBlocked
+    interval: 1m
+    input_series:
+      - series: quorate_tasks{cluster="prod",state="blocked"}
+        values: 1x70
+      - series: quorate_tasks{cluster="prod",state="running"}
+        values: 1x70
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorateTaskBlocked, exp_alerts: []}
+      - eval_time: 16m
+        alertname: QuorateTaskBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, state: blocked}
+            exp_annotations:
+              summary: A task on prod needs a decision.
+              description: It is half done or left a node unavailable. Run `quorate queue -c prod`.
+
+  - name: QuorateTaskNotRecovered
+    interval: 1m
+    input_series:
+      - series: quorate_tasks{cluster="prod",state="interrupted"}
+        values: 1x70
+    alert_rule_test:
+      - {eval_time: 5m, alertname: QuorateTaskNotRecovered, exp_alerts: []}
+      - eval_time: 11m
+        alertname: QuorateTaskNotRecovered
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, state: interrupted}
+            exp_annotations:
+              summary: An interrupted task on prod cannot continue.
+              description: One of its nodes may be down. Run `quorate queue -c prod`.
+
+  - name: QuorateTaskWaitsLong
+    interval: 1m
+    input_series:
+      - series: quorate_task_oldest_wait_seconds{cluster="prod",reason="approval"}
+        values: 13800+60x70
+      - series: quorate_task_oldest_wait_seconds{cluster="prod",reason="window"}
+        values: 90000+60x70
+    alert_rule_test:
+      - {eval_time: 15m, alertname: QuorateTaskWaitsLong, exp_alerts: []}
+      - eval_time: 25m
+        alertname: QuorateTaskWaitsLong
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, reason: approval}
+            exp_annotations:
+              summary: A task on prod is over 4 hours old and still waits (approval).
+              description: Run `quorate queue -c prod`.
+
+  - name: QuorateScheduleOverdue
+    interval: 1m
+    input_series:
+      - series: quorate_schedule_overdue{cluster="prod",schedule="weekly",command="repair"}
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateScheduleOverdue, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateScheduleOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, schedule: weekly, command: repair}
+            exp_annotations:
+              summary: Schedule weekly on prod is overdue.
+              description: It has not succeeded within its deadline. Run `quorate schedule show weekly`.
+
+  - name: QuorateScheduleFailed
+    interval: 1m
+    input_series:
+      - series: quorate_schedule_last_failed{cluster="prod",schedule="weekly",command="repair"}
+        values: 1x70
+      - series: quorate_schedule_paused{cluster="prod",schedule="weekly",command="repair"}
+        values: 1x10 0x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateScheduleFailed, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateScheduleFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, schedule: weekly, command: repair}
+            exp_annotations:
+              summary: The last run of weekly on prod did not succeed.
+              description: Run `quorate schedule show weekly`.
+
+  - name: QuorateScheduleMissed
+    interval: 1m
+    input_series:
+      - series: quorate_schedule_slots_total{cluster="prod",schedule="weekly",command="repair",outcome="missed"}
+        values: _x10 1x100 _x90 2x100
+      - series: quorate_schedule_slots_total{cluster="prod",schedule="weekly",command="repair",outcome="queued"}
+        values: 1+1x300
+    alert_rule_test:
+      - {eval_time: 5m, alertname: QuorateScheduleMissed, exp_alerts: []}
+      - eval_time: 20m
+        alertname: QuorateScheduleMissed
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, schedule: weekly, command: repair, outcome: missed}
+            exp_annotations:
+              summary: Schedule weekly on prod missed a run.
+              description: The server was not running in time. To catch up, run `quorate schedule run weekly`.
+      - {eval_time: 90m, alertname: QuorateScheduleMissed, exp_alerts: []}
+      - eval_time: 210m
+        alertname: QuorateScheduleMissed
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, schedule: weekly, command: repair, outcome: missed}
+            exp_annotations:
+              summary: Schedule weekly on prod missed a run.
+              description: The server was not running in time. To catch up, run `quorate schedule run weekly`.
+      - {eval_time: 290m, alertname: QuorateScheduleMissed, exp_alerts: []}
