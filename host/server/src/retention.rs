@@ -32,16 +32,18 @@ pub(crate) async fn run(state: Arc<State>) {
 async fn remove_old_jobs(state: &Arc<State>) -> Result<(), Problem> {
     let (store, max_age_ms) = (&state.session.store, state.options.keep_jobs.as_millis() as u64);
     let oldest_kept = state.now().saturating_sub(max_age_ms);
+    let mut has_removed = false;
     for job in [store.jobs_being_removed().await?, store.jobs().await?].concat() {
         let Some(task) = state.task(&job.0).await? else { continue };
         if task.phase == Phase::Ended && task.ended_at.is_some_and(|at| at < oldest_kept) {
+            has_removed = true;
             // One cluster's missing key must not keep the jobs of all others.
             if let Err(problem) = remove_job(state, &task, max_age_ms).await {
                 state.log(&format!("cannot remove old job {job}: {}", problem.error.text));
             }
         }
     }
-    Ok(())
+    Ok(state.session.remove_unused_components(has_removed).await?)
 }
 
 async fn remove_job(state: &Arc<State>, task: &Task, max_age_ms: u64) -> Result<(), Problem> {

@@ -7,12 +7,26 @@ use crate::{
     problem::Problem,
 };
 use data_encoding::HEXLOWER;
+use hyper::StatusCode;
 use quorate_fleet::{Record, Refusal, check_digest};
 use ring::digest::{Context, SHA256};
+use std::path::Path;
 use tempfile::NamedTempFile;
 use tokio::io::AsyncWriteExt;
 
 const MAX_BLOB_BYTES: u64 = 1 << 30;
+
+/// The space that uploads leave free. On a full disk, jobs would wait with their nodes stopped.
+const MIN_FREE_BYTES: u64 = 1 << 30;
+
+fn check_free_space(directory: &Path) -> Result<(), Problem> {
+    let disk = rustix::fs::statvfs(directory).map_err(Problem::storage)?;
+    if disk.f_bavail.saturating_mul(disk.f_frsize) >= MIN_FREE_BYTES {
+        return Ok(());
+    }
+    let (text, hint) = ("the server's disk has less than 1 GiB free", "ask an admin to free space");
+    Err(Problem::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", text, hint))
+}
 
 pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     call.token.check_shell("file")?;
@@ -25,6 +39,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let upload = NamedTempFile::new_in(&directory).map_err(Problem::storage)?;
     let mut file = tokio::fs::File::from_std(upload.reopen().map_err(Problem::storage)?);
     while let Some(piece) = reader.next().await? {
+        check_free_space(&directory)?;
         hash.update(&piece);
         file.write_all(&piece).await.map_err(Problem::storage)?;
     }

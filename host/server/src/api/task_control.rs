@@ -6,8 +6,8 @@ use crate::{
 use quorate_contract::Argument;
 use quorate_engine::{EngineError, InstructionDelivery, Session};
 use quorate_fleet::{
-    ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Task, TaskChange, TaskRequest, Token,
-    needs_shell, takes_file,
+    ContinueOptions, Fleet, Halt, Phase, Record, Refusal, Role, Task, TaskChange, TaskRequest,
+    Token, needs_shell, takes_file,
 };
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobSetting;
@@ -173,13 +173,31 @@ async fn halt(
     Ok(answer(&before, &texts, delivery))
 }
 
+/// Refuses to let an operator alone take a job out of its cluster's maintenance window.
+fn check_may_set_windows(call: &Call, task: &Task) -> Result<(), Refusal> {
+    let fleet = call.state.fleet();
+    let has_window =
+        fleet.cluster_for(&call.token, &task.cluster)?.spec.settings.contains_key("between");
+    if !has_window || !task.needs.affects_clients || call.token.role == Role::Admin {
+        return Ok(());
+    }
+    let message =
+        format!("only an admin may change this job's windows: {} has its own", task.cluster);
+    Err(Refusal::forbidden(
+        "admin-needed",
+        message,
+        "ask an admin, or use `quorate suspend` to hold the job",
+    ))
+}
+
 /// Returns the instructions of a request for a job that exists, each with its text.
 async fn parse(
     call: &Call,
     session: &Session,
-    job: &JobId,
+    task: &Task,
     request: InstructionRequest,
 ) -> Result<Vec<(Instruction, String)>, Problem> {
+    let job = &JobId(task.id.clone());
     let plain = |instruction: Instruction| (instruction.clone(), instruction.to_string());
     let for_node = async |name: String, create: fn(_) -> Instruction| {
         let instruction = create(Session::find_node(&session.view(job).await?, &name)?);
@@ -205,6 +223,9 @@ async fn parse(
                 false => Ok(()),
             };
             let mut all = settings.parse()?;
+            if all.iter().any(|setting| matches!(setting, JobSetting::Windows(_))) {
+                check_may_set_windows(call, task)?;
+            }
             all.extend(
                 session
                     .parse_tunables(job, &settings.arguments, check)
@@ -244,7 +265,7 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
         state.commit(Some(by.clone()), |_, _| Ok((records.into(), ()))).await
     };
     let (mut texts, mut delivery) = (Vec::new(), InstructionDelivery::Followed);
-    for (instruction, text) in parse(&call, &session, &job, request).await? {
+    for (instruction, text) in parse(&call, &session, &task, request).await? {
         // The audit record precedes the effect.
         record(TaskChange::Instructed { text: text.clone(), halt: None }).await?;
         delivery = session.instruct(&job, instruction.clone()).await?;

@@ -33,7 +33,8 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
     let attempt = Attempt { state: state.clone(), task: task.clone(), job: JobId(task.id.clone()) };
     // A task of its own, so that a panic ends only this try.
     let outcome = tokio::spawn(attempt.run(stop)).await;
-    let outcome = outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error));
+    let outcome =
+        outcome.unwrap_or_else(|_| RunOutcome::Interrupted(Problem::internal().error, None));
     while state.lifecycle() != Lifecycle::Exiting {
         let (id, outcome) = (task.id.clone(), outcome.clone());
         if state.record(move |fleet, now| fleet.finish_try(&id, outcome, now)).await.is_ok() {
@@ -65,7 +66,7 @@ impl Attempt {
         let before = match self.view().await {
             Ok(view) => view,
             // A journal that cannot be read may hide a node that is down.
-            Err(error) => return RunOutcome::Interrupted(task_error(&error)),
+            Err(error) => return RunOutcome::Interrupted(task_error(&error), None),
         };
         let result = match &before {
             // The run ended, and the last server died before it recorded that.
@@ -78,7 +79,7 @@ impl Attempt {
         };
         drop(before);
         match (self.view().await, result) {
-            (Err(error), _) => RunOutcome::Interrupted(task_error(&error)),
+            (Err(error), _) => RunOutcome::Interrupted(task_error(&error), None),
             (Ok(Some(view)), _) if self.has_new_end(&view) => RunOutcome::Ended(report(&view)),
             (Ok(Some(view)), Ok(())) if view.job.end() == Some(&JobEnd::Completed) => {
                 RunOutcome::Ended(report(&view))
@@ -86,9 +87,9 @@ impl Attempt {
             (Ok(view), result) => {
                 let error =
                     result.err().unwrap_or_else(|| EngineError::lost("the job did not end"));
-                match view.as_ref().is_some_and(has_unfinished_run) {
-                    true => RunOutcome::Interrupted(task_error(&error)),
-                    false => refused(&error),
+                match view.filter(has_unfinished_run).map(|view| view.job.run_number()) {
+                    Some(run) => RunOutcome::Interrupted(task_error(&error), Some(run)),
+                    None => refused(&error),
                 }
             }
         }
@@ -170,7 +171,8 @@ impl Attempt {
             allow_long_down: options.allow_long_down,
             ..ContinueRequest::default()
         };
-        if self.task.is_interrupted && has_unfinished_run(view) {
+        // An earlier unfinished run was given up, and an operator has chosen the options since.
+        if has_unfinished_run(view) && view.job.run_number() > self.task.runs {
             return session
                 .continue_job(&ContinueRequest { after_crash: true, ..common })
                 .await
