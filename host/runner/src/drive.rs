@@ -230,6 +230,9 @@ impl Driver {
         if self.deps.lease_config.is_some() {
             self.job.require_lease();
         }
+        if *self.stop.borrow() == StopRequest::StopStarting {
+            self.job.stop_at_start();
+        }
         self.job.handle(JobEvent::RunnerStarted { stop_after, same_run, retry }, self.now());
         let lease = self.start_lease_task();
         let lost = |(id, run): &(&NodeId, &NodeRun)| match run.phase {

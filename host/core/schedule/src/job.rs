@@ -184,6 +184,11 @@ pub struct Job {
     /// Why the topology is outdated, and whether a new one is being read.
     topology_outdated: Option<HoldReason>,
     reading_topology: bool,
+    /// This process may only finish interrupted nodes, so it grants no claim. In a run that was
+    /// taken over, the limit on starts does not show that.
+    only_finishes: bool,
+    /// A stop was requested before the runner started.
+    stops_at_start: bool,
     /// The error of the last topology read. Cleared when a read succeeds or none is needed.
     topology_error: Option<String>,
     /// The strategy's component is being asked, and has to be asked again.
@@ -284,6 +289,8 @@ impl Job {
             readmitted_at: BTreeMap::new(),
             topology_outdated: None,
             reading_topology: false,
+            only_finishes: false,
+            stops_at_start: false,
             topology_error: None,
             proposing: false,
             propose_again: false,
@@ -431,6 +438,7 @@ impl Job {
         match event {
             JobEvent::RunnerStarted { stop_after, same_run, retry } => {
                 self.record(Transition::RunnerStarted { stop_after, same_run }, now);
+                self.only_finishes = stop_after == Some(0) || self.state.stop_after == Some(0);
                 for node in retry {
                     if self.phase(node) == Some(NodePhase::Failed) && self.is_in_stage(node) {
                         self.record(Transition::Retried { node }, now);
@@ -442,6 +450,9 @@ impl Job {
                     if kill {
                         self.kill_running();
                     }
+                }
+                if core::mem::take(&mut self.stops_at_start) {
+                    self.stop(StopCause::Requested, now);
                 }
                 self.propose();
                 self.watch_out_nodes(now);

@@ -3,9 +3,12 @@ use super::named_cluster::{
     NamedCluster, check_has_one_name, checked_settings, read_file, ring_of, unknown_cluster_error,
 };
 use crate::{Caller, ClusterDefinition, ClusterSurvey, EngineError, access::nodetool_jmx_options};
+use quorate_actions::{check_lease_dir, check_remote_dir};
 use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore, KnownRing};
 use quorate_contract::Manifest;
-use quorate_spec::{ClusterSpec, SettingValue, Spec, Targets, check_cluster_name, find_setting};
+use quorate_spec::{
+    ClusterSpec, LoginSettings, SettingValue, Spec, Targets, check_cluster_name, find_setting,
+};
 use quorate_store::Home;
 use std::{collections::BTreeSet, path::PathBuf};
 
@@ -258,6 +261,13 @@ fn check_offline(cluster: &NamedCluster, change: &ClusterChange) -> Result<Spec,
     let mut spec = empty();
     cluster.apply_to_survey(&mut spec)?;
     nodetool_jmx_options::check_arguments(&spec.nodetool)?;
+    let invalid = |key: &str, why: String| EngineError::usage(format!("{key}: {why}"));
+    let LoginSettings { lease_dir, remote_dir, .. } = &spec.login;
+    lease_dir.as_deref().map_or(Ok(()), check_lease_dir).map_err(|it| invalid("lease-dir", it))?;
+    remote_dir
+        .as_deref()
+        .map_or(Ok(()), check_remote_dir)
+        .map_err(|it| invalid("remote-dir", it))?;
     cluster.service(&spec).as_deref().map_or(Ok(()), ClusterSurvey::check_service)?;
     Ok(spec)
 }

@@ -66,15 +66,28 @@ impl Session {
                 each(&job);
             }
         }
-        if removed > 0 && !what.dry_run {
-            self.components.retain_pinned(&self.store.used_components().await?)?;
-        }
-        if !what.dry_run
-            && let Err(error) = self.components.clean_cache()
-        {
-            self.caller.report(&error.message);
+        if !what.dry_run {
+            self.remove_unused_components(removed > 0).await?;
         }
         Ok(removed)
+    }
+
+    /// Removes compiled components that are no longer used, and, after jobs were removed, the
+    /// components that only those jobs had pinned.
+    ///
+    /// # Errors
+    /// The pinned components cannot be read or removed.
+    pub async fn remove_unused_components(
+        &self,
+        has_removed_jobs: bool,
+    ) -> Result<(), EngineError> {
+        if has_removed_jobs {
+            self.components.retain_pinned(&self.store.used_components().await?)?;
+        }
+        if let Err(error) = self.components.clean_cache() {
+            self.caller.report(&error.message);
+        }
+        Ok(())
     }
 
     /// Removes one job if it has ended long enough ago, or if its removal was interrupted. Returns

@@ -166,12 +166,18 @@ impl LeaseSettings {
     }
 }
 
-/// Returns the holder's job if this store has it and no process runs it now. Its lease
+/// Returns the holder's job if it last ran on this machine and no process runs it now. Its lease
 /// may stay on nodes for a while, and blocks nobody.
 async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
-    let job = &tenant.holder.job;
+    let LeaseHolder { job, host, .. } = &tenant.holder;
     let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
-    let is_left = matches!(JobLock::is_held(&session.home, job), Ok(false));
+    // On another machine the store may be a copy, whose locks say nothing. Long names are truncated.
+    let is_here = session
+        .caller
+        .operator()
+        .split_once('@')
+        .is_some_and(|(_, here)| here.starts_with(&**host));
+    let is_left = is_here && matches!(JobLock::is_held(&session.home, job), Ok(false));
     if is_left { session.view(job).await.ok().filter(is_same) } else { None }
 }
 

@@ -35,7 +35,7 @@ use quorate_ring::{HostId, NodeId, Topology};
 use quorate_runner::node_facts;
 use quorate_schedule::{Guard, ReplicationGroup};
 use quorate_spec::{ArgumentValue, ExecutionSite, JmxPassword, Spec};
-use quorate_store::new_nonce;
+use quorate_store::{JobLock, new_nonce};
 use quorate_views::findings;
 use serde_json::Value;
 use std::{
@@ -520,6 +520,10 @@ async fn past_durations(
     for JobPosition { job, .. } in session.store.newest_jobs(None, MAX_PAST_JOBS).await? {
         if durations.len() == known.len() {
             break;
+        }
+        // A running job has not measured all its nodes, and its summary may have to be waited for.
+        if JobLock::is_held(&session.home, &job) == Ok(true) {
+            continue;
         }
         // Skip a job that this version cannot read.
         let Ok(JobStatus { summary, .. }) = session.job_status(&job).await else { continue };

@@ -387,7 +387,10 @@ impl Session {
         };
         let mut recovery =
             RecoveryPlan { stop_after: recovery.stop_after.or(request.stop_after), ..recovery };
-        self.replace_lost_components(&recovery, &mut view, &mut pending).await?;
+        // The process that hands its run over has done this already.
+        if !request.same_run {
+            self.replace_lost_components(&recovery, &mut view, &mut pending).await?;
+        }
         let corrected =
             sudo_service_flags::correction_records(self, request, &view, &recovery).await?;
         pending.apply(self.clock.now(), &mut view, corrected)?;

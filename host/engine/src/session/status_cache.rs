@@ -175,17 +175,17 @@ impl Session {
         loop {
             let grown = async {
                 sleep(SAVE_INTERVAL).await;
-                self.store.wait_for_record(job, length).await
+                self.store.wait_for_record(job, length).await?;
+                self.store.length(job).await
             };
-            tokio::select! {
+            // After a failed read, the next round tries again.
+            length = tokio::select! {
                 _ = &mut finished => break,
-                grown = grown => grown?,
-            }
-            length = self.store.length(job).await?;
+                grown = grown => grown.unwrap_or(length),
+            };
             if length >= LONG_JOURNAL {
-                let current = JournalFold::read(&*self.store, job, fold).await?;
-                self.save_statuses(&[JobStatus::new(&current)]).await;
-                fold = Some(current);
+                fold = JournalFold::read(&*self.store, job, fold).await.ok();
+                self.save_statuses(&Vec::from_iter(fold.as_ref().map(JobStatus::new))).await;
             }
         }
         let last = [JobStatus::new(&JournalFold::read(&*self.store, job, fold).await?)];

@@ -92,7 +92,7 @@ impl Job {
         if self.claims.waiting.is_empty() {
             return;
         }
-        if self.state.stop_after == Some(0) {
+        if self.only_finishes {
             self.stop(StopCause::StopAfter(0), now);
         }
         if self.window_state.closed == Some(HoldReason::Window(None)) {

@@ -5,6 +5,12 @@ use alloc::collections::BTreeSet;
 use quorate_ring::NodeId;
 
 impl Job {
+    /// Makes the next run stop as it begins. A later request would come too late for a job without
+    /// rounds, whose first nodes start at once.
+    pub fn stop_at_start(&mut self) {
+        self.stops_at_start = true;
+    }
+
     /// Stops starting nodes. The first cause wins, with these exceptions:
     ///
     /// - `--stop-after` yields to any other cause, because a requeued start undoes it.
@@ -12,8 +18,10 @@ impl Job {
     /// - A cause that ends the run yields to one that ends the job.
     pub(super) fn stop(&mut self, cause: StopCause, now: u64) {
         let weight = |cause: &StopCause| match cause {
-            StopCause::StopAfter(_) => 0,
-            StopCause::Failures { .. } => 1,
+            StopCause::StopAfter(1..) => 0,
+            // It also stops claims.
+            StopCause::StopAfter(0) => 1,
+            StopCause::Failures { .. } => 2,
             StopCause::Requested
             | StopCause::Stuck
             | StopCause::KeyspaceExposed(_)
@@ -24,8 +32,8 @@ impl Job {
             | StopCause::NoWayBack { .. }
             | StopCause::TopologyUnreadable(_)
             | StopCause::Strategy(_)
-            | StopCause::LeaseStolen(_) => 2,
-            StopCause::Cancelled(_) => 3,
+            | StopCause::LeaseStolen(_) => 3,
+            StopCause::Cancelled(_) => 4,
         };
         let current = self.state.stopping.as_ref();
         if current.is_none_or(|current| weight(current) < weight(&cause)) {

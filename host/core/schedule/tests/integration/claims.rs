@@ -101,3 +101,22 @@ fn stopped_job_ends_once_all_runs_await_claims() {
     claim(&mut world, 0, &[0]);
     assert_eq!((granted(&mut world), world.end), (vec![0], Some(JobEnd::Stopped { left: 12 })));
 }
+
+#[test]
+fn limited_takeover_grants_no_claim() {
+    let mut world = running();
+    let (stop_after, same_run) = (Some(0), true);
+    world.handle(JobEvent::RunnerStarted { stop_after, same_run, retry: [].into() });
+    (0..12).for_each(|run| claim(&mut world, run, &[run]));
+    assert_eq!((granted(&mut world), world.end), (vec![], Some(JobEnd::Stopped { left: 12 })));
+}
+
+#[test]
+fn stop_before_the_run_starts_no_node() {
+    let stages = json!([{"name": "all", "impact": "none", "strategy": "all"}]);
+    let mut world = World::new(meshed_cluster("dc1 r1 12"), with_stages(Policy::default(), stages));
+    world.job.stop_at_start();
+    world.begin(None);
+    assert_eq!(world.advance(60_000), Some(JobEnd::Stopped { left: 12 }));
+    assert!(world.starts.is_empty());
+}

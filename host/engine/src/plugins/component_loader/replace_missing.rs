@@ -39,10 +39,6 @@ impl Session {
         view: &mut JobView,
         pending: &mut PendingRecords,
     ) -> Result<(), EngineError> {
-        // The process that hands its run over has done this already.
-        if recovery.same_run {
-            return Ok(());
-        }
         let command = self.components.replace_command(view, recovery).await?;
         let strategy = self.components.replace_strategy(view).await?;
         pending.apply(
