@@ -230,6 +230,7 @@ impl Driver {
         if self.deps.lease_config.is_some() {
             self.job.require_lease();
         }
+        self.remove_leftover_fences();
         if *self.stop.borrow() == StopRequest::StopStarting {
             self.job.stop_at_start();
         }
@@ -461,6 +462,10 @@ impl Driver {
                 }
                 if let Transition::Confirmed { node } = transition {
                     self.remove_fence(node);
+                }
+                if let Transition::Finished { .. } = transition {
+                    // No later process removes the fences of a job that has ended.
+                    self.wait_for_cleanup().await;
                 }
                 if let Transition::StageStarted { nodes } = &transition {
                     self.begin_stage(nodes).await;

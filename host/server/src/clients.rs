@@ -143,6 +143,10 @@ impl Client for ServerClient {
         Ok(())
     }
 
+    fn is_attended(&self) -> bool {
+        false
+    }
+
     fn report(&self, line: &str) {
         (self.on_message)(line);
     }

@@ -137,9 +137,13 @@ impl Session {
             Ok(undelivered) => undelivered,
             Err(_) => {
                 if !is_detached {
+                    let way_out = if self.caller.is_attended() {
+                        "; press Ctrl-C to stop waiting"
+                    } else {
+                        ""
+                    };
                     self.caller.report(&format!(
-                        "waiting up to {} s for the last notifications to be delivered; press \
-                         Ctrl-C to stop waiting",
+                        "waiting up to {} s for the last notifications to be delivered{way_out}",
                         DELIVERY_TIMEOUT.as_secs()
                     ));
                     tokio::select! {
@@ -166,9 +170,13 @@ impl Session {
                 let last_error =
                     if last_error.is_empty() { last_error } else { format!(": {last_error}") };
                 let what = quorate_views::counted(notices, "notification");
+                let retry = self
+                    .caller
+                    .is_attended()
+                    .then(|| format!("; run `quorate continue {job}` to try again"));
                 self.caller.report(&format!(
-                    "could not deliver {what} of job {job} to {receiver}{last_error}; run \
-                     `quorate continue {job}` to try again"
+                    "could not deliver {what} of job {job} to {receiver}{last_error}{}",
+                    retry.unwrap_or_default()
                 ));
             }
         }

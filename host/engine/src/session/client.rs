@@ -112,6 +112,11 @@ pub trait Client: Send + Sync {
         Ok(())
     }
 
+    /// Returns `false` if no operator reads the messages as they come, or can press a key.
+    fn is_attended(&self) -> bool {
+        true
+    }
+
     /// Reports one line of progress or advice to the operator.
     fn report(&self, _line: &str) {}
 

@@ -19,6 +19,9 @@ use tokio::{
 };
 use tracing::Instrument;
 
+/// The time for which a fence outlives the start of its last action.
+const FENCE_LIFETIME_MS: u64 = 600_000;
+
 /// How often the lease is renewed on its nodes. A preempted job learns of it within this time.
 const RENEW_INTERVAL_MS: u64 = 5_000;
 
@@ -303,6 +306,17 @@ impl Driver {
         let abandoned_jobs = abandoned_jobs.collect();
         let node = fence_id(self.job.topology(), node);
         Some(Fence { shared_dir, node, identity, abandoned_jobs, is_first_action: true })
+    }
+
+    /// Removes the fences that an interrupted process may have left on the nodes that it confirmed
+    /// last. They would keep the next job waiting.
+    pub(super) fn remove_leftover_fences(&self) {
+        let is_recent = |at: u64| self.now().saturating_sub(at) < FENCE_LIFETIME_MS;
+        for (node, run) in self.job.nodes() {
+            if self.job.end().is_none() && !run.out && run.confirmed_at.is_some_and(is_recent) {
+                self.remove_fence(*node);
+            }
+        }
     }
 
     /// Removes the node's fence in the background, so that other jobs may work there.

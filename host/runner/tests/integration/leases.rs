@@ -384,3 +384,23 @@ async fn job_holds_no_lease_while_its_window_is_closed() {
     };
     assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
 }
+
+/// A crash may fall between a node's confirmation and the removal of its fence.
+#[tokio::test(start_paused = true)]
+async fn crash_leaves_no_fence_on_a_confirmed_node() {
+    let (first, _) = leased_job(3, Box::new(mine));
+    first.drive().await.unwrap();
+    let trace = first.trace.all();
+    let last_removal = trace.iter().rposition(|line| line.starts_with("left ")).unwrap();
+    let end = trace.iter().rposition(|line| line.contains("completed")).unwrap();
+    assert!(last_removal < end, "{trace:#?}");
+
+    let mut records = first.store.records.lock().unwrap().clone();
+    let is_confirmed =
+        |record: &Record| matches!(record, Record::Step(Transition::Confirmed { .. }));
+    records.truncate(records.iter().position(|entry| is_confirmed(&entry.record)).unwrap() + 1);
+    let (mut second, _) = leased_job(3, Box::new(mine));
+    second.recover_from(records, Default::default());
+    assert_eq!(second.drive().await, Ok(Some(JobEnd::Completed)));
+    assert_eq!(second.trace.starting_with("left ").len(), 3);
+}
