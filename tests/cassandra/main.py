@@ -21,6 +21,7 @@ import procedures
 import safety
 import scenarios
 import scripts
+import server
 import two_centers
 import upgrades
 from archive import make_archives
@@ -31,7 +32,7 @@ from quorate import Quorate
 from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
-NIGHTLY += safety.LONG + named_cluster.LONG
+NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY
