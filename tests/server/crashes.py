@@ -31,15 +31,16 @@ from harness import Server, environment
 from mock_clusters import MockCluster, MockClusters, enter_network_namespace, machines
 
 NODES = 3
-SETTINGS = {"via": "nodetool", "stable": "100ms", "round-pause": "500ms", "service": "service cassandra {verb}"}
+SETTINGS = {"via": "nodetool", "stable": "100ms", "round-pause": "1s", "service": "service cassandra {verb}"}
 RESTART_STEPS = ["disablebinary --force", "drain", "cassandra stop", "cassandra start"]
 RESTART_SHARE = 0.2
 SCHEDULE = "tick"
 # The share of tasks whose stream a client follows.
 FOLLOWED_SHARE = 0.5
-# The longest life of a server in seconds, and the share of those that die while they start.
-MAX_LIFE = 6.0
-EARLY_SHARE = 0.3
+# The moments of the kills, in turn.
+MOMENTS = ("command", "POST", "start", "command", "recovery")
+# The most seconds that a server lives after it listens, unless it waits for a remote command.
+MAX_LIFE = 3.0
 
 
 def run_request(cluster: MockCluster, name: str) -> dict[str, Any]:
@@ -50,6 +51,7 @@ def run_request(cluster: MockCluster, name: str) -> dict[str, Any]:
 
 
 def job_of(action: str) -> str:
+    """Returns the first part of `$QUORATE_ACTION`."""
     return action.split("/")[0]
 
 
@@ -57,6 +59,7 @@ class Crashes:
     def __init__(self, server: Server, mock: MockClusters, seed: int):
         self.server, self.mock, self.seed = server, mock, seed
         self.admin = server.admin
+        self.nodes = [it.tools / "nodes" / host.address for it in mock.clusters for host in it.hosts]
         self.dice = random.Random(seed)
         self.is_ending = threading.Event()
         self.keys = itertools.count()
@@ -132,24 +135,34 @@ class Crashes:
             with contextlib.suppress(TimeoutError):
                 connection.recv(1, socket.MSG_PEEK)
             self.kill()
-        self.counts["kills during a POST"] += 1
         return key, body
+
+    def wait_for_commands(self, count: int) -> None:
+        """Waits until so many more remote commands have begun, however slow the machine is."""
+
+        def begun() -> int:
+            return sum(len(machines.ran(node)) for node in self.nodes)
+
+        wanted = begun() + count
+        wait_for("the queues to go on", lambda: begun() >= wanted, 2 * PATIENCE)
 
     def crash(self, kills: int, start_seconds: float, pool: ThreadPoolExecutor) -> list[Future[None]]:
         """Returns the repeated requests."""
         repeats = []
-        for index in range(kills):
-            if index > 0 and self.dice.random() < EARLY_SHARE:
+        for moment in itertools.islice(itertools.cycle(MOMENTS), kills):
+            if moment == "start":
                 time.sleep(self.dice.uniform(0, 1.5 * start_seconds))
-                self.kill()
-                self.counts["kills during a start"] += 1
             else:
                 self.server.wait_for_log("listening on")
                 time.sleep(self.dice.uniform(0, MAX_LIFE))
-                if index % 3 == 0:
-                    repeats.append(pool.submit(self.submit, *self.kill_during_post()))
-                else:
-                    self.kill()
+            if moment == "command":
+                self.wait_for_commands(self.dice.randint(1, len(self.mock.clusters)))
+                time.sleep(self.dice.uniform(0, 0.5))
+            if moment == "POST":
+                repeats.append(pool.submit(self.submit, *self.kill_during_post()))
+            else:
+                self.kill()
+            self.counts["nodes down at a kill"] += sum((node / "down").exists() for node in self.nodes)
             self.spawn()
         return repeats
 
@@ -160,14 +173,16 @@ class Crashes:
             if (ids := {task["id"] for task in tasks}) != left:
                 left, since = ids, time.monotonic()
             stuck = [(it["id"], it["cluster"], it["state"], it["reason"], it["error"]) for it in tasks]
-            assert time.monotonic() < since + 2 * PATIENCE, f"these tasks do not end: {stuck}"
+            if time.monotonic() > since + 2 * PATIENCE:
+                locks = {(it.parts[-3], it.name.split(",")[1]) for it in self.mock.homes.glob("*/.quorate-*/fence-*")}
+                raise AssertionError(f"these tasks do not end: {stuck}; nodes and the jobs that lock them: {locks}")
             assert all(task["state"] != "blocked" for task in tasks), f"a task needs help: {stuck}"
             time.sleep(0.5)
 
     def terminate_during_restart(self) -> None:
         """After SIGTERM the server finishes the node that is down, begins no other, and exits."""
         cluster = self.mock.clusters[-1]
-        nodes = [cluster.tools / "nodes" / host.address for host in cluster.hosts]
+        nodes = self.nodes[-NODES:]
         before = [len(machines.ran(node)) for node in nodes]
         for node in nodes:
             (node / "held").touch()
