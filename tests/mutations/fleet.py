@@ -37,6 +37,22 @@ FLEET = [
         by="fleet/simulation",
     ),
     Mutation(
+        "an-early-halt-gives-up",
+        "a cancelled restart leaves its node stopped after a crash and one failed recovery",
+        f"{SOURCES}/task.rs",
+        "halt.is_some() && self.has_failed_recovery;",
+        "halt.is_some();",
+        by="fleet/simulation",
+    ),
+    Mutation(
+        "any-cancel-frees-the-queue",
+        "a restart begins after a cancelled one that left a node down",
+        f"{SOURCES}/task.rs",
+        "TaskResult::Cancelled && self.phase != Phase::Running;",
+        "TaskResult::Cancelled;",
+        by="fleet/simulation",
+    ),
+    Mutation(
         "parking-renews-stop-after",
         "a parked job runs on more nodes than --stop-after allows",
         f"{SOURCES}/run_outcome.rs",

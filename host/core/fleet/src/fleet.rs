@@ -222,6 +222,7 @@ impl Fleet {
 
     fn change_task(&mut self, id: &str, change: &TaskChange, at: u64) {
         let Some(task) = self.tasks.get_mut(id) else { return };
+        let earlier_result = task.result;
         task.apply(change, at);
         let TaskChange::Ended { result, .. } = change else { return };
         let schedule = task.schedule.as_ref().and_then(|name| self.schedules.get_mut(name));
@@ -231,7 +232,10 @@ impl Fleet {
                 schedule.last_success = Some(at);
             }
         }
-        if let Some(cluster) = self.clusters.get_mut(&task.cluster) {
+        // A task that is blocked after its cancellation is cancelled a second time.
+        if earlier_result != Some(*result)
+            && let Some(cluster) = self.clusters.get_mut(&task.cluster)
+        {
             *cluster.ended_tasks.entry(result.as_str().into()).or_default() += 1;
         }
         if task.phase == Phase::Ended {

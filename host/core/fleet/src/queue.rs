@@ -98,7 +98,7 @@ fn own_reason<'a>(cluster: &'a Cluster, task: &'a Task, now: u64) -> Option<Wait
 }
 
 /// Returns `true` if the task runs, or has a run that must be finished first.
-fn is_active(task: &Task) -> bool {
+pub(crate) fn is_active(task: &Task) -> bool {
     task.phase == Phase::Running || task.is_interrupted
 }
 

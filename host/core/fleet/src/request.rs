@@ -16,6 +16,9 @@ use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 const OPTIONAL_SETTINGS: [&str; 8] =
     ["between", "not-between", "keep", "rf", "accept-outage", "max-out", "stable", "round-pause"];
 
+/// The maximum size of a request as JSON. The journal keeps a copy with each task for ever.
+const MAX_REQUEST_KIB: usize = 256;
+
 /// The value of one of a command's own arguments.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "expected true, false, a string or an array of strings")]
@@ -178,6 +181,17 @@ fn check_optional(key: &str) -> Result<String, String> {
 }
 
 impl TaskRequest {
+    /// Checks that the request is small enough to be stored.
+    pub(crate) fn check_size(&self) -> Result<(), Refusal> {
+        let json = serde_json::to_vec(self).map_err(|why| Refusal::invalid("request", why))?;
+        let size = json.len().div_ceil(1024);
+        if size <= MAX_REQUEST_KIB {
+            return Ok(());
+        }
+        let why = format!("it has {size} KiB, and the maximum is {MAX_REQUEST_KIB} KiB");
+        Err(Refusal::invalid("request", why).with_hint("use fewer or shorter arguments"))
+    }
+
     /// Returns the spec of this request on a named cluster. File arguments are still references to
     /// blobs.
     ///

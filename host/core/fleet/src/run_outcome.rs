@@ -16,6 +16,9 @@ const RECOVERY_DELAYS_MS: [u64; 4] = [2_000, 5_000, 15_000, MAX_RECOVERY_DELAY_M
 /// The longest time for which an interrupted job waits.
 pub(crate) const MAX_RECOVERY_DELAY_MS: u64 = 60_000;
 
+/// The delays after runs in a row that recovery limited. One more such run stops the task.
+const LIMITED_RUN_DELAYS_MS: [u64; 4] = [20_000, 60_000, 300_000, 900_000];
+
 /// The delay before a foreign lease is checked again.
 const LEASE_DELAY_MS: u64 = 20_000;
 
@@ -63,8 +66,8 @@ pub struct JobReport {
 pub enum RunOutcome {
     /// No run began, none is unfinished, and nothing was touched.
     Refused(RefusalCause, TaskError),
-    /// A run is unfinished, and no longer has a process.
-    Interrupted(TaskError),
+    /// A run is unfinished, and no longer has a process. Holds the run's number, if it is known.
+    Interrupted(TaskError, Option<u32>),
     /// A run has ended.
     Ended(JobReport),
 }
@@ -79,7 +82,13 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
         StopReason::Other => false,
     };
     let goes_on = result == TaskResult::Stopped && is_own_stop && is_parkable && left != Some(0);
+    let is_limited = goes_on && task.halt.is_none() && stop_reason == StopReason::Limit;
+    // The obstacle that limited this run may limit all later ones too.
+    let delay = LIMITED_RUN_DELAYS_MS.get(task.limited_runs as usize).filter(|_| is_limited);
     let next = match task.halt {
+        None if is_limited && delay.is_none() => {
+            TaskChange::Ended { result, error: Some(lasting_obstacle_error(task)) }
+        }
         None if goes_on => TaskChange::Parked(left),
         Some(halt) if result == TaskResult::Stopped || halt.result() == TaskResult::Cancelled => {
             let result = if result == TaskResult::Done { result } else { halt.result() };
@@ -87,16 +96,28 @@ fn changes_after_run(task: &Task, report: JobReport, now: u64) -> Vec<TaskChange
         }
         None | Some(_) => TaskChange::Ended { result, error: None },
     };
-    let is_limited = stop_reason == StopReason::Limit && matches!(next, TaskChange::Parked(_));
-    let mut changes = vec![TaskChange::RunEnded { runs, holds_queue }, next];
-    if is_limited {
-        // The obstacle that limited this run would limit the next one too, without an end.
+    let limited_runs = delay.map_or(0, |_| task.limited_runs + 1);
+    let mut changes = vec![TaskChange::RunEnded { runs, holds_queue, limited_runs }, next];
+    if let Some(delay) = delay {
         let text = "its last run could only finish the interrupted nodes".into();
         let error = TaskError { text, exit_code: 4, ..TaskError::default() };
-        let deferral = Deferral { until: now + LEASE_DELAY_MS, is_locked_out: false, error };
+        let deferral = Deferral { until: now + delay, is_locked_out: false, error };
         changes.push(TaskChange::Deferred { deferral, is_interrupted: false });
     }
     changes
+}
+
+fn lasting_obstacle_error(task: &Task) -> TaskError {
+    let (id, count) = (&task.id, task.limited_runs + 1);
+    TaskError {
+        text: format!("{count} runs in a row could not begin work on the remaining nodes"),
+        at: String::new(),
+        hints: vec![
+            format!("find the cause with `quorate show {id}`"),
+            format!("fix it, then run `quorate continue {id}`"),
+        ],
+        exit_code: 4,
+    }
 }
 
 fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
@@ -107,15 +128,19 @@ fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
     let tries = task.failed_tries as usize;
     match (outcome, task.halt) {
         (RunOutcome::Ended(report), _) => changes_after_run(task, report, now),
-        (RunOutcome::Interrupted(error), None) => {
+        // The operator gives up a job that cannot be recovered. A node may still be down.
+        (RunOutcome::Interrupted(error, run), Some(halt)) if task.is_last_recovery => {
+            let runs = run.unwrap_or(task.runs);
+            vec![
+                TaskChange::RunEnded { runs, holds_queue: true, limited_runs: 0 },
+                TaskChange::Ended { result: halt.result(), error: Some(error) },
+            ]
+        }
+        // An earlier halt asked for an orderly end, which needs the recovery.
+        (RunOutcome::Interrupted(error, _), _) => {
             let delay = RECOVERY_DELAYS_MS[tries.min(RECOVERY_DELAYS_MS.len() - 1)];
             vec![defer(delay, false, true, error)]
         }
-        // The operator gives up a job that cannot be recovered. A node may still be down.
-        (RunOutcome::Interrupted(error), Some(halt)) => vec![
-            TaskChange::RunEnded { runs: task.runs, holds_queue: true },
-            TaskChange::Ended { result: halt.result(), error: Some(error) },
-        ],
         (RunOutcome::Refused(..), Some(halt)) => {
             vec![TaskChange::Ended { result: halt.result(), error: None }]
         }

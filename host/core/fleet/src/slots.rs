@@ -11,7 +11,20 @@ use crate::{
 /// The maximum number of one schedule's missed slots that one call counts.
 const MAX_SLOTS_AT_ONCE: u32 = 10_000;
 
+/// The maximum number of schedules of one cluster.
+const MAX_SCHEDULES: usize = 100;
+
 impl Fleet {
+    fn check_schedule_room(&self, cluster: &str) -> Result<(), Refusal> {
+        if self.schedules.values().filter(|it| it.spec.cluster == cluster).count() < MAX_SCHEDULES {
+            return Ok(());
+        }
+        let message =
+            format!("cannot add a schedule: {cluster} has the maximum of {MAX_SCHEDULES}");
+        let hint = "remove one with `quorate schedule remove NAME`";
+        Err(Refusal::conflict("too-many-schedules", message, hint))
+    }
+
     /// Returns a schedule in the caller's scope.
     ///
     /// # Errors
@@ -26,7 +39,7 @@ impl Fleet {
     /// Creates or replaces a schedule. New times count from now. Its last success stays.
     ///
     /// # Errors
-    /// The schedule is invalid, or the caller may not save it.
+    /// The schedule is invalid, the caller may not save it, or its cluster has too many.
     pub fn save_schedule(
         &self,
         caller: &Token,
@@ -36,6 +49,7 @@ impl Fleet {
     ) -> Result<Record, Refusal> {
         check_name(name)?;
         spec.validate(now)?;
+        spec.request.check_size()?;
         caller.check_command(&spec.request.command)?;
         let cluster = self.cluster_for(caller, &spec.cluster)?;
         let flags = spec.request.weakening_flags(&cluster.spec);
@@ -55,6 +69,8 @@ impl Fleet {
                 let message = format!("schedule {name} exists for another cluster or command");
                 return Err(Refusal::conflict("name-taken", message, "choose another name"));
             }
+        } else {
+            self.check_schedule_room(&spec.cluster)?;
         }
         let handled_until = match old {
             None => now,

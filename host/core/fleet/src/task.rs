@@ -155,6 +155,9 @@ pub enum TaskChange {
         runs: u32,
         /// See [`Task::holds_queue`].
         holds_queue: bool,
+        /// See [`Task::limited_runs`].
+        #[serde(default, skip_serializing_if = "is_default")]
+        limited_runs: u32,
     },
     /// It waits to be continued, with the rest of its `--stop-after`.
     Parked(Option<u32>),
@@ -221,6 +224,12 @@ pub struct Task {
     /// A run of its job may be unfinished, with a node down.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_interrupted: bool,
+    /// It is interrupted, and the last try to recover it failed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_failed_recovery: bool,
+    /// An operator halted it after a failed recovery, so it ends if the next one fails too.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_last_recovery: bool,
     /// The server has stopped its job, and will continue it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_parked: bool,
@@ -239,6 +248,9 @@ pub struct Task {
     /// The number of tries in a row that failed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub failed_tries: u32,
+    /// The number of runs in a row that were parked because recovery limited them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub limited_runs: u32,
     /// The time of its first start.
     #[serde(default, skip_serializing_if = "is_default")]
     pub started_at: Option<u64>,
@@ -297,12 +309,15 @@ impl Task {
             runs: 0,
             holds_queue: false,
             is_interrupted: false,
+            has_failed_recovery: false,
+            is_last_recovery: false,
             is_parked: false,
             parking: None,
             must_finish: false,
             halt: None,
             deferral: None,
             failed_tries: 0,
+            limited_runs: 0,
             started_at: None,
             ended_at: None,
             result: None,
@@ -350,22 +365,29 @@ impl Task {
             TaskChange::Parking(reason) => self.parking = Some(reason.clone()),
             TaskChange::Instructed { halt, .. } => {
                 self.halt = self.halt.max(*halt);
+                self.is_last_recovery |= halt.is_some() && self.has_failed_recovery;
                 // An interrupted job must run once more to follow the instruction.
                 self.deferral.take_if(|_| halt.is_some());
             }
-            TaskChange::Interrupted => (self.phase, self.is_interrupted) = (Phase::Waiting, true),
+            TaskChange::Interrupted => {
+                (self.phase, self.is_interrupted) = (Phase::Waiting, true);
+                // The lost try may have recovered the job, and stopped another node since.
+                (self.has_failed_recovery, self.is_last_recovery) = (false, false);
+            }
             TaskChange::Deferred { deferral, is_interrupted } => {
                 // A task that was just parked gets only a delay: no try of it has failed.
                 let has_failed = self.phase == Phase::Running && !deferral.is_locked_out;
                 self.failed_tries += u32::from(has_failed);
+                self.has_failed_recovery = self.is_interrupted && *is_interrupted;
                 (self.phase, self.is_interrupted) = (Phase::Waiting, *is_interrupted);
                 self.parking.take_if(|_| !is_interrupted);
                 self.deferral = Some(deferral.clone());
             }
-            TaskChange::RunEnded { runs, holds_queue } => {
+            TaskChange::RunEnded { runs, holds_queue, limited_runs } => {
                 (self.has_job, self.runs, self.holds_queue) = (true, *runs, *holds_queue);
                 (self.is_interrupted, self.must_finish, self.failed_tries) = (false, false, 0);
-                self.fails_fast = false;
+                (self.fails_fast, self.has_failed_recovery) = (false, false);
+                self.limited_runs = *limited_runs;
             }
             TaskChange::Parked(stop_after) => {
                 (self.phase, self.is_parked, self.parking) = (Phase::Waiting, true, None);
@@ -378,12 +400,15 @@ impl Task {
                 };
             }
             TaskChange::Ended { result, error } => {
-                let is_settled = matches!(result, TaskResult::Done | TaskResult::Cancelled);
+                // An operator who cancels a running task cannot know what it will leave behind.
+                let is_settled = *result == TaskResult::Done
+                    || *result == TaskResult::Cancelled && self.phase != Phase::Running;
                 let blocks = self.holds_queue && self.needs.is_disruptive && !is_settled;
                 self.phase = if blocks { Phase::Blocked } else { Phase::Ended };
                 (self.result, self.ended_at, self.error) = (Some(*result), Some(at), error.clone());
                 (self.halt, self.parking, self.deferral) = (None, None, None);
                 (self.is_parked, self.is_interrupted) = (false, false);
+                (self.has_failed_recovery, self.is_last_recovery) = (false, false);
             }
         }
     }

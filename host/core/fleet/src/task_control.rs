@@ -1,6 +1,7 @@
 //! Operators' requests about tasks: submit, approve, move to the front, stop and continue.
 use crate::{
     fleet::Fleet,
+    queue::is_active,
     record::Record,
     refusal::Refusal,
     request::{ContinueOptions, TaskRequest},
@@ -58,7 +59,7 @@ impl Fleet {
     /// Returns the new tasks of a request, one per cluster.
     ///
     /// # Errors
-    /// The caller may not run it, or a queue is full.
+    /// The caller may not run it, it is too large, or a queue is full.
     pub fn submit(
         &self,
         caller: &Token,
@@ -66,6 +67,7 @@ impl Fleet {
         now: u64,
     ) -> Result<Vec<Task>, Refusal> {
         caller.check_command(&request.command)?;
+        request.check_size()?;
         let (mut tasks, mut numbers) = (Vec::<Task>::new(), self.task_numbers());
         for (name, needs) in clusters {
             let cluster = self.cluster_for(caller, &name)?;
@@ -102,11 +104,25 @@ impl Fleet {
     /// Moves a waiting task to the front of its queue, and ends its wait for a retry or a canary.
     ///
     /// # Errors
-    /// It is not waiting.
+    /// It is not waiting, or it would park or pass a task that the caller may not control.
     pub fn move_to_front(&self, caller: &Token, task: &Task) -> Result<Record, Refusal> {
         self.check_control(caller, task)?;
         if task.phase != Phase::Waiting {
             return Err(wrong_state(task, "move", "only a waiting task can move to the front"));
+        }
+        let is_overtaken = |other: &&Task| {
+            other.cluster == task.cluster
+                && task.needs.is_disruptive
+                && other.needs.is_disruptive
+                && (is_active(other) || other.holds_queue)
+        };
+        for other in self.tasks.values().filter(is_overtaken) {
+            self.check_control(caller, other).map_err(|refusal| {
+                let (id, command) = (&other.id, &other.request.command);
+                let message =
+                    format!("cannot move task {} before task {id} ({command}): {refusal}", task.id);
+                Refusal { message, ..refusal }
+            })?;
         }
         let first = self.tasks.values().map(|it| it.position).fold(0, i64::min);
         Ok(Record::task(task, TaskChange::MovedToFront(first - 1)))
@@ -179,6 +195,11 @@ impl Fleet {
         // An approval that was never given is still needed.
         let mut flags = options.weakening_flags();
         flags.extend(task.approval.iter().flat_map(|approval| approval.flags.clone()));
+        if is_cancelled {
+            // The cancellation has withdrawn the approval.
+            let cluster = self.cluster_for(caller, &task.cluster)?;
+            flags.extend(task.request.weakening_flags(&cluster.spec));
+        }
         flags.sort();
         flags.dedup();
         Ok(Task {
@@ -189,6 +210,7 @@ impl Fleet {
             canary: None,
             fails_fast: false,
             failed_tries: 0,
+            limited_runs: 0,
             ended_at: None,
             result: None,
             error: None,

@@ -54,6 +54,14 @@ pub(crate) struct ModelTask {
     pub(crate) nodes_left: Option<u32>,
     pub(crate) is_running: bool,
     pub(crate) is_interrupted: bool,
+    /// The number of failed tries to recover it since it lost its process.
+    pub(crate) failed_recoveries: usize,
+    /// An operator halted it after a failed recovery.
+    pub(crate) is_given_up: bool,
+    /// Its result came from a try, and not from an operator who saw it idle.
+    pub(crate) has_ended_in_try: bool,
+    pub(crate) runs: u32,
+    pub(crate) limited_runs: usize,
     pub(crate) has_unfinished_run: bool,
     pub(crate) has_failed_node: bool,
     pub(crate) is_parking: bool,
@@ -71,6 +79,9 @@ impl ModelTask {
             None if self.is_running => Phase::Running,
             None => Phase::Waiting,
             Some(TaskResult::Failed | TaskResult::Stopped) if self.blocks_others() => {
+                Phase::Blocked
+            }
+            Some(TaskResult::Cancelled) if self.blocks_others() && self.has_ended_in_try => {
                 Phase::Blocked
             }
             Some(_) => Phase::Ended,
@@ -240,6 +251,8 @@ impl QueueModel {
         (task.result, task.halt, task.retry, task.canary) = (Some(result), None, None, None);
         (task.is_running, task.is_interrupted, task.is_parking) = (false, false, false);
         (task.has_unfinished_run, task.has_failed_node) = (false, false);
+        (task.failed_recoveries, task.limited_runs) = (0, 0);
+        (task.is_given_up, task.has_ended_in_try) = (false, false);
         if let (Some(schedule), TaskResult::Done) = (task.schedule.clone(), result) {
             self.successes.insert(schedule, self.now);
         }
@@ -256,13 +269,17 @@ impl QueueModel {
         let halted = task.halt.map(halt_result);
         let was_parking = task.is_parking;
         task.is_running = false;
-        task.is_interrupted = matches!(outcome, RunOutcome::Interrupted(_));
+        let was_recovery = task.is_interrupted;
+        task.is_interrupted = matches!(outcome, RunOutcome::Interrupted(..));
+        task.failed_recoveries =
+            if was_recovery && task.is_interrupted { task.failed_recoveries + 1 } else { 0 };
         task.is_parking &= task.is_interrupted;
         let result = match outcome {
-            RunOutcome::Interrupted(_) => {
-                task.is_half_done |= halted.is_some();
+            RunOutcome::Interrupted(_, run) if task.is_given_up => {
+                (task.is_half_done, task.runs) = (true, run.unwrap_or(task.runs));
                 halted
             }
+            RunOutcome::Interrupted(..) => None,
             RunOutcome::Refused(..) if halted.is_some() => halted,
             RunOutcome::Refused(RefusalCause::Locked, _) => {
                 task.retry = Some((now + 20_000, "cluster-lock"));
@@ -280,6 +297,8 @@ impl QueueModel {
                 (task.has_unfinished_run, task.has_failed_node) = (false, false);
                 (task.is_half_done, task.retries, task.fails_fast) = (report.holds_queue, 0, false);
                 task.nodes_left = task.nodes_left.map(|left| left - report.starts);
+                task.runs = report.runs;
+                let limited_runs = std::mem::take(&mut task.limited_runs);
                 let may_continue = report.is_parkable && task.nodes_left != Some(0);
                 match (report.result, halted, report.stop_reason) {
                     (TaskResult::Done, ..) => Some(TaskResult::Done),
@@ -289,8 +308,12 @@ impl QueueModel {
                     {
                         None
                     }
-                    (TaskResult::Stopped, None, StopReason::Limit) if may_continue => {
-                        task.retry = Some((now + 20_000, "retry"));
+                    (TaskResult::Stopped, None, StopReason::Limit)
+                        if may_continue && limited_runs < 4 =>
+                    {
+                        let delay = [20_000, MINUTE, 5 * MINUTE, 15 * MINUTE][limited_runs];
+                        task.retry = Some((now + delay, "retry"));
+                        task.limited_runs = limited_runs + 1;
                         None
                     }
                     (result, ..) => Some(result),
@@ -299,6 +322,7 @@ impl QueueModel {
         };
         if let Some(result) = result {
             self.end(id, result);
+            self.task(id).has_ended_in_try = true;
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Single rules of the queues. `simulation` tests their combinations.
 use crate::fixtures::*;
 use quorate_fleet::{
-    ClusterNode, Fleet, JobReport, Limits, Needs, Record, RefusalCause, RunOutcome, StopReason,
-    TaskError, TaskResult, Verdict, WaitReason,
+    ClusterNode, ContinueOptions, Fleet, Halt, JobReport, Limits, Needs, Record, RefusalCause,
+    RefusalKind, Role, RunOutcome, StopReason, TaskError, TaskRequest, TaskResult, Token, Verdict,
+    WaitReason,
 };
 
 fn submit(fleet: &mut Fleet, cluster: &str, needs: Needs) -> String {
@@ -17,6 +18,151 @@ fn try_once(fleet: &mut Fleet, id: &str, outcome: RunOutcome, now: u64) {
     commit(fleet, now, |it| it.advance_queues(now, &LIMITS));
     assert_eq!(fleet.tasks[id].state(), "running");
     commit(fleet, now, |it| it.finish_try(id, outcome, now));
+}
+
+fn interrupted(run: Option<u32>) -> RunOutcome {
+    RunOutcome::Interrupted(TaskError::default(), run)
+}
+
+fn halt(fleet: &mut Fleet, id: &str, halt: Halt) {
+    commit(fleet, START, |it| it.halt(&admin(), &it.tasks[id], (halt, String::new())).unwrap());
+}
+
+/// Returns a fleet in which a restart is running, and the task's id.
+fn running_restart() -> (Fleet, String) {
+    let mut fleet = fleet_of(&["a", "b"]);
+    let id = submit(&mut fleet, "a", DISRUPTIVE);
+    commit(&mut fleet, START, |it| it.advance_queues(START, &LIMITS));
+    (fleet, id)
+}
+
+fn reopen() -> ContinueOptions {
+    ContinueOptions { reopen: true, ..ContinueOptions::default() }
+}
+
+#[test]
+fn only_a_halt_after_a_failed_recovery_gives_up() {
+    for (kind, result) in [(Halt::Stop, TaskResult::Stopped), (Halt::Cancel, TaskResult::Cancelled)]
+    {
+        let (mut fleet, id) = running_restart();
+        halt(&mut fleet, &id, kind);
+        commit(&mut fleet, START, Fleet::recover);
+        halt(&mut fleet, &id, kind);
+        for minutes in 0..3 {
+            try_once(&mut fleet, &id, interrupted(Some(1)), START + minutes * MINUTE);
+            assert_eq!(fleet.tasks[&id].state(), "interrupted");
+        }
+        halt(&mut fleet, &id, kind);
+        try_once(&mut fleet, &id, interrupted(Some(1)), START + 2 * MINUTE);
+        let task = &fleet.tasks[&id];
+        assert_eq!((task.state(), task.result), ("blocked", Some(result)));
+    }
+}
+
+#[test]
+fn refused_start_is_no_failed_recovery() {
+    let mut fleet = fleet_of(&["a"]);
+    let id = submit(&mut fleet, "a", DISRUPTIVE);
+    let refused = RunOutcome::Refused(RefusalCause::Temporary, TaskError::default());
+    try_once(&mut fleet, &id, refused, START);
+    try_once(&mut fleet, &id, interrupted(None), START + MINUTE);
+    halt(&mut fleet, &id, Halt::Stop);
+    try_once(&mut fleet, &id, interrupted(None), START + MINUTE);
+    assert_eq!(fleet.tasks[&id].state(), "interrupted");
+}
+
+#[test]
+fn giving_up_counts_the_unfinished_run() {
+    for (run, runs) in [(Some(3), 3), (None, 0)] {
+        let (mut fleet, id) = running_restart();
+        commit(&mut fleet, START, Fleet::recover);
+        try_once(&mut fleet, &id, interrupted(run), START);
+        assert_eq!(fleet.tasks[&id].runs, 0);
+        halt(&mut fleet, &id, Halt::Stop);
+        try_once(&mut fleet, &id, interrupted(run), START);
+        assert_eq!((fleet.tasks[&id].state(), fleet.tasks[&id].runs), ("blocked", runs));
+    }
+}
+
+#[test]
+fn task_cancelled_while_running_blocks_until_a_second_cancel() {
+    let (mut fleet, id) = running_restart();
+    let next = submit(&mut fleet, "a", DISRUPTIVE);
+    halt(&mut fleet, &id, Halt::Cancel);
+    let report = JobReport { result: TaskResult::Stopped, holds_queue: true, ..DONE };
+    commit(&mut fleet, START, |it| it.finish_try(&id, RunOutcome::Ended(report), START));
+    let task = &fleet.tasks[&id];
+    assert_eq!((task.state(), task.result), ("blocked", Some(TaskResult::Cancelled)));
+    assert_eq!(fleet.advance_queues(START, &LIMITS), []);
+    assert!(fleet.continue_task(&admin(), task, ContinueOptions::default()).is_err());
+    assert_eq!(fleet.continue_task(&admin(), task, reopen()).unwrap().state(), "queued");
+    halt(&mut fleet, &id, Halt::Cancel);
+    try_once(&mut fleet, &next, RunOutcome::Ended(DONE), START);
+    assert_eq!(fleet.clusters["a"].ended_tasks["cancelled"], 1);
+}
+
+#[test]
+fn limited_runs_wait_longer_and_then_stop() {
+    let mut fleet = fleet_of(&["a"]);
+    let id = submit(&mut fleet, "a", DISRUPTIVE);
+    let report = JobReport { result: TaskResult::Stopped, stop_reason: StopReason::Limit, ..DONE };
+    let (limited, mut now) = (RunOutcome::Ended(report), START);
+    for delay in [20_000, MINUTE, 5 * MINUTE, 15 * MINUTE] {
+        try_once(&mut fleet, &id, limited.clone(), now);
+        now += delay;
+        assert_eq!(fleet.tasks[&id].deferral.as_ref().unwrap().until, now);
+    }
+    commit(&mut fleet, now, |it| it.advance_queues(now, &LIMITS));
+    let task = &fleet.tasks_after(&fleet.finish_try(&id, limited, now), now)[&id];
+    assert_eq!(task.state(), "stopped");
+    let error = task.error.as_ref().unwrap();
+    assert!(error.text.starts_with("5 runs in a row"), "{error:?}");
+    assert!(error.hints[0].contains(&format!("quorate show {id}")), "{error:?}");
+}
+
+#[test]
+fn reopened_task_needs_its_approval_again() {
+    let (mut fleet, operator) = (fleet_of(&["a"]), token("one", Role::Operator));
+    let forced = submission("a", TaskRequest { force: true, ..request("restart") }, DISRUPTIVE);
+    let task = fleet.submit(&admin(), forced, START).unwrap().remove(0);
+    fleet.apply(&queued(task.clone()), START);
+    let flags = |caller: &Token, halt| {
+        let records = fleet.halt(&admin(), &task, (halt, String::new())).unwrap();
+        let ended = &fleet.tasks_after(&records, START)[&task.id];
+        fleet.continue_task(caller, ended, reopen()).unwrap().approval.map(|it| it.flags)
+    };
+    assert_eq!(flags(&operator, Halt::Cancel), Some(vec!["--force".to_owned()]));
+    assert_eq!((flags(&operator, Halt::Stop), flags(&admin(), Halt::Cancel)), (None, None));
+}
+
+#[test]
+fn front_needs_control_of_the_tasks_that_it_parks_or_passes() {
+    let caller = Token { commands: ["repair".into()].into(), ..token("one", Role::Operator) };
+    let refusal = |fleet: &Fleet, cluster, needs| {
+        let tasks = fleet.submit(&caller, submission(cluster, request("repair"), needs), START);
+        fleet.move_to_front(&caller, &tasks.unwrap()[0]).err().map(|it| it.code)
+    };
+    let (mut fleet, id) = running_restart();
+    submit(&mut fleet, "b", DISRUPTIVE);
+    assert_eq!(refusal(&fleet, "a", DISRUPTIVE), Some("command-not-allowed"));
+    assert_eq!((refusal(&fleet, "a", LIGHT), refusal(&fleet, "b", DISRUPTIVE)), (None, None));
+    let report = JobReport { result: TaskResult::Failed, holds_queue: true, ..DONE };
+    commit(&mut fleet, START, |it| it.finish_try(&id, RunOutcome::Ended(report), START));
+    assert_eq!(refusal(&fleet, "a", DISRUPTIVE), Some("command-not-allowed"));
+}
+
+#[test]
+fn large_request_is_refused_for_tasks_and_schedules() {
+    let fleet = fleet_of(&["a"]);
+    let refusals = |bytes: usize| {
+        let mut spec = backup_schedule("@daily");
+        spec.request.words = vec!["x".repeat(bytes - r#"{"command":"backup","words":[""]}"#.len())];
+        let task = fleet.submit(&admin(), submission("a", spec.request.clone(), LIGHT), START);
+        let schedule = fleet.save_schedule(&admin(), "s", (spec, LIGHT), START);
+        [task.err(), schedule.err()].map(|refusal| refusal.map(|it| it.kind))
+    };
+    assert_eq!(refusals(256 * 1024), [None; 2]);
+    assert_eq!(refusals(256 * 1024 + 1), [Some(RefusalKind::Invalid); 2]);
 }
 
 #[test]
@@ -40,7 +186,7 @@ fn limited_run_uses_up_no_retry() {
 fn clock_going_back_does_not_delay_recovery() {
     let mut fleet = fleet_of(&["a"]);
     let id = submit(&mut fleet, "a", DISRUPTIVE);
-    try_once(&mut fleet, &id, RunOutcome::Interrupted(TaskError::default()), START);
+    try_once(&mut fleet, &id, interrupted(None), START);
     assert_eq!(fleet.advance_queues(START + 1_000, &LIMITS), []);
     try_once(&mut fleet, &id, RunOutcome::Ended(DONE), START - HOUR);
 }

@@ -1,6 +1,6 @@
 //! Single rules of schedules. `simulation` tests their combinations.
 use crate::fixtures::*;
-use quorate_fleet::{Fleet, Record, Role, RunOutcome, ScheduleSpec};
+use quorate_fleet::{Fleet, Record, RefusalKind, Role, RunOutcome, ScheduleSpec};
 
 fn save(fleet: &mut Fleet, spec: &ScheduleSpec, now: u64) {
     let record = fleet.save_schedule(&admin(), "s", (spec.clone(), LIGHT), now).unwrap();
@@ -93,4 +93,18 @@ fn long_downtime_is_counted_in_parts() {
     assert_eq!(tick(&mut fleet, START + DAY), [("missed", 10_000)]);
     assert_eq!(tick(&mut fleet, START + DAY), [("missed", 7_279), ("queued", 1)]);
     assert_eq!(tick(&mut fleet, START + DAY), []);
+}
+
+#[test]
+fn cluster_takes_a_hundred_schedules() {
+    let try_save = |fleet: &Fleet, name: &str, cluster: &str| {
+        let spec = ScheduleSpec { cluster: cluster.into(), ..backup_schedule("@daily") };
+        fleet.save_schedule(&admin(), name, (spec, LIGHT), START)
+    };
+    let mut fleet = fleet_of(&["a", "b"]);
+    for number in 0..100 {
+        commit(&mut fleet, START, |it| vec![try_save(it, &format!("s{number}"), "a").unwrap()]);
+    }
+    assert_eq!(try_save(&fleet, "new", "a").unwrap_err().kind, RefusalKind::Conflict);
+    assert!(try_save(&fleet, "s0", "a").is_ok() && try_save(&fleet, "new", "b").is_ok());
 }

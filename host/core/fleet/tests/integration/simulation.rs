@@ -140,6 +140,7 @@ impl Simulation<'_> {
             assert_eq!((task.phase, task.result), (model.phase(), model.result), "{task:?}");
             assert_eq!(self.fleet.tasks.contains_key(&task.id), task.phase != Phase::Ended);
             assert_eq!(task.is_stopping(), model.is_parking || model.halt.is_some(), "{task:?}");
+            assert_eq!(task.runs, model.runs, "{task:?}");
             if model.result.is_none() {
                 assert_eq!(task.options.stop_after, model.nodes_left, "{task:?}");
                 assert_eq!(task.deferral.as_ref().map(|it| it.until), model.retry.map(|it| it.0));
@@ -163,6 +164,7 @@ impl Simulation<'_> {
         self.write(self.fleet.recover());
         for task in self.model.tasks.values_mut().filter(|it| it.is_running) {
             (task.is_running, task.is_interrupted) = (false, true);
+            (task.failed_recoveries, task.is_given_up) = (0, false);
         }
     }
 
@@ -199,7 +201,13 @@ impl Simulation<'_> {
             self.begin_run(id);
         }
         let is_stopping = task.is_parking || task.halt.is_some();
-        let (result, stop_reason) = match self.random.below(if is_stopping { 20 } else { 10 }) {
+        // Failed recoveries and limited runs come in rows too.
+        let choice = match self.random.one_in(2) {
+            true if task.is_interrupted => 2,
+            true if task.limited_runs > 0 => 7,
+            _ => self.random.below(if is_stopping { 20 } else { 10 }),
+        };
+        let (result, stop_reason) = match choice {
             0 => return,
             1 => {
                 let is_parkable = task.has_failed_node;
@@ -207,7 +215,10 @@ impl Simulation<'_> {
                 let change = TaskChange::Parkable(is_parkable);
                 return self.write([Record::task(&self.stored[id], change)]);
             }
-            2 => return self.finish_try(id, RunOutcome::Interrupted(TaskError::default())),
+            2 => {
+                let run = self.random.pick(&[None, Some(task.runs + 1)]);
+                return self.finish_try(id, RunOutcome::Interrupted(TaskError::default(), run));
+            }
             3 | 4 => (TaskResult::Done, Other),
             5 => (TaskResult::Failed, self.random.pick(&[Other, Requested, Limit])),
             6 => (TaskResult::Stopped, Other),
@@ -215,7 +226,7 @@ impl Simulation<'_> {
             _ => (TaskResult::Stopped, Requested),
         };
         let report = JobReport {
-            runs: self.stored[id].runs + 1,
+            runs: task.runs + 1,
             result,
             stop_reason,
             starts: self.random.below(u64::from(task.nodes_left.unwrap_or(5)) + 1) as u32,
@@ -309,11 +320,13 @@ impl Simulation<'_> {
     fn halt(&mut self, id: &str, halt: Halt) {
         let task = self.model.task(id);
         let records = self.fleet.halt(&admin(), &self.stored[id], (halt, String::new()));
-        let is_open = matches!(task.result, Some(TaskResult::Failed | TaskResult::Stopped));
+        let is_open = matches!(task.result, Some(TaskResult::Failed | TaskResult::Stopped))
+            || task.phase() == Phase::Blocked;
         assert_eq!(records.is_ok(), task.result.is_none() || is_open && halt == Halt::Cancel);
         let Ok(records) = records else { return };
         if task.is_running || task.is_interrupted {
             (task.halt, task.retry) = (task.halt.max(Some(halt)), None);
+            task.is_given_up |= task.failed_recoveries > 0;
         } else {
             self.model.end(id, halt_result(halt));
         }
@@ -325,7 +338,10 @@ impl Simulation<'_> {
         let (reopen, allow_long_down) = (self.random.one_in(2), self.random.one_in(6));
         let stop_after = self.random.pick(&[None, None, Some(3)]);
         let options = ContinueOptions { stop_after, reopen, allow_long_down, ..Default::default() };
+        let replaces_window = self.replaces_saved_window(&self.model.tasks[id]);
         let (task, stored) = (self.model.task(id), &self.stored[id]);
+        let has_lost_approval =
+            task.result == Some(TaskResult::Cancelled) && (stored.request.force || replaces_window);
         let continued = self.fleet.continue_task(&caller, stored, options).ok();
         let is_allowed = match task.result {
             None | Some(TaskResult::Done) => false,
@@ -336,7 +352,7 @@ impl Simulation<'_> {
             (task.result, task.front, task.retries, task.fails_fast) = (None, None, 0, false);
             let first_limit = stored.request.stop_after.filter(|_| task.job.is_none());
             task.nodes_left = stop_after.or(first_limit);
-            let is_weakening = allow_long_down || task.unapproved_by.is_some();
+            let is_weakening = allow_long_down || has_lost_approval || task.unapproved_by.is_some();
             task.unapproved_by = unapproved_by(&caller, is_weakening);
         }
         self.write(continued.map(queued));
