@@ -15,12 +15,26 @@ use std::{collections::BTreeSet, ffi::OsString};
 /// Verbs that are added to the command line together with the commands.
 const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
 
+/// Verbs that quorate got after users could give these names to their own commands. Without a
+/// server, the user's command wins.
+pub(crate) const LATER_VERBS: [&str; 6] =
+    ["audit", "queue", "schedule", "serve", "suspend", "token"];
+
+/// The name that reaches `serve` if a user's command hides it.
+pub(crate) const SERVE_ALIAS: &str = "quorate-serve";
+
 /// All commands that can be typed.
 #[derive(Debug, Default)]
 pub(crate) struct CommandCatalog {
     pub(crate) manifests: Vec<Manifest>,
     /// One line for each script that cannot be run, with the reason.
     pub(crate) unusable: Vec<String>,
+}
+
+impl CommandCatalog {
+    pub(crate) fn find(&self, name: &str) -> Option<&Manifest> {
+        self.manifests.iter().find(|manifest| manifest.name == name)
+    }
 }
 
 /// Loads all bundled commands, installed commands and scripts. `words` is the command line: an
@@ -111,6 +125,9 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
     for own in all.iter_mut().filter(|own| hidden.iter().any(|it| it.name == own.name)) {
         own.summary.push_str(" (yours; overrides quorate's)");
     }
+    for own in all.iter_mut().filter(|own| own.name == "serve") {
+        own.summary.push_str(&format!(" (yours; quorate's is `{SERVE_ALIAS}`)"));
+    }
     Ok(CommandCatalog { manifests: all, unusable })
 }
 
@@ -121,9 +138,12 @@ pub(crate) fn shadowed_error(name: &str, entry: &LockEntry) -> EngineError {
     EngineError::not_started(what).hint(format!("quorate plugin remove {name}")).hint(again)
 }
 
-/// Returns the names of the built-in verbs.
+/// Returns the names of the built-in verbs that no command can have.
 pub(crate) fn verb_names() -> BTreeSet<String> {
     let own = Cli::command();
     let own = own.get_subcommands().map(clap::Command::get_name);
-    own.chain(GENERATED_VERBS).map(str::to_owned).collect()
+    own.filter(|name| !LATER_VERBS.contains(name))
+        .chain(GENERATED_VERBS)
+        .map(str::to_owned)
+        .collect()
 }

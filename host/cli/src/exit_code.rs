@@ -30,12 +30,12 @@ pub(crate) fn request_exit_code(launched: &LaunchOutcome) -> u8 {
     }
 }
 
-/// Returns the more severe of two exit codes. From most to least severe: lost, failed, stopped.
-fn more_severe(one: u8, other: u8) -> u8 {
+/// Returns the more severe of two exit codes. From most to least severe: lost, failed, invalid, not
+/// started, stopped.
+pub(crate) fn more_severe(one: u8, other: u8) -> u8 {
+    use ExitStatus::{Lost, NodeFailed, NotStarted, Stopped, Usage};
     let weight = |code: u8| {
-        [0, ExitStatus::Stopped as u8, ExitStatus::NodeFailed as u8, ExitStatus::Lost as u8]
-            .iter()
-            .position(|known| *known == code)
+        [Stopped, NotStarted, Usage, NodeFailed, Lost].iter().position(|it| *it as u8 == code)
     };
     if weight(other) > weight(one) { other } else { one }
 }

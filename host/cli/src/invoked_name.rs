@@ -18,6 +18,14 @@ pub(crate) const COMPILER_VERB: &str = "compile-component";
 
 static INVOKED_AS: OnceLock<ProgramName> = OnceLock::new();
 
+/// The value of `--server`, quoted for a shell. Set only if the flag was given.
+static SERVER_FLAG: OnceLock<String> = OnceLock::new();
+
+/// The verbs that hints suggest, and whose meaning depends on the server.
+const SERVER_DEPENDENT_VERBS: &str = "audit cancel cleanup-jobs cluster continue doctor explain \
+    health jobs logs pause plan queue resume schedule set show skip stop suspend token topology \
+    watch backup cleanup configure reboot repair restart restore run snapshot status upgrade";
+
 impl ProgramName {
     /// Reads the name from the first word of the command line.
     pub(crate) fn from_args(words: &[OsString]) -> Self {
@@ -61,9 +69,31 @@ impl ProgramName {
 /// by. cstarpar has no other commands, so there the name stays `quorate`.
 pub(crate) fn with_invoked_name(text: &str) -> String {
     match INVOKED_AS.get() {
-        Some(ProgramName::Cstar) => with_cstar_name(text),
-        _ => text.to_owned(),
+        Some(ProgramName::Cstar) if SERVER_FLAG.get().is_none() => with_cstar_name(text),
+        _ => with_server_flag(text),
     }
+}
+
+/// Stores the value of `--server` for use in suggested commands.
+pub(crate) fn remember_server_flag(value: &str) {
+    SERVER_FLAG.get_or_init(|| quorate_spec::shell_quote(value));
+}
+
+/// Adds this process's `--server` flag, if it has one, to suggested commands.
+pub(crate) fn with_server_flag(text: &str) -> String {
+    SERVER_FLAG.get().map_or_else(|| text.to_owned(), |value| insert_server(text, value))
+}
+
+fn insert_server(text: &str, value: &str) -> String {
+    let mut pieces = text.split("quorate ");
+    let first = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(first, |done, piece| {
+        let word = piece.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').next();
+        match SERVER_DEPENDENT_VERBS.split(' ').any(|verb| Some(verb) == word) {
+            true => format!("{done}quorate --server {value} {piece}"),
+            false => format!("{done}quorate {piece}"),
+        }
+    })
 }
 
 fn with_cstar_name(text: &str) -> String {
@@ -106,6 +136,14 @@ mod tests {
         assert_eq!(of("/bin/cstarpar --host a x"), words("/bin/cstarpar par --host a x"));
         assert_eq!(of("quorate par x"), words("quorate par x"));
         assert_eq!(of("cstarpar successor k1"), words("cstarpar successor k1"));
+    }
+
+    #[test]
+    fn only_suggested_commands_get_server_flag() {
+        let text = "`quorate queue`; quorate shows it; `quorate serve`; quorate set k1";
+        let expected = "`quorate --server U queue`; quorate shows it; `quorate serve`; \
+                        quorate --server U set k1";
+        assert_eq!(insert_server(text, "U"), expected);
     }
 
     #[test]

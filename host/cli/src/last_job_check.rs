@@ -16,14 +16,23 @@ pub(crate) async fn check_last_job(matches: &ArgMatches) -> Result<(), EngineErr
         return Ok(());
     };
     let job = matches.get_one::<String>("job").filter(|job| *job == "last");
-    let Some((job, selected)) = job.zip(cluster_of_variable()) else { return Ok(()) };
+    let Some(job) = job.filter(|_| cluster_of_variable().is_some()) else { return Ok(()) };
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let summary = session.job_status(&session.store.find(job).await?).await?.summary;
-    if summary.saved_cluster.as_deref() == Some(&selected) {
+    check_is_selected(verb, &summary.job.0, summary.saved_cluster.as_deref(), &summary.cluster)
+}
+
+/// Checks the cluster of the last job: its saved name, if it has one, and Cassandra's name.
+pub(crate) fn check_is_selected(
+    verb: &str,
+    id: &str,
+    saved_cluster: Option<&str>,
+    cluster: &str,
+) -> Result<(), EngineError> {
+    let Some(selected) = cluster_of_variable().filter(|it| saved_cluster != Some(it)) else {
         return Ok(());
-    }
-    let cluster = summary.saved_cluster.as_deref().unwrap_or(&summary.cluster);
-    let id = &summary.job;
+    };
+    let cluster = saved_cluster.unwrap_or(cluster);
     Err(EngineError::usage(format!(
         "the last job, {id}, is on cluster {cluster}, but QUORATE_CLUSTER is {selected}"
     ))

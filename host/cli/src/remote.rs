@@ -1,11 +1,26 @@
 //! `--server`: the verbs as clients of `quorate serve`.
-#![allow(dead_code)] // REMOVE once the verbs use it
 pub(crate) mod api_client;
 mod audit;
+mod cluster_edit;
+mod clusters;
+mod commands;
 mod connection_settings;
+pub(crate) mod dispatch;
+mod follower;
+mod inspection;
+mod instructions;
 mod listing;
 mod queue;
+mod requests;
+mod run_tasks;
 mod schedule;
-pub(crate) mod server_verbs;
+pub(crate) mod selection;
+mod server_jobs;
+mod server_verbs;
 mod suspend;
+mod task;
+mod task_display;
+mod task_list;
+mod task_reading;
+mod task_stream;
 mod token;

@@ -5,12 +5,14 @@ use crate::{
     clock::{clock, now},
     control::{
         detach::{Detacher, HandoverStatus, Handovers, Predecessor, logout_warnings},
+        job_access::LocalJobs,
         signals::{SignalReceiver, stop_requested},
     },
     error_output,
     invoked_name::with_invoked_name,
     ui::{
         display_mode::{self, display_mode},
+        job_lines::{print_job_end, print_record},
         job_monitor::JobMonitor,
         message_buffer::MessageBuffer,
         prompt,
@@ -26,10 +28,7 @@ use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{BoxFuture, JobId, Secret};
 use quorate_schedule::JobEnd;
 use quorate_store::Home;
-use quorate_views::{
-    detached_json, end_paragraph, ended_json, event_json, event_line, interrupted_lines,
-    not_started_json,
-};
+use quorate_views::{detached_json, not_started_json};
 use std::{
     env,
     io::{self, IsTerminal, Read},
@@ -209,15 +208,7 @@ impl Client for TerminalClient {
     fn on_record(&self, view: &JobView, record: &JournalEntry) {
         // A job never blocks on a reader, not even with its first line.
         start_queueing();
-        let rendered = match self.show.output {
-            OutputFormat::Text => event_line(view, record, self.show.verbose),
-            OutputFormat::Json => {
-                event_json(view, record, self.show.verbose).map(|event| event.to_string())
-            }
-        };
-        if let Some(line) = rendered {
-            print_line(&line);
-        }
+        print_record(&self.show, view, record);
     }
 
     fn display_jobs(
@@ -236,7 +227,8 @@ impl Client for TerminalClient {
         let detacher = Detacher::new(home.clone(), handover_state, self.handovers.clone());
         let detacher = detacher.filter(|_| !is_successor);
         let (signals, stop) = SignalReceiver::for_job(detacher.is_some());
-        let monitor = JobMonitor::new(views, home, self.show.clone(), clock(), detacher);
+        let access = Arc::new(LocalJobs(home));
+        let monitor = JobMonitor::new(views, access, self.show.clone(), clock(), detacher);
         let showing =
             async move { display_mode::display_jobs(monitor, &messages, events, signals).await };
         JobDisplay { stop, views: Box::pin(showing) }
@@ -268,18 +260,7 @@ impl Client for TerminalClient {
             )));
             return logout_warnings(job).iter().for_each(|line| self.report(line));
         }
-        if self.show.output == OutputFormat::Json {
-            let code = crate::exit_code::job_exit_code(end);
-            return print_line(&with_invoked_name(&ended_json(view, now(), end, code).to_string()));
-        }
-        print_line(&with_invoked_name(&format!(
-            "job {}: {}",
-            view.definition.job,
-            end_paragraph(view, end)
-        )));
-        if end.is_none() {
-            interrupted_lines(view).iter().for_each(|line| print_line(line));
-        }
+        print_job_end(self.show.output, view, end);
     }
 
     fn on_not_started(&self, clusters: &[String], why: NotStartedReason) {

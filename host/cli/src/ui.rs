@@ -3,6 +3,7 @@
 pub(crate) mod alternate_screen;
 pub(crate) mod display_mode;
 pub(crate) mod displayed_job;
+pub(crate) mod job_lines;
 pub(crate) mod job_monitor;
 pub(crate) mod job_output;
 pub(crate) mod live_board;

@@ -4,6 +4,9 @@ use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use quorate_views::{JOB_STATES, JobFilter, parse_date_time};
 use std::{num::NonZeroUsize, path::PathBuf};
 
+/// The states that only the tasks of a server have.
+const QUEUE_STATES: [&str; 3] = ["queued", "parked", "blocked"];
+
 const DAY_MS: u64 = 86_400_000;
 
 #[derive(Clone, Debug, Args)]
@@ -22,7 +25,7 @@ pub(crate) struct ShowArgs {
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct JobsArgs {
     /// Only jobs in these states, separated by commas
-    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(JOB_STATES))]
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(JOB_STATES.into_iter().chain(QUEUE_STATES)))]
     state: Vec<String>,
     /// Only jobs of this command, such as restart
     #[arg(long, value_name = "NAME")]

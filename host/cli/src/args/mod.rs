@@ -120,6 +120,8 @@ pub(crate) enum Verb {
     CleanupJobs(CleanupArgs),
     /// Run a server with queues, schedules and a REST API
     Serve(Box<ServeArgs>),
+    #[command(flatten)]
+    Server(ServerVerb),
     /// Install, write and inspect plugins
     Plugin(PluginArgs),
     /// Print a shell completion script

@@ -3,10 +3,12 @@ use super::{
     cql::CqlArgs, nodetool::NodetoolArgs, notify::NotifyArgs, order::OrderArgs, ssh::SshArgs,
 };
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
-use quorate_spec::{SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue};
+use quorate_spec::{
+    SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind, SettingValue, find_setting,
+};
 use std::{collections::BTreeMap, path::Path};
 
-/// The settings that were given, by key. Paths are absolute, or begin with `~/`.
+/// The settings that were given, by key. Paths are as they were typed.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SettingFlags(pub(crate) BTreeMap<String, SettingValue>);
 
@@ -90,18 +92,43 @@ fn to_value(setting: &Setting, texts: Vec<String>) -> Result<SettingValue, Strin
     Ok(match setting.kind {
         SettingKind::Switch => SettingValue::Switch(true),
         SettingKind::SwitchOrText if texts.is_empty() => SettingValue::Switch(true),
-        SettingKind::SwitchOrText | SettingKind::Text => SettingValue::Text(first),
+        SettingKind::SwitchOrText | SettingKind::Text | SettingKind::Path | SettingKind::Secret => {
+            SettingValue::Text(first)
+        }
         SettingKind::Number => SettingValue::Number(first.parse().map_err(|_| "too large")?),
-        SettingKind::List => SettingValue::List(texts),
-        SettingKind::Path => SettingValue::Text(saved_path(&first)?),
-        SettingKind::Paths => {
+        SettingKind::List | SettingKind::Paths => SettingValue::List(texts),
+    })
+}
+
+fn with_saved_paths(key: &str, value: &SettingValue) -> Result<SettingValue, String> {
+    Ok(match (find_setting(key).map(|setting| setting.kind), value) {
+        (Some(SettingKind::Path), SettingValue::Text(text)) => {
+            SettingValue::Text(saved_path(text)?)
+        }
+        (Some(SettingKind::Paths), SettingValue::List(texts)) => {
             SettingValue::List(texts.iter().map(|it| saved_path(it)).collect::<Result<_, _>>()?)
         }
-        SettingKind::Secret => SettingValue::Text(match first.parse()? {
-            SecretReference::File(path) => format!("file:{}", saved_path(&path.to_string_lossy())?),
-            SecretReference::Env(_) | SecretReference::Exec(_) => first,
-        }),
+        (Some(SettingKind::Secret), SettingValue::Text(text)) => match text.parse()? {
+            SecretReference::File(path) => {
+                SettingValue::Text(format!("file:{}", saved_path(&path.to_string_lossy())?))
+            }
+            SecretReference::Env(_) | SecretReference::Exec(_) => value.clone(),
+        },
+        _ => value.clone(),
     })
+}
+
+impl SettingFlags {
+    /// Returns the settings for a local file, with paths that are absolute or begin with `~/`.
+    pub(crate) fn with_absolute_paths(&self) -> Result<BTreeMap<String, SettingValue>, String> {
+        let convert = |(key, value): (&String, &SettingValue)| {
+            Ok((
+                key.clone(),
+                with_saved_paths(key, value).map_err(|why| format!("--{key}: {why}"))?,
+            ))
+        };
+        self.0.iter().map(convert).collect()
+    }
 }
 
 impl FromArgMatches for SettingFlags {

@@ -1,6 +1,7 @@
 //! Shared code of the verbs that send an instruction to a job.
 use crate::{
     args::DisplayArgs,
+    invoked_name::with_server_flag,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::{eprint_line, print_line},
 };
@@ -36,8 +37,8 @@ impl JobHandle {
     ) -> Result<InstructionDelivery, EngineError> {
         let response = self.session.instruct(&self.job, instruction).await?;
         match response.describe(&self.job) {
-            None => print_line(confirmation),
-            Some(text) => eprint_line(&text),
+            None => print_line(&with_server_flag(confirmation)),
+            Some(text) => eprint_line(&with_server_flag(&text)),
         }
         Ok(response)
     }

@@ -124,7 +124,10 @@ impl ApiClient {
             let cause = format!("HTTP status {status}, but not from quorate");
             return ApiError { is_temporary, ..self.no_answer(&cause) };
         }
-        let error = error_with_exit_code(problem["exit_code"].as_u64(), text("detail"));
+        let error = match text("code") {
+            "cluster-error" => EngineError::not_started(text("detail")),
+            _ => error_with_exit_code(problem["exit_code"].as_u64(), text("detail")),
+        };
         ApiError {
             code: Some(text("code").into()),
             is_temporary: is_temporary || text("code") == "key-in-use",

@@ -48,7 +48,7 @@ pub(crate) async fn display_jobs<C: Clock>(
     let screen = if board { Screen::open().inspect_err(cannot_draw).ok() } else { None };
     // Without a board, `-v` prints the nodes' output as it arrives.
     let prints_live = screen.is_none() && monitor.show.verbose > 0;
-    let (home, format) = (monitor.home.clone(), monitor.show.output);
+    let (access, format) = (monitor.access.clone(), monitor.show.output);
     let views = match screen {
         Some(screen) => {
             messages.start_buffering();
@@ -59,7 +59,7 @@ pub(crate) async fn display_jobs<C: Clock>(
         None => monitor.run(events, signals).await,
     };
     if format == OutputFormat::Text && !prints_live {
-        views.iter().for_each(|view| print_job_output(&home, view));
+        views.iter().for_each(|view| print_job_output(&*access, view));
     }
     views
 }

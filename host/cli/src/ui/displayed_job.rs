@@ -1,5 +1,5 @@
 //! The display state of one job: its view, why nodes wait, and their latest output.
-use crate::ui::stdout_stderr::eprint_line;
+use crate::{invoked_name::with_server_flag, ui::stdout_stderr::eprint_line};
 use quorate_journal::{JobView, JournalEntry, Record};
 use quorate_ports::OutputStream;
 use quorate_ring::NodeId;
@@ -70,7 +70,8 @@ impl DisplayedJob {
         if skipped > 0 {
             let job = &self.view.definition.job;
             let skipped = counted(skipped, "byte");
-            rendered.push(format!("{key} | … {skipped} omitted; see `quorate logs {job} {key}`"));
+            let line = format!("{key} | … {skipped} omitted; see `quorate logs {job} {key}`");
+            rendered.push(with_server_flag(&line));
         }
         rendered.extend(lines.iter().map(|line| format!("{key} | {}", line.printable())));
         rendered

@@ -4,7 +4,7 @@ use crate::{
     args::{DisplayArgs, OutputFormat},
     control::{
         detach::Detacher,
-        instruction_thread::send_instruction,
+        job_access::JobAccess,
         signals::{self, SignalReceiver, StopRequests, StopSignal},
     },
     ui::{
@@ -16,13 +16,15 @@ use quorate_engine::{JobEvents, RunnerEvent, StopRequest};
 use quorate_journal::{JobView, JournalEntry};
 use quorate_ports::{Clock, Instruction, OutputStream};
 use quorate_ring::NodeId;
-use quorate_store::Home;
 use quorate_views::{
     OutputLine, event_json, event_line, journal_status_json, journal_status_line, output_json,
     stop_requested_json, waiting_json, waiting_lines,
 };
-use std::time::Duration;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use std::{sync::Arc, time::Duration};
+use tokio::{
+    sync::watch,
+    time::{Instant, MissedTickBehavior, interval},
+};
 
 /// Without a board, the waiting nodes are printed again after this much silence.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
@@ -30,14 +32,16 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 /// Follows jobs until their runners have ended.
 pub(crate) struct JobMonitor<C> {
     pub(crate) jobs: Vec<DisplayedJob>,
-    /// The home directory, from which outputs are read.
-    pub(crate) home: Home,
+    pub(crate) access: Arc<dyn JobAccess>,
     pub(crate) show: DisplayArgs,
     /// The stop requests so far. The signal listener keeps the same count.
     pub(crate) requests: StopRequests,
     pub(crate) clock: C,
     /// Whether the jobs run in other processes. Quitting then leaves them running.
     pub(crate) is_spectator: bool,
+    /// Set if a server runs the jobs, so that they outlive this process. Holds the server's reason
+    /// for a delay; empty if there is none.
+    pub(crate) server_status: Option<watch::Receiver<String>>,
     /// Hands the jobs over to other processes; `None` if that is not possible.
     detacher: Option<Detacher>,
     /// The terminal is gone.
@@ -48,19 +52,47 @@ impl<C: Clock> JobMonitor<C> {
     /// Creates a monitor for jobs of this process.
     pub(crate) fn new(
         views: Vec<JobView>,
-        home: Home,
+        access: Arc<dyn JobAccess>,
         show: DisplayArgs,
         clock: C,
         detacher: Option<Detacher>,
     ) -> Self {
         let jobs = views.into_iter().map(DisplayedJob::new).collect();
         let (requests, is_spectator, is_hung_up) = (StopRequests::default(), false, false);
-        Self { jobs, home, show, requests, clock, is_spectator, detacher, is_hung_up }
+        Self {
+            jobs,
+            access,
+            show,
+            requests,
+            clock,
+            is_spectator,
+            server_status: None,
+            detacher,
+            is_hung_up,
+        }
     }
 
     /// Creates a monitor for jobs of other processes.
-    pub(crate) fn spectator(views: Vec<JobView>, home: Home, show: DisplayArgs, clock: C) -> Self {
-        Self { is_spectator: true, ..Self::new(views, home, show, clock, None) }
+    pub(crate) fn spectator(
+        views: Vec<JobView>,
+        access: Arc<dyn JobAccess>,
+        show: DisplayArgs,
+        clock: C,
+    ) -> Self {
+        Self { is_spectator: true, ..Self::new(views, access, show, clock, None) }
+    }
+
+    /// Returns whether a server runs the jobs.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.server_status.is_some()
+    }
+
+    /// Applies a record. A job that joins the display later begins with its first record.
+    pub(crate) fn apply_record(&mut self, index: usize, record: &JournalEntry) {
+        match self.jobs.get_mut(index) {
+            Some(job) => job.apply(record),
+            None => self.jobs.extend(JobView::new(record).map(DisplayedJob::new)),
+        }
     }
 
     /// Starts handing the jobs over to other processes. Returns `None` on success, otherwise the
@@ -80,7 +112,7 @@ impl<C: Clock> JobMonitor<C> {
 
     /// Returns whether other processes could take the jobs over.
     pub(crate) fn can_detach(&self) -> bool {
-        self.detacher.is_some()
+        self.detacher.is_some() || self.is_remote()
     }
 
     /// Returns whether a handover is in progress.
@@ -106,9 +138,10 @@ impl<C: Clock> JobMonitor<C> {
         why
     }
 
-    /// Handles a signal and returns the message to print. `None` means that a spectator quits.
+    /// Handles a signal and returns the message to print. `None` means that the display ends, and
+    /// the jobs continue elsewhere.
     pub(crate) fn handle_signal(&mut self, signal: StopSignal) -> Option<String> {
-        if self.is_spectator {
+        if self.is_spectator || signal == StopSignal::HangUp && self.is_remote() {
             return None;
         }
         if signal == StopSignal::HangUp && self.detacher.is_some() {
@@ -119,8 +152,9 @@ impl<C: Clock> JobMonitor<C> {
         if self.is_detaching() {
             // A successor that has the job already must stop too.
             for job in &self.jobs {
-                let (home, job) = (self.home.clone(), job.view.definition.job.clone());
-                tokio::spawn(send_instruction(home, job, Instruction::Stop));
+                tokio::spawn(
+                    self.access.instruct(job.view.definition.job.clone(), Instruction::Stop),
+                );
             }
         }
         Some(self.record_stop_request(signal))
@@ -180,10 +214,12 @@ impl<C: Clock> JobMonitor<C> {
     /// printed.
     fn report_event(&mut self, index: usize, event: RunnerEvent) -> bool {
         let verbose = self.show.verbose;
-        let job = &mut self.jobs[index];
+        if let RunnerEvent::Record(record) = &event {
+            self.apply_record(index, record);
+        }
+        let Some(job) = self.jobs.get_mut(index) else { return false };
         match event {
             RunnerEvent::Record(record) => {
-                job.apply(&record);
                 let rest = job.take_partial_lines(&record);
                 let job = &self.jobs[index];
                 if verbose > 0 {
@@ -308,9 +344,10 @@ impl<C: Clock> JobMonitor<C> {
             StopSignal::Terminate => "received SIGTERM: ",
             StopSignal::HangUp => "terminal closed: ",
         };
+        let left = if self.is_remote() { "to stop on the server" } else { "interrupted" };
         format!(
             "{signal}stopping after the running nodes finish. {} exits now and leaves job {} \
-             interrupted",
+             {left}",
             self.immediate_stop_hint(),
             ids.join(", ")
         )

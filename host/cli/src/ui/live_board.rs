@@ -1,7 +1,7 @@
 //! The interactive board: redraws running jobs in place and handles keys.
 use crate::{
     control::{
-        instruction_thread::send_instruction,
+        job_access::NodeOutput,
         signals::{self, SignalReceiver, StopSignal},
     },
     ui::{
@@ -14,7 +14,6 @@ use quorate_engine::{JobEvents, RunnerEvent, StopRequest};
 use quorate_journal::JobView;
 use quorate_ports::{Clock, Instruction, OutputStream};
 use quorate_ring::{NodeId, parse::is_unprintable};
-use quorate_store::output_path;
 use quorate_views::{Board, Palette, board_summary};
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -81,9 +80,12 @@ impl<C: Clock> LiveBoard<C> {
     }
 
     fn apply_event(&mut self, index: usize, event: RunnerEvent) {
-        let job = &mut self.monitor.jobs[index];
+        if let RunnerEvent::Record(record) = &event {
+            self.monitor.apply_record(index, record);
+        }
+        let Some(job) = self.monitor.jobs.get_mut(index) else { return };
         match event {
-            RunnerEvent::Record(record) => job.apply(&record),
+            RunnerEvent::Record(_) => {}
             RunnerEvent::Output { node, stream, skipped, bytes } => {
                 job.push_output(node, stream, skipped, &bytes);
             }
@@ -104,10 +106,10 @@ impl<C: Clock> LiveBoard<C> {
             None => Instruction::Pause,
             Some(_) => Instruction::Resume,
         };
-        let home = self.monitor.home.clone();
+        let sent = self.monitor.access.instruct(job, instruction);
         tokio::spawn(async move {
             // Success is visible on the board.
-            if let Err(error) = send_instruction(home, job, instruction).await {
+            if let Err(error) = sent.await {
                 *note.lock().unwrap_or_else(PoisonError::into_inner) = error.message;
             }
         });
@@ -127,7 +129,9 @@ impl<C: Clock> LiveBoard<C> {
             (Key::Output | Key::Back | Key::Quit, _) if self.open_stream.is_some() => {
                 self.open_stream = None;
             }
-            (Key::Quit, _) if self.monitor.is_spectator => self.should_quit = true,
+            (Key::Quit, _) if self.monitor.is_spectator || self.monitor.is_remote() => {
+                self.should_quit = true
+            }
             (Key::Quit, _) => {
                 let why = self.monitor.detach();
                 self.set_note(why.unwrap_or_default().into());
@@ -161,9 +165,12 @@ impl<C: Clock> LiveBoard<C> {
 
     fn page(&self) -> Vec<String> {
         let (width, height) = self.screen.size();
-        let room = height.saturating_sub(1);
+        let status = self.monitor.server_status.as_ref().map(|status| status.borrow().clone());
+        let status = status.filter(|text| !text.is_empty());
+        let room = height.saturating_sub(1 + usize::from(status.is_some()));
         let mut lines = self.boards(width, room);
         lines.resize(room, String::new());
+        lines.extend(status.map(|text| printable(&text, width)));
         let note = self.note.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let is_paused = self.monitor.jobs[self.focus].view.job.paused().is_some();
         let pause = if is_paused { "p: resume" } else { "p: pause" };
@@ -188,7 +195,7 @@ impl<C: Clock> LiveBoard<C> {
         if self.monitor.jobs.len() > 1 {
             keys.push_str("   Tab: next cluster");
         }
-        lines.push(keys.chars().take(width).collect());
+        lines.push(printable(&keys, width));
         lines
     }
 
@@ -222,18 +229,16 @@ impl<C: Clock> LiveBoard<C> {
         let (width, height) = self.screen.size();
         let job = &self.monitor.jobs[self.focus];
         let key = job.view.key(node);
-        let path = output_path(&self.monitor.home, &job.view.definition.job, key, stream);
-        let text = tail(&path, 64 << 10);
-        let clean = |line: &str| -> String {
-            line.chars().filter(|c| !is_unprintable(*c)).take(width).collect()
-        };
+        let output = NodeOutput::new(&job.view, node, stream);
+        let text = self.monitor.access.tail(&output);
+        let clean = |line: &str| printable(line, width);
         let mut all: Vec<String> = text.lines().map(clean).collect();
         if all.is_empty() {
             let over = job.view.job.nodes().get(&node).is_some_and(|run| run.ended_at.is_some());
             all.push(if over { "(no output)" } else { "(no output yet)" }.into());
         }
         let from = all.len().saturating_sub(height.saturating_sub(2));
-        let mut lines = vec![clean(&format!("{key}  {}", path.display()))];
+        let mut lines = vec![clean(&format!("{key}  {}", self.monitor.access.location(&output)))];
         lines.extend_from_slice(&all[from..]);
         lines.resize(height.saturating_sub(1), String::new());
         lines.push(clean("l or Esc: back to the board   e: standard error   arrows: select node"));
@@ -241,25 +246,7 @@ impl<C: Clock> LiveBoard<C> {
     }
 }
 
-/// Reads the last bytes of a file, starting at the first complete line.
-fn tail(path: &std::path::Path, max_bytes: u64) -> String {
-    use std::io::{Read, Seek, SeekFrom};
-    let read = || -> std::io::Result<Vec<u8>> {
-        let mut file = std::fs::File::open(path)?;
-        let length = file.metadata()?.len();
-        file.seek(SeekFrom::Start(length.saturating_sub(max_bytes)))?;
-        let mut bytes = Vec::new();
-        file.take(max_bytes).read_to_end(&mut bytes)?;
-        if length > max_bytes {
-            let line = bytes.iter().position(|b| *b == b'\n').map_or(0, |end| end + 1);
-            bytes.drain(..line);
-        }
-        Ok(bytes)
-    };
-    match read() {
-        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-        // Nothing has run there, or it printed nothing.
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
-        Err(error) => format!("({error})"),
-    }
+/// Removes control characters from a line, and cuts it to the screen's width.
+fn printable(line: &str, width: usize) -> String {
+    line.chars().filter(|c| !is_unprintable(*c)).take(width).collect()
 }

@@ -2,36 +2,42 @@
 use crate::{args::CancelArgs, control::job_handle::JobHandle, ui::stdout_stderr::print_line};
 use quorate_engine::{EngineError, InstructionDelivery};
 use quorate_journal::JobView;
-use quorate_ports::{Instruction, Outcome};
+use quorate_ports::{Instruction, JobId, Outcome};
 use quorate_schedule::NodePhase;
 
 /// Cancels a job. Returns the exit code.
 pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
     let handle = JobHandle::find(&args.job).await?;
     let job = &handle.job;
-    let what =
-        if args.kill { "running commands will be killed" } else { "running nodes will finish" };
-    let confirmation =
-        format!("job {job} is cancelled: {what}; to undo, run `quorate continue {job} --reopen`");
+    let confirmation = confirmation(job, args.kill);
     let response = handle.instruct(Instruction::Cancel { kill: args.kill }, &confirmation).await?;
     if args.kill && response == InstructionDelivery::Followed {
         unconfirmed_node_lines(&handle.view().await?).iter().for_each(|line| print_line(line));
-        let view = handle.session.wait_until_released(job).await?;
-        for (node, run) in view.job.nodes().iter().filter(|(_, run)| run.phase == NodePhase::Failed)
-        {
-            if let Some(Outcome::Failed { code, message }) = &run.outcome
-                && code == "killed"
-            {
-                print_line(&format!("{}: {message}", view.key(*node)));
-            }
-        }
+        print_killed_nodes(&handle.session.wait_until_released(job).await?);
     }
     Ok(0)
 }
 
+/// Returns the message for a job that was cancelled.
+pub(crate) fn confirmation(job: &JobId, kills: bool) -> String {
+    let what = if kills { "running commands will be killed" } else { "running nodes will finish" };
+    format!("job {job} is cancelled: {what}; to undo, run `quorate continue {job} --reopen`")
+}
+
+/// Prints the state of each node whose command was killed.
+pub(crate) fn print_killed_nodes(view: &JobView) {
+    for (node, run) in view.job.nodes().iter().filter(|(_, run)| run.phase == NodePhase::Failed) {
+        if let Some(Outcome::Failed { code, message }) = &run.outcome
+            && code == "killed"
+        {
+            print_line(&format!("{}: {message}", view.key(*node)));
+        }
+    }
+}
+
 /// Returns a line for each node whose command has ended and that the job waits to confirm. A node
 /// that its command broke never becomes healthy.
-fn unconfirmed_node_lines(view: &JobView) -> Vec<String> {
+pub(crate) fn unconfirmed_node_lines(view: &JobView) -> Vec<String> {
     let job = &view.definition.job;
     let line = |node| {
         let key = view.key(node);

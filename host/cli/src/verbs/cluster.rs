@@ -21,13 +21,14 @@ pub(crate) async fn cluster(args: ClusterArgs) -> Result<u8, EngineError> {
     let scope = |team: bool| if team { ClusterScope::Team } else { ClusterScope::User };
     match args.verb {
         ClusterVerb::Add { team, replace, edit } => {
-            let saved =
-                manager.add(&caller, &edit.name, scope(team), replace, change(&edit)?).await?;
+            let saved = manager
+                .add(&caller, &edit.name, scope(team), replace, local_change(&edit)?)
+                .await?;
             report_saved(&saved, &edit);
             print_line(&format!("next: quorate doctor -c {}", saved.name));
         }
         ClusterVerb::Set { unset, accept_new_ring, edit } => {
-            let change = ClusterChange { unset, accept_new_ring, ..change(&edit)? };
+            let change = ClusterChange { unset, accept_new_ring, ..local_change(&edit)? };
             report_saved(&manager.set(&caller, &edit.name, change).await?, &edit);
         }
         ClusterVerb::List { output } => return list(&manager, output),
@@ -40,15 +41,24 @@ pub(crate) async fn cluster(args: ClusterArgs) -> Result<u8, EngineError> {
     Ok(0)
 }
 
-/// Converts the flags of `add` or `set`.
-fn change(edit: &ClusterEditArgs) -> Result<ClusterChange, EngineError> {
+fn local_change(edit: &ClusterEditArgs) -> Result<ClusterChange, EngineError> {
+    let settings = edit.settings.with_absolute_paths().map_err(EngineError::usage)?;
+    let mut change = change(edit, load_commands(&[])?.manifests)?;
+    change.values.settings = settings;
+    Ok(change)
+}
+
+/// Converts the flags of `add` or `set`. Paths stay as they were typed.
+pub(crate) fn change(
+    edit: &ClusterEditArgs,
+    commands: Vec<Manifest>,
+) -> Result<ClusterChange, EngineError> {
     let mut values = ClusterSpec { settings: edit.settings.0.clone(), ..ClusterSpec::default() };
     for label in &edit.label {
         let pair = label.split_once('=').filter(|(key, _)| !key.is_empty());
         let (key, value) = pair.ok_or_else(|| EngineError::usage("--label: expected KEY=VALUE"))?;
         values.labels.insert(key.into(), value.into());
     }
-    let commands = load_commands(&[])?.manifests;
     for text in &edit.arg {
         let (key, text) = text.split_once('=').unwrap_or((text, "true"));
         let (command, name) = key.split_once('.').ok_or_else(|| {

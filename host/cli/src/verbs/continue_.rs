@@ -3,13 +3,19 @@ use crate::{
     args::{ContinueArgs, DisplayArgs},
     exit_code::combined_exit_code,
     flags_to_spec,
-    terminal_client::open_session,
+    terminal_client::{Passwords, open_session},
     ui::stdout_stderr::eprint_line,
 };
 use quorate_engine::{ContinueRequest, EngineError};
 
 /// Runs the rest of a job. Returns the exit code.
 pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
+    let (options, passwords, show) = read_flags(args);
+    Ok(combined_exit_code(&open_session(show, passwords)?.continue_job(&options).await?))
+}
+
+/// Converts the flags, and reports those that have no effect.
+pub(crate) fn read_flags(args: ContinueArgs) -> (ContinueRequest, Passwords, DisplayArgs) {
     args.remembered.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
     let passwords = flags_to_spec::passwords(&args.password, &args.call);
     let options = ContinueRequest {
@@ -35,6 +41,5 @@ pub(crate) async fn continue_(args: ContinueArgs) -> Result<u8, EngineError> {
         hosts_variables: args.variables.hosts_variables,
         notify: args.notify.into(),
     };
-    let show = DisplayArgs { detach: args.detach.detach, ..args.show };
-    Ok(combined_exit_code(&open_session(show, passwords)?.continue_job(&options).await?))
+    (options, passwords, DisplayArgs { detach: args.detach.detach, ..args.show })
 }

@@ -19,27 +19,45 @@ use std::{io::IsTerminal, time::Duration};
 
 /// Prints the findings. Returns the exit code; with `--watch`, that of the last complete check.
 pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
+    check_flags(&args)?;
+    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
+    let mut survey =
+        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
+    let first = check_clusters(&survey, &args).await?;
+    let check_again = async || {
+        survey.reload().await?;
+        check_clusters(&survey, &args).await
+    };
+    print_reports(&args, first, check_again).await
+}
+
+/// Refuses flags that `health` cannot follow.
+pub(crate) fn check_flags(args: &HealthArgs) -> Result<(), EngineError> {
     reject_job_only_flags(&args.look, "table")?;
     if args.interval < 1000 {
         return Err(EngineError::usage(
             "--interval must be at least 1s, because each check runs nodetool on some nodes",
         ));
     }
-    let (spec, passwords) = flags_to_spec::for_survey(&args.look);
-    let mut survey =
-        ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;
-    let (mut code, text) = check_clusters(&survey, &args).await?;
+    Ok(())
+}
+
+/// Prints the first report, and with `--watch` further ones. Each is an exit code and a text.
+pub(crate) async fn print_reports(
+    args: &HealthArgs,
+    (mut code, text): (u8, String),
+    mut check_again: impl AsyncFnMut() -> Result<(u8, String), EngineError>,
+) -> Result<u8, EngineError> {
     if !args.watch {
         print_line(&text);
         return Ok(code);
     }
     let mut signals = SignalReceiver::new();
-    print_report(&args, &text);
+    print_report(args, &text);
     while has_reader() {
         let again = async {
             tokio::time::sleep(Duration::from_millis(args.interval)).await;
-            survey.reload().await?;
-            check_clusters(&survey, &args).await
+            check_again().await
         };
         let found = tokio::select! {
             found = again => found,
@@ -55,7 +73,7 @@ pub(crate) async fn health(args: HealthArgs) -> Result<u8, EngineError> {
                 (error_output::exit_status(&failed) as u8, error_output::json(&failed, now()))
             }
         });
-        print_report(&args, &text);
+        print_report(args, &text);
     }
     Ok(code)
 }

@@ -9,7 +9,7 @@ use crate::{
 use quorate_engine::{EngineError, ExportRequest, Session, TransferredJob};
 use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
-use quorate_views::{JobFilter, JobRow, JobSummary, jobs_json, jobs_table};
+use quorate_views::{JobFilter, JobLine, JobRow, JobSummary, jobs_json, jobs_table};
 use std::{
     fs::{self, File},
     io::{self, IsTerminal, Read},
@@ -131,13 +131,18 @@ async fn list(session: &Session, args: &JobsArgs) -> Result<u8, EngineError> {
         .collect();
     match args.output {
         OutputFormat::Json => print_line(&jobs_json(&rows).to_string()),
-        OutputFormat::Text if rows.is_empty() && filter != JobFilter::default() => {
-            print_line("no job matches")
-        }
-        OutputFormat::Text if rows.is_empty() => print_line("there are no jobs yet"),
-        OutputFormat::Text => print_line(jobs_table(&rows).trim_end()),
+        OutputFormat::Text => print_table(&Vec::from_iter(rows.iter().map(JobRow::line)), &filter),
     }
     Ok(0)
+}
+
+/// Prints the table of jobs, or says that it is empty.
+pub(crate) fn print_table(lines: &[JobLine], filter: &JobFilter) {
+    match lines {
+        [] if *filter != JobFilter::default() => print_line("no job matches"),
+        [] => print_line("there are no jobs yet"),
+        lines => print_line(jobs_table(lines).trim_end()),
+    }
 }
 
 /// Returns up to `limit` matching jobs, newest first, each with whether a process runs it.

@@ -1,6 +1,7 @@
 //! `logs`: prints the output of a job's nodes.
 use crate::{
     args::{DisplayArgs, LogsArgs},
+    control::job_access::{JobAccess, LocalJobs, NodeOutput},
     invoked_name::with_invoked_name,
     terminal_client::{Passwords, open_session},
     ui::{
@@ -8,13 +9,12 @@ use crate::{
         stdout_stderr::{TerminalFilter, eprint_line, has_reader, print_line},
     },
 };
-use quorate_engine::{EngineError, RunnerEvent, Session};
-use quorate_ports::{JobId, NodeKey, OutputStream};
-use quorate_store::{JobLock, output_path};
+use quorate_engine::{EngineError, JobEvents, RunnerEvent, Session};
+use quorate_journal::JobView;
+use quorate_ports::OutputStream;
+use quorate_store::JobLock;
 use std::{
-    fs::File,
-    io::{self, Seek, SeekFrom, Write},
-    path::Path,
+    io::{self, Write},
     time::Duration,
 };
 use tokio::time::interval;
@@ -22,28 +22,44 @@ use tokio::time::interval;
 /// How often to check for new output and for a closed reader.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
+/// The size of the pieces in which an output is copied.
+const PIECE_BYTES: usize = 1 << 20;
+
 /// Prints outputs. Returns the exit code.
 pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(&args.job).await?;
-    let view = session.view(&job).await?;
+    if args.follow && args.node.is_none() {
+        let (views, events) = session.watch(&[job]).await?;
+        return follow_all(views, events).await;
+    }
+    let is_running = || Ok(JobLock::is_held(&session.home, &job)?);
+    print_stored(&LocalJobs(session.home.clone()), &session.view(&job).await?, args, is_running)
+}
+
+/// Prints the stored output of all nodes, or prints and possibly follows that of one node.
+pub(crate) fn print_stored(
+    access: &dyn JobAccess,
+    view: &JobView,
+    args: &LogsArgs,
+    is_running: impl Fn() -> Result<bool, EngineError>,
+) -> Result<u8, EngineError> {
+    let streams = [OutputStream::Stdout, OutputStream::Stderr];
     if let Some(name) = &args.node {
-        let node = Session::find_node(&view, name)?;
-        return print_node(&session, &job, view.key(node), args.follow);
+        let node = Session::find_node(view, name)?;
+        let outputs = streams.map(|stream| NodeOutput::new(view, node, stream));
+        return print_node(access, &outputs, || Ok(args.follow && is_running()?));
     }
-    if args.follow {
-        return follow_all(&session, job).await;
-    }
+    let [out, err] = streams.map(|stream| access.nodes_with_output(view, stream));
+    let (used, job) =
+        ([(streams[0], "out", out?), (streams[1], "err", err?)], &view.definition.job);
     let mut silent = true;
     for node in &view.definition.targets {
-        let key = view.key(*node);
-        for (stream, name) in [(OutputStream::Stdout, "out"), (OutputStream::Stderr, "err")] {
-            let path = output_path(&session.home, &job, key, stream);
-            if path.metadata().is_ok_and(|m| m.len() > 0) {
-                print_line(&format!("==> {key} {name} <=="));
-                copy(&path, 0, &mut TerminalFilter::new(io::stdout()))?;
-                silent = false;
-            }
+        for (stream, name, _) in used.iter().filter(|(.., nodes)| nodes.contains(node)) {
+            print_line(&format!("==> {} {name} <==", view.key(*node)));
+            let output = NodeOutput::new(view, *node, *stream);
+            copy(access, &output, &mut 0, &mut TerminalFilter::new(io::stdout()))?;
+            silent = false;
         }
     }
     if silent {
@@ -55,8 +71,10 @@ pub(crate) async fn logs(args: &LogsArgs) -> Result<u8, EngineError> {
 }
 
 /// Prints the new output of all nodes, line by line.
-async fn follow_all(session: &Session, job: JobId) -> Result<u8, EngineError> {
-    let (views, mut events) = session.watch(&[job]).await?;
+pub(crate) async fn follow_all(
+    views: Vec<JobView>,
+    mut events: JobEvents,
+) -> Result<u8, EngineError> {
     let Some(mut displayed) = views.into_iter().next().map(DisplayedJob::new) else { return Ok(0) };
     let mut polls = interval(POLL_INTERVAL);
     loop {
@@ -92,39 +110,41 @@ async fn follow_all(session: &Session, job: JobId) -> Result<u8, EngineError> {
 
 /// Prints one node's standard output and standard error, each on the matching stream.
 fn print_node(
-    session: &Session,
-    job: &JobId,
-    key: &NodeKey,
-    follow: bool,
+    access: &dyn JobAccess,
+    [out, err]: &[NodeOutput; 2],
+    expects_more: impl Fn() -> Result<bool, EngineError>,
 ) -> Result<u8, EngineError> {
-    let out = output_path(&session.home, job, key, OutputStream::Stdout);
-    let err = output_path(&session.home, job, key, OutputStream::Stderr);
     let (mut out_at, mut err_at) = (0, 0);
     let mut stdout = TerminalFilter::new(io::stdout());
     let mut stderr = TerminalFilter::new(io::stderr());
     loop {
         // Check before copying, so that everything written before the job's end is still copied.
-        let running = JobLock::is_held(&session.home, job)?;
-        out_at += copy(&out, out_at, &mut stdout)?;
-        err_at += copy(&err, err_at, &mut stderr)?;
-        if !follow || !running || !has_reader() {
+        let is_last = !expects_more()?;
+        copy(access, out, &mut out_at, &mut stdout)?;
+        copy(access, err, &mut err_at, &mut stderr)?;
+        if is_last || !has_reader() {
             return Ok(0);
         }
         std::thread::sleep(POLL_INTERVAL);
     }
 }
 
-/// Copies a file from an offset on; one that doesn't exist is empty.
-fn copy(path: &Path, from: u64, to: &mut dyn Write) -> Result<u64, EngineError> {
-    let fault = |error: io::Error| EngineError::unreadable(error).at(path.display());
-    let mut file = match File::open(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
-        file => file.map_err(fault)?,
-    };
-    file.seek(SeekFrom::Start(from)).map_err(fault)?;
-    match io::copy(&mut file, to).and_then(|copied| to.flush().map(|()| copied)) {
-        // The reader closed the pipe, which is not an error.
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(0),
-        copied => copied.map_err(fault),
+/// Copies an output from `offset` on, and advances the offset.
+fn copy(
+    access: &dyn JobAccess,
+    output: &NodeOutput,
+    offset: &mut u64,
+    to: &mut dyn Write,
+) -> Result<(), EngineError> {
+    loop {
+        let piece = access.read(output, *offset, PIECE_BYTES)?;
+        *offset += piece.len() as u64;
+        match to.write_all(&piece).and_then(|()| to.flush()) {
+            // The reader closed the pipe, which is not an error.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(()),
+            Err(error) => return Err(EngineError::unreadable(error).at(access.location(output))),
+            Ok(()) if piece.len() < PIECE_BYTES => return Ok(()),
+            Ok(()) => {}
+        }
     }
 }

@@ -1,31 +1,48 @@
 //! `show`: prints a job, the state of each of its nodes, and its timeline.
 use crate::{
     args::{DisplayArgs, OutputFormat, ShowArgs},
+    invoked_name::with_server_flag,
     terminal_client::{Passwords, open_session},
     ui::stdout_stderr::print_line,
 };
 use quorate_engine::EngineError;
+use quorate_journal::JournalEntry;
 use quorate_store::JobLock;
 use quorate_views::{Timeline, TimelineExtent, job_json, job_report};
+use serde_json::Value;
 
 /// Prints a job. Returns the exit code.
 pub(crate) async fn show(args: &ShowArgs) -> Result<u8, EngineError> {
     let session = open_session(DisplayArgs::default(), Passwords::default())?;
     let job = session.store.find(&args.job).await?;
     let running = JobLock::is_held(&session.home, &job)?;
+    let records = session.store.read(&job).await?;
+    print_job(&records, running, args, None).map_err(|error| error.at(&job))?;
+    Ok(0)
+}
+
+/// Prints a job from its records. The JSON of a server's job also has its task.
+pub(crate) fn print_job(
+    records: &[JournalEntry],
+    running: bool,
+    args: &ShowArgs,
+    task: Option<&Value>,
+) -> Result<(), EngineError> {
     let extent = if args.timeline { TimelineExtent::Full } else { TimelineExtent::Recent };
-    let timeline = Timeline::from_journal(&session.store.read(&job).await?, extent)
-        .map_err(|error| EngineError::from(error).at(&job))?;
+    let timeline = Timeline::from_journal(records, extent)?;
     match args.output {
         OutputFormat::Text => {
-            print_line(&job_report(&timeline.view, running));
-            print_line(timeline.text().trim_end());
+            print_line(&with_server_flag(&job_report(&timeline.view, running)));
+            print_line(&with_server_flag(timeline.text().trim_end()));
         }
         OutputFormat::Json => {
             let mut object = job_json(&timeline.view, running);
             timeline.add_to_json(&mut object);
+            if let Some(task) = task {
+                object["task"] = task.clone();
+            }
             print_line(&object.to_string());
         }
     }
-    Ok(0)
+    Ok(())
 }

@@ -21,12 +21,17 @@ pub(crate) fn reject_job_only_flags(args: &SurveyArgs, shown: &str) -> Result<()
     }
 }
 
-/// Prints the clusters. Returns the exit code.
-pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, EngineError> {
+/// Refuses flags that `topology` cannot follow.
+pub(crate) fn check_flags(args: &TopologyArgs) -> Result<(), EngineError> {
     if args.ranges.is_some() && args.output == TopologyFormat::Svg {
         return Err(EngineError::usage("--ranges cannot be used with --output svg"));
     }
-    reject_job_only_flags(&args.look, "topology")?;
+    reject_job_only_flags(&args.look, "topology")
+}
+
+/// Prints the clusters. Returns the exit code.
+pub(crate) async fn topology(args: TopologyArgs) -> Result<u8, EngineError> {
+    check_flags(&args)?;
     let (spec, passwords) = flags_to_spec::for_survey(&args.look);
     let survey =
         ClusterSurvey::read(&Caller::new(SurveyClient::new(passwords)), spec, home).await?;

@@ -1,19 +1,18 @@
 //! `watch`: displays jobs that other processes run.
 use crate::{
-    args::WatchArgs,
+    args::{OutputFormat, WatchArgs},
     clock::clock,
-    control::signals::SignalReceiver,
-    invoked_name::with_invoked_name,
+    control::{job_access::LocalJobs, signals::SignalReceiver},
     terminal_client::{Passwords, open_session},
     ui::{
-        display_mode, job_monitor::JobMonitor, message_buffer::MessageBuffer,
-        stdout_stderr::print_line,
+        display_mode, job_lines::print_job_end, job_monitor::JobMonitor,
+        message_buffer::MessageBuffer, stdout_stderr::print_line,
     },
 };
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
 use quorate_store::JobLock;
-use quorate_views::{end_paragraph, interrupted_lines};
+use std::sync::Arc;
 
 /// Displays jobs until they finish or the operator quits. Returns the exit code.
 pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
@@ -32,7 +31,8 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
     }
     jobs.dedup();
     let (views, events) = session.watch(&jobs).await?;
-    let monitor = JobMonitor::spectator(views, session.home.clone(), args.show, clock());
+    let access = Arc::new(LocalJobs(session.home.clone()));
+    let monitor = JobMonitor::spectator(views, access, args.show, clock());
     let views = display_mode::display_jobs(
         monitor,
         &MessageBuffer::default(),
@@ -46,13 +46,7 @@ pub(crate) async fn watch(args: WatchArgs) -> Result<u8, EngineError> {
             print_line(&format!("job {job} is still running"));
             continue;
         }
-        print_line(&with_invoked_name(&format!(
-            "job {job}: {}",
-            end_paragraph(&view, view.job.end())
-        )));
-        if view.job.end().is_none() {
-            interrupted_lines(&view).iter().for_each(|line| print_line(line));
-        }
+        print_job_end(OutputFormat::Text, &view, view.job.end());
     }
     Ok(0)
 }

@@ -1,5 +1,5 @@
 //! Renders the output of `jobs`: one line for each job, or JSON.
-use crate::{job_summary::JobSummary, time_format::date_time};
+use crate::{job_progress::PhaseCounts, job_summary::JobSummary, time_format::date_time};
 use serde_json::{Value, json};
 use std::fmt::Write;
 
@@ -12,27 +12,55 @@ pub struct JobRow<'a> {
     pub running: bool,
 }
 
+/// The cells of a job in the table of jobs.
+#[derive(Clone, Debug)]
+pub struct JobLine {
+    /// The job's id.
+    pub job: String,
+    /// The time of creation, in milliseconds since 1970.
+    pub created_at: u64,
+    /// The state as one word.
+    pub state: String,
+    /// The targets of all stages; `None` for a server's task that has not begun.
+    pub counts: Option<PhaseCounts>,
+    /// The cluster's name.
+    pub cluster: String,
+    /// The command as it would be typed.
+    pub command: String,
+}
+
+impl JobRow<'_> {
+    /// Returns the job's cells.
+    pub fn line(&self) -> JobLine {
+        let summary = self.summary;
+        JobLine {
+            job: summary.job.0.clone(),
+            created_at: summary.created_at,
+            state: summary.state(self.running).into(),
+            counts: Some(summary.total_counts),
+            cluster: summary.cluster.clone(),
+            command: format!("{}{}", summary.command_summary, summary.position_suffix),
+        }
+    }
+}
+
 /// Renders one line per job, newest last.
-pub fn jobs_table(rows: &[JobRow<'_>]) -> String {
+pub fn jobs_table(lines: &[JobLine]) -> String {
     let mut table = String::from(
         "JOB       CREATED (UTC)     STATE       DONE FAILED LEFT  CLUSTER: COMMAND\n",
     );
-    for row in rows {
-        let summary = row.summary;
-        let sum = summary.total_counts;
-        let left = sum.targets - sum.finished();
+    for JobLine { job, created_at, state, counts, cluster, command } in lines {
+        let [done, failed, left] = match counts {
+            Some(sum) => {
+                [sum.done + sum.skipped, sum.failed, sum.targets.saturating_sub(sum.finished())]
+                    .map(|count| count.to_string())
+            }
+            None => ["-"; 3].map(str::to_owned),
+        };
+        let created = date_time(*created_at);
         let _ = writeln!(
             table,
-            "{:<9} {}  {:<11} {:>4} {:>6} {:>4}  {}: {}{}",
-            summary.job,
-            date_time(summary.created_at),
-            summary.state(row.running),
-            sum.done + sum.skipped,
-            sum.failed,
-            left,
-            summary.cluster,
-            summary.command_summary,
-            summary.position_suffix,
+            "{job:<9} {created}  {state:<11} {done:>4} {failed:>6} {left:>4}  {cluster}: {command}"
         );
     }
     table

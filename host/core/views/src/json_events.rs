@@ -231,9 +231,22 @@ pub fn ended_json(view: &JobView, at: u64, end: Option<&JobEnd>, exit_code: u8) 
     event(view, at, "ended", None, extra)
 }
 
-/// Returns the last event of a job in this process if the process `pid` continues it.
-pub fn detached_json(view: &JobView, at: u64, pid: u32) -> Value {
-    event(view, at, "left", None, json!({ "pid": pid, "counts": counts_json(view) }))
+/// Returns the last event of a job in this process if the process `pid` continues it. Without a
+/// `pid`, a server does.
+pub fn detached_json(view: &JobView, at: u64, pid: impl Into<Option<u32>>) -> Value {
+    event(view, at, "left", None, json!({ "pid": pid.into(), "counts": counts_json(view) }))
+}
+
+/// Returns the event for a task that waits on a server. `reason` is the server's, and may be null.
+pub fn queued_json(time: u64, job: &str, cluster: &str, reason: &Value) -> Value {
+    json!({
+        "format": FORMAT,
+        "time": timestamp(time),
+        "event": "queued",
+        "job": job,
+        "cluster": cluster,
+        "reason": reason,
+    })
 }
 
 /// An error that ended a call, for rendering.

@@ -44,14 +44,15 @@ pub use folded_output::FoldedOutput;
 pub use health::{HealthView, concurrent_activity};
 pub use job_details::{interrupted_lines, job_json, job_report};
 pub use job_filter::JobFilter;
-pub use job_list::{JobRow, jobs_json, jobs_table};
+pub use job_list::{JobLine, JobRow, jobs_json, jobs_table};
 pub use job_progress::{
     JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
 };
 pub use job_summary::JobSummary;
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
-    journal_status_json, not_started_json, output_json, stop_requested_json, waiting_json,
+    journal_status_json, not_started_json, output_json, queued_json, stop_requested_json,
+    waiting_json,
 };
 pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};

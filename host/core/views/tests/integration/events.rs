@@ -13,7 +13,7 @@ use quorate_schedule::{
 use quorate_views::{
     ErrorView, OutputLine, detached_json, dropped_lines_json, ended_json, error_json, event_json,
     event_line, job_json, jobs_json, journal_status_json, not_started_json, output_json,
-    stop_requested_json, waiting_json,
+    queued_json, stop_requested_json, waiting_json,
 };
 use serde_json::Value;
 use std::{
@@ -245,6 +245,10 @@ fn examples() -> BTreeMap<String, Value> {
     };
     events.push(error_json(at, &error));
     events.push(not_started_json(at, &["shop-test".into()]));
+    let text = "waiting for task 2rwq61aa";
+    let reason =
+        serde_json::json!({"kind": "behind", "text": text, "task": "2rwq61aa", "until": null});
+    events.push(queued_json(at, "2rwq63lq", "prod", &reason));
     events.push(dropped_lines_json(at, 1200));
     events.extend(stage_events());
     let mut examples = BTreeMap::new();

@@ -1,0 +1,195 @@
+//! Builds the clap tree of all verbs and commands, and parses a command line with it.
+use crate::{
+    args::{self, Cli, DetachArgs, DisplayArgs, DryRunArgs, IgnoredCommandArgs, Verb},
+    clock::now,
+    command_catalog::{CommandCatalog, LATER_VERBS},
+    error_output, flags_to_spec, help,
+    invoked_name::ProgramName,
+    logging, manifest_flags,
+    terminal_client::Passwords,
+    ui::stdout_stderr::{eprint_line, print_line},
+    usage_errors,
+    verbs::{completions, par},
+};
+use clap::{ArgMatches, FromArgMatches, Subcommand};
+use quorate_contract::Manifest;
+use quorate_engine::EngineError;
+use quorate_spec::Spec;
+use std::{ffi::OsString, ops::ControlFlow};
+
+/// A command, with the flags that were given.
+pub(crate) struct CommandCall<'a> {
+    pub(crate) manifest: &'a Manifest,
+    pub(crate) spec: Spec,
+    pub(crate) passwords: Passwords,
+    pub(crate) show: DisplayArgs,
+    /// It follows `plan`, or has `--dry-run`.
+    pub(crate) is_plan: bool,
+}
+
+impl<'a> CommandCall<'a> {
+    /// Reads a whole command line. Returns `None` if it names a built-in verb.
+    pub(crate) fn from_matches(
+        commands: &'a CommandCatalog,
+        matches: &ArgMatches,
+    ) -> Result<Option<Self>, EngineError> {
+        let after_plan = matches.subcommand().filter(|it| it.0 == "plan").map(|it| it.1);
+        let Some((name, matches)) = after_plan.unwrap_or(matches).subcommand() else {
+            return Ok(None);
+        };
+        let component = if name == par::NAME { par::COMPONENT } else { name };
+        let Some(manifest) = commands.find(component) else { return Ok(None) };
+        let (spec, passwords, show) = parse_command_args(name, manifest, matches)?;
+        let mode = DryRunArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
+        let is_plan = after_plan.is_some() || mode.dry_run;
+        Ok(Some(Self { manifest, spec, passwords, show, is_plan }))
+    }
+}
+
+/// Returns the program's name, and the command line in the form that clap expects.
+pub(crate) fn normalize(words: Vec<OsString>) -> (ProgramName, Vec<OsString>) {
+    let program = ProgramName::from_args(&words);
+    let words = par::move_line_first(program, program.normalize_args(words));
+    (program, usage_errors::join_jvm_options(words))
+}
+
+/// Returns the word after the program's name; empty if there is none.
+pub(crate) fn first_word(words: &[OsString]) -> &str {
+    words.get(1).and_then(|word| word.to_str()).unwrap_or_default()
+}
+
+/// Returns `true` for a verb that can be parsed without the list of commands.
+pub(crate) fn is_built_in(verb: &str) -> bool {
+    Verb::has_subcommand(verb)
+}
+
+/// Reads the arguments of a built-in verb.
+pub(crate) fn parse_verb(matches: &ArgMatches) -> Result<Verb, EngineError> {
+    let invalid =
+        |error: clap::Error| EngineError::usage(error.to_string().trim_start_matches("error: "));
+    Ok(Cli::from_arg_matches(matches).map_err(invalid)?.verb)
+}
+
+/// Parses a command line. Breaks with the exit code if it has printed help or a usage error.
+pub(crate) fn parse_or_report(
+    tree: &clap::Command,
+    words: &[OsString],
+) -> Result<ControlFlow<u8, ArgMatches>, EngineError> {
+    let printed = match parse(tree, words) {
+        _ if help::is_options_request(words) => {
+            completions::print_bytes(help::options_page(help::page_width()).as_bytes())
+        }
+        Ok(matches) => return Ok(ControlFlow::Continue(matches)),
+        Err(error) => report_clap_error(&error, tree.clone(), words, wants_json(words)),
+    };
+    printed.map(ControlFlow::Break)
+}
+
+/// Returns whether JSON output is requested. Errors, including usage errors, are then also printed
+/// as JSON on standard output.
+pub(crate) fn wants_json(words: &[OsString]) -> bool {
+    let ours: Vec<_> = words.iter().skip(1).map_while(|word| word.to_str()).collect();
+    let ours = ours.split(|word| *word == "--").next().unwrap_or_default();
+    ours.contains(&"--output=json") || ours.windows(2).any(|pair| pair == ["--output", "json"])
+}
+
+/// Parses a command line. A named cluster may supply a command's required arguments, so with one
+/// it is the engine that checks for them.
+pub(crate) fn parse(tree: &clap::Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let error = match tree.clone().try_get_matches_from(words) {
+        Err(error) if error.kind() == clap::error::ErrorKind::MissingRequiredArgument => error,
+        parsed => return parsed,
+    };
+    let relaxed = manifest_flags::without_required_arguments(tree.clone());
+    let Ok(matches) = relaxed.try_get_matches_from(words) else { return Err(error) };
+    let innermost = std::iter::successors(Some(&matches), |it| Some(it.subcommand()?.1)).last();
+    match innermost.map(args::ClusterChoice::from_arg_matches) {
+        Some(Ok(choice)) if choice.is_made() => Ok(matches),
+        _ => Err(error),
+    }
+}
+
+/// Builds the whole command line: the built-in verbs, the commands, and `plan` for each command.
+pub(crate) fn with_commands(
+    own: clap::Command,
+    program: ProgramName,
+    plugins: &CommandCatalog,
+) -> clap::Command {
+    let own = own.mut_subcommands(logging::with_verbose_flag);
+    let mut cli = own.name(program.name()).subcommand_required(true).arg_required_else_help(true);
+    let mut plan = clap::Command::new("plan")
+        .about("Show what a command would do, and change nothing")
+        .subcommand_required(true)
+        .subcommand_value_name("COMMAND");
+    for plugin in &plugins.manifests {
+        if LATER_VERBS.contains(&plugin.name.as_str()) {
+            let renamed = format!("quorate-{}", plugin.name);
+            cli = cli.mut_subcommand(&plugin.name, |verb| verb.name(renamed).hide(true));
+        }
+        let subcommand = manifest_flags::subcommand(plugin);
+        plan = plan.subcommand(subcommand.clone());
+        cli = cli.subcommand(subcommand);
+        if plugin.name == par::COMPONENT {
+            plan = plan.subcommand(par::subcommand(plugin));
+            cli = cli.subcommand(match program {
+                ProgramName::Cstarpar => par::cstarpar_command(plugin)
+                    .override_usage("cstarpar COMMAND --seed-host HOST [OPTIONS]"),
+                _ => par::subcommand(plugin),
+            });
+        }
+    }
+    if !plugins.unusable.is_empty() {
+        cli =
+            cli.after_help(format!("Scripts that cannot be run:\n{}", plugins.unusable.join("\n")));
+    }
+    cli.subcommand(plan)
+}
+
+/// Prints a usage error or the requested help. Returns the exit code.
+fn report_clap_error(
+    refused: &clap::Error,
+    mut tree: clap::Command,
+    words: &[OsString],
+    is_json: bool,
+) -> Result<u8, EngineError> {
+    use clap::error::ErrorKind::{DisplayHelp, DisplayHelpOnMissingArgumentOrSubcommand};
+    let (path, command) = help::find_command(&mut tree, words);
+    let text = match refused.kind() {
+        DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand => {
+            help::command_page(&path, command, help::page_width())
+        }
+        _ => usage_errors::render(refused, command, words),
+    };
+    if !refused.use_stderr() {
+        return completions::print_bytes(text.as_bytes());
+    }
+    if is_json {
+        let text = text.trim_start_matches("error: ").trim_end();
+        print_line(&error_output::json(&EngineError::usage(text), now()));
+    }
+    eprint_line(text.trim_end());
+    Ok(error_output::ExitStatus::Usage as u8)
+}
+
+/// Reads the spec, passwords and display options for a job of this command.
+fn parse_command_args(
+    name: &str,
+    command: &Manifest,
+    matches: &ArgMatches,
+) -> Result<(Spec, Passwords, DisplayArgs), EngineError> {
+    let cstar = IgnoredCommandArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
+    cstar.notes().iter().for_each(|note| eprint_line(&format!("quorate: {note}")));
+    let unfit = manifest_flags::WITHOUT_CANARY.iter().find(|(unfit, _)| *unfit == name);
+    if let Some((_, why)) = unfit.filter(|_| matches.get_flag("canary")) {
+        return Err(EngineError::usage(format!("`{name}` has no --canary: {why}")));
+    }
+    let (mut spec, passwords) = flags_to_spec::from_matches(command, matches)?;
+    if name == par::NAME {
+        par::apply_par_args(&mut spec, matches)?;
+    }
+    let DetachArgs { detach } =
+        DetachArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
+    let show = DisplayArgs::from_arg_matches(matches).map_err(EngineError::usage)?;
+    let show = DisplayArgs { detach, ..show };
+    Ok((spec, passwords, show))
+}

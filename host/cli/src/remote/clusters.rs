@@ -1,0 +1,197 @@
+//! `cluster` on a server.
+use super::{
+    api_client::{ApiClient, ApiError, encoded},
+    cluster_edit::edited,
+    commands::fetch_commands,
+};
+use crate::{
+    args::{ClusterEditArgs, ClusterVerb, OutputFormat},
+    invoked_name::with_invoked_name,
+    ui::stdout_stderr::print_line,
+    verbs::cluster::change,
+};
+use quorate_engine::{ClusterChange, EngineError};
+use quorate_spec::{ClusterSpec, check_cluster_name};
+use quorate_views::{counted, date_time, parse_date_time, table};
+use serde_json::{Value, json};
+
+fn path(name: &str) -> String {
+    format!("/clusters/{}", encoded(name))
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// Returns a cluster and its ETag.
+fn read(client: &ApiClient, name: &str) -> Result<(Value, String), ApiError> {
+    let (cluster, etag) = client.call("GET", &path(name), &[], None)?;
+    Ok((cluster, etag.unwrap_or_default()))
+}
+
+/// Runs a subcommand of `cluster`. Returns the exit code.
+pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, EngineError> {
+    match verb {
+        ClusterVerb::Add { team: true, .. } | ClusterVerb::Remove { team: true, .. } => {
+            return Err(EngineError::usage("--team cannot be used with a server")
+                .hint("remove the flag: all users of a server share its clusters"));
+        }
+        ClusterVerb::Add { replace, edit, .. } => add(client, &edit, replace)?,
+        ClusterVerb::Set { unset, accept_new_ring, edit } => {
+            let (old, etag) = read(client, &edit.name)?;
+            let parts = ["settings", "arguments", "labels"].map(|key| (key, old[key].clone()));
+            let old = serde_json::from_value(parts.into_iter().collect()).map_err(|error| {
+                EngineError::unreadable(format!("cannot read cluster {}: {error}", edit.name))
+            })?;
+            let spec = edited(old, ClusterChange { unset, ..read_flags(client, &edit)? })?;
+            save(client, &edit, &spec, ("if-match", &etag), accept_new_ring)?;
+        }
+        ClusterVerb::List { output } => list(&client.list("/clusters")?, output),
+        ClusterVerb::Show { name, output } => {
+            let mut cluster = read(client, &name)?.0;
+            cluster["probes"] = client.get(&format!("{}/health", path(&name)))?;
+            match output {
+                OutputFormat::Json => print_line(&cluster.to_string()),
+                OutputFormat::Text => show(&cluster),
+            }
+        }
+        ClusterVerb::Remove { name, .. } => {
+            client.call("DELETE", &path(&name), &[("if-match", &read(client, &name)?.1)], None)?;
+            print_line(&format!("removed {name} from the server; the nodes were not touched"));
+        }
+    }
+    Ok(0)
+}
+
+fn read_flags(client: &ApiClient, edit: &ClusterEditArgs) -> Result<ClusterChange, EngineError> {
+    let commands = if edit.arg.is_empty() { Vec::new() } else { fetch_commands(client)?.manifests };
+    change(edit, commands)
+}
+
+fn add(client: &ApiClient, edit: &ClusterEditArgs, replace: bool) -> Result<(), EngineError> {
+    let name = &edit.name;
+    check_cluster_name(name)
+        .map_err(|why| EngineError::usage(format!("invalid cluster name: {why}")))?;
+    let spec = edited(ClusterSpec::default(), read_flags(client, edit)?)?;
+    match read(client, name) {
+        Ok((_, etag)) if replace => save(client, edit, &spec, ("if-match", &etag), true)?,
+        Ok(_) => {
+            return Err(EngineError::usage(format!("a cluster named {name} already exists"))
+                .hint(format!("change it with `quorate cluster set {name}`, or add --replace")));
+        }
+        Err(failure) if failure.code.as_deref() == Some("unknown-cluster") => {
+            save(client, edit, &spec, ("if-none-match", "*"), false)?;
+        }
+        Err(failure) => return Err(failure.into()),
+    }
+    print_line(&with_invoked_name(&format!("next: quorate doctor -c {name}")));
+    Ok(())
+}
+
+fn save(
+    client: &ApiClient,
+    edit: &ClusterEditArgs,
+    spec: &ClusterSpec,
+    precondition: (&str, &str),
+    is_new_ring: bool,
+) -> Result<(), EngineError> {
+    let path =
+        format!("{}?check={}&accept_new_ring={is_new_ring}", path(&edit.name), !edit.no_check);
+    let (saved, _) = client.call("PUT", &path, &[precondition], Some(&json!(spec)))?;
+    if !edit.no_check {
+        print_line(&format!("connected to {}", ring_text(&saved)));
+    }
+    print_line(&format!("saved cluster {} on {}", edit.name, client.url()));
+    Ok(())
+}
+
+fn ring_text(cluster: &Value) -> String {
+    let nodes = counted(cluster["nodes"].as_array().map_or(0, Vec::len), "node");
+    let name = cluster["cluster_name"].as_str();
+    name.map_or("not connected yet".into(), |name| format!("\"{name}\" ({nodes})"))
+}
+
+fn time_text(time: &Value) -> String {
+    parse_date_time(text(time)).map_or("-".into(), date_time)
+}
+
+fn suspension_text(cluster: &Value) -> Option<String> {
+    let it = Some(&cluster["suspension"]).filter(|it| it.is_object())?;
+    Some(format!(
+        "until {} UTC by {}: {}",
+        time_text(&it["until"]),
+        text(&it["by"]),
+        text(&it["reason"])
+    ))
+}
+
+fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}
+
+fn print_table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [String; N]>) {
+    let rows: Vec<_> = [heading.map(str::to_owned)].into_iter().chain(rows).collect();
+    print_line(table(&rows).trim_end());
+}
+
+fn list(clusters: &[Value], output: OutputFormat) {
+    let row = |cluster: &Value| {
+        let labels =
+            members(&cluster["labels"]).map(|(key, value)| format!("{key}={}", text(value)));
+        [
+            text(&cluster["name"]).into(),
+            ring_text(cluster),
+            labels.collect::<Vec<_>>().join(","),
+            cluster["health"].as_str().unwrap_or("-").into(),
+            suspension_text(cluster).unwrap_or_default(),
+        ]
+    };
+    match output {
+        OutputFormat::Json => print_line(&json!({ "clusters": clusters }).to_string()),
+        OutputFormat::Text if clusters.is_empty() => print_line(&with_invoked_name(
+            "the server has no clusters; add one with `quorate cluster add NAME --seed-host HOST`",
+        )),
+        OutputFormat::Text => {
+            print_table(
+                ["NAME", "CLUSTER", "LABELS", "HEALTH", "SUSPENDED"],
+                clusters.iter().map(row),
+            );
+        }
+    }
+}
+
+/// Prints the settings as a cluster file has them, and then the nodes.
+fn show(cluster: &Value) {
+    print_line(&format!("# {}: {}", text(&cluster["name"]), ring_text(cluster)));
+    suspension_text(cluster).iter().for_each(|text| print_line(&format!("# suspended {text}")));
+    let print_values =
+        |values| members(values).for_each(|(key, it)| print_line(&format!("{key} = {it}")));
+    print_values(&cluster["settings"]);
+    let arguments =
+        members(&cluster["arguments"]).map(|(name, it)| (format!("arguments.{name}"), it));
+    for (name, values) in arguments.chain([("labels".into(), &cluster["labels"])]) {
+        if members(values).next().is_some() {
+            print_line(&format!("\n[{name}]"));
+            print_values(values);
+        }
+    }
+    let probes = &cluster["probes"];
+    let row = |node: &Value| {
+        let cell = |key: &str| node[key].as_str().unwrap_or("-").to_owned();
+        let (since, problem) = (time_text(&node["since"]), text(&node["problem"]).into());
+        [cell("address"), cell("data_center"), cell("rack"), cell("state"), since, problem]
+    };
+    if let Some(nodes) = probes["nodes"].as_array().filter(|nodes| !nodes.is_empty()) {
+        print_line("");
+        print_table(
+            ["NODE", "DC", "RACK", "STATE", "SINCE (UTC)", "PROBLEM"],
+            nodes.iter().map(row),
+        );
+    }
+    if let Some(problem) = probes["problem"].as_str() {
+        print_line(&format!("warning: the server cannot read the ring: {problem}"));
+    }
+    if probes["blind"] == true {
+        print_line("warning: the server cannot reach most clusters; check its own network");
+    }
+}

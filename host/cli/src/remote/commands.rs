@@ -1,0 +1,32 @@
+//! Reads the commands that a server has.
+use super::api_client::ApiClient;
+use crate::{
+    command_catalog::{CommandCatalog, LATER_VERBS, verb_names},
+    ui::stdout_stderr::escape_controls,
+};
+use quorate_contract::Manifest;
+use quorate_engine::EngineError;
+use serde_json::Value;
+
+/// Returns the server's commands, except those that have the name of a verb.
+pub(super) fn fetch_commands(client: &ApiClient) -> Result<CommandCatalog, EngineError> {
+    let mut commands = client.get("/commands")?["commands"].take();
+    escape_texts(&mut commands);
+    let mut manifests: Vec<Manifest> = serde_json::from_value(commands).map_err(|error| {
+        EngineError::unreadable(format!("cannot read the server's commands: {error}"))
+            .hint("use the same version of quorate as the server")
+    })?;
+    let verbs = verb_names();
+    manifests.retain(|it| !verbs.contains(&it.name) && !LATER_VERBS.contains(&it.name.as_str()));
+    Ok(CommandCatalog { manifests, unusable: Vec::new() })
+}
+
+/// Escapes control characters, because help is printed as it is.
+fn escape_texts(value: &mut Value) {
+    match value {
+        Value::String(text) => *text = escape_controls(text).into_owned(),
+        Value::Array(items) => items.iter_mut().for_each(escape_texts),
+        Value::Object(members) => members.values_mut().for_each(escape_texts),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}

@@ -1,0 +1,136 @@
+//! Parses a command line with a server's commands, and runs its verb there.
+use super::{
+    api_client::ApiClient,
+    clusters,
+    commands::fetch_commands,
+    inspection, instructions,
+    requests::{self, ClusterTarget},
+    run_tasks, server_verbs, task_list, task_reading,
+};
+use crate::{
+    args::{Cli, Verb},
+    command_catalog::CommandCatalog,
+    command_line::{self, CommandCall, first_word, with_commands},
+    help,
+    invoked_name::ProgramName,
+    logging,
+    ui::stdout_stderr::eprint_line,
+    usage_errors,
+    verbs::par,
+};
+use clap::CommandFactory;
+use quorate_engine::{EngineError, bundled_manifests};
+use quorate_fleet::TaskRequest;
+use std::{ffi::OsString, ops::ControlFlow};
+
+/// Runs a command line on a server. Returns the exit code.
+pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineError> {
+    let (program, words) = command_line::normalize(words);
+    let commands = commands_for(url, &words)?;
+    let tree = with_commands(Cli::command(), program, &commands);
+    let matches = match command_line::parse_or_report(&tree, &words)? {
+        ControlFlow::Continue(matches) => matches,
+        ControlFlow::Break(code) => return Ok(code),
+    };
+    logging::init(&matches)?;
+    let client = &ApiClient::from_environment(url)?;
+    let inner = matches.subcommand().and_then(|(_, inner)| inner.subcommand_name());
+    match (first_word(&words), inner) {
+        (par::NAME, _) | ("plan", Some(par::NAME)) => return Err(local_only(par::NAME)),
+        (verb @ "jobs", Some(inner)) => return Err(local_only(&format!("{verb} {inner}"))),
+        _ => {}
+    }
+    if let Some(call) = CommandCall::from_matches(&commands, &matches)? {
+        let (target, request) = requests::for_command(client, &call)?;
+        return match call.is_plan {
+            true => inspection::plan(client, &target, &request, &call.show),
+            false => run_tasks::launch(client, &target, &request, call.show).await,
+        };
+    }
+    match command_line::parse_verb(&matches)? {
+        Verb::Cluster(args) => clusters::cluster(client, args.verb),
+        Verb::Jobs(args) => task_list::jobs(client, &args),
+        Verb::Show(args) => task_reading::show(client, &args),
+        Verb::Watch(args) => run_tasks::watch(client, args).await,
+        Verb::Logs(args) => task_reading::logs(client, &args).await,
+        Verb::Explain(args) => inspection::explain(client, &args),
+        Verb::Topology(args) => inspection::topology(client, &args),
+        Verb::Doctor(args) => inspection::doctor(client, &args),
+        Verb::Health(args) => inspection::health(client, &args).await,
+        Verb::Continue(args) => run_tasks::continue_task(client, *args).await,
+        Verb::Pause(args) => instructions::pause(client, &args.job),
+        Verb::Resume(args) => instructions::resume(client, &args.job),
+        Verb::Stop(args) => instructions::stop(client, &args.job),
+        Verb::Cancel(args) => instructions::cancel(client, &args).await,
+        Verb::Set(args) => instructions::set(client, &args),
+        Verb::Skip(args) => instructions::skip(client, &args),
+        Verb::Server(verb) => {
+            server_verbs::run(verb, client, &|words| parse_request(client, words)).await
+        }
+        Verb::CleanupJobs(_)
+        | Verb::Plugin(_)
+        | Verb::Demo(_)
+        | Verb::Serve(_)
+        | Verb::Successor(_)
+        | Verb::Compile(_)
+        | Verb::Completions(_)
+        | Verb::Man(_) => Err(local_only(first_word(&words))),
+    }
+}
+
+fn local_only(verb: &str) -> EngineError {
+    EngineError::usage(format!("`{verb}` does not work through a server"))
+        .hint("run it on the server's machine, or add --server none to run it on this one")
+}
+
+/// Returns the commands that are needed to parse a command line. Help works without the server.
+fn commands_for(url: &str, words: &[OsString]) -> Result<CommandCatalog, EngineError> {
+    let verb = first_word(words);
+    let subject = if verb == "help" { first_word(&words[1..]) } else { verb };
+    if command_line::is_built_in(subject)
+        || ["--version", "-V"].contains(&verb)
+        || help::is_options_request(words)
+    {
+        return Ok(CommandCatalog::default());
+    }
+    let mut ours = words.iter().take_while(|word| *word != "--");
+    let is_help = ["", "help"].contains(&verb) || ours.any(|word| word == "--help" || word == "-h");
+    match ApiClient::from_environment(url).and_then(|client| fetch_commands(&client)) {
+        Err(error) if is_help => {
+            eprint_line(&format!("warning: the server's plugins are not shown: {}", error.message));
+            Ok(CommandCatalog { manifests: bundled_manifests()?, unusable: Vec::new() })
+        }
+        fetched => fetched,
+    }
+}
+
+/// Reads the command of a schedule, and uploads its files. Returns its cluster and the request.
+fn parse_request(
+    client: &ApiClient,
+    words: &[String],
+) -> Result<(String, TaskRequest), EngineError> {
+    let line = ["quorate"].into_iter().chain(words.iter().map(String::as_str));
+    let (_, line) = command_line::normalize(line.map(OsString::from).collect());
+    let commands = fetch_commands(client)?;
+    let no_command = || {
+        EngineError::usage(format!("the server has no command '{}'", first_word(&line)))
+            .hint("after --, write a command with its flags, such as: repair -c prod")
+    };
+    commands.find(first_word(&line)).ok_or_else(no_command)?;
+    let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
+    let matches = command_line::parse(&tree, &line).map_err(|error| {
+        let text = usage_errors::render(&error, help::find_command(&mut tree, &line).1, &line);
+        EngineError::usage(text.trim_start_matches("error: ").trim_end())
+    })?;
+    let call = CommandCall::from_matches(&commands, &matches)?.ok_or_else(no_command)?;
+    if call.is_plan {
+        return Err(EngineError::usage("a schedule cannot have --dry-run"));
+    }
+    match requests::for_command(client, &call)? {
+        (ClusterTarget::Named(name), request) => Ok((name, request)),
+        (ClusterTarget::Labelled(_), _) => {
+            Err(EngineError::usage("a schedule needs one cluster, not labels")
+                .hint("add one schedule for each cluster, with -c NAME"))
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! The verbs for which a server makes a report: `plan`, `topology`, `health`, `doctor`, `explain`.
+use super::{
+    api_client::{ApiClient, encoded, with_query},
+    requests::{ClusterTarget, from_spec, refused_flags},
+    server_jobs::on_thread,
+    task::task_path,
+};
+use crate::{
+    args::{
+        DisplayArgs, DoctorArgs, ExplainArgs, HealthArgs, OutputFormat, SurveyArgs, TopologyArgs,
+        TopologyFormat,
+    },
+    error_output::ExitStatus,
+    flags_to_spec,
+    invoked_name::with_invoked_name,
+    ui::stdout_stderr::{eprint_line, print_line},
+    verbs,
+};
+use quorate_engine::EngineError;
+use quorate_fleet::TaskRequest;
+use serde_json::{Value, json};
+
+/// Prints the messages of reports. Returns the exit code, and the reports as one text.
+fn render(reports: &[Value], is_json: bool) -> (u8, String) {
+    let messages = reports.iter().filter_map(|report| report["messages"].as_array()).flatten();
+    for message in messages.filter_map(Value::as_str) {
+        let prefix = if message.starts_with("strategy: ") { "" } else { "quorate: " };
+        eprint_line(&with_invoked_name(&format!("{prefix}{message}")));
+    }
+    let text = |report: &Value| match is_json {
+        true => report["result"].to_string(),
+        false => with_invoked_name(report["text"].as_str().unwrap_or_default()),
+    };
+    let is_fine = reports.iter().all(|report| report["fine"] == true);
+    let texts = Vec::from_iter(reports.iter().map(text)).join(if is_json { "\n" } else { "\n\n" });
+    (if is_fine { 0 } else { ExitStatus::NodeFailed as u8 }, texts)
+}
+
+fn print_reports(reports: &[Value], is_json: bool) -> u8 {
+    let (code, text) = render(reports, is_json);
+    if !text.is_empty() {
+        print_line(&text);
+    }
+    code
+}
+
+/// Returns the path of one report for each selected cluster.
+fn survey_paths(
+    client: &ApiClient,
+    args: &SurveyArgs,
+    report: &str,
+    own_query: &[(&'static str, String)],
+) -> Result<Vec<String>, EngineError> {
+    let (target, request) = from_spec(&flags_to_spec::for_survey(args).0)?;
+    let TaskRequest { host, keep, keyspace, rf, accept_outage, without, .. } = request;
+    if !without.is_empty() {
+        return Err(refused_flags("--without on this verb", false));
+    }
+    let lists = [
+        ("host", host),
+        ("keep", keep),
+        ("keyspace", keyspace),
+        ("rf", rf),
+        ("accept_outage", accept_outage),
+    ];
+    let mut query = own_query.to_vec();
+    for (name, values) in lists {
+        query.extend(values.into_iter().map(|value| (name, value)));
+    }
+    let path =
+        |name: &String| with_query(&format!("/clusters/{}/{report}", encoded(name)), query.clone());
+    Ok(target.names(client)?.iter().map(path).collect())
+}
+
+fn fetch(client: &ApiClient, paths: &[String]) -> Result<Vec<Value>, EngineError> {
+    paths.iter().map(|path| Ok(client.get(path)?)).collect()
+}
+
+pub(super) fn plan(
+    client: &ApiClient,
+    target: &ClusterTarget,
+    request: &TaskRequest,
+    show: &DisplayArgs,
+) -> Result<u8, EngineError> {
+    let mut reports = Vec::new();
+    for name in target.names(client)? {
+        let path = format!("/clusters/{}/plan?verbose={}", encoded(&name), show.verbose > 0);
+        // A plan changes nothing, so it needs no idempotency key.
+        reports.push(client.call("POST", &path, &[], Some(&json!(request)))?.0);
+    }
+    Ok(print_reports(&reports, show.output == OutputFormat::Json))
+}
+
+pub(super) fn topology(client: &ApiClient, args: &TopologyArgs) -> Result<u8, EngineError> {
+    verbs::topology::check_flags(args)?;
+    let is_svg = args.output == TopologyFormat::Svg;
+    let mut query = vec![("svg", is_svg.to_string())];
+    query.extend(args.ranges.clone().map(|name| ("ranges", name)));
+    let paths = survey_paths(client, &args.look, "topology", &query)?;
+    if is_svg && paths.len() > 1 {
+        return Err(EngineError::usage(
+            "--output svg shows one cluster, but several have these labels",
+        ));
+    }
+    Ok(print_reports(&fetch(client, &paths)?, args.output == TopologyFormat::Json))
+}
+
+pub(super) fn doctor(client: &ApiClient, args: &DoctorArgs) -> Result<u8, EngineError> {
+    verbs::topology::reject_job_only_flags(&args.look, "table")?;
+    if args.service.is_some() {
+        return Err(refused_flags("--service", true));
+    }
+    let paths = survey_paths(client, &args.look, "doctor", &[])?;
+    Ok(print_reports(&fetch(client, &paths)?, args.output == OutputFormat::Json))
+}
+
+pub(super) async fn health(client: &ApiClient, args: &HealthArgs) -> Result<u8, EngineError> {
+    verbs::health::check_flags(args)?;
+    let query = [
+        ("quick", (args.quick || args.watch).to_string()),
+        ("max_latency_ms", args.max_latency.to_string()),
+    ];
+    let paths = survey_paths(client, &args.look, "checkup", &query)?;
+    let check = async || {
+        let (client, paths) = (client.clone(), paths.clone());
+        let reports = on_thread(move || fetch(&client, &paths)).await?;
+        Ok(render(&reports, args.output == OutputFormat::Json))
+    };
+    verbs::health::print_reports(args, check().await?, check).await
+}
+
+pub(super) fn explain(client: &ApiClient, args: &ExplainArgs) -> Result<u8, EngineError> {
+    let path = task_path(&args.job, &format!("/explain/{}", encoded(&args.node)));
+    Ok(print_reports(&[client.get(&path)?], args.output == OutputFormat::Json))
+}

@@ -1,0 +1,135 @@
+//! The verbs that send an instruction to a task on a server.
+use super::{
+    api_client::ApiClient,
+    follower::Follower,
+    task::{Task, task_path},
+    task_stream::History,
+};
+use crate::{
+    args::{CancelArgs, SetArgs, SkipArgs},
+    invoked_name::with_invoked_name,
+    ui::stdout_stderr::{eprint_line, print_line},
+    verbs,
+};
+use quorate_engine::{EngineError, InstructionDelivery, Session};
+use quorate_schedule::{JobSetting, Window};
+use quorate_spec::{duration_text, failure_budget_text};
+use serde_json::{Value, json};
+
+/// Sends an instruction, and prints the result: the confirmation if the job follows it at once.
+/// Returns `true` in that case. `confirm` gets the instructions as the server has read them.
+fn instruct(
+    client: &ApiClient,
+    task: &Task,
+    body: &Value,
+    confirm: impl FnOnce(Vec<&str>) -> String,
+) -> Result<bool, EngineError> {
+    let (id, answer) = (task.id(), client.post(&task_path(task.id(), "/instructions"), body)?);
+    let tell = |text: &str| print_line(&with_invoked_name(text));
+    let warn = |text: &str| eprint_line(&with_invoked_name(text));
+    match answer["delivery"].as_str().unwrap_or_default() {
+        "followed" => {
+            let texts = answer["instructions"].as_array().into_iter().flatten();
+            tell(&confirm(texts.filter_map(Value::as_str).collect()));
+            return Ok(true);
+        }
+        "dequeued" if body["instruction"] == "cancel" => tell(&format!(
+            "job {id} is cancelled, and is not in the queue; to undo, run `quorate continue {id} \
+             --reopen`"
+        )),
+        "dequeued" => tell(&format!(
+            "job {id} is stopped, and is not in the queue; continue later with `quorate continue \
+             {id}`"
+        )),
+        "stored" if task.is_active() => warn(&format!(
+            "job {id} is not running now; the request takes effect when the server continues it"
+        )),
+        "stored" => {
+            InstructionDelivery::Stored.describe(&task.job_id()).iter().for_each(|it| warn(it))
+        }
+        _ => warn(&format!("job {id} has not answered yet; the request takes effect when it does")),
+    }
+    Ok(false)
+}
+
+pub(super) fn pause(client: &ApiClient, name: &str) -> Result<u8, EngineError> {
+    let task = Task::find_to_change(client, name, "pause")?;
+    let confirm = |_: Vec<&str>| verbs::pause::confirmation(&task.job_id());
+    instruct(client, &task, &json!({ "instruction": "pause" }), confirm).map(|_| 0)
+}
+
+pub(super) fn resume(client: &ApiClient, name: &str) -> Result<u8, EngineError> {
+    let task = Task::find_to_change(client, name, "resume")?;
+    let stopping = task.reason().and_then(|(kind, _)| match kind {
+        "stopping" => Some("a stop was requested"),
+        "parking" => Some("the server is parking it"),
+        _ => None,
+    });
+    let confirm = |_: Vec<&str>| verbs::resume::confirmation(&task.job_id(), stopping);
+    instruct(client, &task, &json!({ "instruction": "resume" }), confirm).map(|_| 0)
+}
+
+pub(super) fn stop(client: &ApiClient, name: &str) -> Result<u8, EngineError> {
+    let task = Task::find_to_change(client, name, "stop")?;
+    let confirm = |_: Vec<&str>| verbs::stop::confirmation(&task.job_id());
+    instruct(client, &task, &json!({ "instruction": "stop" }), confirm).map(|_| 0)
+}
+
+pub(super) async fn cancel(client: &ApiClient, args: &CancelArgs) -> Result<u8, EngineError> {
+    let task = Task::find_to_change(client, &args.job, "cancel")?;
+    let body = json!({ "instruction": "cancel", "kill": args.kill });
+    let confirm = |_: Vec<&str>| verbs::cancel::confirmation(&task.job_id(), args.kill);
+    if !instruct(client, &task, &body, confirm)? || !args.kill {
+        return Ok(0);
+    }
+    let mut follower = Follower::start(client, vec![History::read(client, &task)?], None)?;
+    let unconfirmed = follower.tasks[0].view.iter().flat_map(verbs::cancel::unconfirmed_node_lines);
+    unconfirmed.for_each(|line| print_line(&with_invoked_name(&line)));
+    follower.forward().await;
+    let followed = follower.tasks.remove(0);
+    followed.view.iter().for_each(verbs::cancel::print_killed_nodes);
+    followed.failure.map_or(Ok(0), Err)
+}
+
+pub(super) fn skip(client: &ApiClient, args: &SkipArgs) -> Result<u8, EngineError> {
+    let task = Task::find_to_change(client, &args.job, "skip")?;
+    let view = History::read(client, &task)?.required_view()?;
+    let node = Session::find_node(&view, &args.node)?;
+    let body = json!({ "instruction": "skip", "node": args.node });
+    instruct(client, &task, &body, |_| verbs::skip::confirmation(&view, node)).map(|_| 0)
+}
+
+/// Retries nodes of a task that is still running.
+pub(super) fn retry(client: &ApiClient, task: &Task, nodes: &[String]) -> Result<u8, EngineError> {
+    for node in nodes {
+        let body = json!({ "instruction": "retry", "node": node });
+        instruct(client, task, &body, |_| format!("job {} will retry {node}", task.id()))?;
+    }
+    Ok(0)
+}
+
+pub(super) fn set(client: &ApiClient, args: &SetArgs) -> Result<u8, EngineError> {
+    let task = Task::find_to_change(client, &args.job, "set")?;
+    let mut body = json!({ "instruction": "set", "arguments": args.tunables });
+    let texts = |windows: &[Window]| windows.iter().map(Window::to_string).collect::<Value>();
+    for setting in args.settings() {
+        match setting {
+            JobSetting::MaxConcurrency(max) => body["max_concurrency"] = json!(max),
+            JobSetting::MaxFailures(max) => body["max_failures"] = json!(failure_budget_text(max)),
+            JobSetting::NodeDonePause(ms) => body["node_done_pause"] = json!(duration_text(ms)),
+            JobSetting::YesThrough(stage) => body["yes_through"] = json!(stage),
+            JobSetting::Soak(ms) => body["soak"] = json!(duration_text(ms)),
+            JobSetting::Windows(windows) => {
+                body["any_time"] = json!(windows.is_empty());
+                body["between"] = texts(&windows.between);
+                body["not_between"] = texts(&windows.not_between);
+            }
+            // The server reads these from `arguments`.
+            JobSetting::Tunable { .. } => {}
+        }
+    }
+    let line =
+        |text: &&str| format!("job {}: {}", task.id(), text.strip_prefix("set ").unwrap_or(text));
+    instruct(client, &task, &body, |texts| Vec::from_iter(texts.iter().map(line)).join("\n"))
+        .map(|_| 0)
+}

@@ -1,0 +1,99 @@
+//! `jobs` on a server: its tasks, in the table and the JSON of local jobs.
+use super::{
+    api_client::{ApiClient, with_query},
+    task::Task,
+};
+use crate::{
+    args::{JobsArgs, OutputFormat},
+    clock::now,
+    ui::stdout_stderr::print_line,
+    verbs::jobs::print_table,
+};
+use quorate_engine::EngineError;
+use quorate_fleet::TASK_STATES;
+use quorate_views::{JobFilter, JobLine, PhaseCounts, parse_date_time, timestamp};
+use serde_json::{Value, json};
+
+/// The most tasks that a server returns at a time.
+const MAX_PAGE_SIZE: usize = 1_000;
+
+/// Returns the task's state, unless its job is paused.
+fn state(task: &Task) -> &str {
+    if task.0["job"]["state"] == "paused" { "paused" } else { task.state() }
+}
+
+fn line(task: &Task) -> JobLine {
+    let job = &task.0["job"];
+    JobLine {
+        job: task.id().into(),
+        created_at: parse_date_time(task.text("created")).unwrap_or_default(),
+        state: state(task).into(),
+        counts: serde_json::from_value(job["total_counts"].clone()).ok(),
+        cluster: task.cluster().into(),
+        command: job["command"]["summary"].as_str().unwrap_or(task.text("line")).into(),
+    }
+}
+
+/// Returns the members that a local job has, and the task itself as `task`.
+pub(super) fn job_json(task: &Task) -> Value {
+    let (mut own, none) = (task.0.clone(), PhaseCounts::default());
+    let mut job = match own.as_object_mut().and_then(|members| members.remove("job")) {
+        Some(job @ Value::Object(_)) => job,
+        _ => json!({
+            "job": task.id(),
+            "cluster": task.cluster(),
+            "command": { "name": task.text("command"), "summary": task.text("line") },
+            "created": task.text("created"),
+            "newest": task.0["ended"].as_str().unwrap_or(task.text("created")),
+            "counts": none,
+            "total_counts": none,
+        }),
+    };
+    (job["state"], job["task"]) = (json!(state(task)), own);
+    job
+}
+
+/// Returns the conditions that the server can apply. They may let more tasks pass than the filter.
+fn query(
+    client: &ApiClient,
+    filter: &JobFilter,
+) -> Result<Vec<(&'static str, String)>, EngineError> {
+    let states = filter.states.iter().map(|it| if it == "paused" { "running" } else { it });
+    let states = states.filter(|state| TASK_STATES.contains(state));
+    let mut query = Vec::from_iter(states.map(|state| ("state", state.to_owned())));
+    query.extend(filter.command.clone().map(|name| ("command", name)));
+    query.extend(filter.since.map(|at| ("since", timestamp(at))));
+    if let Some(name) = &filter.cluster {
+        // The server knows a task's cluster only by its saved name, and not by Cassandra's.
+        let is_cassandras = |it: &Value| it["cluster_name"] == **name && it["name"] != **name;
+        if !client.list("/clusters")?.iter().any(is_cassandras) {
+            query.push(("cluster", name.clone()));
+        }
+    }
+    Ok(query)
+}
+
+/// Prints the tasks. Returns the exit code.
+pub(super) fn jobs(client: &ApiClient, args: &JobsArgs) -> Result<u8, EngineError> {
+    let (filter, limit) = (args.filter(now()), args.limit.map_or(usize::MAX, usize::from));
+    let matches = |task: &Task| {
+        let is_cluster = |name: &str| task.cluster() == name || task.0["job"]["cluster"] == name;
+        (filter.states.is_empty() || filter.states.iter().any(|wanted| wanted == state(task)))
+            && filter.cluster.as_deref().is_none_or(is_cluster)
+    };
+    let (mut query, mut tasks) = (query(client, &filter)?, Vec::new());
+    query.push(("limit", limit.clamp(100, MAX_PAGE_SIZE).to_string()));
+    client.for_each_item(&with_query("/tasks", query), |item| {
+        tasks.extend(Some(Task(item)).filter(matches));
+        tasks.len() < limit
+    })?;
+    tasks.reverse();
+    match args.output {
+        OutputFormat::Text => print_table(&Vec::from_iter(tasks.iter().map(line)), &filter),
+        OutputFormat::Json => {
+            let jobs = Vec::from_iter(tasks.iter().map(job_json));
+            print_line(&json!({ "format": 1, "jobs": jobs }).to_string());
+        }
+    }
+    Ok(0)
+}

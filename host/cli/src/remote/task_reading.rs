@@ -1,0 +1,92 @@
+//! `show` and `logs` on a server.
+use super::{
+    api_client::ApiClient, follower::Follower, server_jobs::ServerJobs, task::Task,
+    task_list::job_json, task_stream::History,
+};
+use crate::{
+    args::{LogsArgs, OutputFormat, ShowArgs},
+    error_output,
+    invoked_name::with_invoked_name,
+    ui::stdout_stderr::print_line,
+    verbs::{logs, show::print_job},
+};
+use quorate_engine::EngineError;
+use quorate_views::{date_time, parse_date_time};
+use serde_json::json;
+
+/// Returns the lines about a task that its job, if it has one, does not tell.
+fn task_lines(task: &Task, has_job: bool) -> Vec<(&'static str, String)> {
+    let mut lines = Vec::new();
+    if !has_job {
+        let created = date_time(parse_date_time(task.text("created")).unwrap_or_default());
+        let why = match task.state() {
+            "done" => "the records of its job were removed",
+            _ if task.is_active() => "its job has not begun",
+            _ => "it has no job",
+        };
+        lines.extend([
+            ("task", task.id().into()),
+            ("created", format!("{created} UTC")),
+            ("user", task.text("by").into()),
+            ("cluster", task.cluster().into()),
+            ("command", task.text("line").into()),
+            ("state", format!("{}; {why}", task.state())),
+        ]);
+    } else if task.is_waiting() || ["blocked", "cancelled"].contains(&task.state()) {
+        lines.push(("task", task.state().into()));
+    }
+    lines.extend(task.reason().map(|(_, text)| ("reason", text.into())));
+    lines.extend(task.error().map(|(error, _)| ("error", error_output::warning(&error))));
+    lines
+}
+
+/// Prints a task and its job. Returns the exit code.
+pub(super) fn show(client: &ApiClient, args: &ShowArgs) -> Result<u8, EngineError> {
+    let History { task, records } = History::read(client, &Task::find(client, &args.job)?)?;
+    let (mut json, has_job) = (job_json(&task), !records.is_empty());
+    match args.output {
+        OutputFormat::Text => task_lines(&task, has_job).iter().for_each(|(name, text)| {
+            let text = with_invoked_name(text).replace('\n', "\n         ");
+            print_line(&format!("{name:<8} {text}"));
+        }),
+        OutputFormat::Json if has_job => {}
+        OutputFormat::Json => {
+            (json["format"], json["nodes"]) = (json!(1), json!([]));
+            print_line(&json.to_string());
+        }
+    }
+    if has_job {
+        print_job(&records, task.state() == "running", args, Some(&json["task"]))?;
+    }
+    Ok(0)
+}
+
+/// Prints the nodes' output. With `--follow`, waits for a queued task. Returns the exit code.
+pub(super) async fn logs(client: &ApiClient, args: &LogsArgs) -> Result<u8, EngineError> {
+    let history = History::read(client, &Task::find(client, &args.job)?)?;
+    let (jobs, id) = (ServerJobs::new(client, args.follow), history.task.id().to_owned());
+    if !args.follow {
+        return logs::print_stored(&jobs, &history.required_view()?, args, || Ok(false));
+    }
+    let mut follower = Follower::start(client, vec![history], None)?;
+    if !follower.wait_until(|it| it.view.is_some()).await {
+        let followed = follower.tasks.remove(0);
+        let no_job = || History { task: followed.task, records: Vec::new() }.required_view();
+        return followed.failure.map_or_else(|| no_job().map(|_| 0), Err);
+    }
+    let (views, events) = follower.open_display();
+    if args.node.is_some() {
+        drop(follower);
+        return logs::print_stored(&jobs, &views[0], args, || jobs.is_active(&id));
+    }
+    let feed = async {
+        follower.forward().await;
+        follower.close_display();
+        std::future::pending().await
+    };
+    let code = tokio::select! {
+        code = logs::follow_all(views, events) => code?,
+        code = feed => code,
+    };
+    follower.tasks.remove(0).failure.map_or(Ok(code), Err)
+}
