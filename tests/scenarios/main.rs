@@ -66,6 +66,7 @@ mod ring_views;
 mod rolling_order;
 mod scripts;
 mod scrub;
+mod server;
 mod service_checks;
 mod shared_cache;
 mod signals;

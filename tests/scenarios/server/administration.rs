@@ -1,0 +1,57 @@
+//! Schedules, tokens, approvals, the audit log and TLS, through the command line.
+use super::ServerEnv;
+use crate::test_env::{RunningCli, TestEnv};
+use std::fs;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn schedule_and_approval_run_and_are_audited() {
+    let server = ServerEnv::start(1).await;
+    let script = server.path("nightly.sh");
+    fs::write(&script, "#!/bin/sh\necho at night\n").unwrap();
+    let add = "schedule add nightly --cron '0 3 29 2 *' --zone UTC --";
+    server.run(&format!("{add} rnu -c prod")).await.code(2).assert_stderr("no command 'rnu'");
+    server
+        .run(&format!("{add} run -c prod --impact none --script {}", script.display()))
+        .await
+        .code(0);
+    fs::remove_file(script).unwrap();
+    server.run("schedule run nightly").await.code(0);
+    let job = server.json("jobs").await["jobs"][0]["job"].take();
+    let job = job.as_str().unwrap();
+    server.run(&format!("watch {job}")).await.code(0).assert_stdout("at night");
+
+    let secret = server.run("token create ann --role operator --allow-shell").await.code(0).out;
+    let mut command = server.command("run -c prod --impact none --command true");
+    let mut waiting = RunningCli::new(command.env("QUORATE_TOKEN", &secret).spawn().unwrap());
+    let line = waiting.wait_for_line("weakens the quorum check").await;
+    let approve = format!("queue approve {}", line.split(' ').nth(2).unwrap());
+    server.run_with("QUORATE_TOKEN", &secret, &approve).await.code(3).assert_stderr("your own");
+    server.run(&approve).await.code(0);
+    waiting.finish().await.code(0).assert_stdout("1 node done");
+    server.run("token revoke ann").await.code(0);
+    server.run_with("QUORATE_TOKEN", &secret, "jobs").await.code(3).assert_stderr("token");
+    let log = server.run("audit").await.code(0).assert_stdout("ann");
+    assert!(!log.out.contains(secret.trim()));
+    server.run("audit verify").await.code(0);
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tls_needs_the_servers_certificate() {
+    let env = TestEnv::new(1, 1, 1).await;
+    let write = |name: &str, pem: String| {
+        crate::scripts::write(&env.home.path().join(name), &pem, 0o600);
+        env.home.path().join(name).display().to_string()
+    };
+    let make = || rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let (own, other) = (make(), write("other.pem", make().cert.pem()));
+    let certificate = write("cert.pem", own.cert.pem());
+    let key = write("key.pem", own.signing_key.serialize_pem());
+    let server =
+        ServerEnv::without_cluster(env, &["--tls-cert", &certificate, "--tls-key", &key]).await;
+    assert!(server.url.starts_with("https://"), "{}", server.url);
+    let list = async |ca: &str| server.run_with("QUORATE_SERVER_CA", ca, "jobs").await;
+    list(&other).await.code(3).assert_stderr("QUORATE_SERVER_CA");
+    list(&certificate).await.code(0).assert_stdout("no jobs yet");
+    server.shutdown().await;
+}
