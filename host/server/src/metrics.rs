@@ -124,7 +124,7 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
     samples.add("build_info", &[("version", &state.options.version)], 1);
     samples.add("blind", &[], fleet.is_blind);
     samples.add("journal_records_total", &[], state.head.borrow().0 as f64);
-    samples.add("journal_stalled", &[], state.is_stalled.unavailable(Ordering::Relaxed));
+    samples.add("journal_stalled", &[], state.is_stalled.load(Ordering::Relaxed));
     for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {
         samples.add_cluster(state, cluster);
     }

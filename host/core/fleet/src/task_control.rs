@@ -187,7 +187,8 @@ impl Fleet {
             (Phase::Ended, _) => self.check_room(&task.cluster)?,
             (Phase::Blocked, _) => {}
         }
-        options.reopen = is_cancelled;
+        // An earlier `--reopen` may not have reached the job.
+        options.reopen = is_cancelled || task.options.reopen;
         if !task.has_job {
             // Its first run is still to come, and a canary must stay one.
             options.stop_after = options.stop_after.or(task.request.stop_after);

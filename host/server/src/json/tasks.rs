@@ -1,6 +1,6 @@
 //! A task as JSON, with the reason why it waits.
 use crate::state::State;
-use quorate_fleet::{Phase, Task, TaskError, Verdict, WaitReason};
+use quorate_fleet::{Phase, Task, TaskError, TaskResult, Verdict, WaitReason};
 use quorate_views::{date_time, timestamp};
 use serde_json::{Value, json};
 
@@ -67,8 +67,9 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Value {
         }
         Verdict::Run | Verdict::Park(_) => Value::Null,
         Verdict::Blocked => {
+            let flag = if task.result == Some(TaskResult::Cancelled) { " --reopen" } else { "" };
             let text = format!(
-                "it is half done or left a node unavailable; run `quorate continue {0}` or \
+                "it is half done or left a node unavailable; run `quorate continue {0}{flag}` or \
                  `quorate cancel {0}`",
                 task.id
             );
