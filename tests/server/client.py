@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 T = TypeVar("T")
 
 # The most seconds that anything may take, on a busy machine.
-PATIENCE = 60.0
+PATIENCE = 120.0
 
 
 def wait_for(what: str, find: Callable[[], T | None], seconds: float = PATIENCE) -> T:

@@ -28,7 +28,7 @@ class Process:
     def __init__(self, log_file: Path) -> None:
         self.log_file = log_file
         self.process: subprocess.Popen[bytes] | None = None
-        self._log_offset = 0
+        self._log_offset, self._parent = 0, os.getpid()
 
     def __enter__(self) -> Self:
         return self
@@ -44,6 +44,9 @@ class Process:
             self.process = subprocess.Popen(words, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def is_running(self) -> bool:
+        if self.process is not None and os.getpid() != self._parent:
+            # A forked test cannot poll its parent's child.
+            return Path(f"/proc/{self.process.pid}").exists()
         return self.process is not None and self.process.poll() is None
 
     def log(self) -> str:
@@ -158,7 +161,7 @@ class SimulatedCluster(Process):
         self.seed, self.ssh_config = "", Path()
 
     def __enter__(self) -> Self:
-        self.home.mkdir(mode=0o700, parents=True)
+        self.home.mkdir(mode=0o700, parents=True, exist_ok=True)
         words = [self.quorate, "demo", "--keep-running", "--plain", "--name", self.name, *self.shape]
         self.spawn(words, environment(self.home))
         return self
@@ -168,5 +171,5 @@ class SimulatedCluster(Process):
         self.stop()
 
     def wait_until_ready(self) -> None:
-        found = self.wait_for_log(r"cluster add \S+ --replace --seed-host (\S+) -F (.+)\n", 3 * PATIENCE)
+        found = self.wait_for_log(r"cluster add \S+ --replace --seed-host (\S+) -F (.+)\n", 2 * PATIENCE)
         self.seed, self.ssh_config = found[1], Path(shlex.split(found[2])[0])

@@ -1,0 +1,123 @@
+"""TLS: the server's own certificate, a given one, SIGHUP, and certificates of clients."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import shutil
+import signal
+import ssl
+import subprocess
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from client import Client
+from ground import NO_NODE, Ground
+from harness import Server
+
+
+@dataclass(frozen=True)
+class Pair:
+    certificate: Path
+    key: Path
+
+    @property
+    def digest(self) -> str:
+        return hashlib.sha256(ssl.PEM_cert_to_DER_cert(self.certificate.read_text())).hexdigest()
+
+
+def make_pair(directory: Path, name: str, issuer: Pair | None = None) -> Pair:
+    """Makes a CA, or with an issuer a certificate for 127.0.0.1."""
+    pair = Pair(directory / f"{name}.pem", directory / f"{name}.key")
+    words: list[str | Path] = ["openssl", "req", "-x509", "-nodes", "-subj", f"/CN={name}", "-days", "2"]
+    words += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", pair.certificate, "-keyout", pair.key]
+    if issuer:
+        words += ["-CA", issuer.certificate, "-CAkey", issuer.key, "-addext", "subjectAltName=IP:127.0.0.1"]
+        words += ["-addext", "basicConstraints=critical,CA:FALSE"]
+    else:
+        words += ["-addext", "keyUsage=keyCertSign"]
+    subprocess.run(words, check=True, capture_output=True)
+    return pair
+
+
+def trusting(server: Server, authority: Path, own: Pair | None = None) -> Client:
+    """Returns the admin's client, with a CA to trust and a certificate to show."""
+    context = ssl.create_default_context(cafile=authority)
+    if own:
+        context.load_cert_chain(own.certificate, own.key)
+    return replace(server.admin, url=f"https://127.0.0.1:{server.url.rpartition(':')[2]}", tls=context)
+
+
+def is_cut_off(client: Client) -> bool:
+    try:
+        client.request("GET", "me")
+    except (ssl.SSLError, ConnectionError, http.client.HTTPException):
+        return True
+    return False
+
+
+def own_certificate_outside_loopback(ground: Ground) -> None:
+    with ground.server(listen="0.0.0.0:0") as server:
+        assert server.url.startswith("https://"), server.url
+        certificate = Path(server.wait_for_log(r"QUORATE_SERVER_CA=(.+)\n")[1])
+        admin, first = trusting(server, certificate), certificate.read_text()
+        assert admin.get("me")["name"] == "admin"
+        assert is_cut_off(replace(admin, url=admin.url.replace("https", "http")))
+        for name in ("tls-key.pem", "admin-token", "server.db"):
+            assert (server.home / "server" / name).stat().st_mode & 0o777 == 0o600, name
+        for version, is_accepted in (("-tls1_1", False), ("-tls1_2", True), ("-tls1_3", True)):
+            words = ["openssl", "s_client", version, "-cipher", "ALL:@SECLEVEL=0", "-connect", admin.url[8:]]
+            ended = subprocess.run(words, input=b"", capture_output=True, check=False)
+            assert (ended.returncode == 0) == is_accepted, f"{version}: {ended.stderr!r}"
+        server.restart()
+        assert certificate.read_text() == first and trusting(server, certificate).get("me")
+        server.options.append("--behind-proxy")
+        server.restart()
+        replace(server.admin, url=f"http://127.0.0.1:{server.url.rpartition(':')[2]}").get("me")
+
+
+def sighup_reloads_certificate(ground: Ground) -> None:
+    old_ca, new_ca = (make_pair(ground.directory, name) for name in ("old-ca", "new-ca"))
+    used, new = make_pair(ground.directory, "used", old_ca), make_pair(ground.directory, "new", new_ca)
+    with ground.server("--tls-cert", used.certificate, "--tls-key", used.key) as server:
+        old_client, new_client = trusting(server, old_ca.certificate), trusting(server, new_ca.certificate)
+        with old_client.events("events") as stream:
+            # Half a renewal leaves the old pair in use.
+            shutil.copy(new.certificate, used.certificate)
+            server.send_signal(signal.SIGHUP)
+            server.wait_for_log("still using the old TLS files")
+            assert old_client.get("me") and is_cut_off(new_client)
+            shutil.copy(new.key, used.key)
+            server.send_signal(signal.SIGHUP)
+            server.wait_for_log("reloaded the TLS files")
+            assert new_client.get("me") and is_cut_off(old_client)
+            body = {"settings": {"seed-host": NO_NODE}}
+            new_client.request("PUT", "clusters/new?check=false", body).expect(201)
+            assert any(it.name == "cluster-saved" for it in stream), "the reload ended a stream"
+        assert new.key.read_text().splitlines()[1] not in server.log()
+
+
+def client_certificate_stands_for_token(ground: Ground) -> None:
+    authority, other_ca = (make_pair(ground.directory, name) for name in ("ca", "other-ca"))
+    own, known, unknown = (make_pair(ground.directory, name, authority) for name in ("own", "known", "unknown"))
+    foreign = make_pair(ground.directory, "foreign", other_ca)
+    options = ("--tls-cert", own.certificate, "--tls-key", own.key, "--tls-client-ca", authority.certificate)
+    with ground.server(*options) as server:
+
+        def showing(pair: Pair | None) -> Client:
+            return trusting(server, authority.certificate, pair).with_token(None)
+
+        admin = trusting(server, authority.certificate)
+        admin.create_token("known", "viewer", certificate=known.digest)
+        admin.create_token("foreign", "admin", certificate=foreign.digest)
+        assert showing(known).get("me")["name"] == "known"
+        showing(known).request("GET", "tokens").expect_problem(403)
+        showing(known).with_token("qrt_wrong").request("GET", "me").expect_problem(401)
+        showing(unknown).request("GET", "me").expect_problem(401)
+        showing(None).request("GET", "me").expect_problem(401)
+        assert is_cut_off(showing(foreign))
+        admin.request("DELETE", "tokens/known").expect(204)
+        showing(known).request("GET", "me").expect_problem(401)
+
+
+TESTS = [own_certificate_outside_loopback, sighup_reloads_certificate, client_certificate_stands_for_token]

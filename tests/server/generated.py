@@ -1,0 +1,79 @@
+"""schemathesis sends generated requests, and checks the answers against the OpenAPI document.
+
+It invents host names and addresses, so each run has its own network namespace. It also invents
+commands, and simulated nodes have real shells. So the run with nodes has a token without the
+permission for a shell, and the run with an admin's token has no nodes.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+from client import Client
+from ground import Ground, add_idle_cluster, enter_network_namespace, simulate, yearly
+from harness import ROOT, Server
+
+sys.path.append(str(ROOT / "tests/bench"))
+
+from install import DEFAULT_CACHE, make_venv
+
+ADMIN_ROUTES = r"^(get_audit|\w+_tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest)$"
+
+# Left out: that valid data is accepted, since a schema cannot say which names and durations exist.
+CHECKS = (
+    "not_a_server_error,status_code_conformance,content_type_conformance,response_headers_conformance,"
+    "response_schema_conformance,negative_data_rejection,unsupported_method,ignored_auth"
+)
+
+
+def install_schemathesis() -> Path:
+    return make_venv(DEFAULT_CACHE, Path(__file__).with_name("requirements.txt")) / "bin/schemathesis"
+
+
+def generate(ground: Ground, server: Server, client: Client, selection: str, parameters: dict[str, object]) -> None:
+    """Runs schemathesis with fixed values for some parameters."""
+    lines = ["[parameters]", *(f'"{key}" = {json.dumps(value)}' for key, value in parameters.items())]
+    (ground.directory / "schemathesis.toml").write_text("\n".join(lines))
+    words = [install_schemathesis(), "run", f"{server.url}/api/v1/openapi.json", "--checks", CHECKS, "--no-color"]
+    words += ["--header", f"Authorization: Bearer {client.token}", selection, ADMIN_ROUTES, "--request-timeout", "60"]
+    words += ["--suppress-health-check", "all", "--generation-database", "none"]
+    if ground.is_long:
+        words += ["--phases", "examples,coverage,fuzzing", "--max-examples", "200"]
+    else:
+        words += ["--phases", "examples,fuzzing", "--max-examples", "6", "--seed", "1", "--no-shrink"]
+    ended = subprocess.run(words, cwd=ground.directory, capture_output=True, text=True, check=False)
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+    assert server.is_running() and "panicked" not in server.log()
+
+
+def requests_of_operator(ground: Ground) -> None:
+    enter_network_namespace()
+    cluster = simulate(ground.quorate, ground.directory, "own", ground.cache)
+    with cluster, ground.server("--rate-limit", "100000") as server:
+        admin = server.admin
+        server.add_cluster(cluster)
+        task = admin.wait_for_task(admin.submit("own", "status"))["id"]
+        admin.request("PUT", "schedules/yearly", yearly("own")).expect(201)
+        parameters = {"path.cluster": "own", "path.task": task, "path.node": cluster.seed, "path.schedule": "yearly"}
+        parameters |= {"query.follow": "false", "body.cluster": "own", "body.request.command": "status"}
+        parameters |= {"body.command": "status"}
+        operator = admin.create_token("operator", "operator")
+        generate(ground, server, operator, "--exclude-operation-id-regex", parameters)
+        events = {it["event"]["event"] for it in admin.items("audit?limit=1000") if it["event"]["by"] == "operator"}
+        assert "task-queued" in events, f"the requests did not reach the handlers: {events}"
+
+
+def requests_of_admin(ground: Ground) -> None:
+    enter_network_namespace()
+    with ground.server("--rate-limit", "100000") as server:
+        add_idle_cluster(server.admin, "idle")
+        server.admin.create_token("spare", "viewer")
+        parameters = {"path.cluster": "idle", "path.token": "spare", "header.If-Match": "*"}
+        generate(ground, server, server.admin, "--include-operation-id-regex", parameters)
+        assert "spare" not in [it["name"] for it in server.admin.items("tokens")], "no request reached a handler"
+
+
+TESTS = [requests_of_operator, requests_of_admin]

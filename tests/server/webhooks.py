@@ -1,0 +1,54 @@
+"""Webhooks are signed, and arrive in order and at least once."""
+
+from __future__ import annotations
+
+import base64
+import hmac
+import time
+from pathlib import Path
+
+from client import wait_for
+from ground import Ground, add_idle_cluster
+from mocks import Receiver
+
+
+def webhook_options(directory: Path, url: str, key: bytes) -> list[str | Path]:
+    (directory / "url").write_text(f"{url}\n")
+    (directory / "key").write_text(f"whsec_{base64.b64encode(key).decode()}\n")
+    return ["--webhook-url-file", directory / "url", "--webhook-secret-file", directory / "key"]
+
+
+def delivery_survives_failures_and_restart(ground: Ground) -> None:
+    key = bytes(range(32))
+    with Receiver(status=500) as receiver:
+        options = webhook_options(ground.directory, f"http://127.0.0.1:{receiver.port}/hook", key)
+
+        def accepted() -> list[str]:
+            return [it.json["event"] for it in receiver.posts if it.status == 200]
+
+        with ground.server(*options) as server:
+            add_idle_cluster(server.admin, "idle")
+            wait_for("a second try", lambda: len(receiver.posts) >= 2)
+            receiver.status = 200
+            wait_for("both events", lambda: "suspended" in accepted())
+            receiver.status = 503
+            server.admin.request("DELETE", "clusters/idle/suspension").expect(204)
+            wait_for("a failed try", lambda: receiver.posts[-1].status == 503)
+            server.kill()
+            receiver.status = 200
+            server.start()
+            wait_for("the event of the second start", lambda: accepted().count("server-started") == 2)
+            assert accepted() == ["server-started", "suspended", "suspension-ended", "server-started"]
+            hashes = {it["seq"]: it["hash"] for it in server.admin.items("audit")}
+    for post in receiver.posts:
+        name, seconds, seq = post.headers["webhook-id"], post.headers["webhook-timestamp"], post.json["seq"]
+        tag = hmac.digest(key, f"{name}.{seconds}.".encode() + post.body, "sha256")
+        assert post.headers["webhook-signature"] == f"v1,{base64.b64encode(tag).decode()}"
+        assert post.path == "/hook" and abs(time.time() - int(seconds)) < 300
+        assert post.json["audit_head"] == f"{seq}:{hashes[seq]}"
+    # A repeat has the id and the body of the first try.
+    tries = {(it.headers["webhook-id"], it.body) for it in receiver.posts}
+    assert len(tries) == len(dict(tries)) == 4, tries
+
+
+TESTS = [delivery_survives_failures_and_restart]
