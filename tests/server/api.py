@@ -46,10 +46,10 @@ def run(name: str, ground: Ground) -> None:
     ground.directory.mkdir(mode=0o700)
     try:
         TESTS[name](ground)
-    except BaseException:
+    except Exception:  # noqa: BLE001
         logs = "".join(f"--- {it.name}\n{it.read_text()[-800:]}" for it in ground.directory.glob("*.log"))
         print(f"FAILED {name}\n{traceback.format_exc()[-8000:]}{logs}", flush=True)
-        raise SystemExit(1) from None
+        sys.exit(1)
     print(f"ok {name} ({time.monotonic() - begun:.0f} s)", flush=True)
 
 

@@ -19,10 +19,11 @@ PATIENCE = 120.0
 
 def wait_for(what: str, find: Callable[[], T | None], seconds: float = PATIENCE) -> T:
     """Polls until `find` returns something true, and returns that."""
-    deadline = time.monotonic() + seconds
+    deadline, pause = time.monotonic() + seconds, 0.02
     while not (found := find()):
         assert time.monotonic() < deadline, f"waited {seconds:.0f} s for {what}"
-        time.sleep(0.05)
+        time.sleep(pause)
+        pause = min(1.2 * pause, 0.25)
     return found
 
 

@@ -159,9 +159,8 @@ def task_demands_its_plan(ground: Ground) -> None:
 def first_cluster_of_label_is_canary(ground: Ground) -> None:
     with ground.server() as server:
         admin, fail = server.admin, ground.directory / "fail"
-        # A lock directory of its own keeps this test's jobs from the others' sight.
         for cluster in (ground.prod, ground.test):
-            server.add_cluster(cluster, {"team": "a"}, {"lease-dir": ".canary-locks", "stable": "0s"})
+            server.add_cluster(cluster, {"team": "a"}, {"stable": "0s"})
         add_idle_cluster(admin, "other", team="b")
         body = {"labels": {"team": "a"}, "request": {"command": "run", "impact": "load", "strategy": "all"}}
         body["request"]["words"] = ["test", "!", "-e", str(fail)]

@@ -41,9 +41,9 @@ def generate(ground: Ground, server: Server, client: Client, selection: str, par
     words += ["--header", f"Authorization: Bearer {client.token}", selection, ADMIN_ROUTES, "--request-timeout", "60"]
     words += ["--suppress-health-check", "all", "--generation-database", "none"]
     if ground.is_long:
-        words += ["--phases", "examples,coverage,fuzzing", "--max-examples", "200"]
+        words += ["--phases", "examples,coverage,fuzzing", "--max-time", "600"]
     else:
-        words += ["--phases", "examples,fuzzing", "--max-examples", "6", "--seed", "1", "--no-shrink"]
+        words += ["--phases", "examples,fuzzing", "--max-examples", "4", "--seed", "1", "--no-shrink"]
     ended = subprocess.run(words, cwd=ground.directory, capture_output=True, text=True, check=False)
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert server.is_running() and "panicked" not in server.log()

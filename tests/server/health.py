@@ -57,7 +57,7 @@ def six_states_are_told_apart(ground: Ground) -> None:
 
 
 def broken_tunnel_is_not_nodes_fault(ground: Ground) -> None:
-    with ground.server("--probe-interval", "200ms") as server:
+    with ground.server("--probe-interval", "1s") as server:
         server.add_cluster(ground.test)
 
         def states() -> set[str]:

@@ -145,7 +145,8 @@ def bad_values_change_nothing(ground: Ground) -> None:
             (409, "GET", f"tasks/{task}/job", None),
             (422, "POST", f"tasks/{task}/instructions", {"instruction": "explode"}),
             (422, "PUT", "clusters/new?check=false", {"settings": {}}),
-            (424, "PUT", "clusters/new", {"settings": {"seed-host": NO_NODE}}),
+            (422, "PUT", "clusters/new?check=false", {"settings": {"seed-host": NO_NODE, "lease-dir": "locks"}}),
+            (424, "PUT", "clusters/silent", {"settings": {"seed-host": NO_NODE}}),
         ]
         with unchanged(server):
             for expected, method, path, body in rows:

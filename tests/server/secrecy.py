@@ -12,19 +12,15 @@ from mocks import CqlPort, Receiver
 from webhooks import webhook_options
 
 
-def paths(receiver: Receiver) -> set[str]:
-    return {it.path for it in receiver.posts}
-
-
-def read_everything(admin: Client, names: dict[str, str], *statuses: int) -> None:
+def read_everything(admin: Client, names: dict[str, str]) -> None:
     """Sends every GET of the OpenAPI document, and asks for a plan."""
     query = {"follow": "false", "after": "0", "verbose": "2", "limit": "1000"}
     for route, methods in admin.get("openapi.json")["paths"].items():
         if "get" in methods:
             known = {it["name"] for it in methods["get"]["parameters"]}
             words = "&".join(f"{key}={value}" for key, value in query.items() if key in known)
-            admin.request("GET", f"{route.format(**names)}?{words}").expect(*statuses)
-    admin.request("POST", f"clusters/{names['cluster']}/plan?verbose=true", {"command": "status"}).expect(*statuses)
+            admin.request("GET", f"{route.format(**names)}?{words}").expect(200)
+    admin.request("POST", f"clusters/{names['cluster']}/plan?verbose=true", {"command": "status"}).expect(200)
 
 
 def no_secret_leaves_its_file(ground: Ground) -> None:
@@ -32,9 +28,10 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
     transcript: list[Answer] = []
     with ExitStack() as stack:
         receiver, port = stack.enter_context(Receiver(status=500)), free_port()
+        notified = stack.enter_context(Receiver())
         url = f"http://127.0.0.1:{receiver.port}/"
         options = webhook_options(ground.directory, url + secrets["hook"], secrets["key"].encode())
-        server = stack.enter_context(ground.server("--probe-interval", "200ms", *options))
+        server = stack.enter_context(ground.server("--probe-interval", "1s", *options))
         viewer = server.admin.request("POST", "tokens", {"name": "v", "role": "viewer"}, {"Idempotency-Key": "a"})
         server.transcript = transcript
         admin, login = server.admin, server.copy_login(ground.test)
@@ -45,12 +42,13 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         settings = {**login, "cql-username": "ops", "jmx-username": "ops"}
         for name in ("cql", "jmx", "ssh"):
             settings[f"{name}-password-file"] = server.write_secret(name, secrets[name] + "\n").name
-        settings["notify-url-file"] = server.write_secret("notify", url + secrets["notify"]).name
+        notify_url = f"http://127.0.0.1:{notified.port}/{secrets['notify']}"
+        settings["notify-url-file"] = server.write_secret("notify", notify_url).name
         admin.request("PUT", "clusters/test", {"settings": settings}).expect(201)
         admin.request("PUT", "schedules/yearly", yearly("test")).expect(201)
         task = admin.wait_for_task(admin.submit("test", "status"))["id"]
-        wait_for("both receivers", lambda: {f"/{secrets[it]}" for it in ("hook", "notify")} <= paths(receiver))
         server.wait_for_log("cannot post event")
+        assert [it.posts[0].path[1:] for it in (receiver, notified)] == [secrets["hook"], secrets["notify"]]
 
         # A secret in the wrong place, and a secret's file as another setting.
         misplaced, token = secrets["misplaced"], secrets["viewer token"]
@@ -69,7 +67,7 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         admin.with_token(None).request("GET", "me", headers={"Authorization": token}).expect_problem(401)
 
         names = {"cluster": "test", "task": task, "node": ground.test.seed, "schedule": "yearly"}
-        read_everything(admin, names, 200)
+        read_everything(admin, names)
         # The node refuses the CQL password, so that errors about it are written.
         node = stack.enter_context(CqlPort(ground.test.seed, port, "another"))
         settings |= {"cql-direct": True, "cql-port": port}
@@ -77,15 +75,16 @@ def no_secret_leaves_its_file(ground: Ground) -> None:
         assert node.passwords_seen == {secrets["cql"]}
         admin.request("PUT", "clusters/test?check=false", {"settings": settings}, {"If-Match": "*"}).expect(200)
         wait_for("UNAUTHORISED", lambda: "UNAUTHORISED" in str(admin.get("clusters/test/health")))
-        refused = admin.submit("test", "status")
-        wait_for("a failed try", lambda: (admin.get(f"tasks/{refused}")["reason"] or {}).get("kind") == "retry")
-        read_everything(admin, names, 200, 424)
+        # It falls back to nodetool.
+        names["task"] = admin.wait_for_task(admin.submit("test", "status"))["id"]
+        read_everything(admin, names)
         # A kill leaves the write-ahead logs in place.
         server.kill()
 
     places = {f"answer {at} to {it.request}": repr(it.headers).encode() + it.body for at, it in enumerate(transcript)}
     places["the log"] = server.log_file.read_bytes()
-    places["the notifications"] = b"".join(it.body + repr(it.headers).encode() for it in receiver.posts)
+    posts = receiver.posts + notified.posts
+    places["the notifications"] = b"".join(it.body + repr(it.headers).encode() for it in posts)
     for path in server.home.rglob("*"):
         name = str(path.relative_to(server.home))
         if path.is_file() and not re.match("secrets/|cache/|server/admin-token$", name):
