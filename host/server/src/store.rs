@@ -1,4 +1,6 @@
 //! The server's journal in SQLite, with the tables that are derived from it.
+#[cfg(test)]
+mod golden_tests;
 mod queries;
 mod schema;
 mod writer;

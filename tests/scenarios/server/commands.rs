@@ -9,7 +9,7 @@ use std::fs;
 
 /// Returns the lines without times, ids and addresses. Reasons for waiting depend on timing.
 fn comparable(output: &CliOutput) -> Vec<String> {
-    let job = output.out.contains(" job ").then(|| output.job_id()).unwrap_or("JOB".into());
+    let job = if output.out.contains(" job ") { output.job_id() } else { "JOB".into() };
     let is_timed = |line: &&str| line.contains(" waiting: ") || line.contains(" not healthy yet");
     let text = output.out.replace(&job, "JOB") + &output.err;
     text.lines()

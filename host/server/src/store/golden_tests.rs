@@ -1,0 +1,84 @@
+//! Opens the sample of `server.db` of every release.
+#[path = "../../../../tests/golden/samples.rs"]
+mod samples;
+
+use super::{Entry, Reader, TaskFilter, Writer};
+use crate::digest::chain_hash;
+use quorate_fleet::{Fleet, Record, TaskChange};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+
+fn restore(sample: &Path, directory: &Path) -> PathBuf {
+    let path = directory.join("server.db");
+    rusqlite::Connection::open(&path).unwrap().execute_batch(&samples::text(sample)).unwrap();
+    path
+}
+
+async fn all_entries(path: &Path) -> Vec<Entry> {
+    Reader::new(path.into()).entries(0, 100_000).await.unwrap()
+}
+
+#[tokio::test]
+async fn released_state_opens_whole() {
+    for sample in samples::of_all_releases("server.sql") {
+        let directory = tempfile::tempdir().unwrap();
+        let path = restore(&sample, directory.path());
+        let (mut writer, from_snapshot) = Writer::open(&path).unwrap();
+        let (mut folded, mut hash) = (Fleet::default(), String::new());
+        for entry in all_entries(&path).await {
+            let body = entry.parse().unwrap();
+            let (old, new) =
+                (serde_json::from_str(&entry.body).unwrap(), serde_json::to_value(&body).unwrap());
+            assert_eq!(samples::differences(&old, &new, &[]), [""; 0], "{}", entry.body);
+            hash = chain_hash(&hash, &entry.body);
+            assert_eq!(entry.hash, hash);
+            folded.apply(&body.record, body.at);
+        }
+        assert_eq!(from_snapshot, folded);
+        assert!(
+            !folded.tasks.is_empty() && !folded.clusters.is_empty() && !folded.tokens.is_empty()
+        );
+        assert!(folded.schedules.values().any(|schedule| schedule.next_run().is_some()));
+        let tasks = Reader::new(path.clone()).tasks(TaskFilter::default(), 1_000).await.unwrap();
+        assert!(tasks.iter().any(|task| task.state() == "done"));
+        assert!(folded.tasks.values().all(|task| tasks.contains(task)));
+        let next = writer.append((None, 1), &[Record::Blind { is_blind: true }], [].iter(), None);
+        let next = next.unwrap().remove(0);
+        assert_eq!(next.hash, chain_hash(&hash, &next.body));
+    }
+}
+
+/// Returns the names of an enum's variants, which serde lists in its error for an unknown one.
+fn variants<T: DeserializeOwned + std::fmt::Debug>() -> Vec<String> {
+    let error = serde_json::from_value::<T>(Value::from("?")).unwrap_err().to_string();
+    error.split('`').skip(3).step_by(2).map(str::to_owned).collect()
+}
+
+#[test]
+fn samples_have_every_kind_of_record() {
+    let all: String =
+        samples::of_all_releases("server.sql").iter().map(|it| samples::text(it)).collect();
+    let records = variants::<Record>().into_iter().map(|name| format!("\"record\":{{\"{name}\""));
+    let mut missing: Vec<String> = records.filter(|text| !all.contains(text)).collect();
+    let has_change = |name: &String| {
+        ["", "{"].iter().any(|it| all.contains(&format!("\"change\":{it}\"{name}\"")))
+    };
+    missing.extend(variants::<TaskChange>().into_iter().filter(|name| !has_change(name)));
+    assert!(variants::<Record>().len() > 10);
+    assert_eq!(missing, [""; 0]);
+}
+
+#[test]
+fn refuses_newer_schema_and_damaged_record() {
+    let sample = samples::golden("unreleased/server.sql");
+    let damage = "UPDATE record SET body = '{' WHERE seq = (SELECT max(seq) FROM record)";
+    for (sql, message) in
+        [("PRAGMA user_version = 99", "a newer quorate"), (damage, "cannot read past")]
+    {
+        let directory = tempfile::tempdir().unwrap();
+        let path = restore(&sample, directory.path());
+        rusqlite::Connection::open(&path).unwrap().execute_batch(sql).unwrap();
+        assert!(Writer::open(&path).err().unwrap().message.contains(message));
+    }
+}
