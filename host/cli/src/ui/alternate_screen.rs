@@ -58,6 +58,8 @@ pub(crate) struct Screen {
 impl Screen {
     pub(crate) fn open() -> io::Result<Self> {
         let logs = Some(HeldLogs::begin());
+        // In raw mode, a line that is still queued would lose its carriage return.
+        stdout_stderr::flush_unless_stalled();
         terminal::enable_raw_mode()?;
         let mut begin = Vec::new();
         let _ = queue!(begin, EnterAlternateScreen, cursor::Hide);

@@ -314,6 +314,13 @@ pub(crate) fn flush_all() {
     }
 }
 
+/// Waits until the readers have taken everything, but not for one that has stalled.
+pub(crate) fn flush_unless_stalled() {
+    for stream in [&OUT, &ERR] {
+        stream.drain(STALLED_READER_TIMEOUT, || true);
+    }
+}
+
 /// Formats the marker for dropped lines on standard output, as JSON or text.
 fn stdout_dropped_marker(lines: usize) -> String {
     match JSON.load(Ordering::Relaxed) {
