@@ -116,6 +116,12 @@ fn is_own(arg: &Arg) -> bool {
     arg.get_help_heading().is_none_or(|heading| heading == OWN_HEADING)
 }
 
+/// Tells a verb of the server from a user's command of that name, which takes `--seed-host`.
+fn is_server_verb(name: &str, command: &Command) -> bool {
+    SERVER_VERBS.contains(&name)
+        && command.get_arguments().all(|arg| arg.get_long() != Some("seed-host"))
+}
+
 fn summary(command: &Command) -> String {
     command.get_about().map(ToString::to_string).unwrap_or_default()
 }
@@ -186,7 +192,8 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     if common.len() < shared.len() {
         page.push_str("\nAll other options (SSH, JMX, CQL, order, quorum): quorate help options\n");
     }
-    if path.get(1).is_some_and(|verb| verb != "serve" && SERVER_VERBS.contains(&verb.as_str())) {
+    let needs_server = |verb: &String| verb != "serve" && is_server_verb(verb, command);
+    if path.get(1).is_some_and(needs_server) {
         page.push_str(SERVER_NOTE);
     }
     page
@@ -203,7 +210,7 @@ fn task_sections(program: &str, tree: &Command, width: usize) -> String {
         // Without a blank line, so that all tasks fit one screen.
         page.push_str(&section(task, &taken, width)[usize::from(!page.is_empty())..]);
     }
-    rows.retain(|row| !SERVER_VERBS.contains(&row.0.as_str()));
+    rows.retain(|(name, _)| !tree.find_subcommand(name).is_some_and(|it| is_server_verb(name, it)));
     page.push_str(&format!(
         "Run a server, and use it with --server URL:\n  {}\n",
         SERVER_VERBS.join(", ")
