@@ -4,7 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_engine::EngineError;
 use quorate_store::new_nonce;
 use serde_json::Value;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use ureq::{
     Agent, AsSendBody, Body,
     http::{Request, Response},
@@ -26,7 +26,7 @@ const RETRY_PAUSES: [Duration; 3] =
 /// A failed request.
 #[derive(Clone, Debug)]
 pub(crate) struct ApiError {
-    /// The problem's `code`; `None` if the server did not answer.
+    /// The problem's `code`; `None` if it is unknown what the server did with the request.
     pub(crate) code: Option<String>,
     /// The same request may succeed later.
     pub(crate) is_temporary: bool,
@@ -36,6 +36,35 @@ pub(crate) struct ApiError {
 impl From<ApiError> for EngineError {
     fn from(failure: ApiError) -> Self {
         *failure.error
+    }
+}
+
+/// Makes a request until it succeeds, is refused, or has no tries left. An unanswered one is
+/// repeated only if it `is_idempotent`.
+fn repeat<T>(
+    mut once: impl FnMut() -> Result<T, ApiError>,
+    is_idempotent: bool,
+    pause: impl Fn(Duration),
+) -> Result<T, ApiError> {
+    let (mut pauses, began, mut may_be_done) = (RETRY_PAUSES.into_iter(), Instant::now(), false);
+    loop {
+        let failure = match once() {
+            Err(failure) if failure.is_temporary => failure,
+            result => return result,
+        };
+        // The server is still working on an earlier try, and will give its answer to a later one.
+        let is_in_progress = failure.code.as_deref() == Some("key-in-use");
+        may_be_done |= is_in_progress || failure.code.is_none();
+        let next = match is_in_progress && began.elapsed() < ANSWER_TIMEOUT {
+            true => Some(RETRY_PAUSES[1]),
+            false => pauses.next().filter(|_| is_idempotent || failure.code.is_some()),
+        };
+        match next {
+            Some(length) => pause(length),
+            None => {
+                return Err(ApiError { code: failure.code.filter(|_| !may_be_done), ..failure });
+            }
+        }
     }
 }
 
@@ -186,16 +215,7 @@ impl ApiClient {
                 response.headers().get("etag").and_then(|it| it.to_str().ok()).map(str::to_owned);
             Ok((self.read_json(&mut response)?, etag))
         };
-        let may_repeat = |failure: &ApiError| {
-            failure.is_temporary && (failure.code.is_some() || matches!(method, "GET" | "POST"))
-        };
-        for pause in RETRY_PAUSES {
-            match once() {
-                Err(failure) if may_repeat(&failure) => std::thread::sleep(pause),
-                result => return result,
-            }
-        }
-        once()
+        repeat(once, matches!(method, "GET" | "POST"), std::thread::sleep)
     }
 
     pub(crate) fn get(&self, path: &str) -> Result<Value, ApiError> {
@@ -236,5 +256,27 @@ impl ApiClient {
             true
         })?;
         Ok(all)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Repeats a POST that gets these problems, and then a success. An empty code is no answer.
+    fn post(codes: &[&str]) -> Result<(), Option<String>> {
+        let mut problems = codes.iter().map(|code| ApiError {
+            code: (!code.is_empty()).then(|| (*code).into()),
+            is_temporary: true,
+            error: Box::new(EngineError::unreadable("no")),
+        });
+        repeat(|| problems.next().map_or(Ok(()), Err), true, drop).map_err(|failure| failure.code)
+    }
+
+    #[test]
+    fn request_that_may_be_done_is_never_reported_as_refused() {
+        assert_eq!(post(&[&[""][..], &["key-in-use"; 20]].concat()), Ok(()));
+        assert_eq!(post(&["", "busy", "busy", "busy"]), Err(None));
+        assert_eq!(post(&["busy"; 4]), Err(Some("busy".into())));
     }
 }
