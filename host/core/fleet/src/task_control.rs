@@ -173,6 +173,11 @@ impl Fleet {
         let id = &task.id;
         let is_cancelled = task.result == Some(TaskResult::Cancelled);
         match (task.phase, task.result) {
+            (Phase::Waiting | Phase::Running, _) if task.halt.is_some() => {
+                let hint =
+                    format!("it is stopping; wait with `quorate watch {id}`, then try again");
+                return Err(wrong_state(task, "continue", &hint));
+            }
             (Phase::Waiting | Phase::Running, _) => {
                 let hint = "the server continues it by itself; see `quorate queue`";
                 return Err(wrong_state(task, "continue", hint));

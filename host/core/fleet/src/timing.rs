@@ -18,6 +18,15 @@ const MIN_INTERVAL_MS: u64 = 5_000;
 /// The length limit of a cron line.
 const MAX_LINE_BYTES: usize = 200;
 
+/// The fields of a cron line, with their values.
+const FIELDS: [(&str, &str); 5] = [
+    ("minute", "0 to 59"),
+    ("hour", "0 to 23"),
+    ("day", "1 to 31"),
+    ("month", "1 to 12, or JAN to DEC"),
+    ("weekday", "0 to 7, or SUN to SAT"),
+];
+
 const CRON_HINT: &str = "write minute, hour, day, month and weekday, such as '30 2 * * SUN'; or \
                          @daily, @weekly or '@every 6h'";
 
@@ -33,6 +42,18 @@ pub fn parse_period(text: &str) -> Result<u64, String> {
     parsed
         .filter(|ms| *ms <= 3_650 * DAY_MS)
         .ok_or_else(|| "expected a number with s, m, h or d, such as 90m or 8d".into())
+}
+
+/// Describes the first field of a cron line that is invalid by itself. The parser names none.
+fn find_invalid_field(parser: &CronParser, line: &str) -> Option<String> {
+    let fields: Vec<&str> = line.split_whitespace().collect();
+    let index = (0..fields.len()).filter(|_| fields.len() == FIELDS.len()).find(|index| {
+        let mut alone = ["*"; FIELDS.len()];
+        alone[*index] = fields[*index];
+        parser.parse(&alone.join(" ")).is_err()
+    })?;
+    let (name, range) = FIELDS[index];
+    Some(format!("invalid {name} '{}': expected {range}", fields[index]))
 }
 
 #[derive(Clone, Debug)]
@@ -72,7 +93,9 @@ impl Timing {
                 let parser = CronParser::builder().seconds(Seconds::Disallowed);
                 let parser = parser.year(Year::Disallowed);
                 let parser = parser.fixed_time_rule(FixedTimeRule::NoWildcard).build();
-                Rule::Cron(Box::new(parser.parse(line).map_err(|it| invalid(it.to_string()))?))
+                let explain =
+                    |error| find_invalid_field(&parser, line).unwrap_or(format!("{error}"));
+                Rule::Cron(Box::new(parser.parse(line).map_err(|error| invalid(explain(error)))?))
             }
         };
         Ok(Self { rule, zone })

@@ -73,7 +73,7 @@ impl Precondition {
             (Some(_), None) => Err(Problem::new(
                 StatusCode::PRECONDITION_REQUIRED,
                 "if-match-needed",
-                format!("{what} already exists"),
+                format!("{what} exists, so a change needs the header If-Match"),
                 "read it, and send its ETag as If-Match",
             )),
             (Some(version), Some(tags)) if matches(tags, version) => Ok(()),
@@ -181,6 +181,11 @@ impl Call {
                 let text =
                     format!("the id {name} is ambiguous: it matches {} and {}", one.id, other.id);
                 Err(Refusal::conflict("ambiguous-id", text, "give more of the id").into())
+            }
+            (None, _) if name == LAST_TASK => {
+                let hint =
+                    "`last` is your own token's newest task; find another with `quorate jobs`";
+                Err(Refusal::not_found("unknown-task", name, "").with_hint(hint).into())
             }
             (None, _) => Err(Refusal::not_found("unknown-task", name, "quorate jobs").into()),
         }

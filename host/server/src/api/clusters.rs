@@ -17,7 +17,7 @@ use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster}
 use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings};
 use quorate_spec::{ClusterSpec, check_cluster_name};
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     let pair = |text: &String| text.split_once('=').map(|(key, value)| (key.into(), value.into()));
@@ -41,6 +41,22 @@ pub(super) async fn health(call: Call) -> Result<Reply, Problem> {
 async fn all_commands(call: &Call) -> Result<Vec<Manifest>, Problem> {
     let source = call.state.options.commands.clone();
     Ok(tokio::task::spawn_blocking(move || source()).await.map_err(|_| Problem::internal())??)
+}
+
+/// Refuses a name in the request's `key` that is not a command of this server.
+pub(super) async fn check_command_names(
+    call: &Call,
+    key: &str,
+    names: &BTreeSet<String>,
+) -> Result<(), Problem> {
+    let commands = if names.is_empty() { Vec::new() } else { all_commands(call).await? };
+    match names.iter().find(|name| commands.iter().all(|it| it.name != **name)) {
+        None => Ok(()),
+        Some(name) => {
+            let why = format!("there is no command '{}' on this server", name.escape_debug());
+            Err(Refusal::invalid(key, why).with_hint("list them with `quorate --help`").into())
+        }
+    }
 }
 
 pub(super) async fn commands(call: Call) -> Result<Reply, Problem> {

@@ -1,12 +1,11 @@
 //! Routes for queues and suspensions.
-use super::{call::Call, tasks::add_jobs};
+use super::{call::Call, clusters::check_command_names, tasks::add_jobs};
 use crate::{
     http::reply::Reply,
     json::{suspension_json, task_json},
     problem::Problem,
 };
 use quorate_fleet::{Record, Refusal, Suspension, Token, parse_period};
-use quorate_spec::check_job_id;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -62,10 +61,7 @@ pub(super) async fn suspend(call: Call) -> Result<Reply, Problem> {
     if !(1_000..=MAX_SUSPENSION_MS).contains(&ms) {
         return Err(Refusal::invalid("duration", "expected 1s to 365d").into());
     }
-    allow
-        .iter()
-        .try_for_each(|it| check_job_id(it))
-        .map_err(|why| Refusal::invalid("allow", why))?;
+    check_command_names(&call, "allow", &allow).await?;
     call.commit(move |fleet, token, now| {
         fleet.cluster_for(token, &cluster)?;
         let by = token.name.clone();

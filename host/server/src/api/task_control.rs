@@ -257,7 +257,9 @@ pub(super) async fn instruct(call: Call) -> Result<Reply, Problem> {
     let job = JobId(task.id.clone());
     if !session.store.contains(&job).await? {
         let message = format!("task {job} has not begun: its state is {}", task.state());
-        let hint = format!("wait until it runs, or end it with `quorate cancel {job}`");
+        let hint = format!(
+            "wait until it runs; or run `quorate cancel {job}`, and queue it with other flags"
+        );
         return Err(Refusal::conflict("no-job", message, &hint).into());
     }
     let record = async |change: TaskChange| {

@@ -20,7 +20,10 @@ use quorate_views::event_json;
 use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
 use tokio::{
-    sync::broadcast::{Receiver, error::TryRecvError},
+    sync::broadcast::{
+        Receiver,
+        error::{RecvError, TryRecvError},
+    },
     time::{Instant, sleep},
 };
 
@@ -53,6 +56,7 @@ struct TaskStream {
     /// The number of the first record that the client lacks.
     first_wanted: u64,
     with_output: bool,
+    has_reported_lag: bool,
     /// The task as the client last got it.
     sent_task: Value,
 }
@@ -74,6 +78,7 @@ async fn open(call: Call, form: Form) -> Result<Reply, Problem> {
     let stream = TaskStream {
         next: if matches!(form, Form::Journal) { first_wanted } else { 0 },
         with_output: call.query.switch("output") == Some(true),
+        has_reported_lag: false,
         state: call.state,
         token: call.token,
         job,
@@ -123,7 +128,11 @@ impl TaskStream {
                 return Ok(());
             }
             tokio::select! {
-                event = live.recv() => event.into_iter().for_each(|event| self.add_live(event)),
+                event = live.recv() => match event {
+                    Ok(event) => self.add_live(event),
+                    Err(RecvError::Lagged(_)) => self.report_lag(),
+                    Err(RecvError::Closed) => {}
+                },
                 () = sleep(POLL_INTERVAL) => {}
                 () = self.sender.closed() => return Ok(()),
             }
@@ -173,9 +182,18 @@ impl TaskStream {
         for _ in 0..live.len() {
             match live.try_recv() {
                 Ok(event) => self.add_live(event),
-                Err(TryRecvError::Lagged(_)) => {}
+                Err(TryRecvError::Lagged(_)) => self.report_lag(),
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,
             }
+        }
+    }
+
+    /// Tells the client, once, that live events were dropped.
+    fn report_lag(&mut self) {
+        if self.with_output && !std::mem::replace(&mut self.has_reported_lag, true) {
+            let text =
+                format!("some output came too fast to show; see `quorate logs {}`", self.job);
+            self.add_live(LiveEvent::Message(text));
         }
     }
 

@@ -1,5 +1,8 @@
 //! Routes for tokens.
-use super::call::{Call, to_stored};
+use super::{
+    call::{Call, to_stored},
+    clusters::check_command_names,
+};
 use crate::{
     digest::sha256_hex, http::reply::Reply, json::token_json, problem::Problem, state::Change,
     tokens::new_secret,
@@ -34,8 +37,6 @@ impl NewToken {
         check_name(&name)?;
         let checked = labels.keys().chain(labels.values()).try_for_each(|it| check_job_id(it));
         checked.map_err(|why| Refusal::invalid("labels", why))?;
-        let checked = commands.iter().try_for_each(|it| check_job_id(it));
-        checked.map_err(|why| Refusal::invalid("commands", why))?;
         let checked = certificate.as_deref().map(check_digest).transpose();
         checked.map_err(|why| Refusal::invalid("certificate", why))?;
         let lifetime = parse_period(expires_in.as_deref().unwrap_or(DEFAULT_LIFETIME));
@@ -92,6 +93,7 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
 pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     let (new, secret, key): (NewToken, _, _) =
         (call.json()?, new_secret()?, call.reply_key.clone());
+    check_command_names(&call, "commands", &new.commands).await?;
     let decide = move |fleet: &Fleet, now| {
         let token = new.into_token(&secret, now)?;
         check_is_new(fleet, &token)?;

@@ -57,7 +57,9 @@ fn changed(id: &str, change: &TaskChange) -> Event {
         TaskChange::Started => ("task-started", Log, "begins".into()),
         TaskChange::Parking(why) => ("task-parking", Stream, format!("is being parked ({why})")),
         TaskChange::Parked(_) => ("task-parked", Log, "is parked".into()),
-        TaskChange::Instructed { text, .. } => ("task-instructed", Log, format!("gets `{text}`")),
+        TaskChange::Instructed { text, .. } => {
+            ("task-instructed", Log, format!("is asked to {text}"))
+        }
         TaskChange::Interrupted => {
             ("task-interrupted", Log, "was interrupted, and continues".into())
         }
@@ -71,9 +73,14 @@ fn changed(id: &str, change: &TaskChange) -> Event {
             ("run-ended", Stream, "is half done, or has left a node unavailable".into())
         }
         TaskChange::RunEnded { .. } => ("run-ended", Audit, "has ended a run".into()),
-        TaskChange::JobWindows(_) | TaskChange::Parkable(_) => {
-            ("task-changed", Audit, "has news of its job".into())
+        TaskChange::JobWindows(windows) if windows.is_empty() => {
+            ("task-changed", Audit, "may work at any time".into())
         }
+        TaskChange::JobWindows(windows) => {
+            ("task-changed", Audit, format!("has windows: {windows}"))
+        }
+        TaskChange::Parkable(true) => ("task-changed", Audit, "can be parked".into()),
+        TaskChange::Parkable(false) => ("task-changed", Audit, "cannot be parked now".into()),
         TaskChange::Ended { result, error } => {
             details["result"] = json!(result);
             let verb = if *result == TaskResult::Failed { "has" } else { "is" };

@@ -163,6 +163,8 @@ fn rejects_invalid_lines_and_zones() {
     for line in lines.into_iter().chain(["@every", "@every 4s", "@every 60", "@reboot"]) {
         assert!(Timing::parse(line, "UTC").unwrap_err().message.starts_with("cron: "), "{line}");
     }
+    let message = Timing::parse("0 25 * * *", "UTC").unwrap_err().message;
+    assert_eq!(message, "cron: invalid hour '25': expected 0 to 23");
     for zone in ["", "Europe/Nowhere", "Etc/Unknown", "+02:00"] {
         assert!(Timing::parse("@daily", zone).unwrap_err().message.starts_with("zone: "), "{zone}");
     }
