@@ -28,6 +28,13 @@ async fn schedule_and_approval_run_and_are_audited() {
     server.run_with("QUORATE_TOKEN", &secret, &approve).await.code(3).assert_stderr("your own");
     server.run(&approve).await.code(0);
     waiting.finish().await.code(0).assert_stdout("1 node done");
+    for line in
+        ["suspend -c prod --for 1h --reason x --allow", "token create b --role operator --command"]
+    {
+        server.run(&format!("{line} bakup")).await.code(2).assert_stderr("no command 'bakup'");
+    }
+    let late = "schedule add late --cron '0 3 29 2 *' --zone UTC --deadline 9d -- status -c prod";
+    server.run(late).await.code(0).assert_stderr("will be overdue");
     server.run("token revoke ann").await.code(0);
     server.run_with("QUORATE_TOKEN", &secret, "jobs").await.code(3).assert_stderr("token");
     let log = server.run("audit").await.code(0).assert_stdout("ann");
@@ -53,5 +60,39 @@ async fn tls_needs_the_servers_certificate() {
     let list = async |ca: &str| server.run_with("QUORATE_SERVER_CA", ca, "jobs").await;
     list(&other).await.code(3).assert_stderr("QUORATE_SERVER_CA");
     list(&certificate).await.code(0).assert_stdout("no jobs yet");
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn old_jobs_are_removed_unless_unfinished() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let server = ServerEnv::without_cluster(env, &["--keep-jobs", "1s"]).await;
+    server.add_cluster("prod", &server.env).await;
+    let mut running = server.spawn(&server.blocking_command());
+    running.wait_for_line(" work begun").await;
+    let old = server.run("status -c prod --detach").await.code(0).out;
+    server.wait_for_log(&format!("removed the records of old job {}", old.trim())).await;
+    server.run("jobs").await.code(0).assert_stdout(old.trim());
+    server.run(&format!("logs {}", running.job_id())).await.code(0).assert_stdout("here");
+    server.release();
+    running.finish().await.code(0);
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_admin_takes_job_out_of_clusters_window() {
+    let server = ServerEnv::start(3).await;
+    server.run("cluster set prod --between 00:00-24:00").await.code(0);
+    let mut running = server.spawn(&server.blocking_command());
+    running.wait_for_line(" work begun").await;
+    let secret = server.run("token create ann --role operator --allow-shell").await.code(0).out;
+    let set = format!("set {} --any-time", running.job_id());
+    server.run_with("QUORATE_TOKEN", &secret, &set).await.code(3).assert_stderr("only an admin");
+    server.run(&set).await.code(0);
+    let line = format!("suspend --server {} -c prod --for 1h --reason x --let-finish", server.url);
+    let hint = format!("`quorate --server {} suspend -c prod --end`", server.url);
+    server.run_with("QUORATE_SERVER", "", &line).await.code(0).assert_stdout(&hint);
+    server.release();
+    running.finish().await.code(0);
     server.shutdown().await;
 }

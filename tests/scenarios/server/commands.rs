@@ -4,7 +4,7 @@ use crate::{
     scripts::{install_script, write},
     test_env::{CliOutput, TestEnv},
 };
-use quorate_sim::SimRelease;
+use quorate_sim::{SimRelease, SimSpec};
 use std::fs;
 
 /// Returns the lines without times, ids and addresses. Reasons for waiting depend on timing.
@@ -30,7 +30,7 @@ async fn output_and_exit_codes_equal_local_ones() {
     for (line, code) in [
         ("run -c prod -j 1 --impact none --command 'echo hello; echo bad >&2'", 0),
         ("logs last", 0),
-        ("run -c prod -j 1 --command 'exit 3'", 1),
+        ("run -c prod -j 1 --impact none --command 'exit 3'", 1),
         ("run -c prod --canary --impact none --command true", 4),
         ("run -c prod --max-concurrency many", 2),
         ("run -c prod --script /no/such/file", 2),
@@ -58,13 +58,17 @@ async fn output_and_exit_codes_equal_local_ones() {
     server.run("health -c prod --quick").await.code(0).assert_stdout("3 of 3 nodes healthy");
     server.run("doctor -c prod").await.code(0);
     server.run("restart -c prod --sudo").await.code(2).assert_stderr("the cluster's settings");
+    server.run("run -c prod -j 1 --command 'exit 3'").await.code(1).assert_stderr("is blocked");
+    let line = format!("--server {} plugin test x", server.url);
+    server.run(&line).await.code(2).assert_stderr("only on this machine");
     server.run("cleanup-jobs").await.code(2).assert_stderr("--server none");
     server.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_plugins_and_labels_reach_the_server() {
-    let (server, second) = (ServerEnv::start(1).await, TestEnv::new(1, 1, 1).await);
+    let server = ServerEnv::start(1).await;
+    let second = TestEnv::from_spec(SimSpec { seed: 77, ..server.env.sim.spec().clone() }).await;
     let script = server.path("a: b.sh");
     fs::write(&script, "#!/bin/sh\necho from a file\n").unwrap();
     let line = format!("run -c prod --impact none --script '{}'", script.display());
@@ -110,6 +114,9 @@ async fn own_commands_keep_their_names_without_server() {
         let flags = ["--impact", "none", "--server", "elsewhere"];
         env.run_job(name, &flags).await.code(0).assert_stdout("to elsewhere");
     }
+    let top_page = env.run_cli(&["--help"]).await.code(0).out;
+    assert!(top_page.split("Your plugins").nth(1).unwrap().contains("queue"), "{top_page}");
+    assert!(!env.run_cli(&["queue", "--help"]).await.code(0).out.contains("needs a server"));
     env.run_cli(&["quorate-serve", "--help"]).await.code(0).assert_stdout("--listen");
     env.shutdown().await;
 }

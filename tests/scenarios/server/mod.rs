@@ -1,6 +1,7 @@
 //! The command line as a client of `quorate serve`, and the fixture that starts a server.
 mod administration;
 mod commands;
+mod demo;
 mod task_control;
 
 use crate::{
@@ -11,9 +12,13 @@ use serde_json::Value;
 use std::{
     fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 use tempfile::TempDir;
-use tokio::process::Command;
+use tokio::{
+    process::Command,
+    time::{sleep, timeout},
+};
 
 /// A server with the simulated cluster `prod`. The operator of `env` is its admin.
 pub struct ServerEnv {
@@ -100,6 +105,18 @@ impl ServerEnv {
         let script =
             format!("echo here; echo ran >>{ran}; until test -e {go}; do sleep 0.02; done");
         format!("run -c prod -j 1 --command '{script}'")
+    }
+
+    /// Waits for a text in the server's log.
+    pub async fn wait_for_log(&self, text: &str) {
+        let log = || fs::read_to_string(self.home.path().join("log")).unwrap();
+        let appears = async {
+            while !log().contains(text) {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        let appeared = timeout(Duration::from_secs(120), appears).await;
+        assert!(appeared.is_ok(), "no {text:?} in\n{}", log());
     }
 
     pub fn release(&self) {

@@ -23,10 +23,12 @@ async fn queued_tasks_wait_and_follow_instructions() {
     let hint = format!("`quorate --server {} resume {job}`", server.url);
     server.run_with("QUORATE_SERVER", "", &line).await.code(0).assert_stdout(&hint);
     server.run("jobs --state paused").await.code(0).assert_stdout("prod: run");
+    server.run("queue").await.code(0).assert_stdout(" paused ");
     server.run(&format!("set {job} -j 2")).await.code(0).assert_stdout("--max-concurrency 2");
     server.run(&format!("resume {job}")).await.code(0).assert_stdout("is resumed");
     let logs = server.spawn(&format!("logs {job} -f"));
     server.run(&format!("stop {job}")).await.code(0).assert_stdout("stops after");
+    server.run(&format!("continue {job}")).await.code(3).assert_stderr("it is stopping");
     server.release();
     first.finish().await.code(4).assert_stdout("1 done, 2 not begun");
     logs.finish().await.code(0);
@@ -82,5 +84,21 @@ async fn client_follows_through_kill_and_parking() {
         assert_eq!(count(&events, name), times, "{name} in {}", output.out);
     }
     assert_eq!(fs::read_to_string(server.path("ran")).unwrap(), "ran\n".repeat(3));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn last_does_not_mean_a_later_check() {
+    let server = ServerEnv::start(3).await;
+    let canary = server.run("run -c prod --command true --canary").await.code(4).job_id();
+    server.run("status -c prod").await.code(0);
+    server.run("continue last").await.code(3).assert_stderr(&canary);
+
+    let mut running = server.spawn(&server.blocking_command());
+    running.wait_for_line(" work begun").await;
+    server.run("status -c prod").await.code(0);
+    server.run("stop last").await.code(3).assert_stderr(&running.job_id());
+    server.release();
+    running.finish().await.code(0);
     server.shutdown().await;
 }

@@ -27,6 +27,15 @@ use tokio::{
 /// The interval at which the board gets the reasons why nodes wait.
 const EXPLAIN_INTERVAL: Duration = Duration::from_millis(200);
 
+/// What is known about a journal that could not be written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stall {
+    None,
+    Reported,
+    /// The connection was lost since the report, so the end of the stall may never be reported.
+    Unconfirmed,
+}
+
 /// A task that is followed.
 pub(super) struct FollowedTask {
     pub(super) task: Task,
@@ -34,6 +43,8 @@ pub(super) struct FollowedTask {
     pub(super) view: Option<JobView>,
     /// A run of its job has begun since it is followed.
     pub(super) has_run: bool,
+    /// Its job has begun work on a node since it is followed.
+    pub(super) has_begun_work: bool,
     pub(super) has_ended: bool,
     /// The reason why it could not be followed to its end.
     pub(super) failure: Option<EngineError>,
@@ -42,6 +53,9 @@ pub(super) struct FollowedTask {
     /// The reason for a delay, as it was last reported.
     delay: Option<String>,
     is_disconnected: bool,
+    stall: Stall,
+    /// Output that came before the display could take it. It can overtake the job's records.
+    early_output: Vec<StreamEvent>,
     /// The holds that the display has are current, and will not change with time alone.
     is_explained: bool,
 }
@@ -79,11 +93,14 @@ impl Follower {
                 view: history.view()?,
                 task: history.task,
                 has_run: false,
+                has_begun_work: false,
                 has_ended: false,
                 failure: None,
                 display_index: None,
                 delay: None,
                 is_disconnected: false,
+                stall: Stall::None,
+                early_output: Vec::new(),
                 is_explained: false,
             });
         }
@@ -157,16 +174,42 @@ impl Follower {
                 self.set_disconnected(index, None);
                 self.report_delay(index);
             }
-            StreamEvent::Record(record) => self.apply_record(index, *record),
+            StreamEvent::Record(record) => {
+                let early_output = std::mem::take(&mut followed.early_output);
+                if followed.stall == Stall::Unconfirmed {
+                    self.receive(index, StreamEvent::Stalled(None));
+                }
+                self.apply_record(index, *record);
+                early_output.into_iter().for_each(|event| self.receive(index, event));
+            }
             StreamEvent::Output { node, stream, skipped, bytes } => {
-                if let Some(node) = followed.view.as_ref().and_then(|view| view.by_key(&node)) {
-                    self.send(index, RunnerEvent::Output { node, stream, skipped, bytes });
+                let view = followed.view.as_ref().filter(|_| followed.display_index.is_some());
+                match view.and_then(|view| view.by_key(&node)) {
+                    Some(node) => {
+                        self.send(index, RunnerEvent::Output { node, stream, skipped, bytes });
+                    }
+                    None => {
+                        followed.early_output.push(StreamEvent::Output {
+                            node,
+                            stream,
+                            skipped,
+                            bytes,
+                        });
+                    }
                 }
             }
             StreamEvent::Message(text) => self.messages.report(&with_invoked_name(&text)),
-            StreamEvent::Stalled(why) => self.send(index, RunnerEvent::JournalStalled(why)),
+            StreamEvent::Stalled(why) => {
+                followed.stall = if why.is_some() { Stall::Reported } else { Stall::None };
+                self.send(index, RunnerEvent::JournalStalled(why));
+            }
             StreamEvent::End(task) => (followed.task, followed.has_ended) = (task, true),
-            StreamEvent::Disconnected(why) => self.set_disconnected(index, Some(&why)),
+            StreamEvent::Disconnected(why) => {
+                if followed.stall == Stall::Reported {
+                    followed.stall = Stall::Unconfirmed;
+                }
+                self.set_disconnected(index, Some(&why));
+            }
             StreamEvent::Failed(error) => followed.failure = Some(*error),
         }
     }
@@ -183,6 +226,8 @@ impl Follower {
             Err(error) => return followed.failure = Some(error.into()),
         };
         followed.has_run |= matches!(record.record, Record::Step(Transition::RunnerStarted { .. }));
+        followed.has_begun_work |=
+            matches!(record.record, Record::Step(Transition::Started { .. }));
         followed.is_explained = false;
         if self.display.is_some() {
             followed.display_index.get_or_insert(displayed);

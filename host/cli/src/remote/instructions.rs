@@ -44,6 +44,9 @@ fn instruct(
         "stored" if task.is_active() => warn(&format!(
             "job {id} is not running now; the request takes effect when the server continues it"
         )),
+        "stored" if task.state() == "cancelled" => warn(&format!(
+            "job {id} is cancelled; the request takes effect with `quorate continue {id} --reopen`"
+        )),
         "stored" => {
             InstructionDelivery::Stored.describe(&task.job_id()).iter().for_each(|it| warn(it))
         }

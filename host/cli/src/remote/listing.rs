@@ -1,6 +1,7 @@
 //! Prints the server's JSON objects, as table cells or as JSON output.
 use crate::{
     args::{FormatArg, OutputFormat},
+    invoked_name::with_server_flag,
     ui::stdout_stderr::print_line,
 };
 use quorate_views::{date_time, parse_date_time, table};
@@ -40,10 +41,15 @@ pub(super) fn titled_table<const N: usize>(
     table(&lines).trim_end().to_owned()
 }
 
+/// Prints text for people. The commands that it suggests reach the same server.
+pub(super) fn print_text(text: &str) {
+    print_line(&with_server_flag(text));
+}
+
 /// Prints either the text, or the JSON object with the version of its format.
 pub(super) fn print_as(format: FormatArg, text: &str, mut object: Value) {
     match format.output {
-        OutputFormat::Text => print_line(text),
+        OutputFormat::Text => print_text(text),
         OutputFormat::Json => {
             object["format"] = json!(1);
             print_line(&object.to_string());

@@ -1,13 +1,11 @@
 //! `queue`: lists unfinished tasks with the reasons why they wait, and moves or approves one.
 use super::{
     api_client::{ApiClient, encoded, with_query},
-    listing::{cell, elements, print_as, time_cell, titled_table},
+    listing::{cell, elements, print_as, print_text, time_cell, titled_table},
     suspend::suspension_line,
+    task::Task,
 };
-use crate::{
-    args::{QueueArgs, QueueVerb},
-    ui::stdout_stderr::print_line,
-};
+use crate::args::{QueueArgs, QueueVerb};
 use quorate_engine::EngineError;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -29,11 +27,11 @@ pub(super) fn run(args: QueueArgs, client: &ApiClient) -> Result<(), EngineError
     };
     let task = client.post(&format!("/tasks/{}/{action}", encoded(&task)), &json!({}))?;
     let id = cell(&task["id"]);
-    print_line(&format!("task {id} {result}: {}", cell(&task["line"])));
+    print_text(&format!("task {id} {result}: {}", cell(&task["line"])));
     if let Some(reason) = task["reason"]["text"].as_str() {
-        print_line(reason);
+        print_text(reason);
     }
-    print_line(&format!("follow it with `quorate watch {id}`"));
+    print_text(&format!("follow it with `quorate watch {id}`"));
     Ok(())
 }
 
@@ -83,8 +81,8 @@ fn queues_text(queues: &[Value]) -> String {
         return lines.join("\n");
     }
     let row = |task: &Value| {
-        let [id, cluster, state, by, line] =
-            ["id", "cluster", "state", "by", "line"].map(|key| cell(&task[key]));
+        let [id, cluster, by, line] = ["id", "cluster", "by", "line"].map(|key| cell(&task[key]));
+        let state = Task(task.clone()).shown_state().to_owned();
         let by = task["schedule"].as_str().map_or(by, |name| format!("schedule {name}"));
         [id, cluster, state, time_cell(&task["created"]), by, line]
     };

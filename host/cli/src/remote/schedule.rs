@@ -1,16 +1,21 @@
 //! `schedule`: saves, lists, runs and removes the server's schedules.
 use super::{
     api_client::{ApiClient, encoded, with_query},
-    listing::{cell, elements, print_as, time_cell, titled_table},
+    listing::{cell, elements, print_as, print_text, time_cell, titled_table},
 };
 use crate::{
     args::{ScheduleAddArgs, ScheduleVerb},
-    ui::stdout_stderr::print_line,
+    clock::now,
+    ui::stdout_stderr::eprint_line,
 };
 use quorate_engine::EngineError;
-use quorate_fleet::{ScheduleSpec, TaskRequest};
+use quorate_fleet::{ScheduleSpec, TaskRequest, Timing, parse_period};
 use quorate_views::table;
 use serde_json::{Value, json};
+use std::iter::successors;
+
+/// The number of coming runs whose gaps are compared with a deadline.
+const SLOTS_FOR_DEADLINE: usize = 60;
 
 /// Turns the arguments after `--` into a cluster's name and a request, and uploads its files.
 pub(crate) type RequestParser<'a> =
@@ -45,7 +50,7 @@ pub(super) fn run(
         ScheduleVerb::Run(schedule) => {
             let queued = client.post(&format!("{}/run", path_of(&schedule.name)), &json!({}))?;
             let id = cell(&queued["tasks"][0]["id"]);
-            print_line(&format!("queued task {id}; follow it with `quorate watch {id}`"));
+            print_text(&format!("queued task {id}; follow it with `quorate watch {id}`"));
         }
         ScheduleVerb::Pause(schedule) => set_paused(client, &schedule.name, true)?,
         ScheduleVerb::Resume(schedule) => set_paused(client, &schedule.name, false)?,
@@ -53,7 +58,7 @@ pub(super) fn run(
             let path = path_of(&schedule.name);
             let (_, etag) = client.call("GET", &path, &[], None)?;
             client.call("DELETE", &path, &[precondition(etag.as_deref())], None)?;
-            print_line(&format!("removed schedule {}", schedule.name));
+            print_text(&format!("removed schedule {}", schedule.name));
         }
     }
     Ok(())
@@ -91,10 +96,27 @@ fn add(
         ScheduleSpec { cluster, request, cron, zone, grace, overlap, jitter, deadline, paused };
     let (saved, _) =
         client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&json!(spec)))?;
-    print_line(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved["line"])));
-    print_line(&next_run_line(&saved));
-    print_line(&format!("to try it now, run `quorate schedule run {name}`"));
+    print_text(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved["line"])));
+    print_text(&next_run_line(&saved));
+    if let Some(warning) = deadline_warning(&spec, now()) {
+        eprint_line(&warning);
+    }
+    print_text(&format!("to try it now, run `quorate schedule run {name}`"));
     Ok(())
+}
+
+/// Returns a warning if the schedule will be overdue between two runs, even if both succeed.
+fn deadline_warning(spec: &ScheduleSpec, now: u64) -> Option<String> {
+    let (deadline, timing) = (spec.deadline.as_ref()?, Timing::parse(&spec.cron, &spec.zone).ok()?);
+    let slots = successors(timing.next_after(now), |slot| timing.next_after(*slot));
+    let slots = Vec::from_iter(slots.take(SLOTS_FOR_DEADLINE));
+    let longest_gap = slots.windows(2).map(|pair| pair[1] - pair[0]).max()?;
+    (parse_period(deadline).ok()? <= longest_gap).then(|| {
+        format!(
+            "warning: --deadline {deadline} is not longer than the time between two runs, so the \
+             schedule will be overdue although they succeed"
+        )
+    })
 }
 
 fn set_paused(client: &ApiClient, name: &str, paused: bool) -> Result<(), EngineError> {
@@ -106,7 +128,7 @@ fn set_paused(client: &ApiClient, name: &str, paused: bool) -> Result<(), Engine
         (schedule, _) =
             client.call("PUT", &path, &[precondition(etag.as_deref())], Some(&definition))?;
     }
-    print_line(&next_run_line(&schedule));
+    print_text(&next_run_line(&schedule));
     Ok(())
 }
 

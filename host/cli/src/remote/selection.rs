@@ -42,7 +42,13 @@ pub(crate) fn select_server(
     let verb = first_word(&words);
     let is_authoring = |word: &OsString| AUTHORING_VERBS.iter().any(|it| word == it);
     if LOCAL_VERBS.contains(&verb) || verb == "plugin" && words.get(2).is_some_and(is_authoring) {
-        return Ok((None, words));
+        // An alias may add the flag to every line, and these two verbs only print text.
+        let is_harmless = ["completions", "man"].contains(&verb);
+        return match flag.filter(|url| url != NO_SERVER && !is_harmless) {
+            Some(_) => Err(EngineError::usage(format!("this `{verb}` runs only on this machine"))
+                .hint(format!("remove {FLAG}"))),
+            None => Ok((None, words)),
+        };
     }
     // An invalid URL is never printed, because it may hold a password.
     match flag.as_deref() {

@@ -1,12 +1,9 @@
 //! `suspend`: begins or ends the suspension of a cluster.
 use super::{
     api_client::{ApiClient, encoded},
-    listing::{cell, joined, time_cell},
+    listing::{cell, joined, print_text, time_cell},
 };
-use crate::{
-    args::{SuspendArgs, cluster_of_variable},
-    ui::stdout_stderr::print_line,
-};
+use crate::args::{SuspendArgs, cluster_of_variable};
 use quorate_engine::EngineError;
 use serde_json::{Value, json};
 
@@ -18,19 +15,19 @@ pub(super) fn run(args: SuspendArgs, client: &ApiClient) -> Result<(), EngineErr
     let path = format!("/clusters/{}/suspension", encoded(&cluster));
     if end {
         client.call("DELETE", &path, &[], None)?;
-        print_line(&format!("{cluster} is no longer suspended; see `quorate queue -c {cluster}`"));
+        print_text(&format!("{cluster} is no longer suspended; see `quorate queue -c {cluster}`"));
         return Ok(());
     }
     let body =
         json!({ "reason": reason, "duration": duration, "allow": allow, "let_finish": let_finish });
     let (suspension, _) = client.call("PUT", &path, &[], Some(&body))?;
-    print_line(&suspension_line(&cluster, &suspension));
+    print_text(&suspension_line(&cluster, &suspension));
     let running = match let_finish {
         true => "running tasks finish",
         false => "running tasks are parked after their current nodes",
     };
-    print_line(&format!("{running}; see `quorate queue -c {cluster}`"));
-    print_line(&format!("to end it early, run `quorate suspend -c {cluster} --end`"));
+    print_text(&format!("{running}; see `quorate queue -c {cluster}`"));
+    print_text(&format!("to end it early, run `quorate suspend -c {cluster} --end`"));
     Ok(())
 }
 

@@ -1,5 +1,5 @@
 //! A task as the server describes it.
-use super::api_client::{ApiClient, encoded, error_with_exit_code};
+use super::api_client::{ApiClient, encoded, error_with_exit_code, with_query};
 use crate::{last_job_check::check_is_selected, ui::stdout_stderr::eprint_line};
 use quorate_engine::EngineError;
 use quorate_ports::JobId;
@@ -8,6 +8,9 @@ use serde_json::Value;
 
 /// The states of a task that the server will begin or continue by itself.
 pub(super) const WAITING_STATES: [&str; 3] = ["queued", "parked", "interrupted"];
+
+/// The number of tasks that are searched for the one that `last` was meant to name.
+const MAX_EARLIER_TASKS: usize = 20;
 
 /// Returns the path of a task, or of something below it.
 pub(super) fn task_path(name: &str, below: &str) -> String {
@@ -34,9 +37,45 @@ impl Task {
         if name == LATEST_JOB {
             let (id, cluster, line) = (task.id(), task.cluster(), task.text("line"));
             check_is_selected(verb, id, Some(cluster), cluster)?;
+            if let Some(other) = task.find_likelier_target(client, verb)? {
+                let (state, line) = (task.state(), other.text("line"));
+                let text =
+                    format!("`last` is ambiguous: job {id} is {state}, but an earlier job is not");
+                let hint = format!("for {line} on {}, use the id {}", other.cluster(), other.id());
+                return Err(EngineError::unreadable(text).hint(hint));
+            }
             eprint_line(&format!("quorate: `last` is job {id} ({line}, cluster {cluster})"));
         }
         Ok(task)
+    }
+
+    /// Returns the operator's earlier task that `last` was probably meant to name, if this one has
+    /// finished. An operator checks a canary or a running job with commands such as `status`.
+    fn find_likelier_target(
+        &self,
+        client: &ApiClient,
+        verb: &str,
+    ) -> Result<Option<Self>, EngineError> {
+        let is_finished_check =
+            |task: &Self| task.state() == "done" && task.0["disruptive"] != true;
+        if !["done", "failed"].contains(&self.state()) {
+            return Ok(None);
+        }
+        let query = [("by", self.text("by").into()), ("limit", MAX_EARLIER_TASKS.to_string())];
+        let page = client.get(&with_query("/tasks", query))?;
+        let mut tasks = page["items"].as_array().into_iter().flatten().cloned().map(Self);
+        Ok(match verb {
+            "continue" if is_finished_check(self) => tasks
+                .find(|task| !is_finished_check(task))
+                .filter(|task| !["done", "cancelled"].contains(&task.state())),
+            "continue" => None,
+            _ => tasks.find(Self::is_active),
+        })
+    }
+
+    /// Returns the task's state, unless its job is paused.
+    pub(super) fn shown_state(&self) -> &str {
+        if self.0["job"]["state"] == "paused" { "paused" } else { self.state() }
     }
 
     /// Returns a member that is a string; empty if it is null.

@@ -74,8 +74,8 @@ pub(super) async fn submit_and_follow(
     let worst = codes.fold(0, more_severe);
     // These two codes promise that nothing was touched.
     let is_untouched = [ExitStatus::Usage as u8, ExitStatus::NotStarted as u8].contains(&worst);
-    let others_ran = follower.tasks.len() > 1 && follower.tasks.iter().any(|it| it.has_run);
-    Ok(if is_untouched && others_ran { ExitStatus::NodeFailed as u8 } else { worst })
+    let has_begun_work = follower.tasks.iter().any(|it| it.has_begun_work);
+    Ok(if is_untouched && has_begun_work { ExitStatus::NodeFailed as u8 } else { worst })
 }
 
 /// Displays tasks, and changes nothing. As on this machine, their results are not the exit code.
@@ -205,6 +205,16 @@ fn report_end(followed: &FollowedTask, output: OutputFormat, is_stopping: bool) 
     }
     let stopped = ExitStatus::Stopped as u8;
     let code = match (task.error(), view) {
+        // A later run was refused or could not go on, but an earlier one has changed nodes.
+        (Some((error, code)), Some(view)) if followed.has_begun_work => {
+            print_job_end(output, view, view.job.end());
+            if code == stopped {
+                eprint_line(&with_invoked_name(&error_output::warning(&error)));
+                stopped
+            } else {
+                report_error(&error, is_json)
+            }
+        }
         (Some((error, code)), _) if code != stopped => report_error(&error, is_json),
         (None, Some(view)) => {
             print_job_end(output, view, view.job.end());

@@ -17,17 +17,12 @@ use serde_json::{Value, json};
 /// The most tasks that a server returns at a time.
 const MAX_PAGE_SIZE: usize = 1_000;
 
-/// Returns the task's state, unless its job is paused.
-fn state(task: &Task) -> &str {
-    if task.0["job"]["state"] == "paused" { "paused" } else { task.state() }
-}
-
 fn line(task: &Task) -> JobLine {
     let job = &task.0["job"];
     JobLine {
         job: task.id().into(),
         created_at: parse_date_time(task.text("created")).unwrap_or_default(),
-        state: state(task).into(),
+        state: task.shown_state().into(),
         counts: serde_json::from_value(job["total_counts"].clone()).ok(),
         cluster: task.cluster().into(),
         command: job["command"]["summary"].as_str().unwrap_or(task.text("line")).into(),
@@ -49,7 +44,7 @@ pub(super) fn job_json(task: &Task) -> Value {
             "total_counts": none,
         }),
     };
-    (job["state"], job["task"]) = (json!(state(task)), own);
+    (job["state"], job["task"]) = (json!(task.shown_state()), own);
     job
 }
 
@@ -78,7 +73,8 @@ pub(super) fn jobs(client: &ApiClient, args: &JobsArgs) -> Result<u8, EngineErro
     let (filter, limit) = (args.filter(now()), args.limit.map_or(usize::MAX, usize::from));
     let matches = |task: &Task| {
         let is_cluster = |name: &str| task.cluster() == name || task.0["job"]["cluster"] == name;
-        (filter.states.is_empty() || filter.states.iter().any(|wanted| wanted == state(task)))
+        (filter.states.is_empty()
+            || filter.states.iter().any(|wanted| wanted == task.shown_state()))
             && filter.cluster.as_deref().is_none_or(is_cluster)
     };
     let (mut query, mut tasks) = (query(client, &filter)?, Vec::new());

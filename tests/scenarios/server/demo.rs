@@ -1,0 +1,36 @@
+//! `serve --demo`, with every command that it suggests.
+use crate::test_env::{RunningCli, operator_command, send_signal, wait_for_exit};
+use std::{fs, path::Path};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn suggestions_work_and_files_are_removed() {
+    let (home, temporary) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
+    let words = ["serve", "--demo", "--listen", "127.0.0.1:0"];
+    let mut command = operator_command(home.path(), program, &words);
+    let mut demo = RunningCli::new(command.env("TMPDIR", temporary.path()).spawn().unwrap());
+    let mut variables = Vec::new();
+    for _ in 0..2 {
+        let export = shlex::split(&demo.wait_for_line("export QUORATE_").await).unwrap();
+        let (name, value) = export[1].split_once('=').unwrap();
+        variables.push((name.to_owned(), value.to_owned()));
+    }
+    demo.wait_for_line("Then try:").await;
+    let mut printed = String::new();
+    loop {
+        let line = demo.wait_for_line("").await;
+        if line.starts_with("Press Ctrl-C") {
+            break;
+        }
+        let mut command = operator_command(home.path(), program, &[]);
+        command.args(&shlex::split(&line).unwrap()[1..]).envs(variables.clone());
+        printed += &wait_for_exit(command.spawn().unwrap()).await.code(0).out;
+    }
+    for text in ["weekly-repair", "release day", "all 6 nodes done"] {
+        assert!(printed.contains(text), "no {text:?} in\n{printed}");
+    }
+    send_signal(&demo.child, "INT");
+    demo.finish().await.code(0);
+    assert_eq!(fs::read_dir(temporary.path()).unwrap().count(), 0);
+    assert!(!home.path().join(".quorate/server").exists());
+}
