@@ -285,7 +285,7 @@ def weakening_needs_second_person(ground: Ground) -> None:
         task = first.submit("test", "run", words=["true"], impact="none")
         with unchanged(server):
             first.request("POST", f"tasks/{task}/approve").expect_problem(403, "own-task")
-        # Neither the front of the queue, nor a stop and a new start, nor a crash replaces the approval.
+        # The front of the queue, a stop and a new start, or a crash does not replace the approval.
         first.request("POST", f"tasks/{task}/front").expect(200)
         first.request("POST", f"tasks/{task}/instructions", {"instruction": "stop"}).expect(200)
         first.request("POST", f"tasks/{task}/continue").expect(202)

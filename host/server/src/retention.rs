@@ -28,7 +28,7 @@ pub(crate) async fn run(state: Arc<State>) {
     }
 }
 
-/// Removes the jobs of tasks that have ended long ago. Other jobs in the store are not the server's.
+/// Removes the jobs of tasks that ended long ago. Other jobs in the store are not the server's.
 async fn remove_old_jobs(state: &Arc<State>) -> Result<(), Problem> {
     let (store, max_age_ms) = (&state.session.store, state.options.keep_jobs.as_millis() as u64);
     let oldest_kept = state.now().saturating_sub(max_age_ms);

@@ -8,10 +8,10 @@ use quorate_ring::NodeId;
 use quorate_schedule::{JobEnd, Transition};
 use quorate_views::{
     ErrorView, OutputLine, detached_json, dropped_lines_json, ended_json, error_json, event_json,
-    journal_status_json, not_started_json, notice_json, output_json, stop_requested_json,
-    waiting_json,
+    journal_status_json, not_started_json, notice_json, output_json, queued_json,
+    stop_requested_json, waiting_json,
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::{collections::BTreeSet, path::Path};
 
 /// The members that hold sentences for people, which may be reworded.
@@ -67,6 +67,7 @@ fn other_events() -> Vec<Value> {
         error_json(at, &error),
         not_started_json(at, &["shop".into()]),
         dropped_lines_json(at, 1),
+        queued_json(at, "a", "b", &json!({ "kind": "c", "task": "d", "text": "e", "until": null })),
     ]
 }
 

@@ -82,7 +82,7 @@ async fn old_jobs_are_removed_unless_unfinished() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_admin_takes_job_out_of_clusters_window() {
     let server = ServerEnv::start(3).await;
-    server.run("cluster set prod --between 00:00-24:00").await.code(0);
+    server.run("cluster set prod --between 'Mon-Sun UTC'").await.code(0);
     let mut running = server.spawn(&server.blocking_command());
     running.wait_for_line(" work begun").await;
     let secret = server.run("token create ann --role operator --allow-shell").await.code(0).out;

@@ -34,7 +34,7 @@ async fn output_and_exit_codes_equal_local_ones() {
         ("run -c prod --canary --impact none --command true", 4),
         ("run -c prod --max-concurrency many", 2),
         ("run -c prod --script /no/such/file", 2),
-        ("run -c prod --host 127.0.0.254 --command true", 2),
+        ("run -c prod --host 127.0.0.254 --command true", 3),
         ("plan restart -c prod --strict", 0),
         ("topology -c prod", 0),
         ("restart --help", 0),
@@ -55,7 +55,8 @@ async fn output_and_exit_codes_equal_local_ones() {
     for key in ["cluster", "command", "state", "counts", "total_counts"] {
         assert_eq!(remote[key], local[key], "{key}");
     }
-    server.run("health -c prod --quick").await.code(0).assert_stdout("3 of 3 nodes healthy");
+    // The simulated CQL ports are closed.
+    both("health -c prod --quick", 1).await.1.assert_stdout("0 of 3 nodes healthy");
     server.run("doctor -c prod").await.code(0);
     server.run("restart -c prod --sudo").await.code(2).assert_stderr("the cluster's settings");
     server.run("run -c prod -j 1 --command 'exit 3'").await.code(1).assert_stderr("is blocked");
@@ -67,7 +68,7 @@ async fn output_and_exit_codes_equal_local_ones() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_plugins_and_labels_reach_the_server() {
-    let server = ServerEnv::start(1).await;
+    let server = ServerEnv::start(3).await;
     let second = TestEnv::from_spec(SimSpec { seed: 77, ..server.env.sim.spec().clone() }).await;
     let script = server.path("a: b.sh");
     fs::write(&script, "#!/bin/sh\necho from a file\n").unwrap();

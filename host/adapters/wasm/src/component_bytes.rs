@@ -1,9 +1,10 @@
 //! [`ComponentBytes`]: the bytes of a component, with their digest.
 use crate::digest::sha256;
 use std::{
+    collections::{BTreeMap, btree_map::Entry},
     fmt,
     ops::Deref,
-    sync::{Arc, OnceLock},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
 /// The bytes of a component. Clones share them, and their digest is computed once.
@@ -11,6 +12,19 @@ use std::{
 pub struct ComponentBytes(Arc<(Vec<u8>, OnceLock<String>)>);
 
 impl ComponentBytes {
+    /// Returns the component with this key, which `build` makes once per process. Only for
+    /// components that the binary alone determines.
+    ///
+    /// # Errors
+    /// That of `build`.
+    pub fn built_once<E>(key: String, build: impl FnOnce() -> Result<Self, E>) -> Result<Self, E> {
+        static BUILT: Mutex<BTreeMap<String, ComponentBytes>> = Mutex::new(BTreeMap::new());
+        Ok(match BUILT.lock().unwrap_or_else(PoisonError::into_inner).entry(key) {
+            Entry::Occupied(entry) => entry.get().clone(),
+            Entry::Vacant(entry) => entry.insert(build()?).clone(),
+        })
+    }
+
     /// Returns their SHA-256 in lower-case hexadecimal.
     pub fn digest(&self) -> &str {
         self.0.1.get_or_init(|| sha256(self))

@@ -32,7 +32,7 @@ pub(crate) use cluster::{
 pub(crate) use cql::CqlArgs;
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
 pub(crate) use demo::DemoArgs;
-pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, OutputFormat};
+pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, FormatArg, OutputFormat};
 pub(crate) use dry_run::DryRunArgs;
 pub(crate) use host_access::{AddressingArgs, VariablesArgs};
 pub(crate) use hosts::HostArgs;
@@ -50,7 +50,7 @@ pub(crate) use plugin::{
 pub(crate) use schedule::{ScheduleAddArgs, ScheduleVerb};
 pub(crate) use serve::ServeArgs;
 pub(crate) use server_verbs::{
-    AuditArgs, AuditVerb, ChainHead, FormatArg, QueueArgs, QueueVerb, ServerVerb, SuspendArgs,
+    AuditArgs, AuditVerb, ChainHead, QueueArgs, QueueVerb, ServerVerb, SuspendArgs,
 };
 pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};

@@ -1,5 +1,5 @@
 //! The verbs that need a server, with the arguments of `queue`, `suspend` and `audit`.
-use super::{OutputFormat, schedule::ScheduleVerb, token::TokenVerb};
+use super::{FormatArg, schedule::ScheduleVerb, token::TokenVerb};
 use clap::{Args, Subcommand};
 use quorate_fleet::check_digest;
 
@@ -18,14 +18,6 @@ pub(crate) enum ServerVerb {
     Token(TokenVerb),
     /// Show or verify a server's audit log
     Audit(AuditArgs),
-}
-
-/// `--output`, for verbs without a live board.
-#[derive(Clone, Copy, Debug, Args)]
-pub(crate) struct FormatArg {
-    /// Output format
-    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
-    pub(crate) output: OutputFormat,
 }
 
 #[derive(Clone, Debug, Args)]

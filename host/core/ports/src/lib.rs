@@ -16,6 +16,7 @@ mod preflight;
 mod receiver;
 mod secret;
 mod store;
+mod store_error;
 mod strategy;
 mod transport;
 
@@ -48,9 +49,9 @@ pub use quorate_schedule::{
 pub use receiver::{NoticeMessage, NoticeReceiver};
 pub use secret::{PrivateFile, Secret};
 pub use store::{
-    JobPosition, JournalHead, JournalWriter, NumberedAppend, Store, StoreError, StoreFuture,
-    StoredSummary,
+    JobPosition, JournalHead, JournalWriter, NumberedAppend, Store, StoreFuture, StoredSummary,
 };
+pub use store_error::StoreError;
 pub use strategy::{StrategyHost, StrategyResponse};
 pub use transport::{
     Action, ActionEnd, ActionListener, KnownActions, Program, Query, QueryOutput, ReadyNode,

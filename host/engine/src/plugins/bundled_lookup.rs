@@ -7,10 +7,6 @@ use quorate_contract::Manifest;
 use quorate_ports::ComponentKind;
 use quorate_schedule::Strategy;
 use quorate_wasm::ComponentBytes;
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, PoisonError},
-};
 
 /// The bundled commands whose names no script or plugin could ever have. This list must not grow:
 /// somebody has a script by every other name, and that name has to go on meaning that script.
@@ -48,21 +44,15 @@ pub(crate) fn component(
     name: &str,
     kind: ComponentKind,
 ) -> Result<Option<ComponentBytes>, EngineError> {
-    static BUILT: Mutex<BTreeMap<(&str, bool), ComponentBytes>> = Mutex::new(BTreeMap::new());
     let is_command = kind == ComponentKind::Command;
     let script = find_by_name(scripts(), name).filter(|_| is_command);
     let components = if is_command { commands() } else { strategies() };
     let Some(bundled) = script.or_else(|| find_by_name(components, name)) else { return Ok(None) };
-    let mut built = BUILT.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(bytes) = built.get(&(bundled.name, is_command)) {
-        return Ok(Some(bytes.clone()));
-    }
-    let bytes = match script {
-        Some(script) => ComponentBytes::from(Script::bundled(script).component()?),
-        None => ComponentBytes::from(bundled.bytes()),
+    let build = || match script {
+        Some(script) => Ok(ComponentBytes::from(Script::bundled(script).component()?)),
+        None => Ok(ComponentBytes::from(bundled.bytes())),
     };
-    built.insert((bundled.name, is_command), bytes.clone());
-    Ok(Some(bytes))
+    ComponentBytes::built_once(format!("{kind:?} {name}"), build).map(Some)
 }
 
 /// Returns the bundled component with this name, if it has this digest.

@@ -171,7 +171,7 @@ impl LeaseSettings {
 async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
     let LeaseHolder { job, host, .. } = &tenant.holder;
     let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
-    // On another machine the store may be a copy, whose locks say nothing. Long names are truncated.
+    // On another machine the store may be a copy, whose locks say nothing. Long names are cut.
     let is_here = session
         .caller
         .operator()

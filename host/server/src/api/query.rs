@@ -97,7 +97,7 @@ impl Query {
         parsed.map_err(|_| bad_query("cursor", "expected the `next` of the previous page"))
     }
 
-    /// Returns one page. `items` begin after the cursor; each comes with the cursor that follows it.
+    /// Returns one page. `items` begin after the cursor; each has the cursor that follows it.
     pub(super) fn page(&self, items: impl Iterator<Item = (String, Value)>) -> Reply {
         let mut items: Vec<_> = items.take(self.limit() + 1).collect();
         let has_more = items.len() > self.limit();

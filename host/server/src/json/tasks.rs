@@ -102,7 +102,7 @@ pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) ->
     })
 }
 
-/// Returns a task as the fleet has it now, with its reason. One that has ended is returned as it is.
+/// Returns a task as the fleet has it now, with its reason. One that has ended has none.
 pub(crate) fn task_with_reason(state: &State, task: &Task) -> Value {
     let (fleet, now) = (state.fleet(), state.now());
     let queue = match task.phase {
