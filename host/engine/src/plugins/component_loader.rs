@@ -42,6 +42,8 @@ pub struct ComponentLoader {
     /// The engine of all loads, created on first use.
     engine: Arc<Mutex<Option<WasmEngine>>>,
     script_components: Arc<ScriptComponents>,
+    /// Held while a component is pinned.
+    pinning: Arc<Mutex<()>>,
 }
 
 impl ComponentLoader {
@@ -50,8 +52,8 @@ impl ComponentLoader {
         let pinned = PinnedComponents::new(home);
         let scripts = ScriptDirectories::new(home.root(), std::env::home_dir().as_deref());
         let (home, cache) = (home.root().to_owned(), home.cache());
-        let (engine, script_components) = (Arc::default(), Arc::default());
-        Self { home, cache, pinned, scripts, compiler: None, engine, script_components }
+        let (engine, script_components, pinning) = Default::default();
+        Self { home, cache, pinned, scripts, compiler: None, engine, script_components, pinning }
     }
 
     /// Returns the WebAssembly engine with limits given as `NAME=VALUE`. Bundled components and
@@ -238,8 +240,7 @@ impl ComponentLoader {
     /// Stores a pinned component. Jobs of one process take turns, because they would write the same
     /// temporary file.
     fn store_pinned(&self, digest: &str, bytes: &[u8]) -> Result<(), StoreError> {
-        static WRITING: Mutex<()> = Mutex::new(());
-        let _turn = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+        let _turn = self.pinning.lock().unwrap_or_else(PoisonError::into_inner);
         self.pinned.store(digest, bytes)
     }
 
