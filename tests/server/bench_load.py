@@ -28,7 +28,8 @@ async def send_get(client: Client, connection: Connection, path: str) -> bytes:
     reader, writer = connection
     host = urlsplit(client.url).netloc
     writer.write(f"GET {path} HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {client.token}\r\n\r\n".encode())
-    head = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), PATIENCE)
+    async with asyncio.timeout(PATIENCE):
+        head = await reader.readuntil(b"\r\n\r\n")
     assert head.startswith(b"HTTP/1.1 200"), f"GET {path} -> {head.decode()}"
     return head
 
@@ -81,7 +82,9 @@ async def watchers(client: Client, count: int, cluster: str, lifetime: float | N
             with contextlib.closing(connection[1]):
                 await send_get(client, connection, "/api/v1/events")
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(read(index, connection[0]), lifetime and lifetime * (0.5 + index / count))
+                    # Not `wait_for`, which can swallow a cancellation, and so hang after a failure.
+                    async with asyncio.timeout(lifetime and lifetime * (0.5 + index / count)):
+                        await read(index, connection[0])
 
     async def cause_events() -> None:
         body = {"reason": "benchmark", "duration": "1m"}
