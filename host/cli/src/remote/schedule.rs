@@ -12,7 +12,6 @@ use quorate_engine::EngineError;
 use quorate_fleet::{ScheduleSpec, TaskRequest, Timing, parse_period};
 use quorate_views::table;
 use serde_json::{Value, json};
-use std::iter::successors;
 
 /// The number of coming runs whose gaps are compared with a deadline.
 const SLOTS_FOR_DEADLINE: usize = 60;
@@ -108,9 +107,7 @@ fn add(
 /// Returns a warning if the schedule will be overdue between two runs, even if both succeed.
 fn deadline_warning(spec: &ScheduleSpec, now: u64) -> Option<String> {
     let (deadline, timing) = (spec.deadline.as_ref()?, Timing::parse(&spec.cron, &spec.zone).ok()?);
-    let slots = successors(timing.next_after(now), |slot| timing.next_after(*slot));
-    let slots = Vec::from_iter(slots.take(SLOTS_FOR_DEADLINE));
-    let longest_gap = slots.windows(2).map(|pair| pair[1] - pair[0]).max()?;
+    let longest_gap = timing.gaps_between_slots(now, SLOTS_FOR_DEADLINE).into_iter().max()?;
     (parse_period(deadline).ok()? <= longest_gap).then(|| {
         format!(
             "warning: --deadline {deadline} is not longer than the time between two runs, so the \

@@ -7,7 +7,7 @@ use crate::{
 };
 use quorate_spec::duration_text;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, iter::successors};
+use std::collections::BTreeMap;
 
 /// The default time within which a missed slot still runs.
 const DEFAULT_GRACE_MS: u64 = 3_600_000;
@@ -72,14 +72,13 @@ impl ScheduleSpec {
             parsed.map_err(|why| Refusal::invalid(key, why))?;
         }
         let timing = Timing::parse(&self.cron, &self.zone)?;
-        let Some(first) = timing.next_after(now) else {
+        if timing.next_after(now).is_none() {
             return Err(Refusal::invalid("cron", "no date matches this line"));
-        };
+        }
         let Some(jitter) = period_ms(&self.jitter) else { return Ok(()) };
         // A slot that is delayed past the next one would count as missed.
-        let slots = successors(Some(first), |slot| timing.next_after(*slot));
-        let slots: Vec<u64> = slots.take(SLOTS_FOR_JITTER).collect();
-        match slots.windows(2).map(|pair| pair[1] - pair[0]).min().filter(|gap| *gap < jitter) {
+        let gaps = timing.gaps_between_slots(now, SLOTS_FOR_JITTER);
+        match gaps.into_iter().min().filter(|gap| *gap < jitter) {
             None => Ok(()),
             Some(gap) => {
                 let gap = duration_text(gap);

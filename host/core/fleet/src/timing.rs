@@ -9,6 +9,7 @@ use jiff::{
     tz::{TimeZone, TimeZoneDatabase},
 };
 use quorate_spec::parse_duration;
+use std::iter::successors;
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -119,6 +120,12 @@ impl Timing {
                 u64::try_from(next.as_millisecond()).ok().filter(|next| *next > after)
             }
         }
+    }
+
+    /// Returns the milliseconds between the next `count` slots.
+    pub fn gaps_between_slots(&self, after: u64, count: usize) -> Vec<u64> {
+        let slots = successors(self.next_after(after), |slot| self.next_after(*slot));
+        Vec::from_iter(slots.take(count)).windows(2).map(|pair| pair[1] - pair[0]).collect()
     }
 
     /// Searches in local time and applies the zone here, because croner drops a skipped time if
