@@ -84,7 +84,7 @@ pub(crate) struct AuditArgs {
 /// The subcommands of `audit`.
 #[derive(Clone, Debug, Subcommand)]
 pub(crate) enum AuditVerb {
-    /// Check the hash chain of the whole log on this machine
+    /// Download the whole log, and check its hash chain
     Verify {
         /// Also require this entry, from an earlier check or a webhook
         #[arg(long, value_name = "SEQ:HASH", value_parser = parse_head)]
