@@ -30,7 +30,7 @@ pub use error::{Detail, EngineError, EngineErrorCode, EngineErrorKind};
 pub use execute::run_locked_jobs::JobOutcome;
 pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};
 pub use inspect::plan_preview::JobPreview;
-pub use inspect::port_prober::{PortProber, PortReading, ProbeTarget};
+pub use inspect::port_prober::{PortProber, PortReading, ProbeTarget, ProbedRing};
 pub use inspect::request_check::CheckedRequest;
 pub use launch::LaunchOutcome;
 pub use plugins::bundled_lookup::{bundled_manifests, is_reserved};

@@ -21,6 +21,7 @@ mod token_admin;
 use crate::{
     http::{
         body::BodyReader,
+        cross_site,
         listener::{Handler, Peer},
         rate_limit::RateLimit,
         reply::Reply,
@@ -47,6 +48,14 @@ use tokio::sync::Semaphore;
 /// The number of requests that may wait for a cluster's nodes at a time.
 const MAX_INSPECTIONS: usize = 16;
 
+/// The body of a request.
+pub(crate) enum RequestBody {
+    /// A body that is still to be read from the connection.
+    Incoming(Incoming),
+    /// JSON that the dashboard has made from a form.
+    Json(Vec<u8>),
+}
+
 pub(crate) struct Api {
     state: Arc<State>,
     document: Bytes,
@@ -60,7 +69,7 @@ pub(crate) struct Api {
     inspections: Arc<Semaphore>,
 }
 
-fn too_many(text: &str) -> Problem {
+pub(crate) fn too_many(text: &str) -> Problem {
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "rate-limit", text, "wait a second and try again")
 }
 
@@ -80,7 +89,16 @@ impl Handler for Api {
                 Action::Ready => self.readiness().unwrap_or_else(Reply::from),
                 Action::Document => Reply::bytes("application/json", self.document.clone()),
                 Action::Call(access, handler) => {
-                    self.call((route, names), (access, handler), request, &peer).await
+                    // A browser sends its client certificate with the requests of any site.
+                    let token = cross_site::check(request.headers()).and_then(|()| {
+                        let secret = request.headers().get(header::AUTHORIZATION);
+                        let (secret, now) = (secret.map(|it| it.as_bytes()), self.state.now());
+                        authenticate(&self.state.fleet(), secret, peer.certificate.as_deref(), now)
+                    });
+                    let request = request.map(RequestBody::Incoming);
+                    let called =
+                        self.call((route, names), (access, handler), token, request, &peer);
+                    called.await.unwrap_or_else(Reply::from)
                 }
             }
         })
@@ -136,37 +154,55 @@ impl Api {
         Ok(Reply::bytes("text/plain", "ok\n"))
     }
 
+    /// Counts a request against the rate of its token, or of its address if it has no valid token.
+    pub(crate) fn limit_rate(
+        &self,
+        token: Result<Token, Problem>,
+        peer: &Peer,
+    ) -> Result<Token, Problem> {
+        match token {
+            Err(_) if !self.failed_logins.allows(&peer.address.to_string(), Instant::now()) => {
+                Err(too_many("too many requests without a valid token"))
+            }
+            Ok(token) if !self.requests.allows(&token.name, Instant::now()) => {
+                Err(too_many("too many requests with this token"))
+            }
+            token => token,
+        }
+    }
+
+    /// Answers a request of the dashboard, which has authenticated its user.
+    pub(crate) async fn call_as(
+        &self,
+        token: Token,
+        request: Request<RequestBody>,
+        peer: &Peer,
+    ) -> Result<Reply, Problem> {
+        let found = find_route(request.method(), request.uri().path());
+        let (route, names) = found.map_err(|_| Problem::internal())?;
+        let Action::Call(access, handler) = route.action else { return Err(Problem::internal()) };
+        self.call((route, names), (access, handler), Ok(token), request, peer).await
+    }
+
     async fn call(
         &self,
         (route, names): (&'static Route, Vec<String>),
         (access, handler): (Access, RouteHandler),
-        request: Request<Incoming>,
+        token: Result<Token, Problem>,
+        request: Request<RequestBody>,
         peer: &Peer,
-    ) -> Reply {
-        let secret = request.headers().get(header::AUTHORIZATION).map(|it| it.as_bytes());
-        let certificate = peer.certificate.as_deref();
-        let token = authenticate(&self.state.fleet(), secret, certificate, self.state.now());
+    ) -> Result<Reply, Problem> {
         let by = token.as_ref().ok().map(|token| token.name.clone());
-        let result = match token {
-            Err(_) if !self.failed_logins.allows(&peer.address.to_string(), Instant::now()) => {
-                Err(too_many("too many requests without a valid token"))
-            }
-            Err(problem) => Err(problem),
-            Ok(token) if !self.requests.allows(&token.name, Instant::now()) => {
-                Err(too_many("too many requests with this token"))
-            }
-            Ok(token) => match access.check(&token) {
-                Ok(()) => self.run((route, names), handler, token, request).await,
-                Err(refusal) => Err(refusal.into()),
-            },
+        let result = async {
+            let token = self.limit_rate(token, peer)?;
+            access.check(&token)?;
+            self.run((route, names), handler, token, request).await
         };
-        match result {
-            Ok(reply) => reply,
-            Err(problem) => {
-                self.audit_refusal(route, &problem, by, peer).await;
-                problem.into()
-            }
+        let result = result.await;
+        if let Err(problem) = &result {
+            self.audit_refusal((route.method, route.path), problem, by, peer).await;
         }
+        result
     }
 
     async fn run(
@@ -174,14 +210,17 @@ impl Api {
         (route, names): (&'static Route, Vec<String>),
         handler: RouteHandler,
         token: Token,
-        request: Request<Incoming>,
+        request: Request<RequestBody>,
     ) -> Result<Reply, Problem> {
         let (head, body) = request.into_parts();
         let query = Query::parse(head.uri.query().unwrap_or_default(), route.query)?;
-        let payload = match route.input {
-            Input::Nothing => Payload::Json(Vec::new()),
-            Input::Json(_) => Payload::Json(BodyReader::read_all(body).await?),
-            Input::Bytes => Payload::Stream(Some(body).into()),
+        let payload = match (route.input, body) {
+            (_, RequestBody::Json(bytes)) => Payload::Json(bytes),
+            (Input::Nothing, _) => Payload::Json(Vec::new()),
+            (Input::Json(_), RequestBody::Incoming(body)) => {
+                Payload::Json(BodyReader::read_all(body).await?)
+            }
+            (Input::Bytes, RequestBody::Incoming(body)) => Payload::Stream(Some(body).into()),
         };
         let mut call = Call {
             state: self.state.clone(),
@@ -202,9 +241,9 @@ impl Api {
 
     /// Records a request that was refused for its token. The rate is limited, or a stranger could
     /// fill the disk.
-    async fn audit_refusal(
+    pub(crate) async fn audit_refusal(
         &self,
-        route: &Route,
+        (method, route): (&str, &str),
         problem: &Problem,
         by: Option<String>,
         peer: &Peer,
@@ -214,8 +253,8 @@ impl Api {
             return;
         }
         let record = Record::Refused {
-            method: route.method.into(),
-            route: route.path.into(),
+            method: method.into(),
+            route: route.into(),
             status: problem.status.as_u16(),
             code: problem.code.into(),
             peer: peer.address.to_string(),

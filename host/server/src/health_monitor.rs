@@ -6,6 +6,7 @@ use crate::{
     digest::sha256_hex,
     live::{LatestProbe, lock},
     problem::Problem,
+    ring_snapshot::RingSnapshot,
     state::State,
 };
 use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget};
@@ -28,7 +29,7 @@ use tokio::{
 const PROBES_PER_LOGIN: u32 = 40;
 
 /// The ring is read again after this many probe intervals, which is an hour, and soon after a
-/// change. Reading it starts nodetool on a node.
+/// failure or a disruptive job. Reading it starts nodetool on a node.
 const INTERVALS_PER_REFRESH: u32 = 240;
 const MIN_INTERVALS_PER_REFRESH: u32 = 4;
 
@@ -60,6 +61,8 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                     task.abort();
                     lock(&state.live.probes).remove(name);
                     lock(&state.live.ring_errors).remove(name);
+                    lock(&state.live.rings).remove(name);
+                    lock(&state.live.ring_refreshes).remove(name);
                 }
                 is_current
             });
@@ -72,8 +75,10 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                     cluster: cluster.name.clone(),
                     changes: changes.clone(),
                     nodes: Mutex::default(),
-                    has_changed: Notify::new(),
+                    has_changed: Arc::default(),
                 });
+                let refresh = monitor.has_changed.clone();
+                lock(&state.live.ring_refreshes).insert(cluster.name.clone(), refresh);
                 let task = tasks.spawn(monitor.run(refreshes.clone(), workers.clone()));
                 monitors.insert(cluster.name.clone(), (cluster.version, task));
             }
@@ -95,10 +100,14 @@ async fn write_changes(state: Arc<State>, mut inbox: mpsc::UnboundedReceiver<Rec
 }
 
 /// Reads a ring on another runtime, because parsing a large one would delay the probes.
-async fn refresh_on(workers: &Handle, prober: Arc<PortProber>) -> Result<(), EngineError> {
+async fn refresh_on(
+    workers: &Handle,
+    prober: Arc<PortProber>,
+    now: u64,
+) -> Result<RingSnapshot, EngineError> {
     // Dropping the set ends the read.
     let mut read = JoinSet::new();
-    read.spawn_on(async move { prober.refresh().await }, workers);
+    read.spawn_on(async move { Ok(RingSnapshot::new(prober.refresh().await?, now)) }, workers);
     let ended = read.join_next().await.and_then(Result::ok);
     ended.unwrap_or_else(|| Err(Problem::internal().into()))
 }
@@ -117,7 +126,7 @@ struct Monitor {
     changes: mpsc::UnboundedSender<Record>,
     /// By address.
     nodes: Mutex<BTreeMap<String, NodeProbes>>,
-    has_changed: Notify,
+    has_changed: Arc<Notify>,
 }
 
 impl Monitor {
@@ -135,11 +144,13 @@ impl Monitor {
         let mut retry = MIN_INTERVALS_PER_REFRESH;
         loop {
             let slot = refreshes.acquire().await;
-            let read = refresh_on(&workers, prober.clone()).await;
+            let read = refresh_on(&workers, prober.clone(), self.state.now()).await;
             drop(slot);
             self.set_ring_error(read.as_ref().err());
             let pause = match read {
-                Ok(()) => {
+                Ok(ring) => {
+                    lock(&self.state.live.rings).insert(self.cluster.clone(), Arc::new(ring));
+                    self.state.live.activity.send_replace(());
                     (_probes, retry) = (self.start_probes(&prober), MIN_INTERVALS_PER_REFRESH);
                     INTERVALS_PER_REFRESH
                 }

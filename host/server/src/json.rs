@@ -58,8 +58,11 @@ pub(crate) fn health_json(state: &State, cluster: &Cluster, is_blind: bool) -> V
             "latency_ms": probe.and_then(|it| it.latency).map(|it| it.as_micros() as f64 / 1000.0),
         })
     };
+    let ring = state.live.ring(&cluster.name);
+    let keyspaces = ring.iter().flat_map(|ring| &ring.overview.keyspaces).map(|it| &it.name);
     json!({
         "cluster": cluster.name,
+        "keyspaces": keyspaces.collect::<Vec<_>>(),
         "state": worst_state(cluster),
         "blind": is_blind,
         "problem": lock(&state.live.ring_errors).get(&cluster.name),

@@ -1,9 +1,10 @@
-//! `quorate serve`: a long-running manager of many clusters, with a REST API.
+//! `quorate serve`: a long-running manager of many clusters, with a REST API and a dashboard.
 //!
 //! The server is a client of the engine. It decides when a job runs and who may ask for it, by the
 //! rules of `quorate_fleet`, and nothing else.
 //!
-//! 1. `http` accepts a request, and `api` turns it into records.
+//! 1. `http` accepts a request, and `api` turns it into records. `dashboard` draws pages, and
+//!    passes their forms on to `api`.
 //! 2. `state` writes the records to the journal in `store`, and applies them to the fleet.
 //! 3. `runs` starts, parks and recovers the jobs that the fleet asks for.
 //!
@@ -13,6 +14,7 @@
 mod api;
 mod blobs;
 mod clients;
+mod dashboard;
 mod digest;
 mod directories;
 mod health_monitor;
@@ -22,8 +24,10 @@ mod live;
 mod metrics;
 mod notifications;
 mod options;
+mod output_files;
 mod problem;
 mod retention;
+mod ring_snapshot;
 mod runs;
 mod server;
 mod specs;

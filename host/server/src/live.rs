@@ -1,11 +1,12 @@
 //! What the server knows only while it runs: events for watchers, and the latest measurements.
+use crate::ring_snapshot::RingSnapshot;
 use quorate_ports::OutputStream;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use tokio::sync::broadcast;
+use tokio::sync::{Notify, broadcast, watch};
 
 /// The number of events by which a watcher may lag. It then misses output, but never a record.
 const MAX_LAG: usize = 256;
@@ -50,6 +51,12 @@ pub(crate) struct Live {
     pub(crate) probes: Mutex<HashMap<String, BTreeMap<String, LatestProbe>>>,
     /// The reason why a cluster's ring cannot be read, by cluster.
     pub(crate) ring_errors: Mutex<HashMap<String, String>>,
+    /// The ring as it was last read, by cluster.
+    pub(crate) rings: Mutex<HashMap<String, Arc<RingSnapshot>>>,
+    /// The signal that makes a cluster's monitor read the ring again, by cluster.
+    pub(crate) ring_refreshes: Mutex<HashMap<String, Arc<Notify>>>,
+    /// Changes when a job makes a step or a ring was read. No record of the server tells of that.
+    pub(crate) activity: watch::Sender<()>,
 }
 
 impl Live {
@@ -65,6 +72,11 @@ impl Live {
         if watchers.get(task).is_some_and(|sender| sender.send(event()).is_err()) {
             watchers.remove(task);
         }
+    }
+
+    /// Returns a cluster's ring as it was last read.
+    pub(crate) fn ring(&self, cluster: &str) -> Option<Arc<RingSnapshot>> {
+        lock(&self.rings).get(cluster).cloned()
     }
 
     /// Returns `true` if a running job has made the node unavailable.

@@ -1,6 +1,7 @@
 //! Starts the server's parts, and shuts them down.
 use crate::{
     api::Api,
+    dashboard::Dashboard,
     directories::Directories,
     health_monitor,
     http::{listener, tls::Tls},
@@ -81,7 +82,8 @@ impl Server {
         loops.spawn(runs.clone().dispatch());
         loops.spawn_on(health_monitor::run(state.clone(), Handle::current()), probes.handle());
         loops.spawn(retention::run(state.clone()));
-        loops.spawn(listener::run(socket, tls.clone(), Arc::new(Api::new(state.clone()))));
+        let dashboard = Dashboard::new(state.clone(), Api::new(state.clone()), tls.is_some());
+        loops.spawn(listener::run(socket, tls.clone(), Arc::new(dashboard)));
         Ok(Self {
             state,
             runs,

@@ -9,6 +9,7 @@ use crate::{
     problem::Problem,
     store::{Entry, Reader, StoredReply, TaskFilter, Writer},
 };
+use quorate_contract::Manifest;
 use quorate_engine::{EngineError, Session, SshEnvironment, current_operator};
 use quorate_fleet::{Fleet, Limits, Record, Task};
 use quorate_ring::parse::is_unprintable;
@@ -203,6 +204,14 @@ impl State {
             }
         }
         self.reader.entries(after, RECENT_ENTRIES).await
+    }
+
+    /// Returns the commands that are installed now.
+    pub(crate) async fn commands(&self) -> Result<Vec<Manifest>, Problem> {
+        let source = self.options.commands.clone();
+        Ok(tokio::task::spawn_blocking(move || source())
+            .await
+            .map_err(|_| Problem::internal())??)
     }
 
     /// Returns the task with this id, ended or not.

@@ -10,11 +10,16 @@ use std::{path::PathBuf, sync::Arc};
 /// The name of the first token.
 const ADMIN: &str = "admin";
 
-/// Returns a new secret: a prefix that scanners can find, and 256 random bits.
-pub(crate) fn new_secret() -> Result<String, Problem> {
+/// Returns 256 random bits as text.
+pub(crate) fn random_text() -> Result<String, Problem> {
     let mut bits = [0; 32];
     SystemRandom::new().fill(&mut bits).map_err(|_| Problem::internal())?;
-    Ok(format!("qrt_{}", BASE64URL_NOPAD.encode(&bits)))
+    Ok(BASE64URL_NOPAD.encode(&bits))
+}
+
+/// Returns a new secret, with a prefix that scanners can find.
+pub(crate) fn new_secret() -> Result<String, Problem> {
+    Ok(format!("qrt_{}", random_text()?))
 }
 
 pub(crate) fn admin_token_path(state: &State) -> PathBuf {

@@ -97,6 +97,7 @@ fn print_access(server: &Server) {
     }
     let secrets = server.secrets_directory().display();
     print_line(&format!("SSH keys, known_hosts and passwords are read from {secrets}"));
+    print_line(&format!("the dashboard is at {url}/ (log in with a token)"));
     print_line("to use the server:");
     print_line(&format!("  export QUORATE_SERVER={}", shell_quote(&url)));
     print_line(&format!("  export QUORATE_TOKEN_FILE={}", quoted(&token_file)));

@@ -1,6 +1,7 @@
 //! The state of a server: a fold over its records.
 use crate::{
     cluster::{Cluster, ClusterNode},
+    login::Logins,
     record::Record,
     refusal::Refusal,
     schedule::Schedule,
@@ -41,6 +42,8 @@ pub struct Fleet {
     pub schedules: BTreeMap<String, Schedule>,
     /// The tokens, by name.
     pub tokens: BTreeMap<String, Token>,
+    #[serde(default)]
+    logins: Logins,
     /// Most clusters do not answer, so the fault is probably the server's.
     pub is_blind: bool,
     /// The time at which the server last stopped being blind.
@@ -57,6 +60,23 @@ impl Fleet {
 
     pub(crate) fn task_numbers(&self) -> TaskNumbers {
         TaskNumbers(self.last_task_number)
+    }
+
+    /// Returns `true` if the caller may see the tasks and events of a cluster. A token without
+    /// labels also sees those of removed clusters.
+    pub fn may_see_cluster(&self, caller: &Token, name: &str) -> bool {
+        caller.labels.is_empty() || self.cluster_for(caller, name).is_ok()
+    }
+
+    /// Returns the clusters of a token with labels; `None` if it sees all, even removed ones.
+    pub fn scope_of(&self, caller: &Token) -> Option<Vec<String>> {
+        let visible = self.clusters.values().filter(|cluster| caller.may_see(cluster));
+        (!caller.labels.is_empty()).then(|| visible.map(|it| it.name.clone()).collect())
+    }
+
+    /// Returns the token of the dashboard's login with this digest; `None` if the login has ended.
+    pub fn token_of_login(&self, digest: &str, now: u64) -> Option<&Token> {
+        self.tokens.get(&self.logins.find(digest, now)?.token)
     }
 
     /// Returns the version for a changed cluster or schedule. No other object has had it.
@@ -207,9 +227,15 @@ impl Fleet {
                     .for_each(|it| it.is_overdue = *is_overdue);
             }
             Record::TokenCreated(token) => {
+                self.logins.end_all_of(&token.name);
                 self.tokens.insert(token.name.clone(), (**token).clone());
             }
-            Record::TokenRevoked { token } => drop(self.tokens.remove(token)),
+            Record::TokenRevoked { token } => {
+                self.logins.end_all_of(token);
+                self.tokens.remove(token);
+            }
+            Record::LoggedIn(login) => self.logins.add(login, at),
+            Record::LoggedOut { digest } => self.logins.end(digest),
             Record::ServerStarted { .. } | Record::BlobStored { .. } | Record::Refused { .. } => {}
         }
     }

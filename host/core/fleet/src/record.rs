@@ -2,6 +2,7 @@
 use crate::{
     cluster::{ClusterNode, Suspension},
     health::NodeHealth,
+    login::Login,
     schedule::Schedule,
     task::{Task, TaskChange},
     token::Token,
@@ -88,6 +89,10 @@ pub enum Record {
     TokenCreated(Box<Token>),
     /// A token was revoked.
     TokenRevoked { token: String },
+    /// A browser has logged in to the dashboard.
+    LoggedIn(Login),
+    /// A browser has logged out. `digest` is its login's.
+    LoggedOut { digest: String },
     /// A file was uploaded.
     BlobStored { digest: String, bytes: u64 },
     /// A request was refused. `route` is the path's pattern, since a path could hold a secret.
@@ -120,6 +125,8 @@ impl Record {
             | Self::Blind { .. }
             | Self::TokenCreated(_)
             | Self::TokenRevoked { .. }
+            | Self::LoggedIn(_)
+            | Self::LoggedOut { .. }
             | Self::BlobStored { .. }
             | Self::Refused { .. } => None,
         }

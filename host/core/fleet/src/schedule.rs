@@ -137,6 +137,13 @@ impl Schedule {
         self.next_slot.map(|slot| self.due_at(slot))
     }
 
+    /// Returns the coming slots from a time on, without their jitter. A paused schedule has none.
+    pub fn slots_from(&self, from: u64) -> impl Iterator<Item = u64> + use<> {
+        let timing = self.timing().filter(|_| !self.spec.paused);
+        let first = timing.as_ref().and_then(|timing| timing.first_from(self.next_slot?, from));
+        std::iter::successors(first, move |slot| timing.as_ref()?.next_after(*slot))
+    }
+
     /// Returns the time from which the schedule is overdue, unless a task succeeds before.
     pub fn deadline_at(&self) -> Option<u64> {
         Some(self.last_success.unwrap_or(self.created_at) + period_ms(&self.spec.deadline)?)

@@ -122,6 +122,15 @@ impl Timing {
         }
     }
 
+    /// Returns the first slot at or after `from`, in the series that begins with the slot `first`.
+    pub(crate) fn first_from(&self, first: u64, from: u64) -> Option<u64> {
+        match self.rule {
+            _ if from <= first => Some(first),
+            Rule::EveryMs(interval) => first.checked_add((from - first).next_multiple_of(interval)),
+            Rule::Cron(_) => self.next_after(from - 1),
+        }
+    }
+
     /// Returns the milliseconds between the next `count` slots.
     pub fn gaps_between_slots(&self, after: u64, count: usize) -> Vec<u64> {
         let slots = successors(self.next_after(after), |slot| self.next_after(*slot));

@@ -65,6 +65,12 @@ pub fn check_cluster_name(name: &str) -> Result<(), String> {
 }
 
 impl ClusterSpec {
+    /// Returns `true` if the label `env` says that the cluster is in production.
+    pub fn is_production(&self) -> bool {
+        let env = self.labels.get("env").map(|env| env.to_ascii_lowercase());
+        matches!(env.as_deref(), Some("prod" | "production"))
+    }
+
     /// Checks every setting, and their combination.
     ///
     /// # Errors

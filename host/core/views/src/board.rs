@@ -7,7 +7,7 @@ use crate::{
     counted,
     event_lines::{self, confirmation_text},
     failure_text::failure_text,
-    job_progress::{PhaseCounts, count_phases, reported_percent, work_done},
+    job_progress::{PhaseCounts, count_phases, reported_percent, stage_elapsed_ms, time_left_ms},
     rolled_back_nodes::health_suffix,
     stage_text::position_text,
     time_format::duration,
@@ -55,7 +55,7 @@ pub fn board_summary(view: &JobView) -> String {
     )
 }
 
-fn counts_line(view: &JobView, sum: &PhaseCounts) -> String {
+pub(crate) fn counts_line(view: &JobView, sum: &PhaseCounts) -> String {
     let listed = |counts: &[(usize, &str)]| {
         let present = counts.iter().filter(|(count, _)| *count > 0);
         present.map(|(count, word)| format!("{count} {word}")).collect::<Vec<_>>().join(", ")
@@ -71,6 +71,17 @@ fn counts_line(view: &JobView, sum: &PhaseCounts) -> String {
         (sum.waiting, if view.job.end().is_some() { "not begun" } else { "waiting" }),
     ]);
     if open.is_empty() { text } else { format!("{text}; {open}") }
+}
+
+/// Says why a job is paused, stopping or stopped; `None` if it is none of these.
+pub(crate) fn halt_text(view: &JobView) -> Option<String> {
+    match (view.job.stopping(), view.job.paused()) {
+        (Some(cause), _) if view.job.end().is_some() => {
+            Some(format!("the job has stopped: {cause}"))
+        }
+        (Some(cause), _) => Some(format!("the job is stopping: {cause}")),
+        (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
+    }
 }
 
 impl Board {
@@ -186,32 +197,16 @@ impl Board {
         let stage = position_text(view, now)
             .map(|it| self.paint.apply(TextStyle::Bold, &self.truncate(&it)));
         let mut time = format!("{} elapsed", duration(elapsed));
-        let done = work_done(view);
-        let left = 100 * sum.targets - done;
-        let percent = reported_percent(view);
-        time.extend(percent.map(|percent| format!(", {percent} %")));
-        let is_active = view.job.end().is_none() && view.job.paused().is_none();
-        if (finished > 0 || percent.is_some()) && done > 0 && left > 0 && is_active {
-            let elapsed =
-                view.job.stages().last().map_or(elapsed, |it| now.saturating_sub(it.started_at));
+        time.extend(reported_percent(view).map(|percent| format!(", {percent} %")));
+        if let Some(left) = time_left_ms(view, now) {
             let of = if stage.is_some() { " of this stage" } else { "" };
-            time.push_str(&format!(
-                ", about {} left{of}",
-                duration(elapsed * left as u64 / done as u64)
-            ));
+            time.push_str(&format!(", about {} left{of}", duration(left)));
             if finished > 0 {
-                let rate = finished as f64 * 60_000.0 / elapsed.max(1) as f64;
+                let rate = finished as f64 * 60_000.0 / stage_elapsed_ms(view, now).max(1) as f64;
                 time.push_str(&format!(", {rate:.1} nodes per minute"));
             }
         }
-        let halted = match (view.job.stopping(), view.job.paused()) {
-            (Some(cause), _) if view.job.end().is_some() => {
-                Some(format!("the job has stopped: {cause}"))
-            }
-            (Some(cause), _) => Some(format!("the job is stopping: {cause}")),
-            (None, pause) => pause.map(|pause| format!("paused by {}", pause.by)),
-        };
-        let lines = [counts_line(view, &sum), time].into_iter().chain(halted);
+        let lines = [counts_line(view, &sum), time].into_iter().chain(halt_text(view));
         stage.into_iter().chain(lines.map(|line| self.truncate(&line))).collect()
     }
 
@@ -345,7 +340,7 @@ impl Board {
     }
 }
 
-fn node_failure_text(view: &JobView, node: NodeId) -> String {
+pub(crate) fn node_failure_text(view: &JobView, node: NodeId) -> String {
     let run = &view.job.nodes()[&node];
     let out = health_suffix(view, run);
     match &run.outcome {

@@ -31,7 +31,7 @@ pub struct PhaseCounts {
 }
 
 impl PhaseCounts {
-    fn from_phases(phases: impl Iterator<Item = NodePhase>) -> Self {
+    pub(crate) fn from_phases(phases: impl Iterator<Item = NodePhase>) -> Self {
         let mut sum = Self::default();
         for phase in phases {
             sum.targets += 1;
@@ -48,7 +48,7 @@ impl PhaseCounts {
     }
 
     /// Returns the number of targets that are done, skipped or failed.
-    pub(crate) fn finished(&self) -> usize {
+    pub fn finished(&self) -> usize {
         self.done + self.skipped + self.failed
     }
 }
@@ -94,6 +94,22 @@ pub(crate) fn work_done(view: &JobView) -> usize {
     let percent = |node| view.progress_counts.get(&node).map_or(unreported, |it| it.percent());
     let running: usize = view.job.in_phase(NodePhase::Running).map(percent).map(usize::from).sum();
     100 * sum.finished() + 50 * sum.confirming + running
+}
+
+/// Returns the milliseconds since the current stage began, or since the job did if it has none.
+pub(crate) fn stage_elapsed_ms(view: &JobView, now: u64) -> u64 {
+    now.saturating_sub(view.job.stages().last().map_or(view.created_at, |it| it.started_at))
+}
+
+/// Estimates the milliseconds until the current stage ends. Returns `None` if the job does not
+/// advance, or there is no progress to estimate from.
+pub(crate) fn time_left_ms(view: &JobView, now: u64) -> Option<u64> {
+    let (sum, done) = (count_phases(view), work_done(view));
+    let left = 100 * sum.targets - done;
+    let is_active = view.job.end().is_none() && view.job.paused().is_none();
+    let has_progress = (sum.finished() > 0 || reports_progress(view)) && done > 0;
+    (is_active && has_progress && left > 0)
+        .then(|| stage_elapsed_ms(view, now) * left as u64 / done as u64)
 }
 
 /// Returns how much of the current stage is done; `None` if no running node reports its progress.

@@ -17,13 +17,16 @@ mod health;
 mod job_details;
 mod job_filter;
 mod job_list;
+mod job_overview;
 mod job_progress;
 mod job_summary;
 mod json_events;
+mod node_periods;
 mod notice_message;
 mod output_line_splitter;
 mod plan;
 mod plural;
+mod ring_overview;
 mod rolled_back_nodes;
 mod stage_text;
 mod svg;
@@ -45,6 +48,7 @@ pub use health::{HealthView, concurrent_activity};
 pub use job_details::{interrupted_lines, job_json, job_report};
 pub use job_filter::JobFilter;
 pub use job_list::{JobLine, JobRow, jobs_json, jobs_table};
+pub use job_overview::{JobOverview, StageOverview, node_activity};
 pub use job_progress::{
     JOB_STATES, PhaseCounts, count_phases, end_line, end_paragraph, job_state_word,
 };
@@ -54,12 +58,16 @@ pub use json_events::{
     journal_status_json, not_started_json, output_json, queued_json, stop_requested_json,
     waiting_json,
 };
+pub use node_periods::{NodePeriods, Period, PeriodKind};
 pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
+pub use ring_overview::{
+    FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOverview,
+};
 pub use stage_text::stage_lines;
 pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};
-pub use timeline::{Timeline, TimelineExtent};
+pub use timeline::{Timeline, TimelineEvent, TimelineExtent};
 pub use topology::{TopologyView, keyspace_with_ranges, ranges_json, ranges_text};
 pub use wait_explanations::{explain, explain_json, reason_json};

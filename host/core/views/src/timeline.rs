@@ -28,19 +28,35 @@ pub struct Timeline {
     /// The job after all its records.
     pub view: JobView,
     extent: TimelineExtent,
-    events: VecDeque<Event>,
+    events: VecDeque<TimelineEvent>,
     /// The number of events before those in `events`.
     omitted: usize,
+    /// Some process has run the job.
+    has_run: bool,
 }
 
+/// An event of a [`Timeline`].
 #[derive(Clone, Debug)]
-struct Event {
-    at: u64,
-    node: Option<NodeId>,
-    text: String,
+pub struct TimelineEvent {
+    /// Its time, in milliseconds since 1970.
+    pub at: u64,
+    /// The node that it concerns.
+    pub node: Option<NodeId>,
+    /// Its description.
+    pub text: String,
 }
 
 impl Timeline {
+    /// Begins a fold with the first record of a job.
+    ///
+    /// # Errors
+    /// It is not the creation of a job.
+    pub fn new(first: &JournalEntry, extent: TimelineExtent) -> Result<Self, FoldError> {
+        let created = TimelineEvent { at: first.at, node: None, text: "job created".into() };
+        let (view, events) = (JobView::new(first)?, [created].into());
+        Ok(Self { view, extent, events, omitted: 0, has_run: false })
+    }
+
     /// Folds the records of a job.
     ///
     /// # Errors
@@ -50,24 +66,32 @@ impl Timeline {
         extent: TimelineExtent,
     ) -> Result<Self, FoldError> {
         let (first, rest) = records.split_first().ok_or(FoldError::NotCreated)?;
-        let created = Event { at: first.at, node: None, text: "job created".into() };
-        let mut timeline =
-            Self { view: JobView::new(first)?, extent, events: [created].into(), omitted: 0 };
-        let mut has_run = false;
-        for entry in rest {
-            timeline.view.apply(entry)?;
-            if let Record::Step(Transition::RunnerStarted { same_run, .. }) = entry.record
-                && std::mem::replace(&mut has_run, true)
-            {
-                let text =
-                    if same_run { "job taken over by another process" } else { "job continued" };
-                timeline.push(entry.at, None, text);
-            }
-            if let Some((node, text)) = timeline.describe(entry) {
-                timeline.push(entry.at, node, &text);
-            }
-        }
+        let mut timeline = Self::new(first, extent)?;
+        rest.iter().try_for_each(|entry| timeline.apply(entry))?;
         Ok(timeline)
+    }
+
+    /// Adds one record.
+    ///
+    /// # Errors
+    /// It cannot follow those before it.
+    pub fn apply(&mut self, entry: &JournalEntry) -> Result<(), FoldError> {
+        self.view.apply(entry)?;
+        if let Record::Step(Transition::RunnerStarted { same_run, .. }) = entry.record
+            && std::mem::replace(&mut self.has_run, true)
+        {
+            let text = if same_run { "job taken over by another process" } else { "job continued" };
+            self.push(entry.at, None, text);
+        }
+        if let Some((node, text)) = self.describe(entry) {
+            self.push(entry.at, node, &text);
+        }
+        Ok(())
+    }
+
+    /// Returns the events, oldest first.
+    pub fn events(&self) -> impl DoubleEndedIterator<Item = &TimelineEvent> {
+        self.events.iter()
     }
 
     fn push(&mut self, at: u64, node: Option<NodeId>, text: &str) {
@@ -75,7 +99,7 @@ impl Timeline {
             self.events.pop_front();
             self.omitted += 1;
         }
-        self.events.push_back(Event { at, node, text: text.to_owned() });
+        self.events.push_back(TimelineEvent { at, node, text: text.to_owned() });
     }
 
     fn describe(&self, entry: &JournalEntry) -> Option<(Option<NodeId>, String)> {
@@ -132,7 +156,7 @@ impl Timeline {
 
     /// Adds the members `timeline` and `timeline_omitted` to the JSON object of `show`.
     pub fn add_to_json(&self, job: &mut Value) {
-        let render = |event: &Event| {
+        let render = |event: &TimelineEvent| {
             let node = event.node.map(|id| &self.view.key(id).0);
             json!({ "time": timestamp(event.at), "node": node, "text": event.text })
         };

@@ -170,7 +170,7 @@ impl TopologyView<'_> {
 
     /// Returns the level at which a keyspace is guarded. It asks the guard itself, so that the
     /// display cannot differ from what is enforced.
-    fn guarded_level(&self, keyspace: &Keyspace) -> GuardedLevel {
+    pub(crate) fn guarded_level(&self, keyspace: &Keyspace) -> GuardedLevel {
         let guarantee = &self.policy.guarantee;
         let group =
             self.guard.replication_groups().iter().find(|f| f.keyspaces.contains(&keyspace.name));

@@ -19,6 +19,7 @@ use std::{
 use tunnel_pool::TunnelPool;
 
 pub use node_route::ProbeTarget;
+pub use ring_source::ProbedRing;
 
 /// The latency from which a port is `SLOW`.
 const SLOW_LATENCY: Duration = Duration::from_millis(250);
@@ -68,13 +69,13 @@ impl PortProber {
     ///
     /// # Errors
     /// No node shows the ring, or the ring is another cluster's. The known nodes are then kept.
-    pub async fn refresh(&self) -> Result<(), EngineError> {
-        let nodes = Box::pin(self.source.read_nodes()).await?;
+    pub async fn refresh(&self) -> Result<ProbedRing, EngineError> {
+        let (ring, nodes) = Box::pin(self.source.read_nodes()).await?;
         if nodes.iter().any(|node| node.route.is_advertised) {
             self.has_answered.store(true, Ordering::Relaxed);
         }
         self.tunnels.set_nodes(nodes);
-        Ok(())
+        Ok(ring)
     }
 
     /// Returns the nodes as they were last seen.

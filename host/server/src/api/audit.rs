@@ -92,10 +92,8 @@ impl EventStream {
     fn add(&mut self, entry: &Entry) -> Result<(), Problem> {
         let body = entry.parse()?;
         let (event, cluster) = (Event::new(&body.record), body.record.cluster());
-        let is_visible = cluster.is_none_or(|name| {
-            self.token.labels.is_empty()
-                || self.state.fleet().cluster_for(&self.token, name).is_ok()
-        });
+        let is_visible =
+            cluster.is_none_or(|name| self.state.fleet().may_see_cluster(&self.token, name));
         let is_wanted = self.cluster.is_none() || self.cluster.as_deref() == cluster;
         if event.audience <= Audience::Stream && is_visible && is_wanted {
             self.sender.add(event.name, Some(entry.seq), event.into_json(&body));

@@ -151,11 +151,7 @@ impl Call {
 
     /// Returns the clusters of a token with labels; `None` if it sees all, even removed ones.
     pub(super) fn scope(&self) -> Option<Vec<String>> {
-        (!self.token.labels.is_empty()).then(|| {
-            let fleet = self.state.fleet();
-            let visible = fleet.clusters.values().filter(|cluster| self.token.may_see(cluster));
-            visible.map(|cluster| cluster.name.clone()).collect()
-        })
+        self.state.fleet().scope_of(&self.token)
     }
 
     /// Returns the task that the path names: by its id, by a prefix of it, or as `last`.

@@ -12,7 +12,6 @@ use crate::{
     specs::check_saved_arguments,
 };
 use hyper::StatusCode;
-use quorate_contract::Manifest;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
 use quorate_fleet::{Cluster, Fleet, Record, Refusal, check_remote_settings};
 use quorate_spec::{ClusterSpec, check_cluster_name};
@@ -38,18 +37,13 @@ pub(super) async fn health(call: Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&health_json(&call.state, &cluster, is_blind)))
 }
 
-async fn all_commands(call: &Call) -> Result<Vec<Manifest>, Problem> {
-    let source = call.state.options.commands.clone();
-    Ok(tokio::task::spawn_blocking(move || source()).await.map_err(|_| Problem::internal())??)
-}
-
 /// Refuses a name in the request's `key` that is not a command of this server.
 pub(super) async fn check_command_names(
     call: &Call,
     key: &str,
     names: &BTreeSet<String>,
 ) -> Result<(), Problem> {
-    let commands = if names.is_empty() { Vec::new() } else { all_commands(call).await? };
+    let commands = if names.is_empty() { Vec::new() } else { call.state.commands().await? };
     match names.iter().find(|name| commands.iter().all(|it| it.name != **name)) {
         None => Ok(()),
         Some(name) => {
@@ -60,7 +54,7 @@ pub(super) async fn check_command_names(
 }
 
 pub(super) async fn commands(call: Call) -> Result<Reply, Problem> {
-    Ok(Reply::json(&json!({ "commands": all_commands(&call).await? })))
+    Ok(Reply::json(&json!({ "commands": call.state.commands().await? })))
 }
 
 pub(super) async fn metrics(call: Call) -> Result<Reply, Problem> {
@@ -76,7 +70,7 @@ async fn check(
     old: Option<&Cluster>,
 ) -> Result<Option<KnownRing>, Problem> {
     check_remote_settings(spec)?;
-    let commands = all_commands(call).await?;
+    let commands = call.state.commands().await?;
     commands.iter().try_for_each(|command| check_saved_arguments(spec, command))?;
     let client = ServerClient::for_settings(&call.state, &call.token.name, call.name(), spec)?;
     let definition =

@@ -1,6 +1,6 @@
 //! Routes that read a task's job: its nodes, the reason for a wait, and the nodes' output.
 use super::call::Call;
-use crate::{http::reply::Reply, problem::Problem};
+use crate::{http::reply::Reply, output_files::read_piece, problem::Problem};
 use quorate_engine::{EngineErrorCode, Session};
 use quorate_fleet::{Phase, Refusal, Task};
 use quorate_journal::JobView;
@@ -8,11 +8,6 @@ use quorate_ports::{JobId, NodeKey, OutputStream};
 use quorate_store::output_path;
 use quorate_views::{explain as explain_text, explain_json, job_json};
 use serde_json::{Value, json};
-use std::{
-    fs::File,
-    io::{self, Read, Seek, SeekFrom},
-    path::Path,
-};
 
 /// The size limit of one piece of output.
 pub(super) const MAX_OUTPUT_BYTES: u64 = 1 << 20;
@@ -66,24 +61,6 @@ pub(super) async fn outputs(call: Call) -> Result<Reply, Problem> {
         view.definition.targets.iter().map(|node| sizes(view.key(*node))).collect::<Vec<Value>>()
     });
     Ok(Reply::json(&json!({ "nodes": listed.await.map_err(|_| Problem::internal())? })))
-}
-
-/// Reads a piece of a file. Returns its offset, the file's size and the bytes.
-fn read_piece(path: &Path, offset: Option<u64>, limit: u64) -> io::Result<(u64, u64, Vec<u8>)> {
-    let mut file = match File::open(path) {
-        // A node that has printed nothing has no file.
-        Err(error)
-            if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) =>
-        {
-            return Ok((0, 0, Vec::new()));
-        }
-        file => file?,
-    };
-    let size = file.metadata()?.len();
-    let (offset, mut bytes) = (offset.unwrap_or(size.saturating_sub(limit)).min(size), Vec::new());
-    file.seek(SeekFrom::Start(offset))?;
-    file.take(limit.min(size - offset)).read_to_end(&mut bytes)?;
-    Ok((offset, size, bytes))
 }
 
 async fn output(call: Call, stream: OutputStream) -> Result<Reply, Problem> {

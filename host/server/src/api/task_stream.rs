@@ -144,10 +144,8 @@ impl TaskStream {
     /// Returns the task; `None` if the token may no longer see it.
     async fn visible_task(&self) -> Result<Option<Task>, Problem> {
         let task = self.state.task(&self.job.0).await?;
-        let is_visible = |task: &Task| {
-            self.token.labels.is_empty()
-                || self.state.fleet().cluster_for(&self.token, &task.cluster).is_ok()
-        };
+        let is_visible =
+            |task: &Task| self.state.fleet().may_see_cluster(&self.token, &task.cluster);
         Ok(task.filter(is_visible).filter(|_| is_still_valid(&self.state, &self.token)))
     }
 

@@ -194,6 +194,10 @@ impl Event {
             Record::TokenRevoked { token } => {
                 plain("token-revoked", Audit, &format!("token {token} is revoked"))
             }
+            Record::LoggedIn(it) => {
+                plain("logged-in", Audit, &format!("logged in to the dashboard from {}", it.peer))
+            }
+            Record::LoggedOut { .. } => plain("logged-out", Audit, "logged out of the dashboard"),
             Record::BlobStored { digest, bytes } => {
                 plain("blob-stored", Audit, &format!("blob {digest} of {bytes} bytes is stored"))
             }

@@ -83,6 +83,7 @@ impl Follower {
                 .insert(self.task.id.clone(), unavailable.clone());
             self.unavailable = unavailable;
         }
+        self.state.live.activity.send_replace(());
         let (windows, can_park) = (&view.job.policy().windows, is_parkable(view));
         let changes = [
             (self.windows.as_ref() != Some(windows))
@@ -105,5 +106,12 @@ impl Drop for Follower {
             of_cluster.remove(&self.task.id);
         }
         jobs.retain(|_, of_cluster| !of_cluster.is_empty());
+        drop(jobs);
+        // The job may have changed versions or the ring.
+        if self.task.needs.is_disruptive
+            && let Some(refresh) = lock(&self.state.live.ring_refreshes).get(&self.task.cluster)
+        {
+            refresh.notify_one();
+        }
     }
 }

@@ -14,6 +14,7 @@ use crate::{
     },
     prepare::{
         cluster_discovery::ClusterReader,
+        policy::build_guarantee,
         targets::{default_host, named_hosts, seed_hosts},
     },
 };
@@ -22,10 +23,20 @@ use quorate_catalog::clusters::KnownNode;
 use quorate_cql::{ClientAddress, CqlFirstCluster, CqlOptions, DEFAULT_PORT};
 use quorate_nodetool::{Nodetool, NodetoolCall};
 use quorate_ports::{Cluster, LoginTransport, NodeHost};
-use quorate_ring::NodeMode;
+use quorate_ring::{NodeMode, Topology};
+use quorate_schedule::Policy;
 use quorate_spec::{ExecutionSite, Spec};
 use std::{sync::Arc, time::Duration};
 use zeroize::Zeroizing;
+
+/// A ring that a prober has read.
+#[derive(Debug)]
+pub struct ProbedRing {
+    /// The topology.
+    pub topology: Topology,
+    /// A default policy with the cluster's saved guarantee, or the reason why that does not fit.
+    pub policy: Result<Policy, EngineError>,
+}
 
 pub(super) struct RingSource {
     /// Its handover state has the SSH password.
@@ -84,7 +95,7 @@ impl RingSource {
     }
 
     /// Reads the ring, and checks that it is this cluster's.
-    pub(super) async fn read_nodes(&self) -> Result<Vec<ProbeTarget>, EngineError> {
+    pub(super) async fn read_nodes(&self) -> Result<(ProbedRing, Vec<ProbeTarget>), EngineError> {
         let Self { caller, spec, host_map: map, .. } = self;
         // The client may have remembered a newer ring.
         let expected = selected_cluster(caller, spec)?;
@@ -141,7 +152,9 @@ impl RingSource {
                 route: Arc::new(route),
             });
         }
-        Ok(targets)
+        let policy = build_guarantee(&spec.guarantee, topology)
+            .map(|guarantee| Policy { guarantee, ..Policy::default() });
+        Ok((ProbedRing { topology: found.discovered.topology, policy }, targets))
     }
 
     /// Builds the route to the node that has this gossip address and this SSH destination.

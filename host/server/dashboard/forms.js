@@ -1,0 +1,62 @@
+// Helps with the form of a command: uploads, the wait for a plan, and a plan that is out of date.
+import { send, toast } from "./actions.js";
+
+/** The server's limit. */
+const MAX_UPLOAD_BYTES = 2 ** 30;
+
+/**
+ * Uploads the chosen file, and writes its reference into the field that the input belongs to.
+ * @param {HTMLInputElement} input
+ */
+async function upload(input) {
+  const file = input.files?.[0];
+  const field = /** @type {HTMLInputElement | HTMLTextAreaElement} */ (document.getElementById(input.dataset.field ?? ""));
+  const token = /** @type {HTMLInputElement} */ (document.querySelector("[name=form-token]")).value;
+  if (!file) return;
+  if (file.size > MAX_UPLOAD_BYTES) return toast(`Cannot upload ${file.name}: it is larger than 1 GiB.`, true);
+  if (!crypto.subtle) return toast("Cannot upload a file over plain HTTP. Open the dashboard with https.", true);
+  toast(`Uploading ${file.name}…`, false);
+  const body = await file.arrayBuffer();
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", body));
+  const digest = [...hash].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  if (!(await send(`/uploads/${digest}`, { method: "PUT", body, headers: { "form-token": token } }))) return;
+  const earlier = field instanceof HTMLTextAreaElement && field.value.trim() ? `${field.value.trim()}\n` : "";
+  // A colon would end the name, and begin a path on the nodes.
+  field.value = `${earlier}${digest}/${file.name.replaceAll(":", "_")}`;
+  field.dispatchEvent(new Event("input", { bubbles: true }));
+  toast(`${file.name} is uploaded.`, false);
+}
+
+function markPlanStale() {
+  document.getElementById("stale")?.removeAttribute("hidden");
+  document.getElementById("show-plan")?.classList.add("primary");
+  document.querySelectorAll("#run, #schedule").forEach((button) => button.setAttribute("disabled", ""));
+}
+
+/** @param {HTMLElement} button */
+function showWait(button) {
+  const label = button.textContent;
+  Object.assign(button, { ariaBusy: "true", textContent: button.dataset.busy });
+  window.addEventListener("pageshow", () => Object.assign(button, { ariaBusy: null, textContent: label }), { once: true });
+}
+
+export function startForms() {
+  const form = document.getElementById("command-form");
+  form?.addEventListener("input", markPlanStale);
+  form?.addEventListener("submit", (event) => event.submitter && showWait(event.submitter));
+  for (const input of form?.querySelectorAll("input") ?? []) {
+    if (input.type !== "file") continue;
+    input.hidden = false;
+    input.addEventListener("change", () => upload(input).catch((error) => toast(`Cannot read the file: ${error}`, true)));
+  }
+  for (const button of navigator.clipboard ? document.querySelectorAll("[data-copy]") : []) {
+    const text = document.getElementById(button.getAttribute("data-copy") ?? "")?.textContent ?? "";
+    button.removeAttribute("hidden");
+    button.addEventListener("click", () =>
+      navigator.clipboard.writeText(text).then(
+        () => toast("Copied.", false),
+        () => toast("The browser does not allow copying. Select the text instead.", true),
+      ),
+    );
+  }
+}

@@ -1,0 +1,281 @@
+//! The form of a command: its own fields come from its manifest, the others from a table. Renders
+//! the fields, and reads a request from them.
+use super::{fields::Fields, widgets::Input};
+use crate::problem::Problem;
+use data_encoding::BASE64URL_NOPAD;
+use maud::{Markup, html};
+use quorate_contract::{Argument, ArgumentKind, Manifest};
+use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest, Token, takes_file};
+use quorate_spec::SHARED_ARGUMENTS;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+/// How an option is entered.
+#[derive(Clone, Copy)]
+enum Control {
+    Switch,
+    Number,
+    Text,
+    /// Several values, which spaces or commas separate.
+    Words,
+    /// Several values, one per line.
+    Lines,
+    /// Values with their texts. `true` and `false` are booleans.
+    Choice(&'static [(&'static str, &'static str)]),
+}
+
+/// A key of [`TaskRequest`], with its control, its label and its help.
+type RequestOption = (&'static str, Control, &'static str, &'static str);
+
+const DC_ORDERS: &[(&str, &str)] =
+    &[("", "As the command prefers"), ("false", "One at a time"), ("true", "All at once")];
+const IMPACTS: &[(&str, &str)] = &[
+    ("", "As the command declares"),
+    ("none", "None"),
+    ("load", "The node is slower"),
+    ("down", "The node stops serving"),
+];
+
+/// The options that all commands have, in groups.
+#[rustfmt::skip]
+const OPTION_GROUPS: [(&str, &[RequestOption]); 4] = [
+    ("Nodes", &[
+        ("host", Control::Words, "Only these nodes", "Addresses or host ids"),
+        ("dc_filter", Control::Lines, "Only these data centers", "One per line"),
+        ("stop_after", Control::Number, "Stop after this many nodes", "1 makes a canary; Continue does the rest"),
+        ("ignore_down_nodes", Control::Switch, "Skip nodes that are down", "They still count as unavailable"),
+    ]),
+    ("Order and pace", &[
+        ("strategy", Control::Text, "Strategy", "`one`, `topology`, `quorum`, or a plugin such as `rack`"),
+        ("strategy_arg", Control::Lines, "Arguments of the strategy", "NAME=VALUE, one per line"),
+        ("dc_parallel", Control::Choice(DC_ORDERS), "Data centers", ""),
+        ("max_concurrency", Control::Number, "Most nodes at a time", ""),
+        ("node_done_pause", Control::Text, "Pause after each node", "Such as `30s`"),
+        ("max_failures", Control::Text, "Failed nodes to tolerate", "A number, or a share such as `10%`"),
+        ("yes_through", Control::Text, "Approve stages up to", "The name of a stage, even an irreversible one"),
+    ]),
+    ("Time", &[
+        ("between", Control::Lines, "Work only in these windows", "Such as `Sat 01:00-05:00 Europe/Berlin`"),
+        ("not_between", Control::Lines, "Never work in these windows", "One per line"),
+        ("timeout", Control::Text, "Time limit per node", "Such as `20m`"),
+        ("stable", Control::Text, "Time that a node must stay healthy", "Such as `1m`"),
+    ]),
+    ("Quorum and health checks", &[
+        ("impact", Control::Choice(IMPACTS), "Effect on a node", ""),
+        ("keep", Control::Words, "Consistency level to protect", "`LOCAL_QUORUM` by default, or KEYSPACE=LEVEL"),
+        ("accept_outage", Control::Words, "Keyspaces that may become unavailable", ""),
+        ("max_out", Control::Text, "Most unavailable nodes per data center", "A number or a share"),
+        ("gate", Control::Lines, "Further health checks", "Such as `pending-compactions<20`"),
+        ("no_gate", Control::Words, "Health checks to turn off", ""),
+        ("force", Control::Switch, "Force", "Allow a lower effect, or the strategy `all`"),
+    ]),
+];
+
+/// A request whose plan was shown. It travels in a hidden field, so that exactly it is run.
+#[derive(Serialize, Deserialize)]
+pub(super) struct PlannedRequest {
+    pub(super) cluster: String,
+    pub(super) request: TaskRequest,
+    /// The plan's digest.
+    pub(super) digest: String,
+    /// The `Idempotency-Key` of its task.
+    pub(super) key: String,
+}
+
+impl PlannedRequest {
+    /// Encodes it in a form that no browser changes.
+    pub(super) fn encode(&self) -> String {
+        BASE64URL_NOPAD.encode(json!(self).to_string().as_bytes())
+    }
+
+    pub(super) fn decode(text: &str) -> Result<Self, Refusal> {
+        let bytes = BASE64URL_NOPAD.decode(text.as_bytes()).unwrap_or_default();
+        serde_json::from_slice(&bytes).map_err(|_| {
+            Refusal::invalid("form", "it has no plan").with_hint("show the plan again")
+        })
+    }
+}
+
+fn field_name(argument: &Argument) -> String {
+    format!("arg:{}", argument.name)
+}
+
+fn lines(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|line| !line.trim().is_empty())
+}
+
+/// Reads a request from a filled form. Empty fields are left out, so that defaults apply.
+pub(super) fn read_request(command: &Manifest, form: &Fields) -> Result<TaskRequest, Problem> {
+    let mut options = json!({ "command": command.name });
+    for (key, control, label, _) in OPTION_GROUPS.iter().flat_map(|(_, options)| *options) {
+        let Some(text) = form.trimmed(key) else { continue };
+        options[*key] = match control {
+            Control::Switch => json!(true),
+            Control::Number => json!(text.parse::<u32>().map_err(|_| {
+                Refusal::invalid(label, "expected a whole number").with_hint("correct the field")
+            })?),
+            Control::Text => json!(text),
+            Control::Words => json!(form.words(key)),
+            Control::Lines => lines(text).map(str::trim).collect(),
+            Control::Choice(_) => text.parse().map_or_else(|_| json!(text), Value::Bool),
+        };
+    }
+    let mut request: TaskRequest =
+        serde_json::from_value(options).map_err(|why| Refusal::invalid("form", why))?;
+    for argument in command.arguments.iter().filter(|it| form.is_set(&field_name(it))) {
+        let text = form.text(&field_name(argument));
+        let values = lines(text).map(|line| if argument.trailing { line } else { line.trim() });
+        let values: Vec<String> = values.map(str::to_owned).collect();
+        let input = match argument.kind {
+            _ if argument.trailing => {
+                request.words = values;
+                continue;
+            }
+            ArgumentKind::Flag => ArgumentInput::Flag(true),
+            _ if argument.repeated => ArgumentInput::List(values),
+            _ => ArgumentInput::Text(text.trim().into()),
+        };
+        request.arguments.insert(argument.name.clone(), input);
+    }
+    Ok(request)
+}
+
+/// Returns the value that applies to an empty field: the cluster's, or else the manifest's.
+fn default_of(cluster: &Cluster, command: &Manifest, argument: &Argument) -> String {
+    let (spec, name) = (&cluster.spec, argument.name.as_str());
+    let shared = spec.settings.get(name).filter(|_| SHARED_ARGUMENTS.contains(&name));
+    let saved = spec.arguments.get(&command.name).and_then(|it| it.get(name)).or(shared);
+    saved.map(|value| value.texts().join(" ")).or(argument.default.clone()).unwrap_or_default()
+}
+
+fn argument_field(argument: &Argument, default: &str, rights: &Token, form: &Fields) -> Markup {
+    let (name, is_list) = (field_name(argument), argument.repeated || argument.trailing);
+    let lacks_shell = rights.check_shell(&argument.name).is_err()
+        && (takes_file(argument) || argument.program || argument.trailing);
+    let conflicts = format!("Not together with --{}", argument.conflicts.join(", --"));
+    let notes = [
+        (true, argument.help.trim_end_matches('.')),
+        (argument.kind == ArgumentKind::Duration, "Such as `90s` or `10m`"),
+        (is_list, "One per line"),
+        (!argument.conflicts.is_empty(), &conflicts),
+        (argument.secret, "A server takes no secrets"),
+        (lacks_shell, "It needs a token with --allow-shell"),
+    ];
+    let notes = Vec::from_iter(notes.iter().filter(|it| it.0 && !it.1.is_empty()).map(|it| it.1));
+    let input = Input {
+        name: &name,
+        label: &if argument.trailing {
+            argument.name.clone()
+        } else {
+            format!("--{}", argument.name)
+        },
+        help: &notes.join(". "),
+        value: if argument.secret { "" } else { form.text(&name) },
+        placeholder: if argument.secret { "" } else { default },
+        is_required: argument.required && default.is_empty(),
+        is_disabled: argument.secret || lacks_shell,
+        form: None,
+    };
+    html! {
+        @if argument.kind == ArgumentKind::Flag { (input.checkbox()) }
+        @else if is_list { (input.lines()) }
+        @else { (input.text()) }
+        @if takes_file(argument) && !input.is_disabled {
+            input.upload type="file" data-field=(input.id()) hidden
+                aria-label={ "Upload a file for " (input.label) };
+        }
+    }
+}
+
+fn option_field(
+    (key, control, label, help): &RequestOption,
+    cluster: &Cluster,
+    form: &Fields,
+) -> Markup {
+    let saved = cluster.spec.settings.get(&key.replace('_', "-"));
+    let placeholder = &saved.map(|value| value.texts().join(", ")).unwrap_or_default();
+    let input =
+        Input { name: key, label, help, value: form.text(key), placeholder, ..Input::default() };
+    match control {
+        Control::Switch => input.checkbox(),
+        Control::Number | Control::Text | Control::Words => input.text(),
+        Control::Lines => input.lines(),
+        Control::Choice(options) => input.select(options),
+    }
+}
+
+/// Renders all fields of a command, with the values of `form`.
+pub(super) fn render_fields(
+    (cluster, command): (&Cluster, &Manifest),
+    rights: &Token,
+    form: &Fields,
+) -> Markup {
+    html! {
+        .arguments {
+            @for argument in &command.arguments {
+                (argument_field(argument, &default_of(cluster, command, argument), rights, form))
+            }
+            @if command.arguments.is_empty() { p.muted { "This command has no arguments of its own." } }
+        }
+        @for (title, options) in OPTION_GROUPS {
+            details open[options.iter().any(|option| form.is_set(option.0))] {
+                summary { (title) }
+                @for option in options { (option_field(option, cluster, form)) }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn manifest() -> Manifest {
+        let argument = |name, kind, key: &str| json!({ "name": name, "kind": kind, "help": "", "repeated": !key.is_empty(), "trailing": key == "--" });
+        let arguments = [
+            argument("fast", "flag", ""),
+            argument("table", "text", "many"),
+            argument("note", "text", ""),
+            argument("argv", "text", "--"),
+        ];
+        let json = json!({
+            "name": "tidy", "version": "1", "summary": "", "impact": "none", "arguments": arguments,
+        });
+        serde_json::from_value(json).unwrap()
+    }
+
+    fn read(form: &str) -> Result<TaskRequest, Problem> {
+        read_request(&manifest(), &Fields::parse(form.as_bytes()))
+    }
+
+    #[test]
+    fn reads_each_kind_of_field() {
+        let form = "arg:fast=on&arg:table=a%0D%0A%0D%0Ab+&arg:note=&arg:argv=echo%0D%0Aa+b\
+                    &host=10.0.0.1,+10.0.0.2&stop_after=+1&dc_parallel=false&impact=load&stable=";
+        let expected = json!({
+            "command": "tidy",
+            "arguments": { "fast": true, "table": ["a", "b"] },
+            "words": ["echo", "a b"],
+            "host": ["10.0.0.1", "10.0.0.2"],
+            "stop_after": 1,
+            "dc_parallel": false,
+            "impact": "load",
+        });
+        assert_eq!(json!(read(form).unwrap()), expected);
+    }
+
+    #[test]
+    fn every_option_is_a_key_of_a_request() {
+        for (key, control, ..) in OPTION_GROUPS.iter().flat_map(|(_, options)| *options) {
+            let value = if let Control::Choice(values) = control { values[1].0 } else { "1" };
+            let request = json!(read(&format!("{key}={value}")).unwrap());
+            assert!(!request[*key].is_null(), "{key}");
+        }
+    }
+
+    #[test]
+    fn names_the_field_of_a_bad_number() {
+        let text = read("max_concurrency=two").unwrap_err().error.text;
+        assert_eq!(text, "Most nodes at a time: expected a whole number");
+    }
+}

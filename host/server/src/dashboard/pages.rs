@@ -1,0 +1,39 @@
+//! One module for each page, and for the larger parts of pages.
+mod audit;
+mod calendar;
+mod cluster;
+mod cluster_nodes;
+mod fleet;
+mod job;
+mod job_actions;
+mod job_nodes;
+mod job_timeline;
+mod jobs;
+pub(super) mod plan;
+mod queues;
+pub(super) mod run;
+mod schedules;
+mod task_table;
+mod token_ring;
+pub(super) mod tokens;
+
+use super::{
+    page::{Page, PageContext},
+    routes::PageRoute,
+};
+use crate::problem::Problem;
+
+pub(super) async fn render(route: &PageRoute, context: &PageContext) -> Result<Page, Problem> {
+    match route {
+        PageRoute::Fleet => fleet::render(context).await,
+        PageRoute::Cluster(name) => cluster::render(context, name).await,
+        PageRoute::Jobs => jobs::render(context).await,
+        PageRoute::Job(id) => job::render(context, id).await,
+        PageRoute::Queues => queues::render(context).await,
+        PageRoute::Schedules => Ok(schedules::render_list(context)),
+        PageRoute::Schedule(name) => schedules::render_one(context, name).await,
+        PageRoute::Run => run::render(context).await,
+        PageRoute::Audit => audit::render(context).await,
+        PageRoute::Tokens => tokens::render(context),
+    }
+}

@@ -1,0 +1,199 @@
+//! The page of one task and its job.
+use super::{
+    job_actions,
+    job_nodes::JobNodes,
+    job_timeline,
+    task_table::{queue_reason, task_badge},
+};
+use crate::{
+    dashboard::{
+        followed_jobs::FollowedJob,
+        page::{Page, PageContext},
+        widgets::{
+            Badge, Tone, card, clock, cluster_link, empty, error_notice, notice, progress_bar,
+            relative, sentence, whole_seconds,
+        },
+    },
+    problem::Problem,
+};
+use maud::{Markup, html};
+use quorate_fleet::{Phase, Task, TaskResult};
+use quorate_journal::JobView;
+use quorate_schedule::JobEnd;
+use quorate_views::{JobOverview, StageOverview, Timeline, end_paragraph};
+use std::collections::BTreeMap;
+
+pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
+    // The task comes first: if it has ended, all records of its job are on disk.
+    let (task, own) = (context.task(id).await?, context.clone());
+    context.jobs.read(&context.state, id, move |job| page(&own, &task, job)).await
+}
+
+fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -> Page {
+    let (clock, now) = (&context.state.session.clock, context.state.now());
+    let holds = match &mut job {
+        Some(job) if task.phase == Phase::Running && job.timeline.view.job.end().is_none() => {
+            job.timeline.view.job.set_wall_clock(now, clock.now());
+            job.timeline.view.job.explain(clock.now())
+        }
+        _ => BTreeMap::new(),
+    };
+    let (job, mut progress) = (job.as_deref(), String::new());
+    let view = job.map(|job| &job.timeline.view);
+    let badge = task_badge(task, view.is_some_and(|view| view.job.paused().is_some()));
+    let details = match job {
+        None => html! { .card { (without_job(task)) } },
+        Some(FollowedJob { timeline, periods, .. }) => {
+            let (view, is_running) = (&timeline.view, task.phase == Phase::Running);
+            let overview = JobOverview::new(view, &holds, now);
+            let nodes = JobNodes { context, task, view, periods, holds: &holds, now };
+            progress = format!(" {}/{}", overview.counts.finished(), overview.counts.targets);
+            html! {
+                #job-notices { (job_notices(task, view, &overview)) }
+                (progress_card(task, &overview, now))
+                .columns #columns {
+                    div { (nodes.grid()) (nodes.activity(&overview.waits)) }
+                    div { @if let Some(node) = nodes.selected() { (nodes.details(node)) } }
+                }
+                (job_timeline::render(view, periods, if is_running { now } else { view.last_record_at }))
+                (events(timeline))
+                (warnings(&overview))
+            }
+        }
+    };
+    let body = html! {
+        .heading {
+            div {
+                p.crumbs { a href="/jobs" { "Jobs" } " / " span.mono { (task.id) } }
+                .title {
+                    h1 { (task.request.command) " on " (cluster_link(&task.cluster)) }
+                    span #state role="status" { (badge) }
+                }
+                p.muted {
+                    code.line { (task.request.command_line()) }
+                    " queued by " (task.by) " " (relative(task.created_at, now))
+                }
+            }
+            .buttons #actions tabindex="-1" {
+                @if context.may_run(&task.request.command) { (job_actions::for_job(task, view)) }
+            }
+        }
+        #notices {
+            @if let Some(reason) = queue_reason(&context.state, task) { (notice(badge.0, sentence(&reason))) }
+            @if let Some(error) = &task.error { (error_notice(error)) }
+        }
+        (details)
+    };
+    let title = format!("{}{progress}: {} on {}", badge.1, task.request.command, task.cluster);
+    Page::live(title, "/jobs", body)
+}
+
+fn without_job(task: &Task) -> Markup {
+    match task.phase {
+        Phase::Running => html! {
+            .loading { (empty("Preparing the job", "The server reads the ring and checks the nodes.")) }
+        },
+        Phase::Waiting => empty("The job has not begun", "This page follows it when it does."),
+        _ if task.has_job => {
+            empty("The job's records were removed", "See `--keep-jobs` of the server.")
+        }
+        Phase::Blocked | Phase::Ended => empty("The job never began", "No node was touched."),
+    }
+}
+
+fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Markup {
+    if matches!(task.phase, Phase::Running | Phase::Waiting) {
+        return html! { @if let Some(text) = &overview.halt { (notice(Tone::Pause, sentence(text))) } };
+    }
+    let tone = match view.job.end() {
+        Some(JobEnd::Completed) => Tone::Ok,
+        Some(JobEnd::Stopped { .. }) => Tone::Pause,
+        Some(JobEnd::Failed { .. }) | None => Tone::Bad,
+    };
+    let text = end_paragraph(view, view.job.end());
+    let content = html! {
+        @for line in text.lines() { p { (sentence(line.trim())) } }
+        @if let (Some(TaskResult::Stopped), Some(why)) = (task.result, &overview.halt) { p { (sentence(why)) } }
+    };
+    notice(tone, content)
+}
+
+fn progress_card(task: &Task, overview: &JobOverview<'_>, now: u64) -> Markup {
+    let elapsed = task.started_at.map(|start| task.ended_at.unwrap_or(now).saturating_sub(start));
+    let time_left =
+        overview.time_left_ms.filter(|_| task.phase == Phase::Running && !task.is_stopping());
+    html! {
+        section.card.body #progress aria-label="Progress" {
+            .progress-text {
+                div {
+                    b.percent { (overview.percent) " %" }
+                    @if let Some(position) = &overview.position { (position) ": " }
+                    (overview.counts_text)
+                }
+                .muted {
+                    @if let Some(ms) = elapsed { (whole_seconds(ms)) " elapsed" }
+                    @if let Some(ms) = time_left {
+                        ", about " b { (whole_seconds(ms)) " left" }
+                        @if overview.position.is_some() { " of this stage" }
+                    }
+                }
+            }
+            (progress_bar(&overview.counts))
+            @if !overview.stages.is_empty() {
+                ol.stages { @for it in &overview.stages { (stage(it, task.phase == Phase::Running)) } }
+            }
+        }
+    }
+}
+
+fn stage(stage: &StageOverview<'_>, is_running: bool) -> Markup {
+    let planned = &stage.policy.planned;
+    let Badge(tone, word) = match (stage.counts, stage.duration_ms) {
+        (None, _) => Badge(Tone::Idle, "not begun"),
+        (Some(counts), _) if counts.failed > 0 => Badge(Tone::Bad, "failed"),
+        (Some(counts), Some(_)) if counts.targets == 0 => Badge(Tone::Skip, "no nodes"),
+        (Some(_), Some(_)) => Badge(Tone::Ok, "done"),
+        (Some(_), None) if is_running => Badge(Tone::Busy, "running"),
+        (Some(_), None) => Badge(Tone::Pause, "stopped"),
+    };
+    html! {
+        li.(tone) title=(planned.summary) {
+            b.mark { (planned.name) }
+            small {
+                (word)
+                @match stage.counts {
+                    Some(counts) if counts.targets > 0 => { " · " (counts.finished()) "/" (counts.targets) },
+                    Some(_) => {},
+                    None if planned.no_way_back.is_some() => " · irreversible",
+                    None if planned.pause.is_some() => " · pauses first",
+                    None => { " · " (stage.impact) },
+                }
+                @if let Some(ms) = stage.duration_ms { " · " (whole_seconds(ms)) }
+            }
+        }
+    }
+}
+
+fn events(timeline: &Timeline) -> Markup {
+    let body = html! {
+        ol.events {
+            @for event in timeline.events().rev() {
+                li {
+                    (clock(event.at))
+                    span.mono { @if let Some(node) = event.node { (timeline.view.key(node).0) } }
+                    span { (sentence(&event.text)) }
+                }
+            }
+        }
+    };
+    let all = format!("all: `quorate show {} --timeline`", timeline.view.definition.job);
+    card("events", "Latest events", html! { span.muted { (sentence(&all)) } }, body)
+}
+
+fn warnings(overview: &JobOverview<'_>) -> Markup {
+    if overview.warnings.is_empty() {
+        return html! {};
+    }
+    let body = html! { .body { @for text in &overview.warnings { (notice(Tone::Warn, sentence(text))) } } };
+    card("warnings", "Warnings when the job began", "", body)
+}

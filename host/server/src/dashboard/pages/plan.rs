@@ -1,0 +1,174 @@
+//! Shows a command's plan, with the buttons that run it or schedule it.
+use crate::{
+    dashboard::{
+        command_form::PlannedRequest,
+        page::PageContext,
+        widgets::{Badge, Input, Tone, card, copyable, dialog, notice, sentence, time},
+    },
+    problem::Problem,
+    tokens::random_text,
+};
+use maud::{Markup, html};
+use quorate_contract::Manifest;
+use quorate_fleet::{ArgumentInput, Cluster, Role, TaskRequest, takes_file};
+use quorate_spec::shell_quote;
+use quorate_views::{counted, parse_date_time};
+use serde_json::Value;
+
+/// The number of nodes that a wave names, and of waves that are visible without opening the rest.
+const MAX_NAMED: usize = 12;
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// Returns the command line that does the same as a request. It names files by their own names.
+fn command_line(
+    cluster: &str,
+    command: &Manifest,
+    request: &TaskRequest,
+    server: Option<&str>,
+) -> String {
+    let mut request = request.clone();
+    for argument in command.arguments.iter().filter(|argument| takes_file(argument)) {
+        if let Some(input) = request.arguments.get_mut(&argument.name) {
+            let name = |it: &String| it.split_once('/').map_or(&**it, |(_, name)| name).to_owned();
+            *input = ArgumentInput::List(input.texts().iter().map(name).collect());
+        }
+    }
+    let (name, line) = (&command.name, request.command_line());
+    let server = server.map(|url| format!(" --server {}", shell_quote(url))).unwrap_or_default();
+    format!("quorate{server} {name} -c {cluster}{}", line.strip_prefix(name).unwrap_or_default())
+}
+
+fn wave(number: usize, nodes: &[Value]) -> Markup {
+    html! {
+        li {
+            b { "Wave " (number) }
+            div {
+                @for node in nodes.iter().take(MAX_NAMED) { span.label.mono { (text(node)) } " " }
+                @if nodes.len() > MAX_NAMED { span.muted { "and " (nodes.len() - MAX_NAMED) " more" } }
+            }
+        }
+    }
+}
+
+fn stage(stage: &Value) -> Markup {
+    let waves = Vec::from_iter((1..).zip(list(&stage["waves"])).map(|(at, it)| wave(at, list(it))));
+    let ((first, rest), blocked) =
+        (waves.split_at(waves.len().min(MAX_NAMED)), list(&stage["held"]));
+    html! {
+        .stage {
+            .summary {
+                h3 { (text(&stage["name"])) }
+                span.muted { (counted(waves.len(), "wave")) " · " (text(&stage["impact"])) }
+                @if stage["no_way_back"].is_string() { (Badge(Tone::Bad, "irreversible")) }
+                @if stage["pause"].is_string() { (Badge(Tone::Pause, "pauses first")) }
+            }
+            @for note in ["summary", "no_way_back", "pause"].iter().filter_map(|key| stage[key].as_str()) {
+                p.muted { (sentence(note)) }
+            }
+            ol.waves { @for wave in first { (wave) } }
+            @if !rest.is_empty() {
+                details { summary { (counted(rest.len(), "more wave")) } ol.waves { @for wave in rest { (wave) } } }
+            }
+            @if let Some(one) = blocked.first() {
+                (notice(Tone::Warn, html! {
+                    b { (counted(blocked.len(), "node")) " blocked now. " }
+                    (text(&one["node"])) ": " (sentence(text(&one["reason"]["text"])))
+                }))
+            }
+        }
+    }
+}
+
+/// Renders the fields that both forms have.
+fn common_fields(context: &PageContext, cluster: &Cluster, planned: &str, id: &str) -> Markup {
+    html! {
+        (context.form_token_field())
+        input type="hidden" name="planned" value=(planned);
+        @if cluster.spec.is_production() {
+            .field {
+                label for=(id) { "This is a production cluster. Type " code { (cluster.name) } " to confirm" }
+                input id=(id) name="confirm" required autocomplete="off" autocapitalize="off"
+                    spellcheck="false";
+            }
+        }
+    }
+}
+
+fn schedule_form(common: Markup) -> Markup {
+    let input =
+        |name, label, help| Input { name, label, help, is_required: true, ..Input::default() };
+    let deadline = input("deadline", "Overdue after", "The time without a success, such as `8d`");
+    html! {
+        form method="post" action="/schedules" data-quick {
+            (input("name", "Name", "").text())
+            (input("cron", "When", "Five cron fields such as `0 2 * * SUN`, or `@every 6h`").text())
+            (Input { value: "UTC", ..input("zone", "Time zone", "Such as `Europe/Berlin`") }.text())
+            (Input { is_required: false, ..deadline }.text())
+            (common)
+            .buttons { button.primary { "Save the schedule" } }
+        }
+    }
+}
+
+/// Renders the API's report of a plan. `server` is the URL at which the user reaches the server.
+pub(in crate::dashboard) fn render(
+    context: &PageContext,
+    (cluster, command): (&Cluster, &Manifest),
+    request: TaskRequest,
+    report: &Value,
+    server: Option<&str>,
+) -> Result<Markup, Problem> {
+    let (plan, line) = (&report["result"], command_line(&cluster.name, command, &request, server));
+    let weakening = request.weakening_flags(&cluster.spec).join(", ");
+    let needs_approval = !weakening.is_empty() && context.rights.role != Role::Admin;
+    let (digest, key) = (text(&report["digest"]).into(), random_text()?);
+    let planned = PlannedRequest { cluster: cluster.name.clone(), request, digest, key }.encode();
+    let targets = counted(plan["targets"].as_u64().unwrap_or(0) as usize, "node");
+    let body = html! {
+        .body {
+            dl.facts {
+                div { dt { "Targets" } dd { (targets) } }
+                div { dt { "Strategy" } dd { (text(&plan["strategy"])) } }
+                div.long { dt { "Protects" } dd { (text(&plan["keeps"])) } }
+                @if let Some(start) = plan["windows"]["starts"].as_str().and_then(parse_date_time) {
+                    div { dt { "Its window opens" } dd { (time(start)) } }
+                }
+            }
+            @for warning in list(&plan["warnings"]) { (notice(Tone::Warn, sentence(text(warning)))) }
+            @for message in list(&report["messages"]).iter().take(MAX_NAMED) {
+                (notice(Tone::Info, sentence(text(message))))
+            }
+            @for it in list(&plan["stages"]) { (stage(it)) }
+            p.muted { "The real order may differ: each node begins as soon as it is safe." }
+            details { summary { "The whole plan as text" } pre.output tabindex="0" { (text(&report["text"])) } }
+            h3 { "The same on the command line" }
+            (copyable("command-line", &line))
+            @if !weakening.is_empty() {
+                (notice(Tone::Warn, html! {
+                    (weakening) " weakens the quorum check."
+                    @if needs_approval { " The job waits until another operator approves it." }
+                }))
+            }
+            #stale hidden { (notice(Tone::Info, "The form has changed. Show the plan again.")) }
+            form #start method="post" action="/jobs" data-quick {
+                (common_fields(context, cluster, &planned, "confirm-run"))
+                .buttons {
+                    button.primary #run {
+                        @if needs_approval { "Ask for approval" } @else { "Run " (command.name) " on " (targets) }
+                    }
+                }
+            }
+            .buttons.schedule-it {
+                (dialog("schedule", "Schedule it", schedule_form(common_fields(context, cluster, &planned, "confirm-schedule"))))
+            }
+        }
+    };
+    Ok(card("plan-card", "Plan", html! { span.muted { "Nothing has run yet" } }, body))
+}

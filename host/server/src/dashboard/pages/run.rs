@@ -1,0 +1,124 @@
+//! The page that runs a command: first the choice of a cluster and a command, then its form.
+use crate::{
+    dashboard::{
+        command_form::render_fields,
+        fields::{Fields, query_string},
+        page::{Page, PageContext},
+        widgets::{Badge, Input, Tone, cluster_link, empty, labels, problem_notice},
+    },
+    problem::Problem,
+};
+use maud::{Markup, html};
+use quorate_contract::{Impact, Manifest};
+use quorate_fleet::{Cluster, Refusal};
+
+/// Returns the commands that the user may run, by name.
+async fn commands(context: &PageContext) -> Result<Vec<Manifest>, Problem> {
+    if !context.is_operator() {
+        let (text, hint) = ("a viewer cannot run commands", "ask an admin for an operator's token");
+        return Err(Refusal::forbidden("operator-needed", text, hint).into());
+    }
+    let mut all = context.state.commands().await?;
+    all.retain(|command| context.may_run(&command.name));
+    all.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(all)
+}
+
+/// Returns the cluster and the command that the query names.
+pub(in crate::dashboard) async fn selection(
+    context: &PageContext,
+) -> Result<(Cluster, Manifest), Problem> {
+    let (cluster, name) = (context.query.text("cluster"), context.query.text("command"));
+    let command = commands(context).await?.into_iter().find(|command| command.name == name);
+    context.rights.check_command(name)?;
+    let command =
+        command.ok_or_else(|| Refusal::not_found("unknown-command", name, "quorate --help"))?;
+    Ok((context.state.fleet().cluster_for(&context.rights, cluster)?.clone(), command))
+}
+
+fn impact_badge(command: &Manifest) -> Badge {
+    match command.impact {
+        Impact::None => Badge(Tone::Ok, "no impact"),
+        Impact::Load => Badge(Tone::Info, "adds load"),
+        Impact::Down => Badge(Tone::Warn, "takes nodes down"),
+    }
+}
+
+pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
+    let query = &context.query;
+    if query.is_set("cluster") && query.is_set("command") {
+        let (cluster, command) = selection(context).await?;
+        return Ok(form_page(context, (&cluster, &command), &Fields::default(), None));
+    }
+    let (commands, fleet) = (commands(context).await?, context.state.fleet());
+    let visible = fleet.clusters.values().filter(|cluster| context.rights.may_see(cluster));
+    let mut clusters = vec![("", "Choose a cluster")];
+    clusters.extend(visible.map(|cluster| (cluster.name.as_str(), cluster.name.as_str())));
+    let value = if let [_, (only, _)] = clusters[..] { only } else { query.text("cluster") };
+    let cluster =
+        Input { name: "cluster", label: "Cluster", value, is_required: true, ..Input::default() };
+    let body = html! {
+        .heading {
+            div { h1 { "Run a command" } p.muted { "You will see its plan before anything runs." } }
+        }
+        @if clusters.len() == 1 {
+            .card { (empty("No clusters yet", "An admin adds one with `quorate cluster add`.")) }
+        } @else {
+            form action="/run" {
+                .choice { (cluster.select(&clusters)) }
+                .commands {
+                    @for command in &commands {
+                        button name="command" value=(command.name) {
+                            b { (command.name) } span { (command.summary) } (impact_badge(command))
+                        }
+                    }
+                }
+            }
+        }
+    };
+    Ok(Page::fixed("Run a command", "/run", body))
+}
+
+/// Renders a command's form with the values of `form`, beside its plan once it has one.
+pub(in crate::dashboard) fn form_page(
+    context: &PageContext,
+    (cluster, command): (&Cluster, &Manifest),
+    form: &Fields,
+    plan: Option<Result<Markup, Problem>>,
+) -> Page {
+    let own = query_string([("cluster", cluster.name.as_str()), ("command", &command.name)]);
+    let body = html! {
+        .heading {
+            div {
+                p.crumbs {
+                    a href={ "/run" (query_string([("cluster", cluster.name.as_str())])) } { "Commands" } " /"
+                }
+                .title { h1 { (command.name) " on " (cluster_link(&cluster.name)) } (impact_badge(command)) }
+                p.muted { (labels(&cluster.spec.labels)) (command.summary) }
+            }
+        }
+        .columns.wide-last {
+            form.card.body #command-form method="post" action={ "/run" (own) "#plan" } {
+                (context.form_token_field())
+                (render_fields((cluster, command), &context.rights, form))
+                .buttons.sticky {
+                    button #show-plan .primary[!matches!(plan, Some(Ok(_)))] data-busy="Reading the cluster…" {
+                        "Show the plan"
+                    }
+                }
+            }
+            #plan tabindex="-1" {
+                @match &plan {
+                    Some(Ok(plan)) => (plan),
+                    Some(Err(problem)) => (problem_notice(problem)),
+                    None => .card {
+                        (empty("No plan yet", "“Show the plan” reads the cluster and changes nothing. \
+                            You can run the command after that."))
+                    },
+                }
+            }
+        }
+    };
+    let page = Page::fixed(format!("{} on {}", command.name, cluster.name), "/run", body);
+    Page { status: plan.and_then(Result::err).map_or(page.status, |it| it.status), ..page }
+}

@@ -1,0 +1,167 @@
+//! The list of schedules, and the page of one.
+use super::{
+    calendar,
+    task_table::{result_link, short_line, task_table},
+};
+use crate::{
+    dashboard::{
+        fields::path,
+        page::{Page, PageContext},
+        widgets::{
+            Action, Badge, Tone, card, cluster_link, empty, notice, paginate, relative, table, time,
+        },
+    },
+    json::Event,
+    problem::Problem,
+    store::TaskFilter,
+};
+use maud::{Markup, html};
+use quorate_fleet::Schedule;
+use quorate_views::counted;
+
+const ROWS_PER_PAGE: usize = 25;
+
+/// The number of a schedule's past jobs and slots on its page.
+const RECENT: usize = 10;
+
+fn badge(schedule: &Schedule) -> Badge {
+    match (schedule.is_overdue, schedule.spec.paused) {
+        (true, true) => Badge(Tone::Warn, "overdue, paused"),
+        (true, false) => Badge(Tone::Warn, "overdue"),
+        (false, true) => Badge(Tone::Pause, "paused"),
+        (false, false) => Badge(Tone::Ok, "active"),
+    }
+}
+
+fn next_run(schedule: &Schedule) -> Option<u64> {
+    schedule.next_run().filter(|_| !schedule.spec.paused)
+}
+
+pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
+    let rows = html! {
+        @for schedule in schedules {
+            @let spec = &schedule.spec;
+            tr id={ "schedule-" (schedule.name) } {
+                td { (badge(schedule)) }
+                td.wide {
+                    a.title href=(path(&["schedules", &schedule.name])) { (schedule.name) }
+                    small { (short_line(&spec.request.command_line())) }
+                }
+                td { (cluster_link(&spec.cluster)) }
+                td { code { (spec.cron) } small { (spec.zone) } }
+                td { @if let Some(at) = next_run(schedule) { (relative(at, now)) } }
+                td { @if let Some((id, result)) = &schedule.last_task { (result_link(id, *result)) } }
+                td { @match schedule.last_success { Some(at) => (relative(at, now)), None => "never" } }
+            }
+        }
+    };
+    table(&["State", "Schedule", "Cluster", "When", "Next run", "Last job", "Last success"], rows)
+}
+
+pub(super) fn render_list(context: &PageContext) -> Page {
+    let (query, now) = (&context.query, context.state.now());
+    let fleet = context.state.fleet();
+    let visible = |it: &&Schedule| fleet.cluster_for(&context.rights, &it.spec.cluster).is_ok();
+    let (word, cluster) = (query.text("q").trim().to_lowercase(), query.trimmed("cluster"));
+    let matches = |it: &&Schedule| {
+        let texts = [&it.name, &it.spec.cluster, &it.spec.request.command];
+        cluster.is_none_or(|name| name == it.spec.cluster)
+            && texts.iter().any(|text| text.to_lowercase().contains(&word))
+    };
+    let mut found = Vec::from_iter(fleet.schedules.values().filter(visible).filter(matches));
+    found.sort_by_key(|schedule| (!schedule.is_overdue, schedule.spec.paused));
+    let overdue = found.iter().filter(|schedule| schedule.is_overdue).count();
+    let (shown, pager) = paginate(&found, ROWS_PER_PAGE, query);
+    let (table, shown) =
+        (schedule_table(shown, now), Vec::from_iter(shown.iter().copied().cloned()));
+    // The calendar is slow, and changes must not wait for it.
+    drop(fleet);
+    let body = html! {
+        .heading {
+            h1 { "Schedules" @if let Some(name) = cluster { " of " (name) } }
+            form.filters #filters role="search" {
+                input #search type="search" name="q" value=(query.text("q"))
+                    placeholder="Name, cluster or command" aria-label="Search the schedules";
+                input type="hidden" name="cluster" value=(query.text("cluster"));
+                button.without-script { "Filter" }
+            }
+        }
+        #notices {
+            @if overdue > 0 {
+                (notice(Tone::Warn, html! {
+                    b { (counted(overdue, "schedule")) " overdue: " } "no job has succeeded within the deadline."
+                }))
+            }
+        }
+        section.card #schedules aria-label="Schedules" {
+            @if !shown.is_empty() { (table) (pager) }
+            @else if word.is_empty() {
+                (empty("No schedules yet", "Show the plan of a command and choose “Schedule it”, \
+                    or use `quorate schedule add`."))
+            } @else { (empty("No schedule matches", "Change the search.")) }
+        }
+        @if !shown.is_empty() { (calendar::render(&Vec::from_iter(&shown), query, now)) }
+    };
+    Page::live("Schedules", "/schedules", body)
+}
+
+fn actions(schedule: &Schedule) -> Markup {
+    let (name, spec) = (&schedule.name, &schedule.spec);
+    let action = |id, label, verb| Action::new(id, label, path(&["schedules", name, verb]));
+    let line = spec.request.command_line();
+    html! {
+        (action("run", "Run now", "run").confirmed(format!("`{line}` will run on {}.", spec.cluster)))
+        @if spec.paused { (action("next", "Resume", "resume").primary()) }
+        @else { (action("next", "Pause", "pause")) }
+        (action("remove", "Remove", "remove").confirmed("Its past and queued jobs stay."))
+    }
+}
+
+pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page, Problem> {
+    let (state, now) = (&context.state, context.state.now());
+    let schedule = { state.fleet().schedule_for(&context.rights, name).cloned() }?;
+    let spec = &schedule.spec;
+    // An earlier schedule of this name may have had another cluster.
+    let clusters = Some(vec![spec.cluster.clone()]);
+    let filter = TaskFilter { schedule: Some(name.into()), clusters, ..TaskFilter::default() };
+    let jobs = match &state.reader.tasks(filter, RECENT).await?[..] {
+        [] => empty("No jobs yet", "They appear here from the first run on."),
+        tasks => task_table(context, tasks, false).await?,
+    };
+    let slots = state.reader.slots(name.into(), None, RECENT).await?;
+    let mut slots = slots.iter().map(|entry| entry.parse()).collect::<Result<Vec<_>, _>>()?;
+    slots.retain(|slot| slot.record.cluster() == Some(&spec.cluster));
+    let fact = |title: &str, value: Option<Markup>| {
+        html! { div { dt { (title) } dd { (value.unwrap_or_else(|| html! { "none" })) } } }
+    };
+    let body = html! {
+        .heading {
+            div {
+                p.crumbs { a href="/schedules" { "Schedules" } " /" }
+                .title { h1 { (name) } (badge(&schedule)) }
+                p.muted {
+                    code.line { (spec.request.command_line()) } " on " (cluster_link(&spec.cluster))
+                    ", saved by " (schedule.by)
+                }
+            }
+            .buttons #actions tabindex="-1" {
+                @if context.may_run(&spec.request.command) { (actions(&schedule)) }
+            }
+        }
+        dl.facts.card.body #facts {
+            (fact("When", Some(html! { code { (spec.cron) } " " (spec.zone) })))
+            (fact("Next run", next_run(&schedule).map(time)))
+            (fact("Last success", schedule.last_success.map(time)))
+            (fact("Overdue from", schedule.deadline_at().map(time)))
+            (fact("Jitter", spec.jitter.as_ref().map(|jitter| html! { (jitter) })))
+        }
+        (card("jobs", "Latest jobs", "", jobs))
+        @if !slots.is_empty() {
+            (card("slots", "Latest due times", "", html! {
+                ul.rows { @for slot in &slots { li { (time(slot.at)) div { (Event::new(&slot.record).text) } } } }
+            }))
+        }
+        (calendar::render(&[&schedule], &context.query, now))
+    };
+    Ok(Page::live(format!("Schedule {name}"), "/schedules", body))
+}

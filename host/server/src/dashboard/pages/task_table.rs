@@ -1,0 +1,137 @@
+//! Tables of tasks, with their states, their progress and the reasons why they wait.
+use crate::{
+    dashboard::{
+        fields::path,
+        page::PageContext,
+        widgets::{
+            Action, Badge, Tone, cluster_link, job_link, progress_bar, relative, sentence, table,
+            whole_seconds,
+        },
+    },
+    json::task_with_reason,
+    problem::Problem,
+    state::State,
+};
+use maud::{Markup, html};
+use quorate_fleet::{Phase, Task, TaskResult};
+use quorate_ports::JobId;
+use quorate_views::JobSummary;
+use std::collections::BTreeMap;
+
+/// The number of characters of a command line in a table.
+const MAX_LINE_CHARS: usize = 120;
+
+fn result_tone(result: TaskResult) -> Tone {
+    match result {
+        TaskResult::Done => Tone::Ok,
+        TaskResult::Failed => Tone::Bad,
+        TaskResult::Stopped => Tone::Pause,
+        TaskResult::Cancelled => Tone::Skip,
+    }
+}
+
+pub(super) fn task_badge(task: &Task, is_paused: bool) -> Badge {
+    let tone = match (task.phase, task.result) {
+        (Phase::Running, _) if task.is_stopping() => return Badge(Tone::Busy, "stopping"),
+        (Phase::Running, _) if is_paused => return Badge(Tone::Pause, "paused"),
+        (Phase::Waiting, _) if task.approval.is_some() => {
+            return Badge(Tone::Warn, "needs approval");
+        }
+        (Phase::Waiting, _) if task.is_interrupted => Tone::Warn,
+        (Phase::Waiting, _) if task.is_parked => Tone::Pause,
+        (Phase::Waiting, _) => Tone::Idle,
+        (Phase::Running, _) => Tone::Busy,
+        (Phase::Ended, Some(result)) => result_tone(result),
+        (Phase::Blocked, _) | (Phase::Ended, None) => Tone::Bad,
+    };
+    Badge(tone, task.state())
+}
+
+/// Returns the reason why a task waits, is stopping or is blocked. Locks the fleet.
+pub(super) fn queue_reason(state: &State, task: &Task) -> Option<String> {
+    let json = (task.phase != Phase::Ended).then(|| task_with_reason(state, task))?;
+    json["reason"]["text"].as_str().map(str::to_owned)
+}
+
+/// Returns the summaries of those tasks' jobs that exist.
+pub(super) async fn job_summaries(
+    state: &State,
+    tasks: impl Iterator<Item = &Task>,
+) -> Result<BTreeMap<JobId, JobSummary>, Problem> {
+    let started = tasks.filter(|task| task.started_at.is_some());
+    match &Vec::from_iter(started.map(|task| JobId(task.id.clone())))[..] {
+        [] => Ok(BTreeMap::new()),
+        jobs => Ok(state.session.job_summaries(jobs).await?),
+    }
+}
+
+pub(super) fn short_line(line: &str) -> String {
+    match line.char_indices().nth(MAX_LINE_CHARS) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line.into(),
+    }
+}
+
+/// Renders the button that approves a task. The page's script disables it for the requester.
+pub(super) fn approve_button(task: &Task) -> Markup {
+    let Some(approval) = task.approval.as_ref().filter(|_| task.phase == Phase::Waiting) else {
+        return html! {};
+    };
+    let question = format!(
+        "{} asks to run `{}` on {}. It weakens the quorum check with {}.",
+        approval.requested_by,
+        task.request.command_line(),
+        task.cluster,
+        approval.flags.join(", ")
+    );
+    let target = path(&["jobs", &task.id, "approve"]);
+    let action = Action::new(format!("approve-{}", task.id), "Approve", target).confirmed(question);
+    html! { span.approval data-requester=(approval.requested_by) { (action) } }
+}
+
+pub(super) async fn task_table(
+    context: &PageContext,
+    tasks: &[Task],
+    with_cluster: bool,
+) -> Result<Markup, Problem> {
+    let (state, now) = (&context.state, context.state.now());
+    let jobs = job_summaries(state, tasks.iter()).await?;
+    let rows = html! {
+        @for task in tasks {
+            @let job = jobs.get(&JobId(task.id.clone()));
+            tr id={ "task-" (task.id) } {
+                td { (task_badge(task, job.is_some_and(|job| job.state(true) == "paused"))) }
+                td.wide {
+                    a.title href=(path(&["jobs", &task.id])) { (short_line(&task.request.command_line())) }
+                    small {
+                        span.mono { (task.id) } " by " (task.by)
+                        @if let Some(reason) = queue_reason(state, task) { " · " (sentence(&reason)) }
+                        @if let Some(error) = &task.error { " · " (short_line(&error.text)) }
+                    }
+                }
+                @if with_cluster { td { (cluster_link(&task.cluster)) } }
+                td.progress {
+                    @if let Some(counts) = job.map(|job| job.total_counts) {
+                        (progress_bar(&counts)) (counts.finished()) "/" (counts.targets)
+                    }
+                }
+                td { (relative(task.created_at, now)) }
+                td {
+                    @if let Some(start) = task.started_at {
+                        (whole_seconds(task.ended_at.unwrap_or(now).saturating_sub(start)))
+                    }
+                }
+                td.buttons { @if context.may_run(&task.request.command) { (approve_button(task)) } }
+            }
+        }
+    };
+    let headings = ["State", "Command", "Cluster", "Nodes", "Queued", "Time", ""];
+    let headings =
+        Vec::from_iter(headings.into_iter().filter(|it| with_cluster || *it != "Cluster"));
+    Ok(table(&headings, rows))
+}
+
+/// Renders a link to a task with its result.
+pub(super) fn result_link(id: &str, result: TaskResult) -> Markup {
+    html! { span.mark.(result_tone(result)) { (result.as_str()) } " " (job_link(id)) }
+}

@@ -1,0 +1,131 @@
+//! The tokens, and the form that creates one.
+use crate::{
+    dashboard::{
+        fields::{Fields, path},
+        page::{Page, PageContext},
+        widgets::{
+            Action, Badge, Input, Tone, card, copyable, labels, notice, problem_notice, relative,
+            table,
+        },
+    },
+    json::token_json,
+    problem::Problem,
+};
+use maud::{Markup, html};
+use quorate_fleet::{Refusal, Token};
+use serde_json::{Value, json};
+
+const ROLES: &[(&str, &str)] = &[
+    ("viewer", "Viewer: reads"),
+    ("operator", "Operator: also runs and controls jobs"),
+    ("admin", "Admin: also needs no approval, and manages tokens"),
+];
+
+/// Each permission's key, label and help.
+const PERMISSIONS: [(&str, &str, &str); 1] =
+    [("allow_shell", "Free text and files", "These can run any program on the nodes")];
+
+/// Reads the request for a new token from the form.
+pub(in crate::dashboard) fn read_form(form: &Fields) -> Result<Value, Problem> {
+    let mut token = json!({
+        "name": form.text("name").trim(),
+        "role": form.text("role"),
+        "labels": {},
+        "commands": form.words("commands"),
+        "expires_in": form.trimmed("expires_in"),
+    });
+    for word in form.words("labels") {
+        let pair = word.split_once('=').filter(|(key, _)| token["labels"][key].is_null());
+        let why = "expected KEY=VALUE, and each key only once";
+        let (key, value) = pair.ok_or_else(|| Refusal::invalid("labels", why))?;
+        token["labels"][key] = json!(value);
+    }
+    for (key, ..) in PERMISSIONS {
+        token[key] = json!(form.is_set(key));
+    }
+    Ok(token)
+}
+
+fn row(token: &Token, now: u64) -> Markup {
+    let json = token_json(token);
+    let permissions = PERMISSIONS.iter().filter(|(key, ..)| json[key] == true).map(|it| it.1);
+    let target = path(&["tokens", &token.name, "revoke"]);
+    let revoke = Action::new(format!("revoke-{}", token.name), "Revoke", target)
+        .confirmed(format!("Token {} stops working at once, and its logins end.", token.name));
+    html! {
+        tr id={ "token-" (token.name) } {
+            td { b { (token.name) } }
+            td { (token.role.as_str()) }
+            td.wide {
+                (labels(&token.labels))
+                @for command in &token.commands { code { (command) } " " }
+                @if token.labels.is_empty() && token.commands.is_empty() { "all clusters and commands" }
+                small { (Vec::from_iter(permissions).join(", ")) }
+            }
+            td {
+                @match token.expires_at {
+                    Some(at) if at <= now => (Badge(Tone::Bad, "expired")),
+                    Some(at) => (relative(at, now)),
+                    None => "never",
+                }
+            }
+            td.buttons { (revoke) }
+        }
+    }
+}
+
+fn new_token_form(form: &Fields) -> Markup {
+    let input =
+        |name, label, help| Input { name, label, help, value: form.text(name), ..Input::default() };
+    html! {
+        .body {
+            (Input { is_required: true, ..input("name", "Name", "It appears in jobs and in the audit log") }.text())
+            (input("role", "Role", "").select(ROLES))
+            (input("labels", "Only clusters with these labels", "Such as `env=test`").text())
+            (input("commands", "Only these commands", "Such as `repair, backup`").text())
+            (Input { placeholder: "90d", ..input("expires_in", "Expires in", "") }.text())
+            @for (key, label, help) in PERMISSIONS { (input(key, label, help).checkbox()) }
+            button.primary { "Create the token" }
+        }
+    }
+}
+
+fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, Problem> {
+    context.check_is_admin()?;
+    let (fleet, now) = (context.state.fleet(), context.state.now());
+    let rows = html! { @for token in fleet.tokens.values() { (row(token, now)) } };
+    let creation = html! { form method="post" action="/tokens" { (context.form_token_field()) (new_token_form(form)) } };
+    let body = html! {
+        .heading { h1 { "Tokens" } }
+        #notices { (message) }
+        .columns.wide-first {
+            div { section.card #tokens aria-label="Tokens" { (table(&["Name", "Role", "Scope", "Expires", ""], rows)) } }
+            div { (card("new-token", "New token", "", creation)) }
+        }
+    };
+    Ok(Page::fixed("Tokens", "/tokens", body))
+}
+
+pub(super) fn render(context: &PageContext) -> Result<Page, Problem> {
+    page(context, &Fields::default(), html! {})
+}
+
+/// Renders the page with the new token's secret, or with the form as it was and its error.
+pub(in crate::dashboard) fn after_creation(
+    context: &PageContext,
+    form: &Fields,
+    created: Result<Value, Problem>,
+) -> Result<Page, Problem> {
+    let token = match created {
+        Ok(token) => token,
+        Err(it) => {
+            return Ok(Page { status: it.status, ..page(context, form, problem_notice(&it))? });
+        }
+    };
+    let text = |key: &str| token[key].as_str().unwrap_or_default();
+    let content = html! {
+        p { b { "Token " (text("name")) " is created. Copy it now: it is not shown again." } }
+        (copyable("secret", text("secret")))
+    };
+    page(context, &Fields::default(), notice(Tone::Ok, content))
+}
