@@ -29,7 +29,7 @@ use tokio::{
 const PROBES_PER_LOGIN: u32 = 40;
 
 /// The ring is read again after this many probe intervals, which is an hour, and soon after a
-/// failure or a disruptive job. Reading it starts nodetool on a node.
+/// node fails or recovers, or a disruptive job ends. Reading it starts nodetool on a node.
 const INTERVALS_PER_REFRESH: u32 = 240;
 const MIN_INTERVALS_PER_REFRESH: u32 = 4;
 
@@ -257,7 +257,9 @@ impl Monitor {
         {
             return;
         }
-        if old.is_some() && !is_expected && state < CqlPortState::Unauthorised {
+        let had_failed =
+            current.is_some_and(|it| !it.is_expected && it.state < CqlPortState::Unauthorised);
+        if had_failed || old.is_some() && !is_expected && state < CqlPortState::Unauthorised {
             self.has_changed.notify_one();
         }
         let refused =

@@ -1,12 +1,8 @@
 //! A cluster's ring as its monitor last read it. It is only shown; no job depends on it.
 use quorate_engine::ProbedRing;
-use quorate_ring::NodeId;
 use quorate_schedule::Policy;
-use quorate_views::{FailureTolerance, RingOverview};
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, Mutex, PoisonError},
-};
+use quorate_views::{FailureTolerance, RingOutages, RingOverview};
+use std::sync::{Arc, Mutex, PoisonError};
 
 pub(crate) struct RingSnapshot {
     pub(crate) overview: RingOverview,
@@ -15,7 +11,7 @@ pub(crate) struct RingSnapshot {
     /// The reason why the cluster's saved guarantee does not fit the ring.
     pub(crate) policy_error: Option<String>,
     /// The latest result of [`tolerance`](Self::tolerance), with its argument.
-    latest: Mutex<Option<(BTreeSet<NodeId>, Arc<FailureTolerance>)>>,
+    latest: Mutex<Option<(RingOutages, Arc<FailureTolerance>)>>,
 }
 
 impl RingSnapshot {
@@ -26,7 +22,7 @@ impl RingSnapshot {
     }
 
     /// Returns what the cluster tolerates without these nodes; `None` if its guarantee is unusable.
-    pub(crate) fn tolerance(&self, unavailable: BTreeSet<NodeId>) -> Option<Arc<FailureTolerance>> {
+    pub(crate) fn tolerance(&self, unavailable: RingOutages) -> Option<Arc<FailureTolerance>> {
         if self.policy_error.is_some() {
             return None;
         }

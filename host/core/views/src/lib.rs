@@ -64,7 +64,7 @@ pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
 pub use ring_overview::{
-    FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOverview,
+    FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOutages, RingOverview,
 };
 pub use stage_text::stage_lines;
 pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};

@@ -1,7 +1,7 @@
 //! [`RingOverview`]: a cluster as it was last read, for a page that is drawn many times.
 use crate::topology::{TopologyView, dc_tokens, token_positions};
-use quorate_ring::{NodeId, Topology};
-use quorate_schedule::{Guard, OutCause, Policy};
+use quorate_ring::{NodeId, Token, Topology};
+use quorate_schedule::{Guard, NodePhase, OutCause, Policy};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of equal steps into which a ring is cut.
@@ -41,6 +41,15 @@ pub struct RingKeyspace {
     pub replication: String,
     /// The consistency level that the quorum check protects, or the reason why it has none.
     pub level: Result<String, &'static str>,
+}
+
+/// The nodes that count as unavailable.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RingOutages {
+    /// Those that were seen down.
+    pub down: BTreeSet<NodeId>,
+    /// Those on which a job works. They may still serve, so they prove no loss of a quorum.
+    pub in_job: BTreeSet<NodeId>,
 }
 
 /// The further failures that a cluster tolerates while some nodes are unavailable.
@@ -95,12 +104,9 @@ impl RingOverview {
     }
 
     /// Returns what the cluster tolerates while these nodes are unavailable.
-    pub fn tolerance(&self, unavailable: &BTreeSet<NodeId>) -> FailureTolerance {
+    pub fn tolerance(&self, nodes: &RingOutages) -> FailureTolerance {
         let (guard, mut outages) = (&self.guard, self.guard.no_outages());
-        for node in unavailable {
-            outages.mark_out(guard, *node, OutCause::Observed(None));
-        }
-        let slack = |node| Some((node, guard.slack(&outages, node)?));
+        nodes.down.iter().for_each(|it| outages.mark_out(guard, *it, OutCause::Observed(None)));
         let lost = guard.sets_below_level(&self.topology, &outages).into_iter().map(|set| {
             let place = set.data_center.map(|name| format!(" in {name}")).unwrap_or_default();
             let more = match set.more_keyspaces {
@@ -109,15 +115,16 @@ impl RingOverview {
             };
             format!("keyspace {}{more} cannot serve {}{place}", set.keyspace, set.level)
         });
-        FailureTolerance {
-            by_node: self.topology.ids().filter_map(slack).collect(),
-            lost: lost.collect(),
-        }
+        let lost = lost.collect();
+        let in_job = OutCause::Job(NodePhase::Running);
+        nodes.in_job.iter().for_each(|it| outages.mark_out(guard, *it, in_job.clone()));
+        let slack = |node| Some((node, guard.slack(&outages, node)?));
+        FailureTolerance { by_node: self.topology.ids().filter_map(slack).collect(), lost }
     }
 }
 
 /// Returns the owner of each step's middle, with equal neighbours joined.
-fn arcs(owned: &[(&quorate_ring::Token, NodeId)]) -> Vec<(NodeId, u16)> {
+fn arcs(owned: &[(&Token, NodeId)]) -> Vec<(NodeId, u16)> {
     let positions = token_positions(owned).unwrap_or_default();
     let mut arcs: Vec<(NodeId, u16)> = Vec::new();
     for step in (0..RING_STEPS).filter(|_| !positions.is_empty()) {

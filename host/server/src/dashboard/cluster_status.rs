@@ -2,11 +2,11 @@
 use super::widgets::{Badge, Tone};
 use crate::{live::lock, ring_snapshot::RingSnapshot, state::State};
 use quorate_fleet::{Cluster, Fleet, NodeHealth, Phase, Schedule, Task};
-use quorate_ring::NodeId;
+use quorate_ring::{Liveness, NodeMode, NodeStatus as GossipStatus};
 use quorate_schedule::CqlPortState;
-use quorate_views::FailureTolerance;
+use quorate_views::{FailureTolerance, RingOutages};
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, HashMap},
     sync::Arc,
     time::Duration,
 };
@@ -50,45 +50,55 @@ pub(super) struct NodeStatus<'a> {
     pub(super) latency: Option<Duration>,
     /// A running job has begun it and not yet verified it.
     pub(super) is_in_job: bool,
-    /// Gossip did not show it as `UN` when the ring was read.
-    was_not_up: bool,
+    /// Its status in gossip when the ring was read.
+    gossip: Option<GossipStatus>,
 }
 
 impl NodeStatus<'_> {
-    /// Returns `None` if the server cannot tell.
-    pub(super) fn is_available(&self) -> Option<bool> {
+    /// Returns `true` if a job has verified it since the probes saw it down. Probes lag by up to two
+    /// intervals, in which the job already stops the next replica.
+    fn is_just_back(&self) -> bool {
+        let is_changing = self.gossip.is_some_and(|status| status.mode != NodeMode::Normal);
+        self.health.is_some_and(|health| health.is_expected) && !self.is_in_job && !is_changing
+    }
+
+    /// Returns whether it was seen down; `None` if the server cannot tell.
+    fn is_down(&self) -> Option<bool> {
         match self.health.map(|health| health.state) {
-            _ if self.is_in_job => Some(false),
-            Some(CqlPortState::Down | CqlPortState::Timeout) => Some(false),
-            Some(CqlPortState::Up | CqlPortState::Slow | CqlPortState::Unauthorised) => Some(true),
-            Some(CqlPortState::Error) | None => self.was_not_up.then_some(false),
+            _ if self.is_just_back() => Some(false),
+            Some(CqlPortState::Down | CqlPortState::Timeout) => Some(true),
+            Some(CqlPortState::Up | CqlPortState::Slow | CqlPortState::Unauthorised) => Some(false),
+            Some(CqlPortState::Error) | None => {
+                self.gossip.is_some_and(|status| status.liveness == Liveness::Down).then_some(true)
+            }
         }
     }
 
-    fn condition(&self) -> Condition {
-        match self.health.map(|health| (health.state, health.is_expected)) {
-            _ if self.is_in_job => Condition::Working,
-            Some((CqlPortState::Up, _) | (_, true)) => Condition::Healthy,
-            _ if self.is_available() == Some(false) => Condition::NodeDown,
-            Some((CqlPortState::Slow, _)) => Condition::Slow,
-            Some(_) => Condition::CannotCheck,
-            None => Condition::Checking,
-        }
+    /// Returns `None` if the server cannot tell.
+    pub(super) fn is_available(&self) -> Option<bool> {
+        if self.is_in_job { Some(false) } else { self.is_down().map(|is_down| !is_down) }
+    }
+
+    fn judge(&self) -> (Condition, Badge) {
+        let (condition, tone, word) = match self.health.map(|it| (it.state, it.is_expected)) {
+            _ if self.is_in_job => (Condition::Working, Tone::Busy, "in a job"),
+            _ if self.is_just_back() => (Condition::Healthy, Tone::Ok, "just back"),
+            Some((CqlPortState::Up, _)) => (Condition::Healthy, Tone::Ok, "up"),
+            Some((CqlPortState::Slow, _)) => (Condition::Slow, Tone::Warn, "slow"),
+            Some((_, true)) => (Condition::Healthy, Tone::Pause, "joining or leaving"),
+            Some((CqlPortState::Timeout, _)) => (Condition::NodeDown, Tone::Bad, "no answer"),
+            _ if self.is_down() == Some(true) => (Condition::NodeDown, Tone::Bad, "down"),
+            Some((CqlPortState::Unauthorised, _)) => {
+                (Condition::CannotCheck, Tone::Warn, "login refused")
+            }
+            Some(_) => (Condition::CannotCheck, Tone::Warn, "cannot check"),
+            None => (Condition::Checking, Tone::Idle, "not probed yet"),
+        };
+        (condition, Badge(tone, word))
     }
 
     pub(super) fn badge(&self) -> Badge {
-        match self.health.map(|health| (health.state, health.is_expected)) {
-            _ if self.is_in_job => Badge(Tone::Busy, "in a job"),
-            Some((CqlPortState::Up, _)) => Badge(Tone::Ok, "up"),
-            Some((CqlPortState::Slow, _)) => Badge(Tone::Warn, "slow"),
-            Some((_, true)) => Badge(Tone::Pause, "down as expected"),
-            Some((CqlPortState::Down, _)) => Badge(Tone::Bad, "down"),
-            Some((CqlPortState::Timeout, _)) => Badge(Tone::Bad, "no answer"),
-            _ if self.was_not_up => Badge(Tone::Bad, "down in gossip"),
-            Some((CqlPortState::Unauthorised, _)) => Badge(Tone::Warn, "login refused"),
-            Some((CqlPortState::Error, _)) => Badge(Tone::Warn, "cannot check"),
-            None => Badge(Tone::Idle, "not probed yet"),
-        }
+        self.judge().1
     }
 }
 
@@ -137,7 +147,7 @@ impl<'a> ClusterStatus<'a> {
             let latency = lock(&live.probes).get(name).and_then(|it| it.get(address)?.latency);
             let (health, is_in_job) =
                 (cluster.health.get(address), live.is_out_by_job(name, address));
-            nodes.insert(address, NodeStatus { health, latency, is_in_job, was_not_up: false });
+            nodes.insert(address, NodeStatus { health, latency, is_in_job, gossip: None });
         }
         let unavailable = ring.as_deref().and_then(|ring| find_unavailable(ring, &mut nodes));
         let tolerance = ring.as_ref().zip(unavailable).and_then(|(ring, it)| ring.tolerance(it));
@@ -156,7 +166,7 @@ impl<'a> ClusterStatus<'a> {
             (nodes.is_empty(), Condition::Checking),
         ];
         let own = own.into_iter().filter_map(|(applies, condition)| applies.then_some(condition));
-        let condition = own.chain(nodes.values().map(NodeStatus::condition)).min();
+        let condition = own.chain(nodes.values().map(|node| node.judge().0)).min();
         let condition = condition.unwrap_or(Condition::Healthy);
         Self { cluster, condition, nodes, ring, ring_error, tolerance, tasks, schedules }
     }
@@ -196,26 +206,51 @@ impl<'a> ClusterStatus<'a> {
 fn find_unavailable(
     ring: &RingSnapshot,
     nodes: &mut BTreeMap<&str, NodeStatus<'_>>,
-) -> Option<BTreeSet<NodeId>> {
-    let (mut unavailable, mut is_known) = (BTreeSet::new(), true);
+) -> Option<RingOutages> {
+    let (mut outages, mut is_known) = (RingOutages::default(), true);
     for member in ring.overview.data_centers.iter().flat_map(|it| &it.nodes) {
-        let was_not_up = !ring.overview.topology.node(member.id).status.is_up_normal();
-        let is_available = match nodes.get_mut(member.address.as_str()) {
-            Some(node) => {
-                node.was_not_up = was_not_up;
-                node.is_available()
-            }
-            None => was_not_up.then_some(false),
+        let gossip = ring.overview.topology.node(member.id).status;
+        let Some(node) = nodes.get_mut(member.address.as_str()) else {
+            // It is about to join, and has no host id yet.
+            outages.in_job.insert(member.id);
+            continue;
         };
-        is_known &= is_available.is_some();
-        unavailable.extend((is_available == Some(false)).then_some(member.id));
+        node.gossip = Some(gossip);
+        is_known &= node.is_available().is_some();
+        // A joining node has no CQL port, but it takes writes.
+        match node.is_down() == Some(true) && gossip.mode != NodeMode::Joining {
+            true => outages.down.extend([member.id]),
+            false => {
+                outages.in_job.extend((node.is_available() == Some(false)).then_some(member.id))
+            }
+        }
     }
-    is_known.then_some(unavailable)
+    is_known.then_some(outages)
 }
 
 pub(super) fn latency_text(latency: Duration) -> String {
     match latency.as_secs_f64() * 1e3 {
         ms @ ..10.0 => format!("{ms:.1} ms"),
         ms => format!("{ms:.0} ms"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn judge(state: CqlPortState, is_expected: bool, is_in_job: bool) -> (Option<bool>, Condition) {
+        let health = NodeHealth { state, since: 0, problem: None, is_expected };
+        let node = NodeStatus { health: Some(&health), latency: None, is_in_job, gossip: None };
+        (node.is_down(), node.judge().0)
+    }
+
+    #[test]
+    fn lagging_probes_raise_no_false_alarm() {
+        assert_eq!(judge(CqlPortState::Down, true, true), (Some(true), Condition::Working));
+        assert_eq!(judge(CqlPortState::Down, true, false), (Some(false), Condition::Healthy));
+        assert_eq!(judge(CqlPortState::Up, false, true), (Some(false), Condition::Working));
+        assert_eq!(judge(CqlPortState::Down, false, false), (Some(true), Condition::NodeDown));
+        assert_eq!(judge(CqlPortState::Error, false, false), (None, Condition::CannotCheck));
     }
 }

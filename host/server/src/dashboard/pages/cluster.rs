@@ -82,7 +82,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 schedule_table(&status.schedules, now),
             ))
         }
-        @if let Some(ring) = &status.ring { (keyspaces(ring)) }
+        @if let Some(ring) = &status.ring { (findings(ring)) (keyspaces(ring)) }
     };
     Ok(Page::live(format!("{name}: {}", status.condition.badge().1), "/", body))
 }
@@ -107,7 +107,7 @@ fn tiles(status: &ClusterStatus<'_>) -> Markup {
     let tile = |value: &str, text: &str| html! { .tile { b { (value) } span { (text) } } };
     html! {
         .tiles #figures {
-            (tile(&format!("{} of {}", status.available_count(), status.nodes.len()), "nodes are up"))
+            (tile(&format!("{} of {}", status.available_count(), status.nodes.len()), "nodes are available"))
             @match status.failures_tolerated() {
                 Some(0) => .tile.warn { b { "0" } span.mark { "more nodes may safely fail" } },
                 Some(1) => (tile("1", "more node may fail, whichever it is")),
@@ -172,15 +172,13 @@ fn keyspaces(ring: &RingSnapshot) -> Markup {
             }
         }
     };
-    let body = html! {
-        @if !ring.overview.findings.is_empty() {
-            .body {
-                p.muted { "Findings when the ring was read:" }
-                @for finding in &ring.overview.findings { (notice(Tone::Info, sentence(finding))) }
-            }
-        }
-        (table(&["Keyspace", "Replication", "Quorum check"], rows))
-    };
+    let body = table(&["Keyspace", "Replication", "Quorum check"], rows);
     let count = html! { @if all.len() > MAX_ROWS { span.muted { "the first " (MAX_ROWS) " of " (all.len()) } } };
     card("keyspaces", "Keyspaces", count, body)
+}
+
+fn findings(ring: &RingSnapshot) -> Markup {
+    let all = &ring.overview.findings;
+    let body = html! { .body { @for finding in all { (notice(Tone::Info, sentence(finding))) } } };
+    html! { @if !all.is_empty() { (card("findings", "Findings when the ring was read", "", body)) } }
 }

@@ -1,5 +1,5 @@
 //! The first page: all clusters, worst first.
-use super::task_table::job_summaries;
+use super::task_table::{job_summaries, task_table};
 use crate::{
     dashboard::{
         cluster_status::{ClusterStatus, Condition, latency_text},
@@ -11,6 +11,7 @@ use crate::{
         },
     },
     problem::Problem,
+    store::TaskFilter,
 };
 use maud::{Markup, html};
 use quorate_fleet::{Cluster, Phase, Task};
@@ -22,6 +23,9 @@ use std::{
 };
 
 const ROWS_PER_PAGE: usize = 50;
+
+/// The number of jobs below the clusters.
+const LATEST_JOBS: usize = 5;
 
 /// The number of clusters from which a grid shows all of them above the table.
 const MIN_CLUSTERS_FOR_GRID: usize = 13;
@@ -41,6 +45,7 @@ const GROUPS: [(&str, &str, Tone); 4] = [
 fn is_in_group(status: &ClusterStatus<'_>, tone: Tone) -> bool {
     match tone {
         Tone::Busy => status.tasks.iter().any(|task| task.phase == Phase::Running),
+        Tone::Ok if status.condition == Condition::Suspended => true,
         _ => status.condition.badge().0 == tone,
     }
 }
@@ -67,6 +72,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
     let is_running = |task: &&Task| task.phase == Phase::Running;
     let running = Vec::from_iter(state.fleet().tasks.values().filter(is_running).cloned());
     let jobs = job_summaries(state, running.iter()).await?;
+    let latest_jobs = latest_jobs(context).await?;
     let fleet = state.fleet();
     let visible = Vec::from_iter(fleet.clusters.values().filter(|it| context.rights.may_see(it)));
     let found = visible.iter().copied().filter(|cluster| matches(cluster, query));
@@ -105,16 +111,30 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                     (empty("No cluster matches", "Change the search or the filters."))
                 } @else {
                     (table(
-                        &["State", "Cluster", "Nodes up", "More may fail", "Slowest", "Version", "Activity"],
+                        &["State", "Cluster", "Available", "More may fail", "Slowest", "Version", "Activity"],
                         html! { @for status in shown { (row(status, &jobs)) } },
                     ))
                     (pager)
                 }
             }
+            (latest_jobs)
         }
     };
     let title = if failing > 0 { format!("Fleet: {failing} failing") } else { "Fleet".into() };
     Ok(Page::live(title, "/", body))
+}
+
+/// Renders the newest jobs of the whole fleet; nothing while the page is filtered.
+async fn latest_jobs(context: &PageContext) -> Result<Markup, Problem> {
+    if ["q", "label", "show"].iter().any(|name| context.query.all(name).next().is_some()) {
+        return Ok(html! {});
+    }
+    let clusters = context.state.fleet().scope_of(&context.rights);
+    let filter = TaskFilter { clusters, ..TaskFilter::default() };
+    let tasks = context.state.reader.tasks(filter, LATEST_JOBS).await?;
+    let (link, table) =
+        (html! { a href="/jobs" { "All jobs" } }, task_table(context, &tasks, true).await?);
+    Ok(html! { @if !tasks.is_empty() { (card("jobs", "Latest jobs", link, table)) } })
 }
 
 fn filters(clusters: &[&Cluster], query: &Fields) -> Markup {
@@ -179,14 +199,14 @@ fn row(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> Markup
             td { (status.condition.badge()) }
             td.wide { b { (cluster_link(&cluster.name)) } " " (labels(&cluster.spec.labels)) }
             td.progress { (bar(&[(Tone::Ok, up), missing], all)) (up) "/" (all) }
-            td {
+            td data-label="more may fail" {
                 @match status.failures_tolerated() {
                     Some(0) => span.mark.warn { "none" },
                     Some(count) => (count),
                     None => span.muted { "unknown" },
                 }
             }
-            td { @if let Some(latency) = status.latencies().pop() { (latency_text(latency)) } }
+            td data-label="slowest" { @if let Some(latency) = status.latencies().pop() { (latency_text(latency)) } }
             td { (versions) }
             td.activity { (activity(status, jobs)) }
         }
@@ -197,7 +217,14 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
     let (waiting, others): (Vec<&Task>, Vec<&Task>) =
         status.tasks.iter().partition(|task| task.phase == Phase::Waiting);
     let overdue = status.schedules.iter().filter(|schedule| schedule.is_overdue).count();
+    let failed = Vec::from_iter(status.nodes.iter().filter(|it| it.1.badge().0 == Tone::Bad));
     html! {
+        @if let Some((address, node)) = failed.first() {
+            div {
+                (address) @if failed.len() > 1 { " and " (failed.len() - 1) " more" }
+                ": " (node.badge().1)
+            }
+        }
         @for task in others {
             div {
                 a href=(path(&["jobs", &task.id])) { (task.request.command) } " "

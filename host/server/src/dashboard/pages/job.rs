@@ -52,8 +52,11 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
                 #job-notices { (job_notices(task, view, &overview)) }
                 (progress_card(task, &overview, now))
                 .columns #columns {
-                    div { (nodes.grid()) (nodes.activity(&overview.waits)) }
-                    div { @if let Some(node) = nodes.selected() { (nodes.details(node)) } }
+                    div { (nodes.grid()) }
+                    .first-if-narrow {
+                        (nodes.activity(&overview.waits))
+                        @if let Some(node) = nodes.selected() { (nodes.details(node)) }
+                    }
                 }
                 (job_timeline::render(view, periods, if is_running { now } else { view.last_record_at }))
                 (events(timeline))

@@ -20,7 +20,10 @@ use quorate_ring::NodeId;
 use quorate_schedule::{HoldReason, NodePhase};
 use quorate_store::output_path;
 use quorate_views::{NodePeriods, explain, node_activity};
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// The number of entries in a list of nodes or reasons.
 const MAX_LISTED: usize = 8;
@@ -100,7 +103,7 @@ impl JobNodes<'_> {
 
     pub(super) fn grid(&self) -> Markup {
         let (topology, targets) = (self.view.job.topology(), &self.view.definition.targets);
-        let is_target = std::collections::BTreeSet::from_iter(targets);
+        let is_target = BTreeSet::from_iter(targets);
         let nodes =
             Vec::from_iter(topology.sorted_ids().into_iter().filter(|it| is_target.contains(it)));
         let (has_tiles, place) = (nodes.len() <= MAX_TILES, |node: &NodeId| topology.node(*node));
@@ -185,7 +188,9 @@ impl JobNodes<'_> {
                     @for period in self.periods.of(node).iter().rev().take(MAX_LISTED).rev() {
                         li {
                             (clock(period.from)) " " (period_style(period.kind).1)
-                            @if let Some(until) = period.until { " for " (whole_seconds(until - period.from)) }
+                            @if let Some(end) = period.until {
+                                " (" (whole_seconds(end - period.from)) ")"
+                            }
                         }
                     }
                 }

@@ -8,7 +8,10 @@ use maud::{Markup, html};
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
 use quorate_views::{NodePeriods, PeriodKind};
-use std::{collections::BTreeMap, fmt::Write as _};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write as _,
+};
 
 /// The unit of the horizontal axis. With a fixed unit, past periods stay the same text as the job
 /// grows, and need not be sent again.
@@ -19,9 +22,9 @@ const AXIS_PARTS: u64 = 4;
 
 pub(super) fn period_style(kind: PeriodKind) -> (Tone, &'static str) {
     match kind {
-        PeriodKind::Serving => (Tone::Ok, "running, still serving"),
-        PeriodKind::Unavailable => (Tone::Busy, "unavailable"),
-        PeriodKind::Verifying => (Tone::Verify, "verifying"),
+        PeriodKind::Serving => (Tone::Ok, "running"),
+        PeriodKind::Unavailable => (Tone::Busy, "unavailable, running"),
+        PeriodKind::Verifying => (Tone::Verify, "unavailable, verifying"),
         PeriodKind::Down => (Tone::Bad, "down or not verified"),
     }
 }
@@ -61,7 +64,7 @@ pub(super) fn render(view: &JobView, periods: &NodePeriods, end: u64) -> Markup 
         racks.entry(format!("{} {}", place.data_center, place.rack)).or_default().push(*node);
     }
     let kinds = nodes.iter().flat_map(|node| periods.of(*node)).map(|period| period.kind);
-    let kinds = std::collections::BTreeSet::from_iter(kinds);
+    let kinds = BTreeSet::from_iter(kinds);
     let key = html! {
         ul.legend.swatches {
             @for (tone, text) in kinds.into_iter().map(period_style) { li.(tone) { (text) } }

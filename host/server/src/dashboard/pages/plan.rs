@@ -14,6 +14,7 @@ use quorate_fleet::{ArgumentInput, Cluster, Role, TaskRequest, takes_file};
 use quorate_spec::shell_quote;
 use quorate_views::{counted, parse_date_time};
 use serde_json::Value;
+use std::net::IpAddr;
 
 /// The number of nodes that a wave names, and of waves that are visible without opening the rest.
 const MAX_NAMED: usize = 12;
@@ -46,6 +47,8 @@ fn command_line(
 }
 
 fn wave(number: usize, nodes: &[Value]) -> Markup {
+    let mut nodes = nodes.to_vec();
+    nodes.sort_by_cached_key(|node| text(node).parse::<IpAddr>().ok());
     html! {
         li {
             b { "Wave " (number) }
@@ -131,6 +134,7 @@ pub(in crate::dashboard) fn render(
     let (digest, key) = (text(&report["digest"]).into(), random_text()?);
     let planned = PlannedRequest { cluster: cluster.name.clone(), request, digest, key }.encode();
     let targets = counted(plan["targets"].as_u64().unwrap_or(0) as usize, "node");
+    let schedule = schedule_form(common_fields(context, cluster, &planned, "confirm-schedule"));
     let body = html! {
         .body {
             dl.facts {
@@ -142,12 +146,15 @@ pub(in crate::dashboard) fn render(
                 }
             }
             @for warning in list(&plan["warnings"]) { (notice(Tone::Warn, sentence(text(warning)))) }
-            @for message in list(&report["messages"]).iter().take(MAX_NAMED) {
-                (notice(Tone::Info, sentence(text(message))))
-            }
             @for it in list(&plan["stages"]) { (stage(it)) }
             p.muted { "The real order may differ: each node begins as soon as it is safe." }
-            details { summary { "The whole plan as text" } pre.output tabindex="0" { (text(&report["text"])) } }
+            details {
+                summary { "The whole plan as text" }
+                pre.output tabindex="0" {
+                    @for message in list(&report["messages"]) { (text(message)) "\n" }
+                    (text(&report["text"]))
+                }
+            }
             h3 { "The same on the command line" }
             (copyable("command-line", &line))
             @if !weakening.is_empty() {
@@ -159,14 +166,13 @@ pub(in crate::dashboard) fn render(
             #stale hidden { (notice(Tone::Info, "The form has changed. Show the plan again.")) }
             form #start method="post" action="/jobs" data-quick {
                 (common_fields(context, cluster, &planned, "confirm-run"))
-                .buttons {
-                    button.primary #run {
-                        @if needs_approval { "Ask for approval" } @else { "Run " (command.name) " on " (targets) }
-                    }
-                }
             }
-            .buttons.schedule-it {
-                (dialog("schedule", "Schedule it", schedule_form(common_fields(context, cluster, &planned, "confirm-schedule"))))
+            .buttons {
+                button.primary #run form="start" {
+                    @if needs_approval { "Ask for approval" }
+                    @else { "Run " (command.name) " on " (targets) }
+                }
+                (dialog("schedule", "Schedule it", schedule))
             }
         }
     };

@@ -38,9 +38,9 @@ pub(in crate::dashboard) async fn selection(
 
 fn impact_badge(command: &Manifest) -> Badge {
     match command.impact {
-        Impact::None => Badge(Tone::Ok, "no impact"),
+        Impact::None => Badge(Tone::Idle, "nodes keep serving"),
         Impact::Load => Badge(Tone::Info, "adds load"),
-        Impact::Down => Badge(Tone::Warn, "takes nodes down"),
+        Impact::Down => Badge(Tone::Warn, "may stop nodes"),
     }
 }
 

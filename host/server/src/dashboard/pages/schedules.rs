@@ -49,9 +49,11 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
                 }
                 td { (cluster_link(&spec.cluster)) }
                 td { code { (spec.cron) } small { (spec.zone) } }
-                td { @if let Some(at) = next_run(schedule) { (relative(at, now)) } }
+                td data-label="next" { @if let Some(at) = next_run(schedule) { (relative(at, now)) } }
                 td { @if let Some((id, result)) = &schedule.last_task { (result_link(id, *result)) } }
-                td { @match schedule.last_success { Some(at) => (relative(at, now)), None => "never" } }
+                td data-label="last success" {
+                    @match schedule.last_success { Some(at) => (relative(at, now)), None => "never" }
+                }
             }
         }
     };

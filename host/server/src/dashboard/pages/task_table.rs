@@ -116,7 +116,7 @@ pub(super) async fn task_table(
                     }
                 }
                 td { (relative(task.created_at, now)) }
-                td {
+                td data-label="took" {
                     @if let Some(start) = task.started_at {
                         (whole_seconds(task.ended_at.unwrap_or(now).saturating_sub(start)))
                     }

@@ -62,7 +62,7 @@ fn row(token: &Token, now: u64) -> Markup {
                 @if token.labels.is_empty() && token.commands.is_empty() { "all clusters and commands" }
                 small { (Vec::from_iter(permissions).join(", ")) }
             }
-            td {
+            td data-label="expires" {
                 @match token.expires_at {
                     Some(at) if at <= now => (Badge(Tone::Bad, "expired")),
                     Some(at) => (relative(at, now)),

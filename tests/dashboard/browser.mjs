@@ -1,0 +1,87 @@
+// What the scripts share: the browser, the API, and the server's process. `main.py` starts them.
+import assert from "node:assert/strict";
+import { readFileSync, readSync, writeSync } from "node:fs";
+import { createRequire } from "node:module";
+import { setTimeout as sleep } from "node:timers/promises";
+
+export const settings = JSON.parse(process.env.DASHBOARD_TEST);
+const require = createRequire(`${settings.tools}/`);
+
+/** The most milliseconds that anything may take, on a busy machine. */
+const PATIENCE = 120_000;
+
+export const browser = await require("playwright-core").chromium.launch({ executablePath: settings.chromium });
+
+/** Kills, starts, freezes or thaws the server. */
+export function server(order) {
+  writeSync(settings.control, `${order}\n`);
+  assert.equal(readSync(settings.answers, Buffer.alloc(1)), 1);
+}
+
+/** Calls the API as the admin. */
+export async function api(method, path, body, token = settings.token) {
+  const headers = { authorization: `Bearer ${token}`, connection: "close" };
+  const response = await fetch(`${settings.url}/api/v1/${path}`, { method, headers, body: body && JSON.stringify(body) });
+  const text = await response.text();
+  assert.ok(response.ok, `${method} ${path}: ${text}`);
+  return text && JSON.parse(text);
+}
+
+export async function createToken(name, role, options = {}) {
+  return (await api("POST", "tokens", { name, role, ...options })).secret;
+}
+
+/** Queues a request. Returns its task's id. */
+export async function submit(cluster, request, token) {
+  return (await api("POST", "tasks", { cluster, request }, token)).tasks[0].id;
+}
+
+/** Polls until `find` returns something true, and returns that. */
+export async function waitFor(what, find) {
+  for (const end = Date.now() + PATIENCE; Date.now() < end; await sleep(50)) {
+    const found = await find();
+    if (found) return found;
+  }
+  assert.fail(`waited in vain for ${what}`);
+}
+
+export function waitForTask(id, state = "done") {
+  return waitFor(`task ${id} to be ${state}`, async () => {
+    const task = await api("GET", `tasks/${id}`);
+    assert.ok(task.state === state || !task.ended, JSON.stringify(task));
+    return task.state === state;
+  });
+}
+
+/** Opens a window of its own. `page.faults` collects script errors, alerts and CSP violations. */
+export async function newPage(options = {}) {
+  const context = await browser.newContext({ baseURL: settings.url, viewport: { width: 1280, height: 800 }, ...options });
+  context.setDefaultTimeout(PATIENCE);
+  const page = Object.assign(await context.newPage(), { faults: [] });
+  page.on("pageerror", (error) => page.faults.push(String(error)));
+  page.on("dialog", (dialog) => page.faults.push(`alert ${dialog.message()}`) && dialog.dismiss());
+  page.on("console", (it) => it.text().includes("Content Security Policy") && page.faults.push(it.text()));
+  return page;
+}
+
+/** Opens a path in a new window, by way of the login page. */
+export async function logIn(path, token = settings.token, options = {}) {
+  const page = await newPage(options);
+  await page.goto(path);
+  await page.getByLabel("Token").fill(token);
+  await Promise.all([page.waitForURL((url) => url.pathname !== "/login"), page.keyboard.press("Enter")]);
+  return page;
+}
+
+/** Waits until an element contains a text. */
+export function see(page, selector, text) {
+  return page.locator(selector, { hasText: text }).first().waitFor();
+}
+
+/** Returns the serious and critical violations that axe-core finds on a page. */
+export async function violations(page) {
+  await page.evaluate(readFileSync(require.resolve("axe-core/axe.min.js"), "utf8"));
+  const found = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"] }));
+  const serious = found.violations.filter((it) => ["serious", "critical"].includes(it.impact));
+  return serious.map((it) => `${page.url()}: ${it.id}: ${it.nodes[0].html} ${it.nodes[0].failureSummary}`);
+}

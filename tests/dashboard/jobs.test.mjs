@@ -1,0 +1,166 @@
+// Running and controlling jobs.
+import assert from "node:assert/strict";
+import { api, createToken, logIn, newPage, see, server, settings, submit, violations, waitFor, waitForTask } from "./browser.mjs";
+
+/** Presses Tab until a matching element has the focus. Never uses the mouse. */
+async function tabTo(page, selector, text) {
+  const target = page.locator(selector, { hasText: text }).first();
+  await target.waitFor();
+  for (let presses = 0; presses < 150; presses++) {
+    if (await target.evaluate((it) => it === document.activeElement)) return;
+    await page.keyboard.press("Tab");
+  }
+  assert.fail(`Tab does not reach ${selector} ${text ?? ""}`);
+}
+
+async function activate(page, selector, text) {
+  await tabTo(page, selector, text);
+  await page.keyboard.press("Enter");
+}
+
+const taskOf = (page) => new URL(page.url()).pathname.split("/").pop();
+
+async function confirm(page, label) {
+  await page.getByRole("button", { name: `${label}…` }).click();
+  await page.getByRole("dialog").getByRole("button", { name: label }).click();
+}
+
+export async function restartByKeyboardSurvivesServerDeath() {
+  const page = await newPage();
+  await page.goto("/");
+  await tabTo(page, "#token");
+  await page.keyboard.type(`${await createToken("keys", "operator")}\n`);
+  await activate(page, "#clusters a", "shop");
+  await activate(page, "a", "Run a command here");
+  await activate(page, "button[value=restart]");
+  await activate(page, "summary", "Order and pace");
+  await tabTo(page, "[name=node_done_pause]");
+  await page.keyboard.type("3s\n");
+  await see(page, ".waves", "Wave 3");
+  const line = `quorate --server ${settings.url} restart -c shop --node-done-pause 3s`;
+  assert.equal(await page.textContent("#command-line"), line);
+  assert.deepEqual(await api("GET", "tasks?by=keys").then((it) => it.items), []);
+  await activate(page, "#run");
+
+  await activate(page, "#actions button", "Pause");
+  await see(page, "#state", "paused");
+  await see(page, "#activity", "paused by keys");
+  assert.equal((await api("GET", `tasks/${taskOf(page)}`)).job.state, "paused");
+  assert.deepEqual(await violations(page), []);
+  // The button has become Resume, and still has the focus.
+  await page.keyboard.press("Enter");
+  await see(page, "#state", "running");
+  await see(page, "#progress", "left");
+  await activate(page, "#actions button", "Stop");
+  await see(page, "#state", "stopped");
+  await activate(page, "#actions button", "Continue");
+  await page.locator("#nodes a.busy, #nodes a.verify").waitFor();
+
+  await page.evaluate(() => (window.isSameDocument = true));
+  server("kill");
+  await see(page, "#offline", "Disconnected");
+  assert.deepEqual(await violations(page), []);
+  server("start");
+  await see(page, "#job-notices", "all 3 nodes done");
+  await see(page, "#state", "done");
+  assert.equal(await page.textContent("#offline"), "");
+  assert.ok(await page.evaluate(() => window.isSameDocument));
+  assert.equal(await page.locator("#timeline svg:has(path.busy)").count(), 3);
+
+  await tabTo(page, "#nodes a");
+  await page.keyboard.press("End");
+  await page.keyboard.press("Enter");
+  await see(page, "#node h2", await page.locator("#nodes a b").last().textContent());
+  // Patches have produced the same page as a fresh load.
+  const text = () => page.locator("#columns, #events").allInnerTexts();
+  const patched = await text();
+  await page.reload();
+  assert.deepEqual(await text(), patched);
+}
+
+export async function frozenServerShowsAsDisconnected() {
+  const page = await logIn("/");
+  await see(page, "#connection", "live");
+  server("freeze");
+  await see(page, "#offline", "Disconnected").finally(() => server("thaw"));
+  await see(page, "#connection", "live");
+}
+
+export async function failedNodeIsRetried() {
+  const [{ address }] = (await api("GET", "clusters/lab")).nodes;
+  const command = "test -e tried || { touch tried; echo broken pipe >&2; exit 7; }; echo mended";
+  const id = await submit("lab", { command: "run", arguments: { command }, impact: "none", host: [address] });
+  const page = await logIn(`/jobs/${id}`);
+  await see(page, "#state", "failed");
+  await see(page, "#output-err", "broken pipe");
+  assert.deepEqual(await violations(page), []);
+  await confirm(page, "Retry");
+  await see(page, "#state", "done");
+  await see(page, "#output-out", "mended");
+}
+
+export async function secondOperatorApproves() {
+  const [first, second] = [await createToken("first", "operator"), await createToken("second", "operator")];
+  const id = await submit("lab", { command: "status", force: true }, first);
+  const own = await logIn(`/jobs/${id}`, first);
+  await see(own, "#state", "needs approval");
+  assert.ok(await own.getByRole("button", { name: "Approve…" }).isDisabled());
+  const other = await logIn("/queues", second);
+  await confirm(other, "Approve");
+  await see(own, "#state", "done");
+  await see(other, "main", "All queues are empty");
+}
+
+export async function productionNeedsItsNameAndRunsOnce() {
+  const page = await logIn("/run?cluster=bank&command=flush");
+  await page.getByText("Nodes", { exact: true }).click();
+  await page.fill("[name=stop_after]", "two");
+  await page.click("#show-plan");
+  await see(page, "#problem", "expected a whole number");
+  assert.equal(await page.inputValue("[name=stop_after]"), "two");
+  await page.fill("[name=stop_after]", "");
+  await page.click("#show-plan");
+  await page.fill("#confirm-run", "shop");
+  await page.click("#run");
+  await see(page, "#toasts", "bank is a production cluster");
+  await page.fill("#confirm-run", "bank");
+  const form = await page.locator("#start").evaluate((it) => Object.fromEntries(new FormData(it)));
+  await page.click("#run");
+  await see(page, "#state", "done");
+  assert.equal((await page.request.post("/jobs", { form })).url(), page.url());
+  assert.equal((await api("GET", "tasks?cluster=bank&command=flush")).items.length, 1);
+}
+
+export async function formUploadsAFile() {
+  const page = await logIn("/run?cluster=lab&command=run");
+  const file = { name: "hello.sh", mimeType: "text/plain", buffer: Buffer.from('#!/bin/sh\necho "hello $1"\n') };
+  await page.getByLabel("Upload a file for --script").setInputFiles(file);
+  await see(page, "#toasts", "hello.sh is uploaded");
+  await page.fill("[name='arg:argv']", "big world");
+  await page.getByText("Quorum and health checks").click();
+  await page.selectOption("[name=impact]", "none");
+  await page.click("#show-plan");
+  await see(page, "#command-line", "run -c lab --script hello.sh --impact none -- 'big world'");
+  await page.fill("[name='arg:argv']", "another");
+  assert.ok(await page.isDisabled("#run"));
+  await page.click("#show-plan");
+  await page.click("#run:enabled");
+  await see(page, "#output-out", "hello another");
+}
+
+export async function worksWithoutJavaScript() {
+  const page = await logIn("/clusters/lab", settings.token, { javaScriptEnabled: false });
+  await page.getByRole("button", { name: "Suspend…" }).click();
+  await page.getByLabel("Reason").fill("no scripts");
+  await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
+  await see(page, "#notices", "no scripts");
+  await page.goto("/run?cluster=lab&command=status");
+  await page.click("#show-plan");
+  await page.click("#run");
+  await see(page, "#notices", "suspended the cluster");
+  const id = taskOf(page);
+  await page.goto("/queues");
+  await confirm(page, "End the suspension");
+  await waitForTask(id);
+  await waitFor("the way back", () => page.url().endsWith("/queues"));
+}

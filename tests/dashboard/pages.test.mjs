@@ -1,0 +1,124 @@
+// The pages of the fleet, a cluster, schedules and tokens.
+import assert from "node:assert/strict";
+import { api, createToken, logIn, see, settings, submit, violations, waitFor, waitForTask } from "./browser.mjs";
+
+function expectRows(page, names) {
+  const rows = () => page.locator("#clusters tbody b a").allTextContents();
+  return waitFor(`the rows ${names}`, async () => String(await rows()) === String(names));
+}
+
+export async function failuresMoveAClusterToTheTop() {
+  const [fleet, cluster] = [await logIn("/"), await logIn("/clusters/lab")];
+  await see(cluster, "#figures", /^3 of 3nodes are available1more node may fail/);
+  await see(cluster, "#figures", "4.1.9");
+  await see(cluster, "#keyspaces tr", /shop.*protected at LOCAL_QUORUM/);
+  await expectRows(fleet, ["bank", "lab", "shop"]);
+  const [first, second] = (await api("GET", "clusters/lab")).nodes.map((it) => it.address);
+  const service = async (verb, host) =>
+    waitForTask(await submit("lab", { command: "run", words: ["service", "cassandra", verb], impact: "none", host }));
+  try {
+    await service("stop", [first]);
+    await see(cluster, "#figures", /^2 of 3nodes are available0more nodes may/);
+    await see(cluster, ".ring", "1 node unavailable");
+    await see(fleet, "#cluster-lab", /node down.*2\/3none/);
+    await expectRows(fleet, ["lab", "bank", "shop"]);
+    await service("stop", [second]);
+    await see(cluster, "#notices", /Quorum is lost.*cannot serve LOCAL_QUORUM in dc1/);
+    await cluster.getByRole("link", { name: first }).click();
+    await see(cluster, "#node", /down.*Host id/);
+    assert.deepEqual([...(await violations(fleet)), ...(await violations(cluster))], []);
+  } finally {
+    await service("start", [first, second]);
+  }
+  await see(fleet, "#cluster-lab", "healthy");
+}
+
+export async function fleetIsSearchedAndFiltered() {
+  const page = await logIn("/");
+  await see(page, "#connection", "live");
+  await page.getByLabel("Label env").selectOption("env=test");
+  await expectRows(page, ["lab", "shop"]);
+  await page.locator("h1").click();
+  await page.keyboard.type("/SHO");
+  await expectRows(page, ["shop"]);
+  await page.keyboard.type("e");
+  await see(page, "#clusters", "No cluster matches");
+  await page.keyboard.press("Backspace");
+  await expectRows(page, ["shop"]);
+  await page.reload();
+  await expectRows(page, ["shop"]);
+}
+
+export async function scheduleAppearsInTheCalendar() {
+  const page = await logIn("/run?cluster=shop&command=flush");
+  await page.click("#show-plan");
+  await page.click("#schedule");
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("weekly");
+  await dialog.getByLabel("When").fill("61 2 * * WED");
+  await dialog.getByLabel("Overdue after").fill("1s");
+  await page.keyboard.press("Enter");
+  await see(page, "#toasts", "cron");
+  await dialog.getByLabel("When").fill("30 2 * * WED");
+  await page.keyboard.press("Enter");
+  await see(page, ".title", "overdue");
+  await page.goto("/schedules");
+  await see(page, "#notices", "1 schedule overdue");
+  await page.click("#later");
+  await page.locator("#earlier").waitFor();
+  const days = await page.locator(".calendar li:has(a)").allTextContents();
+  assert.equal(days.filter((it) => /^Wed \d+ \w+02:30 weekly \(overdue\)$/.test(it)).length, 4, String(days));
+  await page.goto("/schedules/weekly");
+  await page.getByRole("button", { name: "Pause" }).click();
+  await see(page, ".title", "paused");
+  assert.equal(await page.locator(".calendar a").count(), 0);
+  await page.getByRole("button", { name: "Remove…" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
+  await see(page, "#schedules", "No schedules yet");
+}
+
+export async function revokedTokenEndsItsLogin() {
+  const admin = await logIn("/tokens");
+  await admin.getByLabel("Name").fill("wall");
+  await admin.getByLabel("Only clusters with these labels").fill("env");
+  await admin.keyboard.press("Enter");
+  await see(admin, "#problem", "expected KEY=VALUE");
+  await admin.getByLabel("Only clusters with these labels").fill("env=prod");
+  await admin.keyboard.press("Enter");
+  const wall = await logIn("/", await admin.textContent("#secret"));
+  await expectRows(wall, ["bank"]);
+  await admin.locator("#revoke-wall").click();
+  await admin.getByRole("dialog").getByRole("button", { name: "Revoke" }).click();
+  await see(wall, "h1", "Log in");
+  await admin.locator("#token-wall").waitFor({ state: "detached" });
+  await admin.goto("/audit");
+  await see(admin, "#entries tr", /wall.*logged in to the dashboard from 127.0.0.1/);
+  await see(admin, "#entries tr", /admin.*token wall is revoked/);
+}
+
+export async function everyPageIsAccessibleAndFitsAPhone() {
+  const task = await submit("shop", { command: "status" });
+  await api("PUT", "schedules/daily", { cluster: "shop", request: { command: "status" }, cron: "0 0 1,15 * *", zone: "UTC" });
+  await api("PUT", "clusters/bank/suspension", { reason: "audit", duration: "1h" }, await createToken("auditor", "operator"));
+  await waitForTask(task);
+  const paths = ["/", "/clusters/shop", "/jobs", `/jobs/${task}`, "/queues", "/schedules", "/schedules/daily", "/audit"];
+  paths.push("/tokens", "/run", "/jobs/missing", "/login", "/run?cluster=shop&command=repair");
+  const found = [];
+  const check = async (colorScheme, width) => {
+    const page = await logIn("/", settings.token, { colorScheme, viewport: { width, height: 800 } });
+    for (const path of [...paths, "the plan"]) {
+      if (path.startsWith("/")) await page.goto(path);
+      else await page.click("#show-plan").then(() => page.locator("#run").waitFor());
+      found.push(...(await violations(page)));
+      if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) found.push(`${path} is too wide`);
+    }
+    return page;
+  };
+  const [page] = await Promise.all([check("light", 1280), check("dark", 360)]).finally(() => api("DELETE", "clusters/bank/suspension"));
+  assert.deepEqual(found, []);
+  const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  const light = await background();
+  await page.click("#theme");
+  await page.goto("/");
+  assert.notEqual(await background(), light);
+}

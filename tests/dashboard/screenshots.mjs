@@ -1,0 +1,25 @@
+// Takes the screenshots of the docs.
+import { fileURLToPath } from "node:url";
+import { browser, logIn, see, settings } from "./browser.mjs";
+import { fillShowcase } from "./showcase.mjs";
+
+async function capture(name, path, { colorScheme = "light", height, prepare, token = settings.token }) {
+  const page = await logIn(path, token, { colorScheme, viewport: { width: 1280, height } });
+  await (prepare ? prepare(page) : see(page, "#connection", "live"));
+  await page.screenshot({ path: fileURLToPath(new URL(`../../docs/images/${name}.png`, import.meta.url)) });
+  await page.close();
+}
+
+async function showPlan(page) {
+  await page.click("#show-plan");
+  await page.locator("#run").waitFor();
+  await page.evaluate(() => scrollTo(0, 0));
+}
+
+const { restart, token } = await fillShowcase();
+await capture("job", `/jobs/${restart}`, { colorScheme: "dark", height: 1120, token });
+await capture("fleet", "/", { height: 620 });
+await capture("cluster", "/clusters/payments", { height: 820, token });
+await capture("plan", "/run?cluster=catalog&command=restart", { height: 820, prepare: showPlan, token });
+await capture("schedules", "/schedules", { height: 920 });
+await browser.close();
