@@ -8,7 +8,7 @@ export const settings = JSON.parse(process.env.DASHBOARD_TEST);
 const require = createRequire(`${settings.tools}/`);
 
 /** The most milliseconds that anything may take, on a busy machine. */
-const PATIENCE = 120_000;
+const PATIENCE = 90_000;
 
 export const browser = await require("playwright-core").chromium.launch({ executablePath: settings.chromium });
 

@@ -47,13 +47,18 @@ export async function restartByKeyboardSurvivesServerDeath() {
   await see(page, "#activity", "paused by keys");
   assert.equal((await api("GET", `tasks/${taskOf(page)}`)).job.state, "paused");
   assert.deepEqual(await violations(page), []);
-  // The button has become Resume, and still has the focus.
-  await page.keyboard.press("Enter");
+  // The button has become Resume, and still has the focus. It ignores a press that comes too soon.
+  await waitFor("Resume to be accepted", async () => {
+    await page.keyboard.press("Enter");
+    return page.locator("#pause[aria-busy], #state .busy").count();
+  });
   await see(page, "#state", "running");
   await see(page, "#progress", "left");
   await activate(page, "#actions button", "Stop");
   await see(page, "#state", "stopped");
   await activate(page, "#actions button", "Continue");
+  await see(page, ":popover-open", "all its remaining nodes");
+  await activate(page, ":popover-open button", "Continue");
   await page.locator("#nodes a.busy, #nodes a.verify").waitFor();
 
   await page.evaluate(() => (window.isSameDocument = true));
@@ -94,9 +99,26 @@ export async function failedNodeIsRetried() {
   await see(page, "#state", "failed");
   await see(page, "#output-err", "broken pipe");
   assert.deepEqual(await violations(page), []);
-  await confirm(page, "Retry");
+  await confirm(page.locator("#node"), "Retry and continue");
   await see(page, "#state", "done");
   await see(page, "#output-out", "mended");
+}
+
+export async function changedButtonIgnoresALatePress() {
+  const request = { command: "run", words: ["true"], impact: "none", max_concurrency: 1, node_done_pause: "1h" };
+  const id = await submit("shop", request);
+  const page = await logIn(`/jobs/${id}`);
+  await see(page, "#pause", "Pause");
+  // A colleague pauses the job just before this user's press arrives.
+  await page.evaluate(() => {
+    const button = document.getElementById("pause");
+    document.addEventListener("drawn", () => button.textContent === "Resume" && setTimeout(() => button.click()));
+  });
+  await api("POST", `tasks/${id}/instructions`, { instruction: "pause" });
+  await see(page, "#toasts", "This button has just changed to Resume");
+  await page.close();
+  await api("POST", `tasks/${id}/instructions`, { instruction: "cancel" });
+  await waitForTask(id, "cancelled");
 }
 
 export async function secondOperatorApproves() {

@@ -93,7 +93,7 @@ def main() -> int:
         settings = {"mode": args.mode, "names": args.names, "size": args.size, "chromium": chromium, "tools": str(TOOLS)}
         status = run_script(args.script or HERE / script, server, settings)
         if status != 0:
-            print(f"the end of the server's log:\n{server.log()[-2000:]}", file=sys.stderr)
+            print(f"the end of the server's log:\n{server.log()[-600:]}", file=sys.stderr)
         return status
 
 

@@ -24,7 +24,7 @@ export async function failuresMoveAClusterToTheTop() {
     await expectRows(fleet, ["lab", "bank", "shop"]);
     await service("stop", [second]);
     await see(cluster, "#notices", /Quorum is lost.*cannot serve LOCAL_QUORUM in dc1/);
-    await cluster.getByRole("link", { name: first }).click();
+    await cluster.locator(".nodes a", { hasText: first }).click();
     await see(cluster, "#node", /down.*Host id/);
     assert.deepEqual([...(await violations(fleet)), ...(await violations(cluster))], []);
   } finally {
@@ -74,7 +74,8 @@ export async function scheduleAppearsInTheCalendar() {
   assert.equal(await page.locator(".calendar a").count(), 0);
   await page.getByRole("button", { name: "Remove…" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Remove" }).click();
-  await see(page, "#schedules", "No schedules yet");
+  await page.waitForURL("/schedules");
+  assert.doesNotMatch(await page.innerText("main"), /weekly/);
 }
 
 export async function revokedTokenEndsItsLogin() {

@@ -1,6 +1,13 @@
 // Sends the buttons' requests without leaving the page, and shows their answers.
 
 const TOAST_MS = 6_000;
+const ANSWER_MS = 30_000;
+
+/** The time for which a button ignores presses after it has changed, as from Pause to Resume. */
+const SETTLE_MS = 800;
+
+/** @type {WeakMap<Node, number>} */
+const changedAt = new WeakMap();
 
 /**
  * Shows a message. An error stays until it is closed, or until the next message.
@@ -45,17 +52,20 @@ async function submit(event) {
   if (!(button instanceof HTMLButtonElement) || !form.matches("#act, [data-quick]")) return;
   event.preventDefault();
   if (button.ariaBusy) return;
+  if (Date.now() - (changedAt.get(button) ?? 0) < SETTLE_MS) {
+    return toast(`This button has just changed to ${button.textContent}. Press it again if you want that.`, true);
+  }
   button.ariaBusy = "true";
   const body = new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, String(value)]));
   const url = button.getAttribute("formaction") ?? form.getAttribute("action") ?? "";
-  const answer = await send(url, { method: "POST", body });
+  const answer = await send(url, { method: "POST", body, signal: AbortSignal.timeout(ANSWER_MS) });
   button.ariaBusy = null;
   const dialog = button.closest(":popover-open");
   // A dialog with fields stays open after an error, so that they can be corrected.
   if (dialog instanceof HTMLElement && (answer || !dialog.querySelector("input"))) dialog.hidePopover();
   if (answer?.location) location.assign(answer.location);
   else if (answer?.text) toast(answer.text, false);
-  if (answer && !answer.location && !("live" in document.body.dataset)) location.replace(location.pathname);
+  
 }
 
 /** Pages are shared between users, so only the browser knows whose request it shows. */
@@ -69,6 +79,8 @@ function disableOwnApprovals() {
 }
 
 export function startActions() {
+  const changes = new MutationObserver((all) => all.forEach((it) => changedAt.set(it.target, Date.now())));
+  changes.observe(document.body, { subtree: true, attributeFilter: ["formaction"] });
   document.addEventListener("submit", submit);
   document.addEventListener("drawn", disableOwnApprovals);
   disableOwnApprovals();

@@ -56,11 +56,16 @@ function draw({ title, patch }) {
   template.innerHTML = pieces.join("<");
   const focused = document.activeElement;
   const scrolledUp = [...main.querySelectorAll("pre")].filter((it) => it.scrollHeight - it.scrollTop > it.clientHeight + 8);
-  const wasInActions = document.getElementById("actions")?.contains(focused);
+  const ancestors = [];
+  for (let it = focused; it && main.contains(it); it = it.parentElement) ancestors.push(it);
   morphChildren(main, template.content);
   document.title = title;
   // The keyboard keeps its place when its button goes away.
-  if (wasInActions && !focused?.isConnected) document.getElementById("actions")?.focus();
+  const nearest = ancestors.find((it) => it.isConnected);
+  if (nearest !== focused && nearest instanceof HTMLElement) {
+    if (!nearest.hasAttribute("tabindex")) nearest.tabIndex = -1;
+    nearest.focus({ preventScroll: true });
+  }
   followOutput(scrolledUp);
   document.dispatchEvent(new Event("drawn"));
 }
@@ -75,7 +80,12 @@ function followOutput(except) {
 /** Follows the page at the current address. A hidden tab leaves its connection to the others. */
 export function connect() {
   disconnect();
-  if (document.hidden) return;
+  if (document.hidden) {
+    // The tab's title would keep a state that may no longer hold.
+    document.title = `${main.querySelector("h1")?.textContent} · quorate`;
+    if (indicator) Object.assign(indicator, { className: "mark idle", textContent: "connecting" });
+    return;
+  }
   source = new EventSource(location.pathname + location.search);
   expectMessage();
   source.onerror = reconnectLater;

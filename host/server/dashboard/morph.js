@@ -1,5 +1,8 @@
 // Changes a page in place, so that focus, selection, typed text and open dialogs stay.
 
+/** Attributes that the user or the scripts set, and the server knows nothing of. */
+const OWN_ATTRIBUTES = ["open", "aria-busy", "tabindex"];
+
 /**
  * Makes the children of `old` equal to those of `fresh`, whose nodes it may take.
  * @param {Element} old
@@ -55,8 +58,7 @@ function morph(old, fresh) {
     return;
   }
   for (const name of old.getAttributeNames()) {
-    // The user opens and closes details, and a button is busy until its answer comes.
-    if (!fresh.hasAttribute(name) && name !== "open" && name !== "aria-busy") old.removeAttribute(name);
+    if (!fresh.hasAttribute(name) && !OWN_ATTRIBUTES.includes(name)) old.removeAttribute(name);
   }
   for (const { name, value } of fresh.attributes) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);

@@ -107,7 +107,7 @@ impl Dashboard {
     pub(crate) fn new(state: Arc<State>, api: Api, uses_tls: bool) -> Self {
         let (api, is_https) = (Arc::new(api), uses_tls || state.options.behind_proxy);
         let logins = Logins::new(state.clone(), api.clone(), is_https);
-        Self { state, api, logins, feeds: Feeds::default(), jobs: FollowedJobs::default() }
+        Self { state, api, logins, feeds: Feeds::new(), jobs: FollowedJobs::default() }
     }
 
     async fn answer(

@@ -62,6 +62,7 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                     lock(&state.live.probes).remove(name);
                     lock(&state.live.ring_errors).remove(name);
                     lock(&state.live.rings).remove(name);
+                    lock(&state.live.verdicts).remove(name);
                     lock(&state.live.ring_refreshes).remove(name);
                 }
                 is_current

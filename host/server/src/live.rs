@@ -41,6 +41,14 @@ pub(crate) struct LatestProbe {
 /// The addresses of the nodes that a running job has begun and not yet verified.
 pub(crate) type UnavailableNodes = BTreeSet<String>;
 
+/// What the latest job found on a node that it had made unavailable.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NodeVerdict {
+    /// The job verified it healthy at this time.
+    Verified(u64),
+    Failed,
+}
+
 /// The state that no record holds.
 #[derive(Default)]
 pub(crate) struct Live {
@@ -49,6 +57,8 @@ pub(crate) struct Live {
     pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, UnavailableNodes>>>,
     /// By cluster, and then by address.
     pub(crate) probes: Mutex<HashMap<String, BTreeMap<String, LatestProbe>>>,
+    /// By cluster, and then by address.
+    pub(crate) verdicts: Mutex<HashMap<String, HashMap<String, NodeVerdict>>>,
     /// The reason why a cluster's ring cannot be read, by cluster.
     pub(crate) ring_errors: Mutex<HashMap<String, String>>,
     /// The ring as it was last read, by cluster.

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{http::reply::Reply, problem::Problem};
 use hyper::header;
-use quorate_fleet::{Phase, Refusal, ScheduleSpec};
+use quorate_fleet::{Refusal, ScheduleSpec};
 use serde_json::{Value, json};
 
 pub(super) enum Outcome {
@@ -50,22 +50,18 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
         ActionRoute::CreateToken => create_token(it).await.map(Outcome::Page),
         ActionRoute::RevokeToken(name) => {
             it.call(api_request("DELETE", &["tokens", &name], ""), &json!({})).await?;
-            Ok(done(format!("Token {name} is revoked.")))
+            Ok(go_to(&["tokens"]))
         }
     }
 }
 
 async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outcome, Problem> {
-    let (task, query) = (it.context.task(id).await?, &it.context.query);
+    let query = &it.context.query;
     let post = async |part: &str, query: &str, body: Value| {
         it.call(api_request("POST", &["tasks", id, part], query), &body).await
     };
-    let continue_with = async |options: Value| {
-        post("continue", "?fail_fast=true", options).await?;
-        Ok(done(format!("Job {id} is queued to continue.")))
-    };
-    let (node, has_ended) =
-        (query.text("node"), matches!(task.phase, Phase::Blocked | Phase::Ended));
+
+    let node = query.text("node");
     let (instruction, text) = match verb {
         "approve" => return post(verb, "", json!({})).await.map(|_| done("The job is approved.")),
         "front" => return post(verb, "", json!({})).await.map(|_| done("The job goes first.")),
@@ -75,10 +71,11 @@ async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outco
                 "retry_lost": query.is_set("retry_lost"),
                 "reopen": query.is_set("reopen"),
                 "yes_through": query.trimmed("yes_through"),
+                "retry": Vec::from_iter(query.all("node")),
             });
-            return continue_with(options).await;
+            post(verb, "?fail_fast=true", options).await?;
+            return Ok(done("The job is queued to continue."));
         }
-        "retry" if has_ended => return continue_with(json!({ "retry": [node] })).await,
         "retry" => (json!({ "instruction": verb, "node": node }), "The node will be retried."),
         "skip" => (json!({ "instruction": verb, "node": node }), "The node is skipped."),
         "pause" => (json!({ "instruction": verb }), "The job is paused. Running nodes finish."),

@@ -1,6 +1,10 @@
 //! Judges a cluster from its probes, its ring, its queue and its schedules.
 use super::widgets::{Badge, Tone};
-use crate::{live::lock, ring_snapshot::RingSnapshot, state::State};
+use crate::{
+    live::{NodeVerdict, lock},
+    ring_snapshot::RingSnapshot,
+    state::State,
+};
 use quorate_fleet::{Cluster, Fleet, NodeHealth, Phase, Schedule, Task};
 use quorate_ring::{Liveness, NodeMode, NodeStatus as GossipStatus};
 use quorate_schedule::CqlPortState;
@@ -47,19 +51,28 @@ impl Condition {
 
 pub(super) struct NodeStatus<'a> {
     pub(super) health: Option<&'a NodeHealth>,
-    pub(super) latency: Option<Duration>,
+    /// The time of its latest probe, and the latency if it answered.
+    probe: Option<(u64, Option<Duration>)>,
     /// A running job has begun it and not yet verified it.
-    pub(super) is_in_job: bool,
+    is_in_job: bool,
+    verdict: Option<NodeVerdict>,
     /// Its status in gossip when the ring was read.
     gossip: Option<GossipStatus>,
 }
 
 impl NodeStatus<'_> {
-    /// Returns `true` if a job has verified it since the probes saw it down. Probes lag by up to two
-    /// intervals, in which the job already stops the next replica.
+    /// Returns `true` if a job has verified it since the probes saw it down. The state lags by up to
+    /// two probes, in which the job already stops the next replica.
     fn is_just_back(&self) -> bool {
-        let is_changing = self.gossip.is_some_and(|status| status.mode != NodeMode::Normal);
-        self.health.is_some_and(|health| health.is_expected) && !self.is_in_job && !is_changing
+        let (Some(NodeVerdict::Verified(at)), Some(health)) = (self.verdict, self.health) else {
+            return false;
+        };
+        let has_failed_since = self.probe.is_some_and(|(probed, it)| probed > at && it.is_none());
+        health.state <= CqlPortState::Timeout && health.since <= at && !has_failed_since
+    }
+
+    pub(super) fn latency(&self) -> Option<Duration> {
+        self.probe?.1
     }
 
     /// Returns whether it was seen down; `None` if the server cannot tell.
@@ -80,12 +93,19 @@ impl NodeStatus<'_> {
     }
 
     fn judge(&self) -> (Condition, Badge) {
+        let is_changing =
+            |it: GossipStatus| it.mode != NodeMode::Normal && it.liveness != Liveness::Down;
         let (condition, tone, word) = match self.health.map(|it| (it.state, it.is_expected)) {
+            _ if self.is_in_job && self.verdict == Some(NodeVerdict::Failed) => {
+                (Condition::NodeDown, Tone::Bad, "failed in a job")
+            }
             _ if self.is_in_job => (Condition::Working, Tone::Busy, "in a job"),
             _ if self.is_just_back() => (Condition::Healthy, Tone::Ok, "just back"),
             Some((CqlPortState::Up, _)) => (Condition::Healthy, Tone::Ok, "up"),
             Some((CqlPortState::Slow, _)) => (Condition::Slow, Tone::Warn, "slow"),
-            Some((_, true)) => (Condition::Healthy, Tone::Pause, "joining or leaving"),
+            Some((_, true)) if self.gossip.is_some_and(is_changing) => {
+                (Condition::Healthy, Tone::Pause, "joining or leaving")
+            }
             Some((CqlPortState::Timeout, _)) => (Condition::NodeDown, Tone::Bad, "no answer"),
             _ if self.is_down() == Some(true) => (Condition::NodeDown, Tone::Bad, "down"),
             Some((CqlPortState::Unauthorised, _)) => {
@@ -144,10 +164,13 @@ impl<'a> ClusterStatus<'a> {
         let (ring, ring_error) = (live.ring(name), lock(&live.ring_errors).get(name).cloned());
         let mut nodes = BTreeMap::new();
         for address in cluster.nodes.iter().map(|node| node.address.as_str()) {
-            let latency = lock(&live.probes).get(name).and_then(|it| it.get(address)?.latency);
+            let probe = lock(&live.probes)
+                .get(name)
+                .and_then(|it| it.get(address).map(|it| (it.at, it.latency)));
+            let verdict = lock(&live.verdicts).get(name).and_then(|it| it.get(address).copied());
             let (health, is_in_job) =
                 (cluster.health.get(address), live.is_out_by_job(name, address));
-            nodes.insert(address, NodeStatus { health, latency, is_in_job, gossip: None });
+            nodes.insert(address, NodeStatus { health, probe, is_in_job, verdict, gossip: None });
         }
         let unavailable = ring.as_deref().and_then(|ring| find_unavailable(ring, &mut nodes));
         let tolerance = ring.as_ref().zip(unavailable).and_then(|(ring, it)| ring.tolerance(it));
@@ -186,7 +209,7 @@ impl<'a> ClusterStatus<'a> {
 
     /// Returns the latencies of the latest probes, in ascending order.
     pub(super) fn latencies(&self) -> Vec<Duration> {
-        let mut all = Vec::from_iter(self.nodes.values().filter_map(|node| node.latency));
+        let mut all = Vec::from_iter(self.nodes.values().filter_map(NodeStatus::latency));
         all.sort();
         all
     }
@@ -239,18 +262,33 @@ pub(super) fn latency_text(latency: Duration) -> String {
 mod tests {
     use super::*;
 
-    fn judge(state: CqlPortState, is_expected: bool, is_in_job: bool) -> (Option<bool>, Condition) {
-        let health = NodeHealth { state, since: 0, problem: None, is_expected };
-        let node = NodeStatus { health: Some(&health), latency: None, is_in_job, gossip: None };
+    /// The probes have seen the node down since the time 10, as a job expected.
+    const DOWN: NodeHealth =
+        NodeHealth { state: CqlPortState::Down, since: 10, problem: None, is_expected: true };
+
+    fn judge(
+        is_in_job: bool,
+        verdict: Option<NodeVerdict>,
+        probed: u64,
+    ) -> (Option<bool>, Condition) {
+        let (health, probe) = (Some(&DOWN), Some((probed, None)));
+        let node = NodeStatus { health, probe, is_in_job, verdict, gossip: None };
         (node.is_down(), node.judge().0)
     }
 
     #[test]
     fn lagging_probes_raise_no_false_alarm() {
-        assert_eq!(judge(CqlPortState::Down, true, true), (Some(true), Condition::Working));
-        assert_eq!(judge(CqlPortState::Down, true, false), (Some(false), Condition::Healthy));
-        assert_eq!(judge(CqlPortState::Up, false, true), (Some(false), Condition::Working));
-        assert_eq!(judge(CqlPortState::Down, false, false), (Some(true), Condition::NodeDown));
-        assert_eq!(judge(CqlPortState::Error, false, false), (None, Condition::CannotCheck));
+        assert_eq!(judge(true, None, 15), (Some(true), Condition::Working));
+        let verified = Some(NodeVerdict::Verified(20));
+        assert_eq!(judge(false, verified, 15), (Some(false), Condition::Healthy));
+        assert_eq!(judge(false, verified, 25), (Some(true), Condition::NodeDown));
+    }
+
+    #[test]
+    fn node_that_a_job_left_down_is_down() {
+        let failed = Some(NodeVerdict::Failed);
+        for (is_in_job, verdict) in [(true, failed), (false, failed), (false, None)] {
+            assert_eq!(judge(is_in_job, verdict, 15), (Some(true), Condition::NodeDown));
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::{
     assets,
     layout::problem_page,
     login::User,
-    page::{PageContext, with_visible_controls},
+    page::{Page, PageContext, with_visible_controls},
     pages, patch,
     routes::PageRoute,
 };
@@ -22,12 +22,19 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    sync::watch,
-    time::{Instant, sleep},
+    sync::{Semaphore, watch},
+    time::{Instant, sleep, timeout},
 };
 
-/// The number of different live pages.
+/// The number of different live pages, in all and of those that one token has opened first.
 const MAX_FEEDS: usize = 256;
+const MAX_FEEDS_PER_TOKEN: usize = 64;
+
+/// The number of feeds that render at a time, so that many pages cannot starve the jobs.
+const MAX_RENDERINGS: usize = 2;
+
+/// The time after which a page shows an error instead of its old state.
+const RENDER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The interval at which a page is rendered without an event, for its clocks and latencies.
 const TICK: Duration = Duration::from_secs(1);
@@ -49,11 +56,18 @@ struct Frame {
 
 type FrameSender = watch::Sender<Option<Arc<Frame>>>;
 
-/// The feeds, by page and rights.
-#[derive(Clone, Default)]
-pub(super) struct Feeds(Arc<Mutex<HashMap<String, FrameSender>>>);
+#[derive(Clone)]
+pub(super) struct Feeds {
+    /// By page and rights, each with the name of the token that opened it.
+    open: Arc<Mutex<HashMap<String, (FrameSender, String)>>>,
+    renderings: Arc<Semaphore>,
+}
 
 impl Feeds {
+    pub(super) fn new() -> Self {
+        Self { open: Arc::default(), renderings: Arc::new(Semaphore::new(MAX_RENDERINGS)) }
+    }
+
     /// Returns the stream of a page's changes.
     pub(super) fn follow(
         &self,
@@ -63,13 +77,16 @@ impl Feeds {
     ) -> Result<Reply, Problem> {
         let context = PageContext { form_token: String::new(), ..context };
         let key = format!("{route:?} {:?} {:?}", context.query, context.rights);
-        let (state, mut feeds) = (context.state.clone(), lock(&self.0));
+        let (state, mut feeds) = (context.state.clone(), lock(&self.open));
+        let own = feeds.values().filter(|(_, token)| *token == user.token.name).count();
         let mut frames = match feeds.get(&key) {
-            Some(feed) => feed.subscribe(),
-            None if feeds.len() >= MAX_FEEDS => return Err(too_many("too many pages are open")),
+            Some((feed, _)) => feed.subscribe(),
+            None if feeds.len() >= MAX_FEEDS || own >= MAX_FEEDS_PER_TOKEN => {
+                return Err(too_many("too many pages are open"));
+            }
             None => {
                 let (sender, frames) = watch::channel(None);
-                feeds.insert(key.clone(), sender.clone());
+                feeds.insert(key.clone(), (sender.clone(), user.token.name.clone()));
                 tokio::spawn(self.clone().run(key, sender, route, context));
                 frames
             }
@@ -88,13 +105,14 @@ impl Feeds {
     /// Renders a page until its last watcher has left.
     async fn run(self, key: String, frames: FrameSender, route: PageRoute, context: PageContext) {
         // In a task of its own, so that the feed is also removed after a panic.
-        let mut rendering = tokio::spawn(render_frames(frames.clone(), route, context));
+        let mut rendering =
+            tokio::spawn(render_frames(frames.clone(), self.renderings.clone(), route, context));
         loop {
             let has_ended = tokio::select! {
                 _ = &mut rendering => true,
                 () = frames.closed() => false,
             };
-            let mut feeds = lock(&self.0);
+            let mut feeds = lock(&self.open);
             if has_ended || frames.is_closed() {
                 feeds.remove(&key);
                 return rendering.abort();
@@ -103,7 +121,22 @@ impl Feeds {
     }
 }
 
-async fn render_frames(frames: FrameSender, route: PageRoute, context: PageContext) {
+async fn render(renderings: &Semaphore, route: &PageRoute, context: &PageContext) -> Page {
+    let rendered = timeout(RENDER_TIMEOUT, async {
+        let _permit = renderings.acquire().await;
+        pages::render(route, context).await
+    });
+    let rendered =
+        rendered.await.unwrap_or_else(|_| Err(Problem::storage("reading takes too long")));
+    rendered.unwrap_or_else(|problem| problem_page(&problem))
+}
+
+async fn render_frames(
+    frames: FrameSender,
+    renderings: Arc<Semaphore>,
+    route: PageRoute,
+    context: PageContext,
+) {
     let state = &context.state;
     let (mut records, mut activity) = (state.head.subscribe(), state.live.activity.subscribe());
     let mut task_events = match &route {
@@ -113,7 +146,7 @@ async fn render_frames(frames: FrameSender, route: PageRoute, context: PageConte
     let mut previous: Option<Arc<Frame>> = None;
     loop {
         let started = Instant::now();
-        let page = pages::render(&route, &context).await.unwrap_or_else(|it| problem_page(&it));
+        let page = render(&renderings, &route, &context).await;
         let (title, html) = (page.full_title(), with_visible_controls(&page.body.0));
         if previous.as_ref().is_none_or(|old| old.html != html || old.title != title) {
             let steps = previous.as_ref().map(|old| patch::diff(&old.html, &html));
@@ -137,7 +170,7 @@ async fn render_frames(frames: FrameSender, route: PageRoute, context: PageConte
                 },
             }
         };
-        let _ = tokio::time::timeout(TICK, event).await;
+        let _ = timeout(TICK, event).await;
     }
 }
 

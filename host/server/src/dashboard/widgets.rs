@@ -211,17 +211,17 @@ impl Render for Action<'_> {
             .buttons {
                 button type="button" popovertarget={ (id) "-dialog" } popovertargetaction="hide"
                     autofocus { "Go back" }
-                button.danger form="act" formaction=(target) { (label) }
+                button.(if class.is_empty() { "danger" } else { class }) form="act" formaction=(target) { (label) }
             }
         };
-        dialog(id, label, content)
+        dialog(id, (label, class), content)
     }
 }
 
 /// Renders a button that opens a dialog. It needs no script.
-pub(super) fn dialog(id: &str, label: &str, content: Markup) -> Markup {
+pub(super) fn dialog(id: &str, (label, class): (&str, &str), content: Markup) -> Markup {
     html! {
-        button id=(id) type="button" popovertarget={ (id) "-dialog" } { (label) "…" }
+        button.(class) id=(id) type="button" popovertarget={ (id) "-dialog" } { (label) "…" }
         .dialog id={ (id) "-dialog" } popover role="dialog" aria-label=(label) {
             h2 { (label) } (content)
         }

@@ -153,7 +153,7 @@ impl Attempt {
             && specs::plan_digest(&specs::preview(&session, spec.clone()).await?) != *digest
         {
             return Err(EngineError::unreadable("the plan has changed since it was reviewed")
-                .hint("review the plan again, and send its new digest"));
+                .hint("make a new plan, review it, and run that"));
         }
         session.launch(spec).await.map(drop)
     }

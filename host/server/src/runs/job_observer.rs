@@ -2,13 +2,13 @@
 use super::job_report::is_parkable;
 use crate::{
     clients::JobObserver,
-    live::{LiveEvent, UnavailableNodes, lock},
+    live::{LiveEvent, NodeVerdict, UnavailableNodes, lock},
     state::State,
 };
 use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};
 use quorate_journal::{JobView, Record as JobRecord};
-use quorate_schedule::Windows;
+use quorate_schedule::{NodePhase, Windows};
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -72,10 +72,25 @@ impl Follower {
         views
     }
 
+    /// Notes which unavailable nodes have failed, and which are no longer unavailable.
+    fn publish_verdicts(&self, view: &JobView, unavailable: &UnavailableNodes) {
+        let mut all = lock(&self.state.live.verdicts);
+        let verdicts = all.entry(self.task.cluster.clone()).or_default();
+        verdicts.retain(|address, _| !unavailable.contains(address));
+        for address in self.unavailable.difference(unavailable) {
+            verdicts.insert(address.clone(), NodeVerdict::Verified(self.state.now()));
+        }
+        for node in view.job.in_phase(NodePhase::Failed).filter(|it| view.job.nodes()[it].out) {
+            let address = view.job.topology().node(node).address.to_string();
+            verdicts.insert(address, NodeVerdict::Failed);
+        }
+    }
+
     async fn update(&mut self, view: &JobView) {
         let out = view.job.nodes().iter().filter(|(_, run)| run.out);
         let addresses = out.map(|(node, _)| view.job.topology().node(*node).address.to_string());
         let unavailable = UnavailableNodes::from_iter(addresses);
+        self.publish_verdicts(view, &unavailable);
         if unavailable != self.unavailable {
             let mut jobs = lock(&self.state.live.jobs);
             jobs.entry(self.task.cluster.clone())

@@ -59,7 +59,9 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                     @if let Some(own) = cluster.cassandra_name.as_ref().filter(|it| *it != name) {
                         "“" (own) "” "
                     }
-                    @if let Some(ring) = &status.ring { "ring read " (relative(ring.read_at, now)) }
+                    @if let Some(ring) = &status.ring {
+                        "protects " (ring.overview.guarantee) " · ring read " (relative(ring.read_at, now))
+                    }
                 }
             }
             .buttons #actions tabindex="-1" {
@@ -152,7 +154,7 @@ fn suspend_dialog(context: &PageContext, cluster: &Cluster) -> Markup {
             }
         }
     };
-    dialog("suspend", "Suspend", form)
+    dialog("suspend", ("Suspend", ""), form)
 }
 
 fn keyspaces(ring: &RingSnapshot) -> Markup {

@@ -46,7 +46,7 @@ fn node(
     let known = status.nodes.get(address);
     let badge = known.map_or(Badge(Tone::Idle, "joining"), NodeStatus::badge);
     let detail = (status.nodes.len() <= MAX_TILES).then(|| {
-        let latency = known.and_then(|node| node.latency).map(latency_text);
+        let latency = known.and_then(NodeStatus::latency).map(latency_text);
         Vec::from_iter(latency.as_deref().into_iter().chain(version)).join(" · ")
     });
     node_link(address, badge, detail.as_deref(), selected)
@@ -116,7 +116,7 @@ pub(super) fn details(status: &ClusterStatus<'_>, address: &str, now: u64) -> Ma
                 @if let Some(health) = node.health {
                     div { dt { "Last change" } dd { (relative(health.since, now)) } }
                 }
-                @if let Some(latency) = node.latency {
+                @if let Some(latency) = node.latency() {
                     div { dt { "Latency" } dd { (latency_text(latency)) } }
                 }
                 @if let Some((ring, member)) = member {

@@ -182,7 +182,8 @@ fn grid(found: &[ClusterStatus<'_>]) -> Markup {
         .cells.body data-grid {
             @for status in found {
                 @let (name, Badge(tone, word)) = (&status.cluster.name, status.condition.badge());
-                a.(tone) href=(path(&["clusters", name])) title={ (name) ": " (word) } {}
+                a.(tone) id={ "g-" (name) } href=(path(&["clusters", name]))
+                    title={ (name) ": " (word) } {}
             }
         }
     };

@@ -9,39 +9,57 @@ use quorate_fleet::{Phase, Task, TaskResult};
 use quorate_journal::JobView;
 use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, StopCause};
+use quorate_views::counted;
 
 fn target(task: &Task, verb: &str, fields: &[(&str, &str)]) -> String {
     path(&["jobs", &task.id, verb]) + &query_string(fields.iter().copied())
 }
 
-/// Returns the ways to continue a job that has left its queue or blocks it.
-fn continuations<'a>(task: &Task, view: Option<&JobView>) -> Vec<Action<'a>> {
-    let next = |id, label, fields: &[_]| Action::new(id, label, target(task, "continue", fields));
-    if task.result == Some(TaskResult::Cancelled) {
-        let reopen = next("reopen", "Reopen", &[("reopen", "1")]);
-        return vec![reopen.confirmed("The job was cancelled. It will continue where it ended.")];
+/// Says how much work follows if an ended job is continued.
+fn remaining_work(view: &JobView) -> String {
+    let waiting = counted(view.job.in_phase(NodePhase::Waiting).count(), "node");
+    match (view.job.next_stage(), view.job.in_phase(NodePhase::Waiting).next()) {
+        (Some(stage), None) => format!("The job continues with stage {}.", stage.planned.name),
+        (Some(_), Some(_)) => format!("The job continues with {waiting}, and its later stages."),
+        (None, Some(_)) => format!("The job continues with all its remaining nodes: {waiting}."),
+        (None, None) => "No other node is left to begin.".into(),
     }
-    let Some(view) = view else { return vec![next("next", "Try again", &[]).primary()] };
+}
+
+/// Returns the ways to continue a job that has left its queue or blocks it. Each asks first,
+/// because it may appear where Pause has just been.
+fn continuations<'a>(task: &Task, view: Option<&JobView>) -> Vec<Action<'a>> {
+    let rest = view.map_or("The job is queued again.".into(), remaining_work);
+    let action = |id, label, fields: &[_], first: &str| {
+        Action::new(id, label, target(task, "continue", fields))
+            .confirmed(format!("{first} {rest}"))
+    };
+    if task.result == Some(TaskResult::Cancelled) {
+        return vec![action("reopen", "Reopen", &[("reopen", "1")], "The job was cancelled.")];
+    }
+    let Some(view) = view else { return vec![action("continue", "Try again", &[], "")] };
     let mut actions = Vec::new();
     if !view.lost_nodes().is_empty() {
-        actions
-            .push(next("retry-lost", "Retry unknown results", &[("retry_lost", "1")]).confirmed(
-            "The command may have run on these nodes, or may still run. Check them first: it will \
-             run there again.",
-        ));
+        let warning = "The command may have run on some nodes, or may still run. Check them first: \
+                       it will run there again.";
+        actions.push(action("retry-lost", "Retry and continue", &[("retry_lost", "1")], warning));
     } else if view.job.in_phase(NodePhase::Failed).any(|node| view.job.may_retry(node)) {
-        actions.push(next("retry-failed", "Retry failed nodes", &[("retry_failed", "1")]));
+        let text = "The command will run on the failed nodes again.";
+        actions.push(action("retry-failed", "Retry and continue", &[("retry_failed", "1")], text));
     }
     let has_work = [NodePhase::Waiting, NodePhase::Running, NodePhase::Confirming]
         .iter()
         .any(|phase| view.job.in_phase(*phase).next().is_some());
     match view.job.stopping() {
-        Some(StopCause::NoWayBack { stage, text }) => actions.push(
-            next("irreversible", "Continue", &[("yes_through", stage.as_str())])
-                .confirmed(format!("Stage {stage} is irreversible: {text}")),
-        ),
+        Some(StopCause::NoWayBack { stage, text }) => {
+            let warning = format!("Stage {stage} is irreversible: {}.", text.trim_end_matches('.'));
+            let fields = [("yes_through", stage.as_str())];
+            let target = target(task, "continue", &fields);
+            actions.push(Action::new("irreversible", "Continue", target).confirmed(warning));
+        }
         _ if has_work || view.job.next_stage().is_some() || actions.is_empty() => {
-            actions.push(next("next", "Continue", &[]).primary());
+            let text = if actions.is_empty() { "" } else { "The failed nodes stay as they are." };
+            actions.push(action("continue", "Continue", &[], text).primary());
         }
         _ => {}
     }
@@ -55,13 +73,14 @@ pub(super) fn for_job(task: &Task, view: Option<&JobView>) -> Markup {
         Phase::Running if task.halt.is_some() => {}
         Phase::Running => {
             actions.extend(view.map(|view| match view.job.paused() {
-                Some(_) => plain("next", "Resume", "resume").primary(),
-                None => plain("next", "Pause", "pause"),
+                Some(_) => plain("pause", "Resume", "resume").primary(),
+                None => plain("pause", "Pause", "pause"),
             }));
             actions.push(plain("stop", "Stop", "stop"));
         }
         Phase::Waiting => actions.push(plain("front", "Move to the front", "front").confirmed(
-            "A running disruptive job of this cluster is parked, and a blocked one is passed.",
+            "It no longer waits for other jobs, not even for a half-done one or for its canary \
+             cluster. A disruptive job that runs on this cluster stops, and continues afterwards.",
         )),
         Phase::Blocked | Phase::Ended if task.result == Some(TaskResult::Done) => {}
         // Its records were removed.
@@ -74,21 +93,34 @@ pub(super) fn for_job(task: &Task, view: Option<&JobView>) -> Markup {
             _ => "Running nodes finish, and the other nodes are left as they are.",
         }));
     }
-    html! { (approve_button(task)) @for action in actions { (action) } }
+    let is_never_begun = task.result == Some(TaskResult::Failed) && view.is_none() && !task.has_job;
+    let form = query_string([("cluster", &*task.cluster), ("command", &task.request.command)]);
+    html! {
+        (approve_button(task))
+        @if is_never_begun { a.button.primary href={ "/run" (form) } { "Make a new plan" } }
+        @for action in actions { (action) }
+    }
 }
 
 pub(super) fn for_node(task: &Task, view: &JobView, node: NodeId) -> Markup {
     let (name, phase) = (&view.key(node).0, view.job.nodes().get(&node).map(|run| run.phase));
-    let action = |label, verb| {
-        Action::new(format!("{verb}-node"), label, target(task, verb, &[("node", name)]))
+    // The id names the node, so that an open dialog closes if another node is selected.
+    let action = |label, verb: &str, question: String| {
+        let target = target(task, verb, &[("node", name)]);
+        Action::new(format!("{verb}-node-{}", node.index()), label, target).confirmed(question)
+    };
+    let again = format!("The command will run on {name} again.");
+    let retry = match task.phase {
+        Phase::Waiting | Phase::Running => action("Retry", "retry", again),
+        Phase::Blocked | Phase::Ended => {
+            action("Retry and continue", "continue", format!("{again} {}", remaining_work(view)))
+        }
     };
     let is_open = !matches!(task.result, Some(TaskResult::Done | TaskResult::Cancelled));
     html! {
-        @if is_open && phase == Some(NodePhase::Failed) && view.job.may_retry(node) {
-            (action("Retry", "retry").confirmed(format!("The command will run on {name} again.")))
-        }
+        @if is_open && phase == Some(NodePhase::Failed) && view.job.may_retry(node) { (retry) }
         @if is_open && matches!(phase, Some(NodePhase::Waiting | NodePhase::Failed)) {
-            (action("Skip", "skip").confirmed(format!("The job will leave {name} as it is.")))
+            (action("Skip", "skip", format!("The job will leave {name} as it is.")))
         }
     }
 }

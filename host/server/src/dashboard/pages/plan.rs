@@ -172,7 +172,7 @@ pub(in crate::dashboard) fn render(
                     @if needs_approval { "Ask for approval" }
                     @else { "Run " (command.name) " on " (targets) }
                 }
-                (dialog("schedule", "Schedule it", schedule))
+                (dialog("schedule", ("Schedule it", ""), schedule))
             }
         }
     };

@@ -30,7 +30,11 @@ pub(in crate::dashboard) async fn selection(
 ) -> Result<(Cluster, Manifest), Problem> {
     let (cluster, name) = (context.query.text("cluster"), context.query.text("command"));
     let command = commands(context).await?.into_iter().find(|command| command.name == name);
-    context.rights.check_command(name)?;
+    if !context.may_run(name) {
+        let (text, hint) =
+            ("your token may not use this command", "ask an admin for another token");
+        return Err(Refusal::forbidden("command-not-allowed", text, hint).into());
+    }
     let command =
         command.ok_or_else(|| Refusal::not_found("unknown-command", name, "quorate --help"))?;
     Ok((context.state.fleet().cluster_for(&context.rights, cluster)?.clone(), command))
