@@ -247,6 +247,14 @@ async fn server() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dashboard() {
+    let mut reader = Reader::new(Reader::spec(V5_0_4)).await;
+    reader.follow("docs/how-to/dashboard.md").await;
+    reader.assert_printed("qrt_");
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore() {
     let mut reader = prod().await;
     install_aws(&reader);

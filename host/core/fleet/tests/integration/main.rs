@@ -5,6 +5,7 @@ mod arguments;
 mod cron;
 mod fixtures;
 mod health;
+mod logins;
 mod queue_model;
 mod queues;
 mod requests;

@@ -108,3 +108,17 @@ fn cluster_takes_a_hundred_schedules() {
     assert_eq!(try_save(&fleet, "new", "a").unwrap_err().kind, RefusalKind::Conflict);
     assert!(try_save(&fleet, "s0", "a").is_ok() && try_save(&fleet, "new", "b").is_ok());
 }
+
+#[test]
+fn coming_slots_can_begin_at_any_time() {
+    let first_two = |spec: ScheduleSpec, from: u64| {
+        let mut fleet = fleet_of(&["a"]);
+        save(&mut fleet, &spec, START);
+        let slots = fleet.schedules["s"].slots_from(from).take(2);
+        Vec::from_iter(slots.map(|slot| (slot - START) / HOUR))
+    };
+    assert_eq!(first_two(backup_schedule("@every 7h"), 0), [7, 14]);
+    assert_eq!(first_two(backup_schedule("@every 7h"), START + DAY), [28, 35]);
+    assert_eq!(first_two(backup_schedule("@daily"), START + 2 * DAY), [48, 72]);
+    assert!(first_two(ScheduleSpec { paused: true, ..backup_schedule("@daily") }, 0).is_empty());
+}

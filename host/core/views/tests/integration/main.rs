@@ -6,6 +6,7 @@ mod doctor;
 mod end_advice;
 mod events;
 mod folded_output;
+mod overviews;
 mod reasons;
 mod rollback;
 mod snapshot;
