@@ -8,6 +8,9 @@
 mod cluster;
 mod cluster_settings;
 mod cql;
+mod cql_secrets;
+mod cql_statements;
+mod cql_tokens;
 mod duration;
 mod execution_site;
 mod lease;
@@ -25,6 +28,8 @@ pub use cluster_settings::{
     find_setting,
 };
 pub use cql::{CqlSettings, QueryVia, TlsVerify};
+pub use cql_secrets::{cql_has_secret, redact_cql};
+pub use cql_statements::{is_read_only_cql, split_cql_statements};
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;
 pub use lease::LeaseOptions;

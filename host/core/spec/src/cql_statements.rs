@@ -1,0 +1,96 @@
+//! Splits CQL text into statements, and tells reads from changes.
+use crate::cql_tokens::{Token, TokenKind, tokens};
+
+/// Splits `text` at the semicolons that end statements. A batch is one statement. The statements
+/// come without their semicolon and without the comments around them; the last needs no semicolon.
+///
+/// # Errors
+/// A quote, a comment or a batch is not closed. The message has its line and none of its text,
+/// which may be a password.
+pub fn split_cql_statements(text: &str) -> Result<Vec<String>, String> {
+    let unclosed = |token: &Token<'_>, what: &str| {
+        format!("line {}: {what}", text[..token.start].matches('\n').count() + 1)
+    };
+    let joined = |statement: &[Token<'_>]| {
+        let (first, last) = (statement.first()?, statement.last()?);
+        Some(text[first.start..last.start + last.text.len()].to_owned())
+    };
+    let (mut statements, mut current) = (Vec::new(), Vec::new());
+    for token in tokens(text).filter(Token::is_code) {
+        if token.kind == TokenKind::Unclosed {
+            let what = if token.text.starts_with('/') { "comment" } else { "quote" };
+            return Err(unclosed(&token, &format!("a {what} is not closed")));
+        }
+        if token.text == ";" && !is_open_batch(&current) {
+            statements.extend(joined(&current));
+            current.clear();
+        } else {
+            current.push(token);
+        }
+    }
+    if is_open_batch(&current) {
+        return Err(unclosed(&current[0], "BEGIN BATCH has no APPLY BATCH"));
+    }
+    statements.extend(joined(&current));
+    Ok(statements)
+}
+
+fn is_open_batch(statement: &[Token<'_>]) -> bool {
+    let begins = statement.first().is_some_and(|first| first.is_any(&["BEGIN"]))
+        && statement.iter().take(3).any(|token| token.is_any(&["BATCH"]));
+    let ends = matches!(statement, [.., apply, batch] if apply.is_any(&["APPLY"]) && batch.is_any(&["BATCH"]));
+    begins && !ends
+}
+
+/// Returns `true` if every statement in the text is a `SELECT`, `LIST`, `DESCRIBE` or `USE`.
+/// Returns `false` for malformed or empty text.
+pub fn is_read_only_cql(statement: &str) -> bool {
+    let reads = |statement: &String| {
+        let first = tokens(statement).next();
+        first.is_some_and(|first| first.is_any(&["SELECT", "LIST", "DESCRIBE", "DESC", "USE"]))
+    };
+    split_cql_statements(statement).is_ok_and(|all| !all.is_empty() && all.iter().all(reads))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn semicolons_in_quotes_and_comments_do_not_split() {
+        let text = "\u{feff}-- one;\r\nSELECT 'a;''b', \"c;\"\"\" /* d; */ FROM t; // two;\r\n;;\
+                    CREATE FUNCTION f AS $$ return 'é; $$ -- end";
+        let expected =
+            ["SELECT 'a;''b', \"c;\"\"\" /* d; */ FROM t", "CREATE FUNCTION f AS $$ return 'é; $$"];
+        assert_eq!(split_cql_statements(text).unwrap(), expected);
+        assert!(split_cql_statements(" ; /* nothing */").unwrap().is_empty());
+        assert_eq!(split_cql_statements("a ''; b").unwrap(), ["a ''", "b"]);
+    }
+
+    #[test]
+    fn batch_is_one_statement() {
+        let batch = "begin unlogged batch INSERT 'APPLY BATCH;'; DELETE x; apply /**/ batch";
+        assert_eq!(split_cql_statements(&format!("{batch}; USE k")).unwrap(), [batch, "USE k"]);
+    }
+
+    #[test]
+    fn unclosed_text_is_refused_by_line() {
+        let error = |text| split_cql_statements(text).unwrap_err();
+        assert_eq!(error("USE k;\nSELECT 'it''s"), "line 2: a quote is not closed");
+        assert_eq!(error("SELECT $$ x $"), "line 1: a quote is not closed");
+        assert_eq!(error("/*/"), "line 1: a comment is not closed");
+        assert_eq!(error("\nBEGIN BATCH DELETE x;"), "line 2: BEGIN BATCH has no APPLY BATCH");
+    }
+
+    #[test]
+    fn only_reads_are_read_only() {
+        for read in ["select 1", "/* DROP */ LIST ROLES;", "DESC t; USE k", "DESCRIBE\ntables"] {
+            assert!(is_read_only_cql(read), "{read}");
+        }
+        let others =
+            ["", "SELECTED", "SELECT 1; DROP TABLE t", "-- SELECT\rTRUNCATE t", "SELECT '"];
+        for other in others {
+            assert!(!is_read_only_cql(other), "{other}");
+        }
+    }
+}
