@@ -5,6 +5,7 @@ use crate::{
     error::{cql_error, with_host},
     node_connection::{CqlRoute, NodeConnection},
     password_auth::Authenticator,
+    statement_session::SessionOpener,
 };
 use quorate_ports::{Cql, CqlConnection, CqlError, CqlErrorKind, CqlFuture, CqlNode};
 use std::{
@@ -88,6 +89,10 @@ impl ConnectionPool {
             }
         };
         places.into_iter().map(route).collect()
+    }
+
+    pub(crate) fn session_opener(&self, node: &CqlNode) -> SessionOpener {
+        SessionOpener { routes: self.routes(node), login: self.login.clone() }
     }
 
     /// Connects along the first route at which something listens.

@@ -20,5 +20,10 @@ pub(crate) fn with_host(host: &str, error: CqlError) -> CqlError {
 
 /// Makes text from a node safe and short enough for one line of a terminal.
 pub(crate) fn sanitize(text: &str) -> String {
-    text.chars().take(200).map(|c| if is_unprintable(c) { ' ' } else { c }).collect()
+    sanitize_long(text).chars().take(200).collect()
+}
+
+/// Makes text from a node safe for a terminal, and keeps a few lines of it.
+pub(crate) fn sanitize_long(text: &str) -> String {
+    text.chars().take(2_000).map(|c| if is_unprintable(c) { ' ' } else { c }).collect()
 }

@@ -54,11 +54,26 @@ impl CqlRoute {
             .await
     }
 
-    async fn open_wire(&self, stream: Box<dyn ByteStream>) -> Result<CqlWire, CqlError> {
-        let limit = self.options.timeout;
+    /// Opens a wire on which an answer may take `limit`.
+    pub(crate) async fn open_wire(
+        &self,
+        stream: Box<dyn ByteStream>,
+        limit: Duration,
+    ) -> Result<CqlWire, CqlError> {
         let Some(tls) = &self.options.tls else { return Ok(CqlWire::new(stream, limit)) };
         let encrypted = timeout(limit, tls.wrap(stream, &self.tls_names)).await;
         Ok(CqlWire::new(encrypted.map_err(|_| timeout_error(limit))??, limit))
+    }
+
+    /// Checks that the node that has answered is the intended one.
+    pub(crate) fn check_host_id(&self, reported_id: &HostId) -> Result<(), CqlError> {
+        if self.node.host_id.as_ref().is_none_or(|expected_id| expected_id == reported_id) {
+            return Ok(());
+        }
+        let (name, port) = &self.endpoint;
+        let message = format!("another node answers at {name}:{port}, with host id {reported_id}");
+        let hint = "if this node uses another port, set --cql-port";
+        Err(cql_error(CqlErrorKind::Refused, message, hint))
     }
 }
 
@@ -86,7 +101,7 @@ impl NodeConnection {
         login: Arc<Authenticator>,
         client_addresses: ClientAddresses,
     ) -> Result<Self, CqlError> {
-        match PingWire::start(route.open_wire(stream).await?).await {
+        match PingWire::start(route.open_wire(stream, route.options.timeout).await?).await {
             // 5.0 just closes the connection if it requires TLS. So does a proxy in front of a node
             // that is down.
             Err(cause) if cause.kind == CqlErrorKind::Closed => {
@@ -132,22 +147,12 @@ impl NodeConnection {
     }
 
     async fn log_in(&self) -> Result<CqlSession, CqlError> {
-        let wire = self.route.open_wire(self.route.dial().await?).await?;
+        let wire =
+            self.route.open_wire(self.route.dial().await?, self.route.options.timeout).await?;
         let session = self.login.clone().open_session(wire).await?;
         let reported_id = system_table_queries::own_state(&session).await?.host_id;
-        if self.route.node.host_id.as_ref().is_some_and(|expected_id| *expected_id != reported_id) {
-            let (name, port) = &self.route.endpoint;
-            let message =
-                format!("another node answers at {name}:{port}, with host id {reported_id}");
-            let wrong_node = || {
-                cql_error(
-                    CqlErrorKind::Refused,
-                    message,
-                    "if this node uses another port, set --cql-port",
-                )
-            };
-            return Err(self.wrong_node.get_or_init(wrong_node).clone());
-        }
+        let checked = self.route.check_host_id(&reported_id);
+        checked.map_err(|wrong_node| self.wrong_node.get_or_init(|| wrong_node).clone())?;
         Ok(session)
     }
 

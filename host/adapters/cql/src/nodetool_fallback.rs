@@ -2,6 +2,7 @@
 use crate::{
     ClientAddress, CqlOptions,
     connection_pool::ConnectionPool,
+    statement_session::SessionOpener,
     topology_from_tables::{ClusterTables, differences},
 };
 use quorate_ports::{
@@ -29,6 +30,11 @@ impl CqlFirstCluster {
     pub fn client_address(&self, node: &Node) -> Option<ClientAddress> {
         let known = self.pool.client_addresses.get(node.host_id.as_ref()?);
         known.filter(|known| known.peer == node.address)
+    }
+
+    /// Returns the opener of sessions for the operator's own statements on `node`.
+    pub fn session_opener(&self, node: &CqlNode) -> SessionOpener {
+        self.pool.session_opener(node)
     }
 
     async fn read_tables(&self, node: &CqlNode) -> Result<Result<ClusterTables, String>, CqlError> {

@@ -30,6 +30,7 @@ pub(crate) struct Frame {
     pub(crate) stream: i16,
     pub(crate) opcode: ResponseOpcode,
     pub(crate) body: Bytes,
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Frame {
@@ -57,7 +58,8 @@ impl Frame {
             check_length(u32::from_be_bytes(*length))?;
         }
         let plain = parse_response_body_extensions(flags, Some(Compression::Lz4), body.into());
-        Ok(Self { stream, opcode, body: plain.map_err(unreadable)?.body })
+        let plain = plain.map_err(unreadable)?;
+        Ok(Self { stream, opcode, body: plain.body, warnings: plain.warnings })
     }
 
     /// Returns the code and text if the frame is an `ERROR`.
