@@ -32,10 +32,9 @@ pub(crate) fn run(world: &World, node: usize, argv: &[String]) -> ToolReply {
         &[(world.members[node].host_id.clone(), schema)],
     );
     let rows: Vec<(String, String)> = world
-        .spec
-        .keyspaces
+        .keyspaces()
         .iter()
-        .map(|keyspace| (keyspace.name.clone(), map(&keyspace.replication)))
+        .map(|placed| (placed.0.name.clone(), map(&placed.0.replication)))
         .collect();
     table(&mut out, ["keyspace_name", "replication"], &rows);
     ToolReply::out(out)

@@ -28,6 +28,7 @@ mod process_cleanup;
 mod quorum_judge;
 mod reboot;
 mod repair_history;
+mod schema;
 mod seeded_rng;
 mod service_systemctl;
 mod shared_state;

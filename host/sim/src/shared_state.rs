@@ -14,6 +14,7 @@ use crate::held_calls::CallHolds;
 use crate::node_properties::SimMember;
 use crate::nodetool::NodetoolFault;
 use crate::proc_and_mounts::RebootControl;
+use crate::schema::{PlacedKeyspace, Schema};
 use crate::sim_spec::{SimRelease, SimSpec};
 
 /// Commands that are remembered per node; older ones are only counted.
@@ -55,8 +56,7 @@ pub(crate) struct World {
     pub(crate) spec: SimSpec,
     pub(crate) root: PathBuf,
     pub(crate) members: Arc<[SimMember]>,
-    /// The ranges of each keyspace of the spec.
-    pub(crate) keyspace_ranges: Vec<Vec<HeldRange>>,
+    schema: Mutex<Schema>,
     /// The nodes' installations; empty where the spec asks for none.
     pub(crate) disks: Vec<NodeDisk>,
     pub(crate) holds: CallHolds,
@@ -92,10 +92,10 @@ impl World {
             versions: Mutex::new((0..members.len()).map(|node| spec.version_of(node)).collect()),
             disks: Vec::new(),
             holds: CallHolds::default(),
+            schema: Mutex::new(Schema::new(&spec.keyspaces, keyspace_ranges)),
             spec,
             root,
             members,
-            keyspace_ranges,
             started: Instant::now(),
             cluster: Mutex::new(cluster),
             access,
@@ -142,9 +142,14 @@ impl World {
         lock(&self.versions)[node]
     }
 
-    pub(crate) fn ranges(&self, keyspace: &str) -> Option<&[HeldRange]> {
-        let index = self.spec.keyspaces.iter().position(|known| known.name == keyspace)?;
-        Some(&self.keyspace_ranges[index])
+    /// The schema is locked after the cluster, and before the ports.
+    pub(crate) fn schema(&self) -> MutexGuard<'_, Schema> {
+        lock(&self.schema)
+    }
+
+    /// Returns the keyspaces that exist now.
+    pub(crate) fn keyspaces(&self) -> Vec<PlacedKeyspace> {
+        self.schema().keyspaces.clone()
     }
 
     pub(crate) fn with_access<T>(&self, node: usize, act: impl FnOnce(&mut NodeAccess) -> T) -> T {
@@ -207,6 +212,7 @@ impl World {
             version => version as u64 + 1,
         };
         let kind = if other { 0x5eed } else { 0x5c4e };
-        crate::seeded_rng::SeededRng::new(self.spec.seed ^ kind ^ (release << 32)).uuid(3)
+        let changes = self.schema().changes << 40;
+        crate::seeded_rng::SeededRng::new(self.spec.seed ^ kind ^ (release << 32) ^ changes).uuid(3)
     }
 }

@@ -8,6 +8,8 @@ pub(super) enum ErrorResponse {
     Syntax(String),
     Unauthorized(String),
     Invalid(String),
+    /// A code, the message, and the fields that follow it.
+    Detailed(i32, String, Vec<u8>),
 }
 
 impl ErrorResponse {
@@ -22,6 +24,9 @@ impl ErrorResponse {
             Self::Syntax(message) => (0x2000, message),
             Self::Unauthorized(message) => (0x2100, message),
             Self::Invalid(message) => (0x2200, message),
+            Self::Detailed(code, message, details) => {
+                return BodyWriter::default().int(*code).string(message).raw(details).finish();
+            }
         };
         BodyWriter::default().int(code).string(message).finish()
     }

@@ -41,11 +41,13 @@ pub(super) struct ServerSession {
     id: u64,
     stage: HandshakeState,
     lz4: bool,
+    /// The keyspace of the last `USE`.
+    keyspace: Option<String>,
 }
 
 impl ServerSession {
     pub(super) fn new(world: Arc<World>, node: usize, id: u64) -> Self {
-        Self { world, node, id, stage: HandshakeState::New, lz4: false }
+        Self { world, node, id, stage: HandshakeState::New, lz4: false, keyspace: None }
     }
 
     pub(super) fn fault(&self) -> Option<CqlPortFault> {
@@ -141,11 +143,11 @@ impl ServerSession {
         Ok((READY, Vec::new()))
     }
 
-    fn query(&self, body: BodyReader<'_>) -> ResponseResult {
+    fn query(&mut self, body: BodyReader<'_>) -> ResponseResult {
         let query = QueryRequest::read(body).ok_or_else(ErrorResponse::malformed)?;
         let (world, node, fault) = (&*self.world, self.node, self.fault());
         let rows = world.with_cluster(|cluster, now| {
-            query.run(&QueryContext { world, cluster, node, now, fault })
+            query.run(&QueryContext { world, cluster, node, now, fault }, &mut self.keyspace)
         })?;
         Ok((RESULT, rows))
     }

@@ -11,11 +11,13 @@ mod port_faults;
 mod port_state;
 mod pushed_events;
 mod query_paging;
-mod select_parser;
+mod replica_check;
+mod statement_parser;
 mod table_contents;
 mod table_schemas;
 mod test_controls;
 mod tls;
+mod user_statements;
 
 pub(crate) use listener::CqlServer;
 pub use port_faults::CqlPortFault;

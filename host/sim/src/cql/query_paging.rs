@@ -1,10 +1,12 @@
-//! A `QUERY` and its page of rows.
+//! A `QUERY` and its result, with one page of rows.
 use super::body_codec::{BodyReader, BodyWriter};
-use super::column_types::scalar;
+use super::column_types::{CellValue, CqlType, scalar};
 use super::error_response::ErrorResponse;
-use super::select_parser::SelectStatement;
+use super::statement_parser::{Literal, SelectStatement, Statement, TableName};
 use super::table_contents::QueryContext;
-use super::table_schemas::{Column, SystemTable};
+use super::table_schemas::SystemTable;
+use super::user_statements;
+use crate::schema::UserTable;
 
 // The flags of a query.
 const VALUES: u8 = 0x01;
@@ -14,15 +16,17 @@ const PAGING_STATE: u8 = 0x08;
 
 // The kind and the flags of a result.
 const ROWS: i32 = 2;
+const SET_KEYSPACE: i32 = 3;
 const ONE_TABLE: i32 = 0x01;
 const MORE_PAGES: i32 = 0x02;
 const NO_METADATA: i32 = 0x04;
 
 pub(super) struct QueryRequest<'a> {
     statement: &'a str,
+    consistency: u16,
     metadata: bool,
     page_size: usize,
-    /// The paging state: the key of the page's first row.
+    /// The paging state: the number of rows before this page.
     first: usize,
 }
 
@@ -30,7 +34,7 @@ impl<'a> QueryRequest<'a> {
     /// `None` where the body is malformed or has bound values.
     pub(super) fn read(mut body: BodyReader<'a>) -> Option<Self> {
         let statement = std::str::from_utf8(body.bytes()?).ok()?;
-        let _consistency = body.short()?;
+        let consistency = body.short()?;
         let flags = body.byte()?;
         let has = |flag: u8| flags & flag != 0;
         if has(VALUES) && body.short()? > 0 {
@@ -39,57 +43,119 @@ impl<'a> QueryRequest<'a> {
         let requested_size = if has(PAGE_SIZE) { body.int()? } else { 0 };
         let page_size = if requested_size > 0 { requested_size as usize } else { usize::MAX };
         let first = if has(PAGING_STATE) { BodyReader(body.bytes()?).size()? } else { 0 };
-        Some(Self { statement, metadata: !has(SKIP_METADATA), page_size, first })
+        Some(Self { statement, consistency, metadata: !has(SKIP_METADATA), page_size, first })
     }
 
-    /// The body of the result.
-    pub(super) fn run(&self, context: &QueryContext<'_>) -> Result<Vec<u8>, ErrorResponse> {
-        let select = SelectStatement::parse(self.statement).ok_or_else(|| {
-            ErrorResponse::Syntax(format!("the simulation can't read {:?}", self.statement))
+    /// Returns the body of the result. `used` is the connection's default keyspace.
+    pub(super) fn run(
+        &self,
+        context: &QueryContext<'_>,
+        used: &mut Option<String>,
+    ) -> Result<Vec<u8>, ErrorResponse> {
+        let statement = Statement::parse(self.statement).ok_or_else(|| {
+            let start: String = self.statement.chars().take(200).collect();
+            ErrorResponse::Syntax(format!(
+                "the simulator knows only simple forms of SELECT, INSERT, USE, CREATE KEYSPACE, \
+                 CREATE TABLE and DROP KEYSPACE, and not {start:?}"
+            ))
         })?;
-        let table = SystemTable::find(context, &select.keyspace, &select.table)?;
-        let columns: Vec<Column> = match &select.columns {
+        let full_name = |(keyspace, table): TableName| match keyspace.or(used.clone()) {
+            Some(keyspace) => Ok((keyspace, table)),
+            None => Err(ErrorResponse::Invalid(
+                "No keyspace has been specified. USE a keyspace, or explicitly specify \
+                 keyspace.tablename"
+                    .into(),
+            )),
+        };
+        match statement {
+            Statement::Select(select) => {
+                self.select(context, &full_name(select.table.clone())?, &select)
+            }
+            Statement::Insert { table, values, timestamp } => user_statements::insert(
+                context,
+                &full_name(table)?,
+                &values,
+                (timestamp, self.consistency),
+            ),
+            Statement::CreateTable { table, columns, comment } => {
+                let new = UserTable { columns, comment, ..UserTable::default() };
+                user_statements::create_table(context, &full_name(table)?, new)
+            }
+            Statement::CreateKeyspace { name, replication } => {
+                user_statements::create_keyspace(context, &name, replication)
+            }
+            Statement::DropKeyspace(name) => user_statements::drop_keyspace(context, &name),
+            Statement::Use(name) => {
+                user_statements::find_keyspace(&context.world.schema(), &name)?;
+                Ok(BodyWriter::default().int(SET_KEYSPACE).string(used.insert(name)).finish())
+            }
+        }
+    }
+
+    fn select(
+        &self,
+        context: &QueryContext<'_>,
+        name: &(String, String),
+        select: &SelectStatement,
+    ) -> Result<Vec<u8>, ErrorResponse> {
+        if context.world.schema().keyspace(&name.0).is_some_and(|it| !it.0.is_system()) {
+            let (columns, mut rows) =
+                user_statements::select(context, name, select, self.consistency)?;
+            rows.truncate(select.limit);
+            return Ok(self.page(name, &columns, rows, |cells| cells));
+        }
+        let table = SystemTable::find(context, &name.0, &name.1)?;
+        let columns = match &select.columns {
             Some(names) => {
                 names.iter().map(|name| table.column(name)).collect::<Result<Vec<_>, _>>()?
             }
             None => table.columns.to_vec(),
         };
         let mut rows = table.rows.clone();
-        rows.retain(|row| *row >= self.first);
-        if let Some((name, text)) = &select.condition {
+        if let Some((name, value)) = &select.condition {
             let (name, _) = table.column(name)?;
-            rows.retain(|row| (table.cell)(context, *row, name) == scalar(text));
+            let wanted = match value {
+                Literal::Text(text) => scalar(text),
+                Literal::Number(number) => scalar(number),
+            };
+            rows.retain(|row| (table.cell)(context, *row, name) == wanted);
         }
-        let mut out = self.head(&select, &columns, rows.get(self.page_size).copied());
-        rows.truncate(self.page_size);
-        out.size(rows.len());
-        for row in rows {
-            for &(name, kind) in &columns {
-                kind.write(&(table.cell)(context, row, name), &mut out);
-            }
-        }
-        Ok(out.finish())
+        rows.truncate(select.limit);
+        let cells = |row| columns.iter().map(|it| (table.cell)(context, row, it.0)).collect();
+        Ok(self.page(name, &columns, rows, cells))
     }
 
-    fn head(
+    /// Writes the requested page. `cells` is called only for its rows.
+    fn page<Row>(
         &self,
-        select: &SelectStatement,
-        columns: &[Column],
-        next: Option<usize>,
-    ) -> BodyWriter {
+        (keyspace, table): &(String, String),
+        columns: &[(impl AsRef<str>, CqlType)],
+        rows: Vec<Row>,
+        cells: impl Fn(Row) -> Vec<CellValue>,
+    ) -> Vec<u8> {
+        let left = rows.len().saturating_sub(self.first);
+        let count = left.min(self.page_size);
         let described = if self.metadata { ONE_TABLE } else { NO_METADATA };
-        let more = if next.is_some() { MORE_PAGES } else { 0 };
         let mut out = BodyWriter::default();
-        out.int(ROWS).int(described | more).size(columns.len());
-        if let Some(next) = next {
-            out.bytes(&BodyWriter::default().size(next).finish());
+        out.int(ROWS)
+            .int(described | if count < left { MORE_PAGES } else { 0 })
+            .size(columns.len());
+        if count < left {
+            out.bytes(&BodyWriter::default().size(self.first + count).finish());
         }
         if self.metadata {
-            out.string(&select.keyspace).string(&select.table);
-            for &(name, kind) in columns {
-                kind.describe(out.string(name));
+            out.string(keyspace).string(table);
+            for (name, kind) in columns {
+                kind.describe(out.string(name.as_ref()));
             }
         }
-        out
+        out.size(count);
+        for row in rows.into_iter().skip(self.first).take(count) {
+            columns
+                .iter()
+                .zip(cells(row))
+                .for_each(|((_, kind), cell)| kind.write(&cell, &mut out));
+        }
+        out.finish()
     }
 }

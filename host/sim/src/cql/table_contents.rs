@@ -89,7 +89,7 @@ fn other_tokens(context: &QueryContext<'_>) -> CellValue {
 }
 
 pub(super) fn keyspace(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
-    let keyspace = &context.world.spec.keyspaces[row];
+    let keyspace = &context.world.schema().keyspaces[row].0;
     match column {
         "keyspace_name" => scalar(keyspace.name.as_str()),
         "durable_writes" => scalar(true),
@@ -97,20 +97,34 @@ pub(super) fn keyspace(context: &QueryContext<'_>, row: usize, column: &str) -> 
     }
 }
 
-/// One table for each keyspace, with the `gc_grace_seconds` that real nodes have by default.
+/// One table of each system keyspace, with the `gc_grace_seconds` that real nodes have by default.
+const SYSTEM_TABLES: [(&str, &str, u32); 5] = [
+    ("system_traces", "events", 0),
+    ("system_distributed", "repair_history", 864_000),
+    ("system_auth", "roles", 7_776_000),
+    ("system_schema", "tables", 604_800),
+    ("system", "local", 0),
+];
+
+/// Returns the keys of the rows of `system_schema.tables`: the system's tables, then the users'.
+pub(super) fn table_rows(context: &QueryContext<'_>) -> Vec<usize> {
+    let schema = context.world.schema();
+    let exists =
+        |row: &usize| SYSTEM_TABLES.get(*row).is_none_or(|it| schema.keyspace(it.0).is_some());
+    (0..SYSTEM_TABLES.len() + schema.tables.len()).filter(exists).collect()
+}
+
 pub(super) fn table(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
-    let keyspace = context.world.spec.keyspaces[row].name.as_str();
-    let (name, gc_grace_seconds) = match keyspace {
-        "system" => ("local", 0),
-        "system_schema" => ("tables", 604_800),
-        "system_traces" => ("events", 0),
-        "system_auth" => ("roles", 7_776_000),
-        "system_distributed" => ("repair_history", 864_000),
-        _ => ("items", 864_000),
-    };
+    let schema = context.world.schema();
+    let system =
+        SYSTEM_TABLES.into_iter().map(|(keyspace, name, grace)| (keyspace, name, grace, ""));
+    let users = schema.tables.iter().map(|(name, it)| (&*name.0, &*name.1, 864_000, &*it.comment));
+    let (keyspace, name, gc_grace_seconds, comment) =
+        system.chain(users).nth(row).unwrap_or_default();
     match column {
         "keyspace_name" => scalar(keyspace),
         "table_name" => scalar(name),
+        "comment" => scalar(comment),
         _ => scalar(gc_grace_seconds),
     }
 }

@@ -65,7 +65,7 @@ const KEYSPACES: &[Column] =
     &[("keyspace_name", Text), ("durable_writes", Boolean), ("replication", Map)];
 
 const TABLES: &[Column] =
-    &[("keyspace_name", Text), ("table_name", Text), ("gc_grace_seconds", Int)];
+    &[("keyspace_name", Text), ("table_name", Text), ("comment", Text), ("gc_grace_seconds", Int)];
 
 const THREAD_POOLS: &[Column] = &[
     ("name", Text),
@@ -146,18 +146,27 @@ impl SystemTable {
             ("system", "peers_v2") if four => {
                 Some(Self::new(PEERS_V2, peers(context), table_contents::peer))
             }
-            ("system_schema", "keyspaces") => {
-                Some(Self::new(KEYSPACES, 0..spec.keyspaces.len(), table_contents::keyspace))
-            }
+            ("system_schema", "keyspaces") => Some(Self::new(
+                KEYSPACES,
+                0..context.world.keyspaces().len(),
+                table_contents::keyspace,
+            )),
             ("system_schema", "tables") => {
-                Some(Self::new(TABLES, 0..spec.keyspaces.len(), table_contents::table))
+                Some(Self::new(TABLES, table_contents::table_rows(context), table_contents::table))
             }
             ("system_views", _) if four => Self::view(context, name),
             _ if spec.keyspaces.iter().any(|known| known.name == keyspace) => None,
             _ => return Err(ErrorResponse::Invalid(format!("keyspace {keyspace} does not exist"))),
         };
-        let table =
-            found.ok_or_else(|| ErrorResponse::Invalid(format!("table {name} does not exist")))?;
+        let table = found.ok_or_else(|| {
+            ErrorResponse::Invalid(match name {
+                // These have come with a later release.
+                "peers_v2" | "gossip_info" | "pending_hints" | "streaming" => {
+                    format!("table {name} does not exist")
+                }
+                _ => format!("the simulator has no table {keyspace}.{name}"),
+            })
+        })?;
         if keyspace == "system_views" && spec.cql.as_ref().is_some_and(|cql| cql.views_forbidden) {
             let user = spec.cql_login().map_or("anonymous", |(user, _)| user);
             return Err(ErrorResponse::Unauthorized(format!(

@@ -39,7 +39,12 @@ impl NodeDisk {
             fs::File::open(path)?.set_modified(SystemTime::now() - Duration::from_hours(48))?;
         }
         fs::write(home.join(format!("lib/apache-cassandra-{version}.jar")), "classes\n")?;
-        let disk = Self { home, tables: tables(spec), process: Mutex::default() };
+        let disk = Self {
+            home,
+            tables: tables(spec),
+            created_keyspaces: Mutex::default(),
+            process: Mutex::default(),
+        };
         disk.launch().ok_or_else(|| io::Error::other("the new installation doesn't start"))?;
         for table in &disk.tables {
             for directory in 0..spec.data_directories {

@@ -21,6 +21,8 @@ use cassandra_yaml::YamlSettings;
 pub struct NodeDisk {
     home: PathBuf,
     pub(crate) tables: Vec<DiskTable>,
+    /// The keyspaces that statements have created. They have no files.
+    created_keyspaces: Mutex<BTreeSet<String>>,
     process: Mutex<ProcessState>,
 }
 
@@ -50,6 +52,10 @@ pub(crate) struct LaunchResult {
 }
 
 impl NodeDisk {
+    pub(crate) fn created_keyspaces(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.created_keyspaces.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// `CASSANDRA_HOME` of the node's logins.
     #[must_use]
     pub fn home(&self) -> &Path {
@@ -184,8 +190,12 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let local =
             DiskTable { keyspace: "system".into(), name: "local", folder: "system/l".into() };
-        let disk =
-            NodeDisk { home: home.path().into(), tables: vec![local], process: Mutex::default() };
+        let disk = NodeDisk {
+            home: home.path().into(),
+            tables: vec![local],
+            created_keyspaces: Mutex::default(),
+            process: Mutex::default(),
+        };
         for folder in ["conf", "lib"] {
             fs::create_dir(disk.home.join(folder)).unwrap();
         }

@@ -67,7 +67,7 @@ impl CallContext<'_> {
             let _ = writeln!(out, "\t{release}: [{}]\n", addresses.join(", "));
         }
         out.push_str("Keyspaces:\n");
-        for keyspace in &world.spec.keyspaces {
+        for (keyspace, _) in world.keyspaces().iter().map(AsRef::as_ref) {
             let _ =
                 writeln!(out, "\t{} -> Replication class: {}", keyspace.name, keyspace.replication);
         }

@@ -69,7 +69,8 @@ impl CallContext<'_> {
     /// meaning.
     fn ownership(&self) -> Result<Vec<f64>, &'static str> {
         let world = self.world;
-        let keyspaces = || world.spec.keyspaces.iter().zip(&world.keyspace_ranges);
+        let all = world.keyspaces();
+        let keyspaces = || all.iter().map(|placed| (&placed.0, &placed.1));
         let (keyspace, ranges) = match self.keyspace {
             Some(name) => keyspaces().find(|(keyspace, _)| keyspace.name == name),
             None => {

@@ -364,19 +364,8 @@ async fn one_token_per_node_has_its_own_columns() {
 
 #[tokio::test]
 async fn uniform_replication_shows_effective_ownership() {
-    let mut sample = Sample::load(SimRelease::V5_0_4, "normal");
-    sample
-        .world
-        .spec
-        .keyspaces
-        .retain(|keyspace| keyspace.is_system() || keyspace.name == "app_rf3");
-    sample.world.keyspace_ranges = sample
-        .world
-        .spec
-        .keyspaces
-        .iter()
-        .map(|keyspace| place(&sample.world.members, &keyspace.replication))
-        .collect();
+    let sample = Sample::load(SimRelease::V5_0_4, "normal");
+    sample.world.schema().keyspaces.retain(|it| it.0.is_system() || it.0.name == "app_rf3");
     sample.assert_same_lines("status", "status_ks").await;
     assert!(!text(&sample.printed("describecluster").await).contains("Note"));
 }

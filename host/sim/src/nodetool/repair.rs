@@ -73,7 +73,8 @@ fn requested_repair(
 ) -> Result<RepairRecord, ToolReply> {
     let keyspace = options.words.first().copied().unwrap_or_default();
     let unknown = || usage_error(&format!("Keyspace [{keyspace}] does not exist."));
-    let all = world.ranges(keyspace).ok_or_else(unknown)?;
+    let placed = world.schema().keyspace(keyspace).ok_or_else(unknown)?;
+    let all = &placed.1;
     if let Some(disk) = world.disks.get(node) {
         sstable_commands::tables(disk, &options.words)?;
     }

@@ -78,13 +78,8 @@ impl CallContext<'_> {
         };
         let schema = world.schema_version(self.node, self.cluster.node(self.node).schema_disagrees);
         let mut out = format!("Schema Version:{schema}\nTokenRange: \n");
-        let Some((keyspace, ranges)) = world
-            .spec
-            .keyspaces
-            .iter()
-            .zip(&world.keyspace_ranges)
-            .find(|(keyspace, _)| keyspace.name == name)
-        else {
+        let placed = world.schema().keyspace(name);
+        let Some((keyspace, ranges)) = placed.as_deref() else {
             return ToolReply::new(2, out, no_such_keyspace(name, self.version()));
         };
         let local;

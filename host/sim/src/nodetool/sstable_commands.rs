@@ -75,7 +75,10 @@ fn keyspace_tables<'a>(
     names: &[&str],
 ) -> Result<Vec<&'a DiskTable>, ToolReply> {
     let tables = || disk.tables.iter();
-    if let Some(name) = names.iter().find(|name| tables().all(|table| table.keyspace != **name)) {
+    let exists = |name: &str| {
+        tables().any(|table| table.keyspace == name) || disk.created_keyspaces().contains(name)
+    };
+    if let Some(name) = names.iter().find(|name| !exists(name)) {
         return Err(usage_error(&format!("Keyspace [{name}] does not exist.")));
     }
     Ok(tables()

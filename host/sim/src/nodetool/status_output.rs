@@ -10,7 +10,7 @@ impl CallContext<'_> {
     /// What `status` and `ring` say of a keyspace that isn't there.
     pub(super) fn unknown_keyspace(&self) -> Option<ToolReply> {
         let name = self.keyspace?;
-        let known = self.world.spec.keyspaces.iter().any(|keyspace| keyspace.name == name);
+        let known = self.world.schema().keyspace(name).is_some();
         let text = format!("\nError: The keyspace {name}, does not exist\n");
         (!known).then(|| ToolReply::new(1, text, ""))
     }

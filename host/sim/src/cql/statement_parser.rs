@@ -1,0 +1,225 @@
+//! The few forms of statements that the nodes know.
+use crate::schema::UserType;
+
+/// A keyspace, if one is named, and a table.
+pub(super) type TableName = (Option<String>, String);
+
+/// A constant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Literal {
+    Number(i64),
+    Text(String),
+}
+
+/// `SELECT a, b|* FROM table [WHERE column = constant] [LIMIT n]`.
+pub(super) struct SelectStatement {
+    /// `None` stands for `*`.
+    pub(super) columns: Option<Vec<String>>,
+    pub(super) table: TableName,
+    pub(super) condition: Option<(String, Literal)>,
+    pub(super) limit: usize,
+}
+
+/// A statement, taken apart.
+pub(super) enum Statement {
+    Select(SelectStatement),
+    /// `INSERT INTO table (a, b) VALUES (1, 'x') [USING TIMESTAMP n]`.
+    Insert {
+        table: TableName,
+        values: Vec<(String, Literal)>,
+        timestamp: Option<i64>,
+    },
+    Use(String),
+    /// `CREATE KEYSPACE name WITH replication = {…}`.
+    CreateKeyspace {
+        name: String,
+        replication: Vec<(String, Literal)>,
+    },
+    DropKeyspace(String),
+    /// `CREATE TABLE table (a int PRIMARY KEY, b text) [WITH option = constant AND …]`.
+    CreateTable {
+        table: TableName,
+        columns: Vec<(String, UserType)>,
+        comment: String,
+    },
+}
+
+impl Statement {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let mut parser = Parser(text);
+        let statement = parser.statement()?;
+        parser.expect(";");
+        parser.0.trim().is_empty().then_some(statement)
+    }
+}
+
+fn is_word(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
+}
+
+/// The unread rest of a statement.
+struct Parser<'a>(&'a str);
+
+impl Parser<'_> {
+    /// Reads these keywords and symbols, which spaces separate, or else reads nothing.
+    fn expect(&mut self, words: &str) -> Option<()> {
+        let mut rest = self.0;
+        for word in words.split(' ') {
+            let (found, after) = rest.trim_start().split_at_checked(word.len())?;
+            let is_whole = !(word.ends_with(is_word) && after.starts_with(is_word));
+            (found.eq_ignore_ascii_case(word) && is_whole).then_some(())?;
+            rest = after;
+        }
+        self.0 = rest;
+        Some(())
+    }
+
+    fn word(&mut self) -> Option<&str> {
+        let rest = self.0.trim_start();
+        let word;
+        (word, self.0) = rest.split_at(rest.find(|c| !is_word(c)).unwrap_or(rest.len()));
+        (!word.is_empty()).then_some(word)
+    }
+
+    fn name(&mut self) -> Option<String> {
+        if self.expect("\"").is_none() {
+            return self.word().map(str::to_ascii_lowercase);
+        }
+        let name = self.word()?.to_owned();
+        self.expect("\"").map(|()| name)
+    }
+
+    fn table(&mut self) -> Option<TableName> {
+        let first = self.name()?;
+        Some(if self.expect(".").is_some() { (Some(first), self.name()?) } else { (None, first) })
+    }
+
+    fn number(&mut self) -> Option<i64> {
+        let sign = self.expect("-").map_or("", |()| "-");
+        format!("{sign}{}", self.word()?).parse().ok()
+    }
+
+    fn text(&mut self) -> Option<String> {
+        self.expect("'")?;
+        let mut parts = Vec::new();
+        loop {
+            let (part, rest) = self.0.split_once('\'')?;
+            parts.push(part);
+            self.0 = rest.strip_prefix('\'').unwrap_or(rest);
+            if !rest.starts_with('\'') {
+                return Some(parts.join("'"));
+            }
+        }
+    }
+
+    fn literal(&mut self) -> Option<Literal> {
+        match self.0.trim_start().starts_with('\'') {
+            true => self.text().map(Literal::Text),
+            false => self.number().map(Literal::Number),
+        }
+    }
+
+    fn list<T>(
+        &mut self,
+        separator: &str,
+        item: impl Fn(&mut Self) -> Option<T>,
+    ) -> Option<Vec<T>> {
+        let mut items = vec![item(self)?];
+        while self.expect(separator).is_some() {
+            items.push(item(self)?);
+        }
+        Some(items)
+    }
+
+    fn assignment(&mut self) -> Option<(String, Literal)> {
+        let name = self.name()?;
+        self.expect("=")?;
+        Some((name, self.literal()?))
+    }
+
+    fn statement(&mut self) -> Option<Statement> {
+        if self.expect("select").is_some() {
+            self.select().map(Statement::Select)
+        } else if self.expect("insert into").is_some() {
+            self.insert()
+        } else if self.expect("use").is_some() {
+            self.name().map(Statement::Use)
+        } else if self.expect("drop keyspace").is_some() {
+            self.name().map(Statement::DropKeyspace)
+        } else if self.expect("create keyspace").is_some() {
+            self.create_keyspace()
+        } else {
+            self.expect("create table").and_then(|()| self.create_table())
+        }
+    }
+
+    fn select(&mut self) -> Option<SelectStatement> {
+        let columns =
+            if self.expect("*").is_some() { None } else { Some(self.list(",", Self::name)?) };
+        self.expect("from")?;
+        let table = self.table()?;
+        let condition =
+            if self.expect("where").is_some() { Some(self.assignment()?) } else { None };
+        let limit = match self.expect("limit") {
+            Some(()) => self.number()?.try_into().ok().filter(|limit| *limit > 0)?,
+            None => usize::MAX,
+        };
+        Some(SelectStatement { columns, table, condition, limit })
+    }
+
+    fn insert(&mut self) -> Option<Statement> {
+        let table = self.table()?;
+        self.expect("(")?;
+        let names = self.list(",", Self::name)?;
+        self.expect(") values (")?;
+        let values = self.list(",", Self::literal).filter(|values| values.len() == names.len())?;
+        self.expect(")")?;
+        let timestamp =
+            if self.expect("using timestamp").is_some() { Some(self.number()?) } else { None };
+        Some(Statement::Insert {
+            table,
+            values: names.into_iter().zip(values).collect(),
+            timestamp,
+        })
+    }
+
+    fn create_keyspace(&mut self) -> Option<Statement> {
+        let name = self.name()?;
+        self.expect("with replication = {")?;
+        let replication = self.list(",", |parser| {
+            let key = parser.text()?;
+            parser.expect(":")?;
+            Some((key, parser.literal()?))
+        })?;
+        self.expect("}").map(|()| Statement::CreateKeyspace { name, replication })
+    }
+
+    fn column(&mut self) -> Option<(String, UserType)> {
+        let name = self.name()?;
+        let types =
+            [("int", UserType::Int), ("bigint", UserType::Bigint), ("text", UserType::Text)];
+        Some((name, types.into_iter().find(|(word, _)| self.expect(word).is_some())?.1))
+    }
+
+    fn create_table(&mut self) -> Option<Statement> {
+        let table = self.table()?;
+        self.expect("(")?;
+        let mut columns = vec![self.column()?];
+        self.expect("primary key")?;
+        while self.expect(",").is_some() {
+            columns.push(self.column()?);
+        }
+        self.expect(")")?;
+        let mut comment = String::new();
+        if self.expect("with").is_some() {
+            for (name, value) in self.list("and", Self::assignment)? {
+                match (name.as_str(), value) {
+                    ("comment", Literal::Text(text)) => comment = text,
+                    ("default_time_to_live", Literal::Number(_)) => {}
+                    _ => return None,
+                }
+            }
+        }
+        Some(Statement::CreateTable { table, columns, comment })
+    }
+}

@@ -1,0 +1,239 @@
+//! Runs the statements on user keyspaces and tables.
+use std::sync::Arc;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::body_codec::BodyWriter;
+use super::column_types::{CellValue, CqlType, scalar};
+use super::error_response::ErrorResponse;
+use super::pushed_events::CqlEvent;
+use super::replica_check::check_replicas;
+use super::statement_parser::{Literal, SelectStatement};
+use super::table_contents::QueryContext;
+use crate::oracle_placement::place;
+use crate::schema::{PlacedKeyspace, Schema, UserTable, UserType};
+use crate::seeded_rng::SeededRng;
+use crate::sim_spec::{KeyspaceSpec, SimReplication};
+
+const VOID: i32 = 1;
+const SCHEMA_CHANGE: i32 = 5;
+
+/// The body of a result, or an error.
+type Answer = Result<Vec<u8>, ErrorResponse>;
+
+/// The selected columns, and their cells in each row.
+pub(super) type Selection = (Vec<(String, CqlType)>, Vec<Vec<CellValue>>);
+
+pub(super) fn find_keyspace(schema: &Schema, name: &str) -> Result<PlacedKeyspace, ErrorResponse> {
+    let unknown = || ErrorResponse::Invalid(format!("keyspace {name} does not exist"));
+    schema.keyspace(name).ok_or_else(unknown)
+}
+
+fn user_keyspace(schema: &Schema, name: &str) -> Result<PlacedKeyspace, ErrorResponse> {
+    let refusal =
+        || ErrorResponse::Unauthorized(format!("{name} keyspace is not user-modifiable."));
+    Some(find_keyspace(schema, name)?).filter(|it| !it.0.is_system()).ok_or_else(refusal)
+}
+
+fn find_table<'a>(
+    schema: &'a mut Schema,
+    name: &(String, String),
+) -> Result<(PlacedKeyspace, &'a mut UserTable), ErrorResponse> {
+    let keyspace = user_keyspace(schema, &name.0)?;
+    let unknown = || ErrorResponse::Invalid(format!("table {} does not exist", name.1));
+    Ok((keyspace, schema.tables.get_mut(name).ok_or_else(unknown)?))
+}
+
+fn column_type(table: &UserTable, name: &str) -> Result<CqlType, ErrorResponse> {
+    match table.columns.iter().find(|column| column.0 == name) {
+        Some((_, UserType::Int)) => Ok(CqlType::Int),
+        Some((_, UserType::Bigint)) => Ok(CqlType::Bigint),
+        Some((_, UserType::Text)) => Ok(CqlType::Text),
+        None => Err(ErrorResponse::Invalid(format!("Undefined column name {name}"))),
+    }
+}
+
+/// Returns a constant as the text of a cell, if it fits the column.
+fn cell_text(
+    table: &UserTable,
+    (name, value): &(String, Literal),
+) -> Result<String, ErrorResponse> {
+    match (column_type(table, name)?, value) {
+        (CqlType::Text, Literal::Text(text)) => Ok(text.clone()),
+        (CqlType::Bigint, Literal::Number(number)) => Ok(number.to_string()),
+        (CqlType::Int, Literal::Number(it)) if i32::try_from(*it).is_ok() => Ok(it.to_string()),
+        _ => Err(ErrorResponse::Invalid(format!("Invalid constant for \"{name}\""))),
+    }
+}
+
+/// Checks the replicas of a key, or of all keys. The tokens are evenly spread, but not Murmur3's.
+fn check_key(
+    context: &QueryContext<'_>,
+    keyspace: &PlacedKeyspace,
+    key: Option<&str>,
+    request: (u16, bool),
+) -> Result<(), ErrorResponse> {
+    let hash =
+        |key: &str| key.bytes().fold(0, |sum, byte| SeededRng::new(sum ^ u64::from(byte)).next());
+    let token = key.map(|key| hash(key).cast_signed());
+    let mut ranges = keyspace.1.iter().filter(|range| match token {
+        None => true,
+        Some(token) if range.start < range.end => range.start < token && token <= range.end,
+        Some(token) => range.start < token || token <= range.end,
+    });
+    ranges.try_for_each(|range| check_replicas(context, &keyspace.0.replication, range, request))
+}
+
+pub(super) fn select(
+    context: &QueryContext<'_>,
+    name: &(String, String),
+    select: &SelectStatement,
+    level: u16,
+) -> Result<Selection, ErrorResponse> {
+    let schema = &mut *context.world.schema();
+    let (keyspace, table) = find_table(schema, name)?;
+    let all = || table.columns.iter().map(|column| column.0.clone()).collect();
+    let mut columns = Vec::new();
+    for name in select.columns.clone().unwrap_or_else(all) {
+        let kind = column_type(table, &name)?;
+        columns.push((name, kind));
+    }
+    let key = select.condition.as_ref().map(|it| cell_text(table, it)).transpose()?;
+    if select.condition.as_ref().is_some_and(|(name, _)| *name != table.columns[0].0) {
+        return Err(ErrorResponse::Invalid("the simulator filters only by the primary key".into()));
+    }
+    check_key(context, &keyspace, key.as_deref(), (level, false))?;
+    let rows = table.rows.iter().filter(|row| key.as_ref().is_none_or(|key| key == row.0));
+    let rows = rows.map(|(_, row)| {
+        let cell = |name| row.get(name).map_or(CellValue::Null, |(_, text)| scalar(text));
+        columns.iter().map(|(name, _)| cell(name)).collect()
+    });
+    let rows = rows.collect();
+    Ok((columns, rows))
+}
+
+pub(super) fn insert(
+    context: &QueryContext<'_>,
+    name: &(String, String),
+    values: &[(String, Literal)],
+    (timestamp, level): (Option<i64>, u16),
+) -> Answer {
+    let schema = &mut *context.world.schema();
+    let (keyspace, table) = find_table(schema, name)?;
+    let texts = values.iter().map(|it| cell_text(table, it)).collect::<Result<Vec<_>, _>>()?;
+    let key_name = &table.columns[0].0;
+    let key = values.iter().position(|(name, _)| name == key_name).ok_or_else(|| {
+        ErrorResponse::Invalid(format!("Some partition key parts are missing: {key_name}"))
+    })?;
+    check_key(context, &keyspace, Some(&texts[key]), (level, true))?;
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as i64;
+    let row = table.rows.entry(texts[key].clone()).or_default();
+    for ((name, _), text) in values.iter().zip(texts) {
+        let new = (timestamp.unwrap_or(now), text);
+        if row.get(name).is_none_or(|old| *old < new) {
+            row.insert(name.clone(), new);
+        }
+    }
+    Ok(BodyWriter::default().int(VOID).finish())
+}
+
+fn already_exists(keyspace: &str, table: &str) -> ErrorResponse {
+    let message = match table {
+        "" => format!("Cannot add existing keyspace \"{keyspace}\""),
+        _ => format!("Cannot add already existing table \"{table}\" to keyspace \"{keyspace}\""),
+    };
+    let details = BodyWriter::default().string(keyspace).string(table).finish();
+    ErrorResponse::Detailed(0x2400, message, details)
+}
+
+/// Counts a change, and tells the subscribers. Returns the body of the result.
+fn changed(
+    context: &QueryContext<'_>,
+    schema: &mut Schema,
+    change: &str,
+    names: &[&str],
+) -> Vec<u8> {
+    schema.changes += 1;
+    if let [keyspace] = names {
+        let event = CqlEvent::KeyspaceChanged((*keyspace).into());
+        let nodes = 0..context.world.members.len();
+        context.world.with_ports(|ports| nodes.for_each(|node| ports.push(node, &event)));
+    }
+    let mut out = BodyWriter::default();
+    out.int(SCHEMA_CHANGE).string(change).string(if names.len() == 1 {
+        "KEYSPACE"
+    } else {
+        "TABLE"
+    });
+    names.iter().fold(&mut out, |out, name| out.string(name)).finish()
+}
+
+fn read_replication(options: Vec<(String, Literal)>) -> Option<SimReplication> {
+    let (mut class, mut factors) = (None, Vec::new());
+    for (key, value) in options {
+        match value {
+            Literal::Text(text) if key == "class" => class = Some(text),
+            Literal::Text(text) => factors.push((key, text.parse().ok()?)),
+            Literal::Number(number) => factors.push((key, number.try_into().ok()?)),
+        }
+    }
+    let has_default = factors.iter().any(|(key, _)| key == "replication_factor");
+    let are_sane = !factors.is_empty() && factors.iter().all(|it| (1..=100).contains(&it.1));
+    match (class.filter(|_| are_sane)?.as_str(), &factors[..]) {
+        ("SimpleStrategy", [(_, factor)]) if has_default => Some(SimReplication::Simple(*factor)),
+        ("NetworkTopologyStrategy", _) if !has_default => {
+            Some(SimReplication::NetworkTopology(factors))
+        }
+        _ => None,
+    }
+}
+
+pub(super) fn create_keyspace(
+    context: &QueryContext<'_>,
+    name: &str,
+    options: Vec<(String, Literal)>,
+) -> Answer {
+    let replication = read_replication(options).ok_or_else(|| {
+        let forms =
+            "SimpleStrategy, and NetworkTopologyStrategy with a factor for each data center";
+        ErrorResponse::Invalid(format!("the simulator supports only {forms}"))
+    })?;
+    let schema = &mut *context.world.schema();
+    if schema.keyspace(name).is_some() {
+        return Err(already_exists(name, ""));
+    }
+    let ranges = place(&context.world.members, &replication);
+    schema.keyspaces.push(Arc::new((KeyspaceSpec::new(name, replication), ranges)));
+    for disk in &context.world.disks {
+        disk.created_keyspaces().insert(name.into());
+    }
+    Ok(changed(context, schema, "CREATED", &[name]))
+}
+
+pub(super) fn drop_keyspace(context: &QueryContext<'_>, name: &str) -> Answer {
+    let schema = &mut *context.world.schema();
+    user_keyspace(schema, name)?;
+    if context.world.spec.keyspaces.iter().any(|it| it.name == name) {
+        let why = "the simulator cannot drop a keyspace that it has started with";
+        return Err(ErrorResponse::Invalid(why.into()));
+    }
+    schema.keyspaces.retain(|it| it.0.name != name);
+    schema.tables.retain(|(keyspace, _), _| keyspace != name);
+    for disk in &context.world.disks {
+        disk.created_keyspaces().remove(name);
+    }
+    Ok(changed(context, schema, "DROPPED", &[name]))
+}
+
+pub(super) fn create_table(
+    context: &QueryContext<'_>,
+    name: &(String, String),
+    table: UserTable,
+) -> Answer {
+    let schema = &mut *context.world.schema();
+    user_keyspace(schema, &name.0)?;
+    if schema.tables.contains_key(name) {
+        return Err(already_exists(&name.0, &name.1));
+    }
+    schema.tables.insert(name.clone(), table);
+    Ok(changed(context, schema, "CREATED", &[&name.0, &name.1]))
+}
