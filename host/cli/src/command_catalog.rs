@@ -17,8 +17,8 @@ const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
 
 /// Verbs that quorate got after users could give these names to their own commands. Without a
 /// server, the user's command wins.
-pub(crate) const LATER_VERBS: [&str; 6] =
-    ["audit", "queue", "schedule", "serve", "suspend", "token"];
+pub(crate) const LATER_VERBS: [&str; 8] =
+    ["audit", "cql", "queue", "schedule", "serve", "stress", "suspend", "token"];
 
 /// The name that reaches `serve` if a user's command hides it.
 pub(crate) const SERVE_ALIAS: &str = "quorate-serve";

@@ -17,14 +17,28 @@ use std::{ffi::OsString, io::IsTerminal};
 const MAX_WIDTH: usize = 100;
 
 /// The verbs and bundled commands by task. Any other command is the operator's own.
-const TASKS: [(&str, &[&str]); 6] = [
-    ("Set up and check", &["demo", "cluster", "doctor", "health", "status", "topology", "plan"]),
+const TASKS: [(&str, &[&str]); 5] = [
+    (
+        "Set up and check",
+        &["demo", "cluster", "doctor", "health", "status", "topology", "plan", "cql", "stress"],
+    ),
     ("Change nodes", &["restart", "reboot", "configure", "upgrade", "run", "par", "flatten"]),
     (
-        "Repair and back up",
-        &["repair", "backup", "restore", "snapshot", "clear-snapshots", "scrub"],
+        "Repair, back up and maintain data",
+        &[
+            "repair",
+            "backup",
+            "restore",
+            "snapshot",
+            "clear-snapshots",
+            "scrub",
+            "cleanup",
+            "compact",
+            "flush",
+            "upgradesstables",
+            "change-compaction",
+        ],
     ),
-    ("Maintain SSTables", &["cleanup", "compact", "flush", "upgradesstables", "change-compaction"]),
     (
         "Follow and control jobs",
         &[
@@ -218,7 +232,7 @@ fn task_sections(program: &str, tree: &Command, width: usize) -> String {
     let own: Vec<Row> = rows.into_iter().map(aligned).collect();
     page.push_str(&section("Your plugins and scripts", &own, width));
     page.push_str(&format!(
-        "\nMore: {program} COMMAND --help, {program} help options, {program} --version\n"
+        "More: {program} COMMAND --help, {program} help options, {program} --version\n"
     ));
     page.extend(tree.get_after_help().map(|text| format!("\n{text}\n")));
     page

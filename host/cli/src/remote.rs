@@ -5,6 +5,7 @@ mod cluster_edit;
 mod clusters;
 mod commands;
 mod connection_settings;
+mod cql_requests;
 pub(crate) mod dispatch;
 mod follower;
 mod inspection;

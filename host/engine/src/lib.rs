@@ -11,6 +11,7 @@
 mod access;
 mod clusters;
 mod control;
+mod cql_requests;
 mod error;
 mod execute;
 mod hosts;
@@ -26,6 +27,10 @@ pub use clusters::manage::{ClusterChange, ClusterManager, SavedCluster, check_cl
 pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
 pub use control::export_import::{ExportRequest, TransferredJob};
 pub use control::send_instruction::InstructionDelivery;
+pub use cql_requests::coordinators::Coordinators;
+pub use cql_requests::output::{CqlChannel, CqlOutput};
+pub use cql_requests::statements::CqlRequest;
+pub use cql_requests::stress::StressRequest;
 pub use error::{Detail, EngineError, EngineErrorCode, EngineErrorKind};
 pub use execute::run_locked_jobs::JobOutcome;
 pub use inspect::cluster_survey::{ClusterSurvey, DoctorReport, HealthReport};

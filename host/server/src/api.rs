@@ -4,6 +4,7 @@ mod audit;
 mod blob_upload;
 mod call;
 mod clusters;
+mod cql_requests;
 mod idempotency;
 mod inspection;
 mod job_details;

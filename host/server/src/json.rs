@@ -93,6 +93,8 @@ pub(crate) fn token_json(token: &Token) -> Value {
         "labels": token.labels,
         "commands": token.commands,
         "allow_shell": token.allow_shell || token.is_full_admin(),
+        "allow_cql": token.check_cql(false).is_ok(),
+        "allow_stress": token.check_stress().is_ok(),
         "certificate": token.certificate,
         "created": timestamp(token.created_at),
         "expires": token.expires_at.map(timestamp),

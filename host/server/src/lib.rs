@@ -13,6 +13,7 @@
 mod api;
 mod blobs;
 mod clients;
+mod cql_slots;
 mod digest;
 mod directories;
 mod health_monitor;

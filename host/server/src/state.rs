@@ -3,6 +3,7 @@
 //! A change is decided, written and applied under one lock, on a blocking thread. Nobody sees a
 //! record before it is on disk, and a caller that goes away cannot interrupt a change.
 use crate::{
+    cql_slots::CqlSlots,
     directories::Directories,
     live::{Live, LiveEvent, lock},
     options::ServerOptions,
@@ -55,6 +56,7 @@ pub(crate) struct State {
     pub(crate) ssh: SshEnvironment,
     /// This machine's name.
     pub(crate) host: String,
+    pub(crate) cql_slots: CqlSlots,
     pub(crate) reader: Reader,
     pub(crate) live: Live,
     pub(crate) lifecycle: watch::Sender<Lifecycle>,
@@ -87,6 +89,7 @@ impl State {
             directories,
             session,
             host: current_operator().rsplit('@').next().unwrap_or_default().into(),
+            cql_slots: CqlSlots::new(),
             reader: Reader::new(path),
             live: Live::default(),
             lifecycle: watch::Sender::new(Lifecycle::Serving),

@@ -40,6 +40,8 @@ pub(crate) async fn ensure_admin_token(state: &Arc<State>) -> Result<bool, Engin
         labels: Default::default(),
         commands: Default::default(),
         allow_shell: true,
+        allow_cql: true,
+        allow_stress: true,
         created_at: now,
         expires_at: None,
     };

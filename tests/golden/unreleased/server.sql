@@ -73,6 +73,9 @@ INSERT INTO "record" VALUES(65,'{"seq":65,"at":1798309461274,"by":null,"record":
 INSERT INTO "record" VALUES(66,'{"seq":66,"at":1798309461274,"by":null,"record":{"health-changed":{"cluster":"shop","node":"192.0.2.2","health":{"state":"ERROR","since":1798309461274,"problem":null,"is_expected":false}}}}','099cea01d8e3f4f6cf968ad927c83aa21d07097b18a99aa35b5809fd1154132a',NULL);
 INSERT INTO "record" VALUES(67,'{"seq":67,"at":1798309461274,"by":null,"record":{"health-changed":{"cluster":"shop","node":"192.0.2.2","health":{"state":"TIMEOUT","since":1798309461274,"problem":null,"is_expected":false}}}}','b177dbafbbd2d0dc08bba6a037c713ae72dceb1e70a5521c8ccb57f2f9949570',NULL);
 INSERT INTO "record" VALUES(68,'{"seq":68,"at":1798309461274,"by":null,"record":{"health-changed":{"cluster":"shop","node":"192.0.2.2","health":{"state":"DOWN","since":1798309461274,"problem":null,"is_expected":false}}}}','e06acd8d8359e6065772d1523e139295ff25bfcb245bc34043fc18d92bc2da12',NULL);
+INSERT INTO "record" VALUES(69,'{"seq":69,"at":1798309461274,"by":"admin","record":{"cql-requested":{"cluster":"shop","keyspace":null,"statements":["LIST ROLES"]}}}','5f428c09f96854cd78d2bf944ac7b3ab60edaec58d7114c6c7d2b854346fca70',NULL);
+INSERT INTO "record" VALUES(70,'{"seq":70,"at":1798309461274,"by":"admin","record":{"stress-requested":{"cluster":"shop","rate":100,"duration_ms":60000,"remove":false}}}','a823b22f174eb525268ebc4e4ab59cf75e6b0efee11ab4e0aa89cc46718d613d',NULL);
+INSERT INTO "record" VALUES(71,'{"seq":71,"at":1798309461274,"by":"admin","record":{"stress-stopped":{"cluster":"shop"}}}','88327a4179033470ef16a9ab4ddce8f5a13da7317b1174d82654c23d8b335d2b',NULL);
 CREATE TABLE reply (
         token   TEXT    NOT NULL,
         key     TEXT    NOT NULL,

@@ -1,6 +1,7 @@
 //! The clap definition of the command line, without the arguments that commands declare themselves.
 mod cluster;
 mod cql;
+mod cql_verbs;
 mod cstar;
 mod demo;
 mod display;
@@ -30,6 +31,7 @@ pub(crate) use cluster::{
     ClusterArgs, ClusterChoice, ClusterEditArgs, ClusterVerb, cluster_of_variable,
 };
 pub(crate) use cql::CqlArgs;
+pub(crate) use cql_verbs::{ConnectionArgs, StatementArgs, StressArgs};
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
 pub(crate) use demo::DemoArgs;
 pub(crate) use display::{ColourMode, DetachArgs, DisplayArgs, FormatArg, OutputFormat};
@@ -102,6 +104,10 @@ pub(crate) enum Verb {
     Doctor(Box<DoctorArgs>),
     /// Check the health of every node
     Health(Box<HealthArgs>),
+    /// Run CQL statements
+    Cql(Box<StatementArgs>),
+    /// Run a small load, and show latencies and failures
+    Stress(Box<StressArgs>),
     /// Continue a stopped, failed or interrupted job
     Continue(Box<ContinueArgs>),
     /// Pause a job; work in progress finishes first

@@ -33,6 +33,12 @@ pub(crate) struct TokenCreateArgs {
     /// Allow free text and files, which give a shell on the nodes
     #[arg(long)]
     pub(crate) allow_shell: bool,
+    /// Allow `quorate cql`; a viewer may only read
+    #[arg(long)]
+    pub(crate) allow_cql: bool,
+    /// Allow `quorate stress`
+    #[arg(long)]
+    pub(crate) allow_stress: bool,
     /// Lifetime of the token [default: 90d]
     #[arg(long, value_name = "TIME")]
     pub(crate) expires_in: Option<String>,

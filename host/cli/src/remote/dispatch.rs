@@ -3,7 +3,7 @@ use super::{
     api_client::ApiClient,
     clusters,
     commands::fetch_commands,
-    inspection, instructions,
+    cql_requests, inspection, instructions,
     requests::{self, ClusterTarget},
     run_tasks, server_verbs, task_list, task_reading,
 };
@@ -57,6 +57,8 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         Verb::Topology(args) => inspection::topology(client, &args),
         Verb::Doctor(args) => inspection::doctor(client, &args),
         Verb::Health(args) => inspection::health(client, &args).await,
+        Verb::Cql(args) => cql_requests::cql(client, &args).await,
+        Verb::Stress(args) => cql_requests::stress(client, &args).await,
         Verb::Continue(args) => run_tasks::continue_task(client, *args).await,
         Verb::Pause(args) => instructions::pause(client, &args.job),
         Verb::Resume(args) => instructions::resume(client, &args.job),

@@ -47,6 +47,8 @@ fn create(args: TokenCreateArgs, client: &ApiClient) -> Result<(), EngineError> 
         "labels": labels,
         "commands": args.command,
         "allow_shell": args.allow_shell,
+        "allow_cql": args.allow_cql,
+        "allow_stress": args.allow_stress,
         "expires_in": args.expires_in,
         "certificate": args.certificate.as_deref().map(certificate_digest).transpose()?,
     });
@@ -90,11 +92,23 @@ fn list_text(tokens: &[Value], now: u64) -> String {
             joined(&labels).unwrap_or("all".into()),
             joined(&token["commands"]).unwrap_or("all".into()),
             yes_no(token["allow_shell"] == true),
+            yes_no(token["allow_cql"] == true),
+            yes_no(token["allow_stress"] == true),
             yes_no(token["certificate"].is_string()),
             expires,
         ]
     };
-    let titles = ["TOKEN", "ROLE", "CLUSTERS", "COMMANDS", "SHELL", "CERTIFICATE", "EXPIRES (UTC)"];
+    let titles = [
+        "TOKEN",
+        "ROLE",
+        "CLUSTERS",
+        "COMMANDS",
+        "SHELL",
+        "CQL",
+        "STRESS",
+        "CERTIFICATE",
+        "EXPIRES (UTC)",
+    ];
     titled_table(titles, tokens.iter().map(row))
 }
 
@@ -105,7 +119,7 @@ mod tests {
     #[test]
     fn list_shows_scope_and_expiry() {
         let tokens = [
-            json!({ "name": "admin", "role": "admin", "allow_shell": true }),
+            json!({ "name": "admin", "role": "admin", "allow_shell": true, "allow_cql": true }),
             json!({
                 "name": "ci", "role": "operator", "labels": { "env": "test" },
                 "commands": ["repair"], "certificate": "ab", "expires": "1970-01-02T00:00:00.000Z",
@@ -113,9 +127,9 @@ mod tests {
         ];
         assert_eq!(
             list_text(&tokens, 86_400_000),
-            "TOKEN  ROLE      CLUSTERS  COMMANDS  SHELL  CERTIFICATE  EXPIRES (UTC)\n\
-             admin  admin     all       all       yes    no           never\n\
-             ci     operator  env=test  repair    no     yes          1970-01-02 00:00 EXPIRED"
+            "TOKEN  ROLE      CLUSTERS  COMMANDS  SHELL  CQL  STRESS  CERTIFICATE  EXPIRES (UTC)\n\
+             admin  admin     all       all       yes    yes  no      no           never\n\
+             ci     operator  env=test  repair    no     no   no      yes          1970-01-02 00:00 EXPIRED"
         );
     }
 

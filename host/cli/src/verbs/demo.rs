@@ -160,6 +160,8 @@ fn print_suggestions(sim: &Sim, say: fn(&str)) -> Result<(), EngineError> {
     suggest(&format!("cluster add {name} --replace --seed-host {seed} -F {config}"));
     say("Then try:");
     suggest(&format!("status -c {name}"));
+    suggest(&format!("cql -c {name} 'SELECT peer, data_center, rack FROM system.peers'"));
+    suggest(&format!("stress -c {name} --duration 5s"));
     suggest(&format!("restart -c {name} --strategy one --stop-after 2"));
     suggest(&format!("configure -c {name} --set concurrent_reads=64 --dry-run"));
     suggest(&format!("configure -c {name} --set concurrent_reads=64 --canary"));

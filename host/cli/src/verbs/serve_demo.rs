@@ -18,7 +18,7 @@ const CLUSTERS: [(&str, usize); 2] = [("demo-east", 1), ("demo-west", 2)];
 const RACKS: usize = 3;
 
 /// Commands that work when pasted in this order.
-const SUGGESTIONS: [&str; 11] = [
+const SUGGESTIONS: [&str; 13] = [
     "cluster list",
     "schedule list",
     "suspend -c demo-west --for 1h --reason 'release day'",
@@ -27,6 +27,8 @@ const SUGGESTIONS: [&str; 11] = [
     "suspend -c demo-west --end",
     "watch last",
     "flush -c env=demo",
+    "cql -c demo-east 'SELECT peer, rack FROM system.peers'",
+    "stress -c demo-east --duration 2s",
     "schedule run weekly-repair",
     "jobs",
     "audit verify",

@@ -65,6 +65,21 @@ impl Cluster {
         labels.iter().all(|(key, value)| self.spec.labels.get(key) == Some(value))
     }
 
+    /// Checks that the cluster may be changed outside of its queue.
+    ///
+    /// # Errors
+    /// It is suspended.
+    pub fn check_not_suspended(&self, now: u64) -> Result<(), Refusal> {
+        let Some(Suspension { by, reason, .. }) =
+            self.suspension.as_ref().filter(|it| now < it.until)
+        else {
+            return Ok(());
+        };
+        let message = format!("cluster {} is suspended by {by}: {reason}", self.name);
+        let hint = format!("wait, or run `quorate suspend -c {} --end`", self.name);
+        Err(Refusal::conflict("suspended", message, &hint))
+    }
+
     /// Returns the suspension that forbids a command at a time.
     pub(crate) fn suspension_for(&self, command: &str, at: u64) -> Option<&Suspension> {
         self.suspension.as_ref().filter(|it| at < it.until && !it.allow.contains(command))

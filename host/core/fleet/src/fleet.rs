@@ -210,7 +210,12 @@ impl Fleet {
                 self.tokens.insert(token.name.clone(), (**token).clone());
             }
             Record::TokenRevoked { token } => drop(self.tokens.remove(token)),
-            Record::ServerStarted { .. } | Record::BlobStored { .. } | Record::Refused { .. } => {}
+            Record::ServerStarted { .. }
+            | Record::BlobStored { .. }
+            | Record::CqlRequested { .. }
+            | Record::StressRequested { .. }
+            | Record::StressStopped { .. }
+            | Record::Refused { .. } => {}
         }
     }
 

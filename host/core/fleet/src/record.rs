@@ -90,6 +90,12 @@ pub enum Record {
     TokenRevoked { token: String },
     /// A file was uploaded.
     BlobStored { digest: String, bytes: u64 },
+    /// CQL statements are about to run. They are stored without their passwords.
+    CqlRequested { cluster: String, keyspace: Option<String>, statements: Vec<String> },
+    /// A stress is about to run, or to `remove` its keyspace.
+    StressRequested { cluster: String, rate: u32, duration_ms: u64, remove: bool },
+    /// An operator has ended a stress early.
+    StressStopped { cluster: String },
     /// A request was refused. `route` is the path's pattern, since a path could hold a secret.
     Refused { method: String, route: String, status: u16, code: String, peer: String },
 }
@@ -113,6 +119,9 @@ impl Record {
             | Self::Slots { cluster, .. }
             | Self::Overdue { cluster, .. }
             | Self::HealthChanged { cluster, .. }
+            | Self::CqlRequested { cluster, .. }
+            | Self::StressRequested { cluster, .. }
+            | Self::StressStopped { cluster }
             | Self::Alarm { cluster, .. } => Some(cluster),
             Self::TaskQueued(task) => Some(&task.cluster),
             Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),

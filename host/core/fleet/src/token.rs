@@ -43,6 +43,12 @@ pub struct Token {
     pub commands: BTreeSet<String>,
     /// It may give free text and files, which amount to a shell on the nodes.
     pub allow_shell: bool,
+    /// It may run CQL statements; as a viewer's, only those that read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_cql: bool,
+    /// It may run `stress`, unless it is a viewer's.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_stress: bool,
     /// The time of its creation.
     pub created_at: u64,
     /// The time from which it is refused; `None` for never.
@@ -90,6 +96,40 @@ impl Token {
         let allowed = Vec::from_iter(self.commands.iter().map(String::as_str)).join(", ");
         let message = format!("token {} may use only these commands: {allowed}", self.name);
         Err(Refusal::forbidden("command-not-allowed", message, "ask an admin for another token"))
+    }
+
+    /// Checks that the token may run CQL statements that read, or that change something.
+    ///
+    /// # Errors
+    /// It lacks the permission, or it is a viewer's and `is_change` is set.
+    pub fn check_cql(&self, is_change: bool) -> Result<(), Refusal> {
+        if !self.allow_cql && !self.is_full_admin() {
+            let message = format!("token {} may not run CQL statements", self.name);
+            let hint = "ask an admin for a token with --allow-cql";
+            return Err(Refusal::forbidden("cql-not-allowed", message, hint));
+        }
+        if is_change && self.role < Role::Operator {
+            let message = format!(
+                "token {} has the role viewer, which may run only SELECT, LIST, DESCRIBE and USE",
+                self.name
+            );
+            let hint = "ask an admin for a token with the role operator and --allow-cql";
+            return Err(Refusal::forbidden("operator-needed", message, hint));
+        }
+        Ok(())
+    }
+
+    /// Checks that the token may run and stop `stress`.
+    ///
+    /// # Errors
+    /// It may not.
+    pub fn check_stress(&self) -> Result<(), Refusal> {
+        if self.allow_stress && self.role >= Role::Operator || self.is_full_admin() {
+            return Ok(());
+        }
+        let message = format!("token {} may not run a stress", self.name);
+        let hint = "ask an admin for a token with the role operator and --allow-stress";
+        Err(Refusal::forbidden("stress-not-allowed", message, hint))
     }
 
     /// Checks that the token may give free text or a file for an argument.

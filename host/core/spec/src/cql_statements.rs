@@ -42,12 +42,17 @@ fn is_open_batch(statement: &[Token<'_>]) -> bool {
     begins && !ends
 }
 
+/// Returns the keyword with which a statement begins, in upper case; empty if it begins otherwise.
+pub fn first_cql_keyword(statement: &str) -> String {
+    let first = tokens(statement).find(Token::is_code).filter(|it| it.kind == TokenKind::Word);
+    first.map(|first| first.text.to_ascii_uppercase()).unwrap_or_default()
+}
+
 /// Returns `true` if every statement in the text is a `SELECT`, `LIST`, `DESCRIBE` or `USE`.
 /// Returns `false` for malformed or empty text.
 pub fn is_read_only_cql(statement: &str) -> bool {
     let reads = |statement: &String| {
-        let first = tokens(statement).next();
-        first.is_some_and(|first| first.is_any(&["SELECT", "LIST", "DESCRIBE", "DESC", "USE"]))
+        ["SELECT", "LIST", "DESCRIBE", "DESC", "USE"].contains(&&*first_cql_keyword(statement))
     };
     split_cql_statements(statement).is_ok_and(|all| !all.is_empty() && all.iter().all(reads))
 }

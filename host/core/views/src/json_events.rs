@@ -290,6 +290,14 @@ pub fn not_started_json(time: u64, clusters: &[String]) -> Value {
     })
 }
 
+/// Returns an event of `cql` or `stress`, which have no job, with the members of `details`.
+pub fn request_event_json(time: u64, event: &str, mut details: Value) -> Value {
+    details["format"] = json!(FORMAT);
+    details["time"] = json!(timestamp(time));
+    details["event"] = json!(event);
+    details
+}
+
 /// Returns the event that stands for lines dropped because the reader was too far behind.
 pub fn dropped_lines_json(time: u64, lines: usize) -> Value {
     json!({

@@ -7,6 +7,7 @@ mod board_symbols;
 mod cluster_warnings;
 mod colour;
 mod column_layout;
+mod cql_table;
 mod doctor;
 mod event_lines;
 mod failure_advice;
@@ -26,6 +27,7 @@ mod plan;
 mod plural;
 mod rolled_back_nodes;
 mod stage_text;
+mod stress_counts;
 mod svg;
 mod time_format;
 mod timeline;
@@ -38,6 +40,7 @@ pub use board_symbols::{NodeCell, node_cell};
 pub use cluster_warnings::{findings, transient_findings};
 pub use colour::Palette;
 pub use column_layout::table;
+pub use cql_table::cql_table;
 pub use doctor::{DoctorView, issue_line};
 pub use event_lines::{event_line, journal_status_line, waiting_lines};
 pub use folded_output::FoldedOutput;
@@ -51,14 +54,15 @@ pub use job_progress::{
 pub use job_summary::JobSummary;
 pub use json_events::{
     ErrorView, detached_json, dropped_lines_json, ended_json, error_json, event_json,
-    journal_status_json, not_started_json, output_json, queued_json, stop_requested_json,
-    waiting_json,
+    journal_status_json, not_started_json, output_json, queued_json, request_event_json,
+    stop_requested_json, waiting_json,
 };
 pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use plan::PlanView;
 pub use plural::counted;
 pub use stage_text::stage_lines;
+pub use stress_counts::{RequestFault, StressCounts};
 pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};
 pub use timeline::{Timeline, TimelineExtent};
 pub use topology::{TopologyView, keyspace_with_ranges, ranges_json, ranges_text};

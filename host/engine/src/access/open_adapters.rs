@@ -99,6 +99,8 @@ pub(crate) struct ClusterAccess {
     /// The transport of actions and queries: SSH, or this machine.
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) cluster: Arc<dyn Cluster>,
+    /// The same adapter as `cluster`, unless only nodetool is used.
+    pub(crate) cql: Option<Arc<CqlFirstCluster>>,
 }
 
 impl ClusterAccess {
@@ -115,13 +117,15 @@ impl ClusterAccess {
         let timeout = Duration::from_millis(query_options.nodetool_timeout_ms);
         let nodetool =
             Arc::new(Nodetool::new(transport.clone(), query_options.call.clone(), timeout));
-        let cluster: Arc<dyn Cluster> = match blocking(|| {
+        let options = blocking(|| {
             cql_options::build_options(caller, query_options.cql, &ssh, query_options.place)
-        })? {
-            Some(options) => Arc::new(CqlFirstCluster::new(nodetool, options)),
+        })?;
+        let cql = options.map(|options| Arc::new(CqlFirstCluster::new(nodetool.clone(), options)));
+        let cluster: Arc<dyn Cluster> = match cql.clone() {
+            Some(cql) => cql,
             None => nodetool,
         };
-        Ok(Self { logins: ssh, transport, cluster })
+        Ok(Self { logins: ssh, transport, cluster, cql })
     }
 }
 

@@ -15,6 +15,7 @@ use crate::{
         targets::{default_host, named_hosts, resolve_targets, seed_hosts},
     },
 };
+use quorate_cql::CqlFirstCluster;
 use quorate_journal::NodeHost;
 use quorate_ports::{Cluster, LoginTransport, NodeKey};
 use quorate_ring::{NodeId, Topology};
@@ -36,15 +37,16 @@ const DEFAULT_SERVICE: &str = "service cassandra {verb}";
 
 /// The clusters that a read-only request inspects.
 pub struct ClusterSurvey {
-    caller: Caller,
-    logins: Arc<dyn LoginTransport>,
+    pub(crate) caller: Caller,
+    pub(crate) logins: Arc<dyn LoginTransport>,
     cluster: Arc<dyn Cluster>,
-    host_map: HostMap,
+    pub(crate) cql: Option<Arc<CqlFirstCluster>>,
+    pub(crate) host_map: HostMap,
     guarantee: GuaranteeSettings,
     lease_dir: Option<String>,
     /// The `--service` of the named cluster.
     service: Option<String>,
-    clusters: Vec<TargetCluster>,
+    pub(crate) clusters: Vec<TargetCluster>,
 }
 
 /// The findings of `doctor` for one cluster.
@@ -110,7 +112,7 @@ impl ClusterSurvey {
         let (cql, nodetool_timeout_ms) = (&spec.cql, spec.nodetool.timeout_ms);
         let query_options =
             QueryOptions { call: &call, nodetool_timeout_ms, cql, place: &ExecutionSite::Node };
-        let ClusterAccess { logins, cluster, .. } =
+        let ClusterAccess { logins, cluster, cql, .. } =
             ClusterAccess::new(caller, ssh.clone(), ssh, query_options)?;
         let given = spec.guarantee.replications();
         let (given, map) = (&given, &host_map);
@@ -122,6 +124,7 @@ impl ClusterSurvey {
             caller: caller.clone(),
             logins,
             cluster,
+            cql,
             host_map,
             guarantee,
             lease_dir,
@@ -161,7 +164,7 @@ impl ClusterSurvey {
     }
 
     /// Returns the hosts of the cluster at `index`, and its named nodes, or all if none is named.
-    async fn selected_nodes(
+    pub(crate) async fn selected_nodes(
         &self,
         index: usize,
     ) -> Result<(Vec<NodeHost>, BTreeSet<NodeId>), EngineError> {

@@ -196,7 +196,7 @@ impl Session {
         } = ready;
         recovery_summary(&view, &recovery).iter().for_each(|line| self.caller.report(line));
         self.journal_pending(&*writer, &view, &pending).await?;
-        let ClusterAccess { logins, transport, cluster } = access;
+        let ClusterAccess { logins, transport, cluster, .. } = access;
         let (lease_settings, preempted, uploads) = (ready.terms, ready.preempted, ready.uploads);
         let run = JobExecutor {
             session: self,

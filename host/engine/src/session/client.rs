@@ -238,8 +238,11 @@ impl Caller {
         self.nodes.get_or_init(reserve).as_ref()
     }
 
-    /// Reads the file that a flag names; see [`InputFiles::read`].
-    pub(crate) fn read_file(&self, flag: &str, path: &Path) -> Result<Arc<str>, EngineError> {
+    /// Reads the text file that a flag names, once; `-` is standard input.
+    ///
+    /// # Errors
+    /// The file is unreadable, too long or not UTF-8. The error never quotes its contents.
+    pub fn read_file(&self, flag: &str, path: &Path) -> Result<Arc<str>, EngineError> {
         self.files.read(flag, path, || self.client.standard_input())
     }
 }

@@ -43,7 +43,8 @@ impl Drop for KeyGuard<'_> {
 }
 
 fn replay(stored: StoredReply, key: &ReplyKey) -> Result<Reply, Problem> {
-    if stored.key.request != key.request {
+    // The digest of a request that may hold a password is not stored.
+    if !stored.key.request.is_empty() && stored.key.request != key.request {
         let (text, hint) = ("this Idempotency-Key came with another request", "use a new key");
         return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "key-reused", text, hint));
     }

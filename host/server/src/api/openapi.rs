@@ -48,7 +48,7 @@ fn parameters(route: &Route, all: &[Route]) -> Vec<Value> {
         ("If-None-Match", is_versioned && route.method == "PUT", "With *, the object must be new"),
         (
             "Last-Event-ID",
-            matches!(route.output, Output::Media("text/event-stream")),
+            route.method == "GET" && matches!(route.output, Output::Media("text/event-stream")),
             "Resume after this event id",
         ),
     ];
@@ -111,8 +111,8 @@ fn operation(route: &Route, all: &[Route]) -> Value {
             content("application/octet-stream", json!({ "type": "string", "format": "binary" }))
         }
     };
-    // An empty body is an empty object, which only `continue` accepts.
-    let is_required = !matches!(route.input, Input::Json("Continue"));
+    // An empty body is an empty object, which only `continue` and `stress` accept.
+    let is_required = !matches!(route.input, Input::Json("Continue" | "StressRequest"));
     operation["requestBody"] = json!({ "required": is_required, "content": body });
     operation
 }
@@ -145,13 +145,14 @@ pub(super) fn document(routes: &[Route]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_engine::{CqlRequest, StressRequest};
     use quorate_fleet::{ContinueOptions, TASK_STATES, TaskRequest};
     use serde::de::DeserializeOwned;
     use std::collections::BTreeSet;
 
     /// Returns the keys of a type, which serde lists in its error for an unknown one.
-    fn keys_of<T: DeserializeOwned + std::fmt::Debug>() -> BTreeSet<String> {
-        let error = serde_json::from_str::<T>(r#"{"?": 1}"#).unwrap_err().to_string();
+    fn keys_of<T: DeserializeOwned>() -> BTreeSet<String> {
+        let error = serde_json::from_str::<T>(r#"{"?": 1}"#).err().unwrap().to_string();
         error.split('`').skip(3).step_by(2).map(str::to_owned).collect()
     }
 
@@ -163,6 +164,8 @@ mod tests {
         };
         assert_eq!(described("Request"), keys_of::<TaskRequest>());
         assert_eq!(described("Continue"), keys_of::<ContinueOptions>());
+        assert_eq!(described("CqlRequest"), keys_of::<CqlRequest>());
+        assert_eq!(described("StressRequest"), keys_of::<StressRequest>());
         assert_eq!(schemas["Task"]["properties"]["state"]["enum"], json!(TASK_STATES));
     }
 }

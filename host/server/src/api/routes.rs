@@ -1,6 +1,6 @@
 //! Every route of the server.
 use super::{
-    audit, blob_upload, clusters, inspection,
+    audit, blob_upload, clusters, cql_requests, inspection,
     job_details::{self, MAX_OUTPUT_BYTES},
     query::{CURSOR, Kind, LIMIT, MAX_INTEGER, Parameter},
     queues,
@@ -96,6 +96,16 @@ pub(super) const ROUTES: &[Route] = &[
         "Run `quorate plan`")
         .input(Input::Json("Request"))
         .query(&[("verbose", Kind::Switch, "As -v")]),
+    api!(POST "/clusters/{cluster}/cql", Viewer, cql_requests::cql, EVENTS,
+        "Run `quorate cql`; needs allow_cql, and for a change the role operator")
+        .input(Input::Json("CqlRequest"))
+        .query(&[HOST]),
+    api!(POST "/clusters/{cluster}/stress", Operator, cql_requests::stress, EVENTS,
+        "Run `quorate stress`; needs allow_stress")
+        .input(Input::Json("StressRequest"))
+        .query(&[HOST]),
+    api!(DELETE "/clusters/{cluster}/stress", Operator, cql_requests::stop_stress, Nothing,
+        "End the cluster's stress, if one runs; needs allow_stress"),
     api!(GET "/clusters/{cluster}/queue", Viewer, queues::get, Json("Queue"),
         "List the unfinished tasks in queue order"),
     api!(PUT "/clusters/{cluster}/suspension", Operator, queues::suspend, Json("Suspension"),

@@ -27,14 +27,22 @@ struct NewToken {
     commands: BTreeSet<String>,
     #[serde(default)]
     allow_shell: bool,
+    #[serde(default)]
+    allow_cql: bool,
+    #[serde(default)]
+    allow_stress: bool,
     expires_in: Option<String>,
     certificate: Option<String>,
 }
 
 impl NewToken {
     fn into_token(self, secret: &str, now: u64) -> Result<Token, Refusal> {
-        let Self { name, role, labels, commands, allow_shell, expires_in, certificate } = self;
+        let Self { name, role, labels, commands, allow_shell, expires_in, certificate, .. } = self;
         check_name(&name)?;
+        if self.allow_stress && role == Role::Viewer {
+            let refusal = Refusal::invalid("allow_stress", "a viewer may only read");
+            return Err(refusal.with_hint("use the role operator"));
+        }
         let checked = labels.keys().chain(labels.values()).try_for_each(|it| check_job_id(it));
         checked.map_err(|why| Refusal::invalid("labels", why))?;
         let checked = certificate.as_deref().map(check_digest).transpose();
@@ -50,6 +58,8 @@ impl NewToken {
             labels,
             commands,
             allow_shell,
+            allow_cql: self.allow_cql,
+            allow_stress: self.allow_stress,
             created_at: now,
             expires_at,
         })

@@ -1,7 +1,7 @@
 //! The journal's records as events: a name, a sentence and a few keys.
 use crate::store::EntryBody;
 use quorate_fleet::{Record, SlotOutcome, Task, TaskChange, TaskResult};
-use quorate_views::{counted, date_time, timestamp};
+use quorate_views::{counted, date_time, duration, timestamp};
 use serde_json::{Value, json};
 
 /// Who gets an event. Each audience also gets the events of those before it.
@@ -122,6 +122,16 @@ fn slots(schedule: &str, (first, last): (u64, u64), count: u32, outcome: &SlotOu
     event("slot", audience, format!("schedule {schedule} {what}"), details)
 }
 
+/// Returns the beginning of some statements, on one line.
+fn one_line(statements: &[String]) -> String {
+    const MAX_CHARS: usize = 200;
+    let line = Vec::from_iter(statements.join("; ").split_whitespace()).join(" ");
+    match line.char_indices().nth(MAX_CHARS) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line,
+    }
+}
+
 impl Event {
     pub(crate) fn new(record: &Record) -> Self {
         use Audience::{Audit, Log, Stream, Webhook};
@@ -197,6 +207,19 @@ impl Event {
             Record::BlobStored { digest, bytes } => {
                 plain("blob-stored", Audit, &format!("blob {digest} of {bytes} bytes is stored"))
             }
+            Record::CqlRequested { keyspace, statements, .. } => {
+                let details = json!({ "keyspace": keyspace, "statements": statements });
+                event("cql", Audit, format!("cql: {}", one_line(statements)), details)
+            }
+            Record::StressRequested { remove: true, .. } => {
+                plain("stress-remove", Log, "the keyspace of stress is to be dropped")
+            }
+            Record::StressRequested { rate, duration_ms, .. } => {
+                let text =
+                    format!("stress at {rate} requests a second, for {}", duration(*duration_ms));
+                event("stress", Log, text, json!({ "rate": rate, "duration_ms": duration_ms }))
+            }
+            Record::StressStopped { .. } => plain("stress-stopped", Log, "the stress is stopped"),
             Record::Refused { method, route, status, code, peer } => {
                 let text = format!("refused {method} {route} from {peer}: {status} {code}");
                 plain("refused", Audit, &text)

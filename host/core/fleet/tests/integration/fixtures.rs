@@ -42,6 +42,8 @@ pub(crate) fn token(name: &str, role: Role) -> Token {
         labels: Default::default(),
         commands: Default::default(),
         allow_shell: false,
+        allow_cql: false,
+        allow_stress: false,
         created_at: START,
         expires_at: None,
     }

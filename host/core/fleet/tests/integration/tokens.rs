@@ -90,6 +90,19 @@ fn shell_needs_permission_or_a_full_admin() {
 }
 
 #[test]
+fn cql_and_stress_need_their_own_permissions() {
+    let may = |it: Token| {
+        [it.check_cql(false), it.check_cql(true), it.check_stress()].map(|it| it.is_ok())
+    };
+    let (viewer, scoped) = (token("caller", Role::Viewer), for_team("a", Role::Admin));
+    assert_eq!(may(admin()), [true; 3]);
+    assert_eq!(may(Token { allow_shell: true, ..scoped.clone() }), [false; 3]);
+    assert_eq!(may(Token { allow_cql: true, ..scoped.clone() }), [true, true, false]);
+    assert_eq!(may(Token { allow_stress: true, ..scoped }), [false, false, true]);
+    assert_eq!(may(Token { allow_cql: true, allow_stress: true, ..viewer }), [true, false, false]);
+}
+
+#[test]
 fn token_expires_at_its_end() {
     let expiring = Token { expires_at: Some(START), ..admin() };
     assert!(expiring.is_valid(START - 1) && !expiring.is_valid(START));
