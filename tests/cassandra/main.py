@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import cql_logins
+import cql_verbs
 import discovery
 import gates
 import logins
@@ -32,7 +33,7 @@ from quorate import Quorate
 from scenarios import Scenario
 
 NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedures.LONG + scripts.LONG + upgrades.LONG
-NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG
+NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

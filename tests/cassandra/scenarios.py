@@ -14,6 +14,7 @@ from cluster import Cluster, Shape
 from events import JSON, beyond_stable, events, spread
 from node import Node, NodeFault
 from quorate import Quorate, Running
+from stress import stress_without_failure
 from traffic import Traffic
 from watch import Watch
 
@@ -127,7 +128,8 @@ def restart_under_load(via: str, cluster: Cluster, quorate: Quorate) -> tuple[Ru
 
 
 def restart_costs_nothing(cluster: Cluster, quorate: Quorate) -> None:
-    restart_under_load("auto", cluster, quorate)
+    with stress_without_failure(cluster, quorate):
+        restart_under_load("auto", cluster, quorate)
 
 
 def restart_beside_one_by_hand(via: str, cluster: Cluster, quorate: Quorate) -> None:

@@ -12,6 +12,7 @@ mod configure;
 mod configure_dry_run;
 mod cql;
 mod cql_logins;
+mod cql_verbs;
 mod cstar;
 mod demo_upgrade;
 mod doctor;

@@ -300,6 +300,17 @@ async fn maintenance() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cql_and_stress() {
+    let mut reader = prod().await;
+    reader.prepare("quorate stress -c prod --duration 1s && quorate repair -c prod").await;
+    reader.follow("docs/how-to/cql-and-stress.md").await;
+    for text in ["  1 | lamp", "[[\"5.0.4\"]]", "failed:   0", "dropped keyspace"] {
+        reader.assert_printed(text);
+    }
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_jobs() {
     let mut reader = prod().await;
     reader.follow("docs/how-to/control-jobs.md").await;

@@ -21,6 +21,8 @@ VIEWERS = OPERATORS | {"viewer"}
 STRANGERS = {"none": "no-token", "wrong": "wrong-token", "expired": "expired-token", "revoked": "wrong-token"}
 EVERYBODY = VIEWERS | set(STRANGERS)
 
+SELECT = {"statements": "SELECT key FROM system.local"}
+
 
 @dataclass(frozen=True)
 class Call:
@@ -104,6 +106,9 @@ def expected_rules(admin: Client, finished: str, node: str) -> dict[str, Rule]:
         "GET clusters/{cluster}/doctor": read("prod", query=f"?host={node}"),
         "GET clusters/{cluster}/queue": read("idle"),
         "POST clusters/{cluster}/plan": operate(200, lambda: Call(("prod",), status)),
+        "POST clusters/{cluster}/cql": Rule(VIEWERS, 200, lambda: Call(("prod",), SELECT), is_scoped=True),
+        "POST clusters/{cluster}/stress": operate(200, lambda: Call(("prod",), {"remove": True})),
+        "DELETE clusters/{cluster}/stress": operate(204, lambda: Call(("prod",))),
         "PUT clusters/{cluster}/suspension": operate(200, lambda: Call(("spare",), {"reason": "a", "duration": "1h"})),
         "DELETE clusters/{cluster}/suspension": operate(204, suspended),
         "GET tasks": read(),
@@ -134,17 +139,18 @@ def expected_rules(admin: Client, finished: str, node: str) -> dict[str, Rule]:
 
 
 def make_callers(admin: Client) -> dict[str, Client]:
-    prod = {"labels": {"env": "prod"}, "allow_shell": True}
+    permissions = {"allow_shell": True, "allow_cql": True, "allow_stress": True}
+    prod = {"labels": {"env": "prod"}, **permissions}
     callers = {
         "none": admin.with_token(None),
         "wrong": admin.with_token("qrt_" + "A" * 43),
         "expired": admin.create_token("expired", "admin", expires_in="1s"),
         "revoked": admin.create_token("revoked", "admin"),
-        "viewer": admin.create_token("viewer", "viewer", allow_shell=True),
-        "operator": admin.create_token("operator", "operator", allow_shell=True),
+        "viewer": admin.create_token("viewer", "viewer", allow_shell=True, allow_cql=True),
+        "operator": admin.create_token("operator", "operator", **permissions),
         "scoped-operator": admin.create_token("scoped-operator", "operator", **prod),
         "scoped-admin": admin.create_token("scoped-admin", "admin", **prod),
-        "outsider": admin.create_token("outsider", "admin", labels={"env": "other"}, allow_shell=True),
+        "outsider": admin.create_token("outsider", "admin", labels={"env": "other"}, **permissions),
         "admin": admin,
     }
     callers["revoked"].get("me")
@@ -331,6 +337,23 @@ def free_text_needs_shell_permission(ground: Ground) -> None:
         plain.submit("idle", "status", arguments={"keyspace-name": "shop"})
 
 
+def cql_and_stress_need_permissions(ground: Ground) -> None:
+    with ground.server() as server:
+        admin = server.admin
+        server.add_cluster(ground.prod, {"env": "prod"})
+        scoped = admin.create_token("scoped", "admin", labels={"env": "prod"}, allow_shell=True)
+        viewer = admin.create_token("viewer", "viewer", allow_cql=True)
+        change = {"statements": "SELECT key FROM system.local; DROP KEYSPACE shop"}
+        with unchanged(server):
+            scoped.request("POST", "clusters/prod/cql", SELECT).expect_problem(403, "cql-not-allowed")
+            viewer.request("POST", "clusters/prod/cql", change).expect_problem(403, "operator-needed")
+            for method in ("POST", "DELETE"):
+                scoped.request(method, "clusters/prod/stress").expect_problem(403, "stress-not-allowed")
+        key = {"Idempotency-Key": "once"}
+        assert b'"rows":[["local"]]' in viewer.request("POST", "clusters/prod/cql", SELECT, key).expect(200).body
+        viewer.request("POST", "clusters/prod/cql", SELECT, key).expect_problem(409, "already-run")
+
+
 TESTS = [
     every_route_method_and_role,
     scope_hides_other_clusters,
@@ -338,4 +361,5 @@ TESTS = [
     revoking_ends_streams,
     weakening_needs_second_person,
     free_text_needs_shell_permission,
+    cql_and_stress_need_permissions,
 ]

@@ -1,6 +1,7 @@
 //! The command line as a client of `quorate serve`, and the fixture that starts a server.
 mod administration;
 mod commands;
+mod cql_verbs;
 mod demo;
 mod task_control;
 
