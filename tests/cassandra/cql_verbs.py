@@ -81,7 +81,7 @@ def check_paging(quorate: Quorate) -> None:
     inserts = "".join(f"INSERT INTO types (id) VALUES ({row});" for row in range(1, ROWS))
     script = f"BEGIN UNLOGGED BATCH {inserts} APPLY BATCH; SELECT id FROM types"
     batch, whole = results(quorate, script, "-k", "verbs", "--page-size", "7", "--limit", str(ROWS))
-    assert "Unlogged batch covering" in batch["warnings"][0], batch
+    assert any("Unlogged batch covering" in warning for warning in batch["warnings"]), batch
     assert sorted(whole["rows"]) == [[row] for row in range(ROWS)] and not whole["truncated"], whole
     (cut,) = results(quorate, "SELECT id FROM verbs.types", "--limit", str(ROWS - 1))
     assert cut["rows"] == whole["rows"][:-1] and cut["truncated"], cut
@@ -112,11 +112,13 @@ def stress_counts_failures(cluster: Cluster, quorate: Quorate) -> None:
     assert "replicas needed: 3, up: 2" in summary["failure_causes"][0]["text"], summary
     assert "is DN" in quorate.look("stress", "--remove", code=3).stderr
     cluster.restore()
-    assert "dropped keyspace" in quorate.look("stress", "--remove").stdout
-    for node in cluster.nodes:
-        assert node.snapshots(), f"{node} has no snapshot of the dropped keyspace"
-        node.tell("clearsnapshot", "--all", "--", "quorate_stress")
-        assert not node.snapshots(), node.snapshots()
+    # These nodes have no auto_snapshot. The advice on snapshots must work all the same.
+    node = cluster.nodes[0]
+    node.tell("snapshot", "-t", "of-stress", "quorate_stress")
+    said = quorate.look("stress", "--remove").stdout
+    assert "dropped keyspace" in said and "of-stress" in node.snapshots(), said
+    node.tell(*said.split("nodetool ")[1].split())
+    assert "of-stress" not in node.snapshots()
 
 
 LONG = [

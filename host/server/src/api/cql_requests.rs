@@ -13,7 +13,7 @@ use crate::{
 use quorate_engine::{Coordinators, CqlChannel, CqlOutput, CqlRequest, EngineError, StressRequest};
 use quorate_fleet::{Cluster, Record, Refusal, TaskRequest, Token};
 use quorate_spec::{is_read_only_cql, redact_cql};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::{mpsc, watch},
@@ -109,13 +109,21 @@ async fn start<F: Future<Output = Result<(), EngineError>> + Send + 'static>(
             result = both => result,
             () = state.exiting() => return,
         };
-        match result.map_err(|error| Problem { code: "cql-error", ..error.into() }) {
+        match result {
             Ok(()) => relay.sender.add("end", None, json!({})),
-            Err(problem) => relay.sender.add("error", None, problem.to_json()),
+            Err(error) => relay.sender.add("error", None, error_json(error)),
         }
         relay.sender.flush().await;
     });
     Ok(reply)
+}
+
+/// Returns the problem without the default hint, which advises sending the request again.
+fn error_json(error: EngineError) -> Value {
+    let hint = error.hints.join("\n");
+    let mut json = Problem { code: "cql-error", ..error.into() }.to_json();
+    json["hint"] = json!(hint);
+    json
 }
 
 /// Writes the record. A repeat with the same `Idempotency-Key` is refused, since no result is kept.

@@ -102,7 +102,10 @@ pub(super) fn select(
         return Err(ErrorResponse::Invalid("the simulator filters only by the primary key".into()));
     }
     check_key(context, &keyspace, key.as_deref(), (level, false))?;
-    let rows = table.rows.iter().filter(|row| key.as_ref().is_none_or(|key| key == row.0));
+    let rows = match key {
+        Some(key) => table.rows.range(key.clone()..=key),
+        None => table.rows.range::<String, _>(..),
+    };
     let rows = rows.map(|(_, row)| {
         let cell = |name| row.get(name).map_or(CellValue::Null, |(_, text)| scalar(text));
         columns.iter().map(|(name, _)| cell(name)).collect()
