@@ -14,6 +14,7 @@
 mod api;
 mod blobs;
 mod clients;
+mod cql_slots;
 mod dashboard;
 mod digest;
 mod directories;

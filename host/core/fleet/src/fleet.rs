@@ -236,7 +236,12 @@ impl Fleet {
             }
             Record::LoggedIn(login) => self.logins.add(login, at),
             Record::LoggedOut { digest } => self.logins.end(digest),
-            Record::ServerStarted { .. } | Record::BlobStored { .. } | Record::Refused { .. } => {}
+            Record::ServerStarted { .. }
+            | Record::BlobStored { .. }
+            | Record::CqlRequested { .. }
+            | Record::StressRequested { .. }
+            | Record::StressStopped { .. }
+            | Record::Refused { .. } => {}
         }
     }
 

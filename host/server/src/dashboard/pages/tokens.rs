@@ -22,8 +22,11 @@ const ROLES: &[(&str, &str)] = &[
 ];
 
 /// Each permission's key, label and help.
-const PERMISSIONS: [(&str, &str, &str); 1] =
-    [("allow_shell", "Free text and files", "These can run any program on the nodes")];
+const PERMISSIONS: [(&str, &str, &str); 3] = [
+    ("allow_shell", "Free text and files", "These can run any program on the nodes"),
+    ("allow_cql", "CQL statements", "With `quorate cql`; a viewer may only read"),
+    ("allow_stress", "Test load", "With `quorate stress`; not for a viewer"),
+];
 
 /// Reads the request for a new token from the form.
 pub(in crate::dashboard) fn read_form(form: &Fields) -> Result<Value, Problem> {
