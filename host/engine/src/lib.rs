@@ -59,6 +59,7 @@ pub use quorate_catalog::plugins::{
     LockEntry, PermissionDiff, PluginManifest, PluginName, PluginRevision, SIGNATURE_NAMESPACE,
     Version, diff_permissions,
 };
+pub use quorate_catalog::servers::{ServerEntry, read_servers};
 pub use quorate_contract::Impact;
 pub use quorate_runner::{Discovery, RunnerEvent, StopRequest};
 pub use quorate_ssh::check_jump_hosts;

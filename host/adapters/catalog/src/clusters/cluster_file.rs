@@ -1,13 +1,12 @@
 //! The TOML file of a named cluster. Edits keep the operator's comments and order.
 //!
 //! No error quotes a value or a line of the file, since somebody may have written a password there.
-use crate::{CatalogError, error::line_at, trusted_io::open_regular};
+use crate::{CatalogError, error::line_at, toml_file};
 use quorate_spec::{
     ClusterSpec, SECRET_FLAGS, SETTINGS, SecretReference, SettingKind, SettingValue, find_setting,
 };
 use std::{
     collections::BTreeMap,
-    io::Read,
     ops::Range,
     path::{Path, PathBuf},
 };
@@ -16,8 +15,8 @@ use toml_edit::{Document, DocumentMut, Item, Key, Table, TableLike, Value};
 /// The format that this version writes and reads.
 const FORMAT: i64 = 1;
 
-/// The size limit of a file.
-const MAX_BYTES: u64 = 1 << 20;
+/// The name of this kind of file in errors.
+const NOUN: &str = "cluster file";
 
 /// A cluster's file: valid TOML, whose settings are not checked yet.
 #[derive(Clone, Debug)]
@@ -41,34 +40,13 @@ impl ClusterFile {
     /// # Errors
     /// The file is unreadable, writable by others, too large, or not TOML.
     pub fn read(path: PathBuf) -> Result<Self, CatalogError> {
-        let mut bytes = Vec::new();
-        let read = open_regular(&path)?.take(MAX_BYTES + 1).read_to_end(&mut bytes);
-        read.map_err(|error| CatalogError::in_file(&path, error))?;
-        if bytes.len() as u64 > MAX_BYTES {
-            return Err(CatalogError::in_file(&path, "the cluster file is larger than 1 MiB"));
-        }
+        let bytes = toml_file::read_bytes(&path, NOUN)?;
         Self::from_bytes(path, &bytes)
     }
 
     fn from_bytes(path: PathBuf, bytes: &[u8]) -> Result<Self, CatalogError> {
-        let not_utf8 = |at: usize, what: &str| {
-            CatalogError::at_line(&path, line_at(bytes, at), what).hint("save the file as UTF-8")
-        };
-        if let Some(at) = bytes.iter().position(|byte| *byte == 0) {
-            return Err(not_utf8(at, "the cluster file is UTF-16, or not text"));
-        }
-        let text = std::str::from_utf8(bytes)
-            .map_err(|error| not_utf8(error.valid_up_to(), "this line is not UTF-8"))?;
-        let uses_crlf = text.contains("\r\n");
-        // The parser would keep CR inside a string of several lines, such as a script.
-        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
-        let document = text.parse().map_err(|error: toml_edit::TomlError| {
-            let what = format!("invalid TOML: {}", error.message().replace('\n', "; "));
-            let line = line_at(text.as_bytes(), error.span().map_or(0, |span| span.start));
-            let source = text.lines().nth(line - 1).unwrap_or_default();
-            CatalogError::at_line(&path, line, what).hint(syntax_hint(source))
-        })?;
-        Ok(Self { path, document, uses_crlf })
+        let document = toml_file::parse(&path, bytes, NOUN)?.into_mut();
+        Ok(Self { path, document, uses_crlf: bytes.windows(2).any(|pair| pair == b"\r\n") })
     }
 
     /// Returns the file's path.
@@ -248,22 +226,6 @@ impl ClusterFile {
             },
             (_, value) => value,
         })
-    }
-}
-
-/// Returns the likely fix for a line that is not TOML.
-fn syntax_hint(line: &str) -> &'static str {
-    let value = line.rsplit('=').next().unwrap_or_default().trim().to_ascii_lowercase();
-    match () {
-        () if line.contains('\u{a0}') => "this line has a no-break space; type a normal space",
-        () if line.contains('\r') => "save the file with LF or CRLF line ends",
-        () if line.starts_with("```") => "remove the lines with three backticks",
-        () if ["yes", "no", "on", "off", "true", "false"].contains(&value.as_str()) => {
-            "write true or false, in lower case"
-        }
-        () => {
-            "write each setting as key = \"value\", with straight quotes; check the line above too"
-        }
     }
 }
 
