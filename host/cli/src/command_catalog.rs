@@ -17,8 +17,8 @@ const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
 
 /// Verbs that quorate got after users could give these names to their own commands. Without a
 /// server, the user's command wins.
-pub(crate) const LATER_VERBS: [&str; 6] =
-    ["audit", "queue", "schedule", "serve", "suspend", "token"];
+pub(crate) const LATER_VERBS: [&str; 7] =
+    ["audit", "queue", "schedule", "serve", "shell", "suspend", "token"];
 
 /// The name that reaches `serve` if a user's command hides it.
 pub(crate) const SERVE_ALIAS: &str = "quorate-serve";
@@ -125,8 +125,8 @@ pub(crate) fn load_commands(words: &[OsString]) -> Result<CommandCatalog, Engine
     for own in all.iter_mut().filter(|own| hidden.iter().any(|it| it.name == own.name)) {
         own.summary.push_str(" (yours; overrides quorate's)");
     }
-    for own in all.iter_mut().filter(|own| own.name == "serve") {
-        own.summary.push_str(&format!(" (yours; quorate's is `{SERVE_ALIAS}`)"));
+    for own in all.iter_mut().filter(|own| ["serve", "shell"].contains(&own.name.as_str())) {
+        own.summary.push_str(&format!(" (yours; quorate's is `quorate-{}`)", own.name));
     }
     Ok(CommandCatalog { manifests: all, unusable })
 }

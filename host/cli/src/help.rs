@@ -36,7 +36,8 @@ const TASKS: [(&str, &[&str]); 6] = [
 ];
 
 /// The verbs of the server. They share one line, so that the top page fits one screen.
-const SERVER_VERBS: [&str; 6] = ["serve", "schedule", "queue", "suspend", "token", "audit"];
+const SERVER_VERBS: [&str; 7] =
+    ["serve", "shell", "schedule", "queue", "suspend", "token", "audit"];
 
 /// The end of the help of each verb that needs a server.
 const SERVER_NOTE: &str = "\nThis command needs a server: add --server URL, or set QUORATE_SERVER.\n\
@@ -192,7 +193,8 @@ pub(crate) fn command_page(path: &[String], command: &Command, width: usize) -> 
     if common.len() < shared.len() {
         page.push_str("\nAll other options (SSH, JMX, CQL, order, quorum): quorate help options\n");
     }
-    let needs_server = |verb: &String| verb != "serve" && is_server_verb(verb, command);
+    let needs_server =
+        |verb: &String| verb != "serve" && verb != "shell" && is_server_verb(verb, command);
     if path.get(1).is_some_and(needs_server) {
         page.push_str(SERVER_NOTE);
     }

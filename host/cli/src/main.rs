@@ -20,6 +20,7 @@ mod manifest_flags;
 #[cfg(test)]
 mod released_tests;
 mod remote;
+mod shell;
 mod terminal_client;
 mod ui;
 mod usage_errors;
@@ -85,6 +86,9 @@ fn raise_descriptor_limit() {
 /// Runs a command line on the selected server, or on this machine.
 async fn dispatch(words: Vec<OsString>) -> Result<u8, EngineError> {
     match remote::selection::select_server(words)? {
+        (server, words) if shell::takes(&words, server.is_some())? => {
+            shell::parse_and_run(server, words).await
+        }
         (Some(url), words) => remote::dispatch::run(&url, words).await,
         (None, words) => run(words).await,
     }
@@ -145,6 +149,7 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
             Err(EngineError::usage(format!("`{verb}` needs a server"))
                 .hint("add --server URL, or set QUORATE_SERVER; `quorate serve` runs a server"))
         }
+        Verb::Shell(args) => shell::run(None, args).await,
         Verb::Plugin(args) => plugin::plugin(args).await,
         Verb::Completions(args) => completions::completions(args, tree),
         Verb::Man(args) => man::man(&args, tree),

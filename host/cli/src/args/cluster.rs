@@ -8,7 +8,7 @@ use quorate_spec::{ClusterSelection, NO_CLUSTER, SETTINGS};
 use std::env;
 
 /// The variable that stands in for `--cluster`.
-const CLUSTER_VARIABLE: &str = "QUORATE_CLUSTER";
+pub(crate) const CLUSTER_VARIABLE: &str = "QUORATE_CLUSTER";
 
 /// A variable that only `--notify` commands have. For them, `QUORATE_CLUSTER` holds Cassandra's
 /// name of the cluster, and selects nothing.

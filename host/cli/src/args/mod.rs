@@ -20,6 +20,7 @@ mod secret_reference;
 mod serve;
 mod server_verbs;
 mod setting_flags;
+mod shell;
 mod shorthand;
 mod ssh;
 mod token;
@@ -27,7 +28,7 @@ mod verbs;
 mod windows;
 
 pub(crate) use cluster::{
-    ClusterArgs, ClusterChoice, ClusterEditArgs, ClusterVerb, cluster_of_variable,
+    CLUSTER_VARIABLE, ClusterArgs, ClusterChoice, ClusterEditArgs, ClusterVerb, cluster_of_variable,
 };
 pub(crate) use cql::CqlArgs;
 pub(crate) use cstar::{IgnoredCommandArgs, IgnoredJobArgs};
@@ -52,6 +53,7 @@ pub(crate) use serve::ServeArgs;
 pub(crate) use server_verbs::{
     AuditArgs, AuditVerb, ChainHead, QueueArgs, QueueVerb, ServerVerb, SuspendArgs,
 };
+pub(crate) use shell::ShellArgs;
 pub(crate) use shorthand::ShorthandArgs;
 pub(crate) use ssh::{PasswordArgs, SshArgs};
 pub(crate) use token::{TokenCreateArgs, TokenVerb};
@@ -120,6 +122,8 @@ pub(crate) enum Verb {
     CleanupJobs(CleanupArgs),
     /// Run a server with queues, schedules and a REST API
     Serve(Box<ServeArgs>),
+    /// Type commands at a prompt, with completion and history
+    Shell(ShellArgs),
     #[command(flatten)]
     Server(ServerVerb),
     /// Install, write and inspect plugins

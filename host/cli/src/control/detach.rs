@@ -261,7 +261,7 @@ fn spawn_successor(
 }
 
 /// Returns the path of the running executable, even if another was installed in its place since.
-fn own_executable() -> PathBuf {
+pub(crate) fn own_executable() -> PathBuf {
     let running = PathBuf::from(format!("/proc/{}/exe", std::process::id()));
     let path = env::current_exe().unwrap_or_else(|_| "quorate".into());
     let inode = |path: &Path| fs::metadata(path).ok().map(|about| (about.dev(), about.ino()));

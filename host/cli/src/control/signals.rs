@@ -14,7 +14,7 @@ use signal_hook::{
     iterator, low_level,
 };
 use std::{
-    io,
+    env, io,
     sync::{
         Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -35,6 +35,23 @@ pub(crate) enum StopSignal {
     Terminate,
     /// SIGHUP: the terminal is gone.
     HangUp,
+    /// Ctrl-C under `quorate shell`: only the display ends, and the job continues elsewhere.
+    Leave,
+}
+
+impl StopSignal {
+    /// Returns `true` if a job that can continue without this process should do so.
+    pub(crate) fn only_ends_display(self) -> bool {
+        matches!(self, Self::HangUp | Self::Leave)
+    }
+}
+
+/// The variable with which `quorate shell` marks its child processes.
+pub(crate) const SHELL_VARIABLE: &str = "QUORATE_IN_SHELL";
+
+/// Returns `true` if Ctrl-C leaves a job running instead of stopping it.
+pub(crate) fn interrupt_leaves_job() -> bool {
+    env::var_os(SHELL_VARIABLE).is_some()
 }
 
 /// This many requests, SIGINT or SIGTERM, cause an immediate stop.
@@ -98,12 +115,18 @@ struct Listener {
 impl Listener {
     /// Delivers a signal. Returns `false` if the receiver is gone.
     fn deliver(&mut self, request: StopSignal) -> bool {
+        let request = match request {
+            StopSignal::Interrupt if self.outlives_terminal && interrupt_leaves_job() => {
+                StopSignal::Leave
+            }
+            other => other,
+        };
         // Notify the display first: an immediate stop ends the display, which must report the
         // request before that.
         if self.sender.send(request).is_err() {
             return false;
         }
-        if request == StopSignal::HangUp && self.outlives_terminal {
+        if request.only_ends_display() && self.outlives_terminal {
             return true;
         }
         if let Some((job, requests)) = &mut self.job {

@@ -103,6 +103,9 @@ pub(super) const EXAMPLES: &[&str] = &[
     "serve",
     "serve --demo",
     "serve --listen 0.0.0.0:8742 --tls-cert cert.pem --tls-key key.pem",
+    "shell",
+    "shell --server eu -c prod",
+    "shell --confirm prod -e 'use prod' -e 'flush' -e 'jobs | grep flush'",
     "schedule add weekly-repair --cron '0 2 * * SUN' --zone Europe/Berlin \\\n    \
      --deadline 8d -- repair -c prod",
     "schedule list",

@@ -56,7 +56,7 @@ fn server_verbs_exist_and_name_server_flag() {
     for verb in SERVER_VERBS {
         let path = ["quorate".into(), verb.into()];
         let page = command_page(&path, tree.find_subcommand(verb).unwrap(), 80);
-        assert_eq!(page.contains(SERVER_NOTE), verb != "serve", "{page}");
+        assert_eq!(page.contains(SERVER_NOTE), !["serve", "shell"].contains(&verb), "{page}");
     }
 }
 

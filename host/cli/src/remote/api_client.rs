@@ -1,5 +1,5 @@
 //! A blocking client of the server's REST API.
-use super::connection_settings::{ServerUrl, read_token, tls_config};
+use super::connection_settings::{Credentials, ServerUrl};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_engine::EngineError;
 use quorate_store::new_nonce;
@@ -98,17 +98,31 @@ pub(crate) struct ApiClient {
     agent: Agent,
     url: String,
     token: Option<Zeroizing<String>>,
+    /// The time that a whole request may take. A request with such a limit is never repeated.
+    time_limit: Option<Duration>,
 }
 
 impl ApiClient {
     /// Creates a client with the token and the TLS files that the environment names.
     pub(crate) fn from_environment(url: &str) -> Result<Self, EngineError> {
-        ServerUrl::parse(url)?;
-        Self::new(url, read_token()?)
+        Self::with_credentials(url, &Credentials::Environment)
+    }
+
+    /// Creates a client, and reads the files of its credentials now.
+    pub(crate) fn with_credentials(url: &str, from: &Credentials) -> Result<Self, EngineError> {
+        let url = ServerUrl::parse(url)?;
+        Self::build(url, from.read_token()?, from)
     }
 
     pub(crate) fn new(url: &str, token: Option<Zeroizing<String>>) -> Result<Self, EngineError> {
-        let url = ServerUrl::parse(url)?;
+        Self::build(ServerUrl::parse(url)?, token, &Credentials::Environment)
+    }
+
+    fn build(
+        url: ServerUrl,
+        token: Option<Zeroizing<String>>,
+        tls_files: &Credentials,
+    ) -> Result<Self, EngineError> {
         let mut config = Agent::config_builder()
             .timeout_connect(Some(CONNECT_TIMEOUT))
             .timeout_recv_response(Some(ANSWER_TIMEOUT))
@@ -122,9 +136,14 @@ impl ApiClient {
             config = config.proxy(None);
         }
         if url.is_secure {
-            config = config.tls_config(tls_config()?);
+            config = config.tls_config(tls_files.tls_config()?);
         }
-        Ok(Self { agent: config.build().into(), url: url.base, token })
+        Ok(Self { agent: config.build().into(), url: url.base, token, time_limit: None })
+    }
+
+    /// Returns a client that tries each request once, for at most this long.
+    pub(crate) fn with_time_limit(self, limit: Duration) -> Self {
+        Self { time_limit: Some(limit), ..self }
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -188,7 +207,19 @@ impl ApiClient {
         let request =
             headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let request = request.body(body).map_err(|error| self.no_answer(&error))?;
-        match self.agent.run(request).map_err(|error| self.no_answer(&error))? {
+        let request = match self.time_limit {
+            Some(_) => {
+                self.agent.configure_request(request).timeout_global(self.time_limit).build()
+            }
+            None => request,
+        };
+        let failed = |error| match (error, self.time_limit) {
+            (ureq::Error::Timeout(_), Some(limit)) => {
+                self.no_answer(&format!("timed out after {} s", limit.as_secs()))
+            }
+            (error, _) => self.no_answer(&error),
+        };
+        match self.agent.run(request).map_err(failed)? {
             response if response.status().is_success() => Ok(response),
             response => Err(self.problem(response)),
         }
@@ -215,7 +246,10 @@ impl ApiClient {
                 response.headers().get("etag").and_then(|it| it.to_str().ok()).map(str::to_owned);
             Ok((self.read_json(&mut response)?, etag))
         };
-        repeat(once, matches!(method, "GET" | "POST"), std::thread::sleep)
+        match self.time_limit {
+            Some(_) => once(),
+            None => repeat(once, matches!(method, "GET" | "POST"), std::thread::sleep),
+        }
     }
 
     pub(crate) fn get(&self, path: &str) -> Result<Value, ApiError> {

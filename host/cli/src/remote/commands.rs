@@ -9,7 +9,7 @@ use quorate_engine::EngineError;
 use serde_json::Value;
 
 /// Returns the server's commands, except those that have the name of a verb.
-pub(super) fn fetch_commands(client: &ApiClient) -> Result<CommandCatalog, EngineError> {
+pub(crate) fn fetch_commands(client: &ApiClient) -> Result<CommandCatalog, EngineError> {
     let mut commands = client.get("/commands")?["commands"].take();
     escape_texts(&mut commands);
     let mut manifests: Vec<Manifest> = serde_json::from_value(commands).map_err(|error| {

@@ -71,6 +71,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         | Verb::Plugin(_)
         | Verb::Demo(_)
         | Verb::Serve(_)
+        | Verb::Shell(_)
         | Verb::Successor(_)
         | Verb::Compile(_)
         | Verb::Completions(_)

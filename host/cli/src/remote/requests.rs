@@ -27,14 +27,14 @@ const FLAGS_WITHOUT_SETTING: [&str; 5] = [
 
 /// The clusters that `-c` selects on a server.
 #[derive(Clone, Debug)]
-pub(super) enum ClusterTarget {
+pub(crate) enum ClusterTarget {
     Named(String),
     /// All clusters that have these labels.
     Labelled(BTreeMap<String, String>),
 }
 
 impl ClusterTarget {
-    fn parse(text: &str) -> Result<Self, EngineError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, EngineError> {
         if !text.contains('=') {
             return Ok(Self::Named(text.into()));
         }

@@ -9,10 +9,10 @@ use quorate_engine::EngineError;
 use std::{env, ffi::OsString};
 
 const FLAG: &str = "--server";
-const VARIABLE: &str = "QUORATE_SERVER";
+pub(crate) const SERVER_VARIABLE: &str = "QUORATE_SERVER";
 
 /// The value that selects no server.
-const NO_SERVER: &str = "none";
+pub(crate) const NO_SERVER: &str = "none";
 
 const LOCAL_VERBS: [&str; 7] =
     ["serve", SERVE_ALIAS, "demo", "completions", "man", SUCCESSOR_VERB, COMPILER_VERB];
@@ -28,7 +28,7 @@ const FLAGS_WITH_ANY_VALUE: [&str; 4] =
 pub(crate) fn select_server(
     mut words: Vec<OsString>,
 ) -> Result<(Option<String>, Vec<OsString>), EngineError> {
-    let variable = env::var_os(VARIABLE).map(|url| url.to_string_lossy().into_owned());
+    let variable = env::var_os(SERVER_VARIABLE).map(|url| url.to_string_lossy().into_owned());
     let variable = variable.filter(|url| !url.is_empty() && url != NO_SERVER);
     // Scripts that were written for cstar must stay on this machine.
     let is_quorate = ProgramName::from_args(&words) == ProgramName::Quorate;

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     args::{DisplayArgs, OutputFormat},
     clock::{clock, now},
-    control::signals::{SignalReceiver, StopRequests, StopSignal},
+    control::signals::{SignalReceiver, StopRequests, interrupt_leaves_job},
     error_output::{self, ExitStatus},
     error_report::report_error,
     exit_code::{job_exit_code, more_severe},
@@ -38,13 +38,15 @@ pub(super) async fn submit_and_follow(
     submit: impl FnOnce() -> Result<Vec<History>, EngineError> + Send + 'static,
 ) -> Result<u8, EngineError> {
     // Before the request: a Ctrl-C that only ended this process would leave the task running.
-    let (signals, stop) = SignalReceiver::for_job(true);
+    let (mut signals, stop) = SignalReceiver::for_job(true);
+    let unanswered = || {
+        let hint = "check with `quorate jobs` whether the task was queued";
+        EngineError::lost("the server has not answered").hint(hint)
+    };
     let histories = tokio::select! {
         submitted = on_thread(submit) => submitted?,
-        () = wait_for_exit_request(stop.clone()) => {
-            let hint = "check with `quorate jobs` whether the task was queued";
-            return Err(EngineError::lost("the server has not answered").hint(hint));
-        }
+        () = wait_for_exit_request(stop.clone()) => return Err(unanswered()),
+        _ = signals.next(), if interrupt_leaves_job() => return Err(unanswered()),
     };
     if show.detach && *stop.borrow() == StopRequest::Continue {
         histories.iter().for_each(|it| match show.output {
@@ -146,7 +148,7 @@ async fn display(
             signal = signals.next() => signal,
             found = follower.wait_until(is_ready) => if found { break } else { return },
         };
-        let leaves = is_spectator || signal == StopSignal::HangUp;
+        let leaves = is_spectator || signal.only_ends_display();
         if leaves || requests.record(signal) == StopRequest::Detach {
             return;
         }

@@ -19,7 +19,7 @@ use tokio::{
 };
 
 /// The server sends a comment every 15 s. After this much silence, the connection counts as dead.
-const MAX_SILENCE: Duration = Duration::from_secs(45);
+pub(crate) const MAX_SILENCE: Duration = Duration::from_secs(45);
 
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(3);
@@ -51,14 +51,14 @@ pub(super) enum StreamEvent {
 
 /// A server-sent event with one line of data. A keep-alive has no name.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Frame {
-    id: Option<u64>,
-    name: String,
-    data: String,
+pub(crate) struct Frame {
+    pub(crate) id: Option<u64>,
+    pub(crate) name: String,
+    pub(crate) data: String,
 }
 
 /// Reads the next event. One that is cut off is an error.
-fn read_frame(reader: &mut impl BufRead) -> io::Result<Frame> {
+pub(crate) fn read_frame(reader: &mut impl BufRead) -> io::Result<Frame> {
     let mut frame = Frame::default();
     loop {
         let mut line = String::new();

@@ -141,8 +141,11 @@ impl<C: Clock> JobMonitor<C> {
     /// Handles a signal and returns the message to print. `None` means that the display ends, and
     /// the jobs continue elsewhere.
     pub(crate) fn handle_signal(&mut self, signal: StopSignal) -> Option<String> {
-        if self.is_spectator || signal == StopSignal::HangUp && self.is_remote() {
+        if self.is_spectator || signal.only_ends_display() && self.is_remote() {
             return None;
+        }
+        if signal == StopSignal::Leave {
+            return Some(self.detach().unwrap_or("moving the job to the background").into());
         }
         if signal == StopSignal::HangUp && self.detacher.is_some() {
             self.is_hung_up = true;
@@ -175,6 +178,9 @@ impl<C: Clock> JobMonitor<C> {
                 event = events.recv() => match event {
                     None => {
                         while let Some(signal) = signals.try_next() {
+                            if signal == StopSignal::Leave {
+                                continue;
+                            }
                             let text = self.record_stop_request(signal);
                             self.report_stop_request(&text);
                         }
@@ -200,6 +206,7 @@ impl<C: Clock> JobMonitor<C> {
                     last_printed = Instant::now();
                 },
                 signal = signals.next() => match self.handle_signal(signal) {
+                    Some(text) if signal == StopSignal::Leave => eprint_line(&text),
                     Some(text) => self.report_stop_request(&text),
                     None => return self.into_views(),
                 },
@@ -340,7 +347,7 @@ impl<C: Clock> JobMonitor<C> {
         }
         let ids: Vec<_> = self.jobs.iter().map(|job| job.view.definition.job.to_string()).collect();
         let signal = match signal {
-            StopSignal::Interrupt => "",
+            StopSignal::Interrupt | StopSignal::Leave => "",
             StopSignal::Terminate => "received SIGTERM: ",
             StopSignal::HangUp => "terminal closed: ",
         };

@@ -180,6 +180,11 @@ impl<C: Clock> LiveBoard<C> {
             (_, None) if self.monitor.is_spectator => {
                 format!("arrows: select node   {pause}   q: quit watching")
             }
+            (StopRequest::Continue, None)
+                if self.monitor.can_detach() && signals::interrupt_leaves_job() =>
+            {
+                format!("arrows: select node   {pause}   q or Ctrl-C: run in background")
+            }
             (StopRequest::Continue, None) => {
                 let leave = if self.monitor.can_detach() { "q: run in background   " } else { "" };
                 format!("arrows: select node   {pause}   {leave}Ctrl-C: stop the job")

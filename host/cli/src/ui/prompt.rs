@@ -58,26 +58,28 @@ pub(crate) fn ask_secret(question: &str) -> Option<Secret> {
     answer
 }
 
-/// Asks a question and returns `true` only for `y` or `yes` and Enter. Input that was typed or
-/// pasted before the question appeared is discarded.
+/// Asks a question and returns `true` only for `y` or `yes` and Enter.
 pub(crate) fn confirm(question: &str) -> bool {
-    let Ok(mut terminal) = OpenOptions::new().write(true).open("/dev/tty") else { return false };
-    let Some(_quiet) = RawModeGuard::new() else { return false };
+    ask_line(question).is_some_and(|line| ["y", "yes"].contains(&line.to_lowercase().as_str()))
+}
+
+/// Asks a question and returns the answer; `None` if the terminal cannot be used. Input that was
+/// typed or pasted before the question appeared is discarded.
+pub(crate) fn ask_line(question: &str) -> Option<String> {
+    let mut terminal = OpenOptions::new().write(true).open("/dev/tty").ok()?;
+    let _quiet = RawModeGuard::new()?;
     while poll(Duration::ZERO).unwrap_or(false) {
-        if read().is_err() {
-            return false;
-        }
+        read().ok()?;
     }
     let printed =
         terminal.write_all(escape_controls(question).as_bytes()).and_then(|()| terminal.flush());
-    let agreed = printed.is_ok()
-        && read_line(&mut terminal).is_ok_and(|line| ["y", "yes"].contains(&line.as_str()));
+    let answer = printed.and_then(|()| read_line(&mut terminal)).ok();
     // In raw mode a line feed does not return the cursor.
     let _ = terminal.write_all(b"\r\n");
-    agreed
+    answer
 }
 
-/// Reads and echoes a line, and returns it in lower case. A cancelled line is empty.
+/// Reads and echoes a line. A cancelled line is empty.
 fn read_line(terminal: &mut File) -> io::Result<String> {
     let mut text = String::new();
     loop {
@@ -93,7 +95,7 @@ fn read_line(terminal: &mut File) -> io::Result<String> {
             KeyCode::Char('c' | 'd') if control => return Ok(String::new()),
             KeyCode::Char(_) if control => {}
             KeyCode::Char(c) if text.len() < MAX_INPUT_BYTES => {
-                text.extend(c.to_lowercase());
+                text.push(c);
                 write!(terminal, "{c}")?;
             }
             KeyCode::Backspace if text.pop().is_some() => {

@@ -1,0 +1,195 @@
+//! Decides whether a command line changes anything, and on which clusters. A verb that is not
+//! listed here counts as a change.
+use super::line::CQL_VERB;
+use crate::{command_catalog::CommandCatalog, manifest_flags::arg_id};
+use clap::ArgMatches;
+use quorate_spec::{NO_CLUSTER, is_read_only_cql};
+
+/// The bundled commands that only read, each with the flag that makes it so, if it needs one.
+const READING_COMMANDS: [(&str, Option<&str>); 4] = [
+    ("status", None),
+    ("backup", Some("list")),
+    ("configure", Some("dry-run")),
+    ("clear-snapshots", Some("dry-run")),
+];
+
+/// A way in which a line names clusters.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Subject {
+    /// The value of `-c`: a name, or labels.
+    Cluster(String),
+    /// Nodes that were named without a cluster.
+    Hosts(Vec<String>),
+    /// Nodes in a file, which may belong to any cluster.
+    HostFile,
+    Job(String),
+    Schedule(String),
+}
+
+/// The consequence of a line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Effect {
+    Read,
+    /// It holds work back. In an emergency, no question may delay that.
+    Halt,
+    /// It changes the clusters of these subjects, or something that belongs to no cluster.
+    Change(Vec<Subject>),
+}
+
+/// A parsed command line.
+pub(super) struct Call<'a> {
+    /// The verb and its subcommands.
+    pub(super) path: Vec<&'a str>,
+    /// The arguments of the last of them.
+    pub(super) matches: &'a ArgMatches,
+}
+
+impl<'a> Call<'a> {
+    pub(super) fn new(mut matches: &'a ArgMatches) -> Self {
+        let mut path = Vec::new();
+        while let Some((name, inner)) = matches.subcommand() {
+            path.push(name);
+            matches = inner;
+        }
+        Self { path, matches }
+    }
+
+    pub(super) fn texts(&self, id: &str) -> Vec<String> {
+        let values = self.matches.try_get_raw(id).ok().flatten().into_iter().flatten();
+        values.map(|value| value.to_string_lossy().into_owned()).collect()
+    }
+
+    fn is_on(&self, id: &str) -> bool {
+        self.texts(id).last().is_some_and(|value| ["true", "yes"].contains(&value.as_str()))
+    }
+
+    /// Returns `true` if the verb is a plugin, a script or `par`, and so has a plan.
+    pub(super) fn is_command(&self, commands: &CommandCatalog) -> bool {
+        matches!(self.path[..], [name] if name == "par" || commands.find(name).is_some())
+    }
+
+    /// Returns the cluster of `-c`, or else the selected one, or else the hosts.
+    pub(super) fn targets(&self, selected: Option<&str>) -> Vec<Subject> {
+        let cluster = self.texts("cluster").pop().or(selected.map(str::to_owned));
+        let has_file = ["host_file", "inventory"].iter().any(|id| !self.texts(id).is_empty());
+        vec![match cluster.filter(|name| name != NO_CLUSTER) {
+            Some(name) => Subject::Cluster(name),
+            None if has_file => Subject::HostFile,
+            None => Subject::Hosts([self.texts("seed_host"), self.texts("host")].concat()),
+        }]
+    }
+
+    /// Returns `true` for a bundled command that only reads. A user's command with the same name
+    /// may do anything.
+    fn is_reading_command(&self, commands: &CommandCatalog) -> bool {
+        let reads = |(name, flag): &(&str, Option<&str>)| {
+            self.path == [*name] && flag.is_none_or(|flag| self.is_on(&arg_id(flag)))
+        };
+        let is_bundled = || {
+            let bundled = quorate_engine::bundled_manifests().unwrap_or_default();
+            commands.find(self.path[0]).is_some_and(|manifest| bundled.contains(manifest))
+        };
+        READING_COMMANDS.iter().any(reads) && is_bundled()
+    }
+
+    /// Returns the effect. `statement` is that of `cql`. For `schedule add`, the caller adds the
+    /// targets of the scheduled command.
+    pub(super) fn effect(
+        &self,
+        commands: &CommandCatalog,
+        selected: Option<&str>,
+        statement: Option<&str>,
+    ) -> Effect {
+        let change_of = |id: &str, subject: fn(String) -> Subject| {
+            Effect::Change(self.texts(id).into_iter().map(subject).collect())
+        };
+        if self.is_command(commands) {
+            return match self.is_on("dry_run") || self.is_reading_command(commands) {
+                true => Effect::Read,
+                false => Effect::Change(self.targets(selected)),
+            };
+        }
+        match self.path[..] {
+            ["plan", ..]
+            | ["jobs" | "show" | "watch" | "logs" | "explain" | "topology" | "doctor" | "health"]
+            | ["queue" | "audit" | "completions" | "man" | "demo"]
+            | ["audit", "verify"]
+            | ["cluster" | "schedule" | "token" | "plugin", "list" | "show" | "info" | "why"] => {
+                Effect::Read
+            }
+            [CQL_VERB] if statement.is_some_and(is_read_only_cql) => Effect::Read,
+            ["pause" | "stop"] => Effect::Halt,
+            ["continue" | "resume" | "set" | "skip" | "cancel"] | ["jobs", "export"] => {
+                change_of("job", Subject::Job)
+            }
+            ["queue", "front" | "approve"] => change_of("task", Subject::Job),
+            ["cluster", "add" | "set" | "remove"] => change_of("name", Subject::Cluster),
+            ["schedule", "add" | "run" | "pause" | "resume" | "remove"] => {
+                change_of("name", Subject::Schedule)
+            }
+            ["token" | "plugin", _] | ["jobs", "import"] | ["cleanup-jobs" | "serve"] => {
+                Effect::Change(Vec::new())
+            }
+            _ => Effect::Change(self.targets(selected)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{args::Cli, command_line::with_commands, invoked_name::ProgramName};
+    use clap::{Command, CommandFactory};
+
+    fn bundled() -> CommandCatalog {
+        let manifests = quorate_engine::bundled_manifests().unwrap();
+        CommandCatalog { manifests, unusable: Vec::new() }
+    }
+
+    fn effect(commands: &CommandCatalog, line: &str) -> Effect {
+        let tree = with_commands(Cli::command(), ProgramName::Quorate, commands);
+        let tree = tree.subcommand(Command::new("future"));
+        let matches = tree.try_get_matches_from(format!("quorate {line}").split(' ')).unwrap();
+        Call::new(&matches).effect(commands, Some("used"), None)
+    }
+
+    #[test]
+    fn changes_name_their_clusters() {
+        let commands = bundled();
+        for (line, subject) in [
+            ("restart", Subject::Cluster("used".into())),
+            ("future", Subject::Cluster("used".into())),
+            ("flush -cenv=prod", Subject::Cluster("env=prod".into())),
+            ("par --cluster=a true", Subject::Cluster("a".into())),
+            ("clear-snapshots --dry-run no", Subject::Cluster("used".into())),
+            ("run -c none --host a,b -- x", Subject::Hosts(vec!["a".into(), "b".into()])),
+            ("flush -c none --inventory i", Subject::HostFile),
+            ("suspend --end", Subject::Cluster("used".into())),
+            ("cluster set a --unset labels.env", Subject::Cluster("a".into())),
+            ("skip k1 n1", Subject::Job("k1".into())),
+            ("queue approve k1", Subject::Job("k1".into())),
+            ("schedule run s", Subject::Schedule("s".into())),
+        ] {
+            assert_eq!(effect(&commands, line), Effect::Change(vec![subject]), "{line}");
+        }
+        assert_eq!(effect(&commands, "stop k1"), Effect::Halt);
+    }
+
+    #[test]
+    fn only_known_reads_are_reads() {
+        let mut commands = bundled();
+        for line in [
+            "status",
+            "plan restart",
+            "restart --dry-run",
+            "configure --dry-run",
+            "clear-snapshots --dry-run",
+            "backup --list",
+            "cluster show a",
+        ] {
+            assert_eq!(effect(&commands, line), Effect::Read, "{line}");
+        }
+        commands.manifests.iter_mut().for_each(|it| it.summary.push_str(" (yours)"));
+        assert_ne!(effect(&commands, "status"), Effect::Read);
+    }
+}

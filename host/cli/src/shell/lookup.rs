@@ -1,0 +1,232 @@
+//! Reads the commands, clusters and jobs of a site. Nothing here reaches a node or prompts.
+use super::servers::Site;
+use crate::{
+    args::DisplayArgs,
+    command_catalog::{CommandCatalog, load_commands},
+    remote::{
+        api_client::{ApiClient, encoded},
+        commands::fetch_commands,
+    },
+    terminal_client::{Passwords, home, open_session},
+};
+use quorate_engine::{ClusterManager, EngineError, Session};
+use quorate_journal::JobView;
+use quorate_store::JobLock;
+use quorate_views::JobSummary;
+use serde_json::Value;
+use std::{collections::BTreeMap, time::Duration};
+use tokio::runtime::Handle;
+
+/// The time that a server has to answer.
+const TIME_LIMIT: Duration = Duration::from_secs(30);
+
+/// The number of jobs that are offered, and that are searched for a cluster's keyspaces.
+const MAX_JOBS: usize = 50;
+
+/// A named cluster.
+#[derive(Clone, Debug)]
+pub(super) struct ClusterInfo {
+    pub(super) name: String,
+    /// Its labels, or the reason why they cannot be read.
+    pub(super) labels: Result<BTreeMap<String, String>, EngineError>,
+    /// Cassandra's name of it, if it was ever reached.
+    pub(super) cassandra_name: Option<String>,
+    /// Its nodes as they were last seen.
+    pub(super) nodes: Vec<String>,
+    pub(super) seeds: Vec<String>,
+}
+
+impl ClusterInfo {
+    /// Returns `true` if it has the label `env=prod` or `env=production`, in any case.
+    pub(super) fn is_production(&self) -> Result<bool, EngineError> {
+        let is = |text: &str, word: &str| text.trim().eq_ignore_ascii_case(word);
+        let mut labels = self.labels.as_ref().map_err(Clone::clone)?.iter();
+        Ok(labels.any(|(key, it)| is(key, "env") && (is(it, "prod") || is(it, "production"))))
+    }
+}
+
+/// A job, or a task of a server.
+#[derive(Clone, Debug, Default)]
+pub(super) struct JobInfo {
+    pub(super) id: String,
+    /// The named cluster; `None` if the job was started without one.
+    pub(super) cluster: Option<String>,
+    /// Cassandra's name of the cluster. Empty on a server.
+    pub(super) cassandra_name: String,
+    /// Its command and its state.
+    pub(super) description: String,
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().into()
+}
+
+fn elements(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+/// Reads the name of a cluster, which the check for production depends on.
+fn cluster_name(value: &Value) -> Result<String, EngineError> {
+    value.as_str().map(str::to_owned).ok_or_else(|| unreadable("cluster"))
+}
+
+fn unreadable(what: &str) -> EngineError {
+    EngineError::unreadable(format!("the server's answer has no {what}"))
+        .hint("use the same version of quorate as the server")
+}
+
+fn task_info(task: &Value) -> Result<JobInfo, EngineError> {
+    Ok(JobInfo {
+        id: text(&task["id"]),
+        cluster: Some(cluster_name(&task["cluster"])?),
+        cassandra_name: String::new(),
+        description: format!("{}, {}", text(&task["line"]), text(&task["state"])),
+    })
+}
+
+fn job_info(session: &Session, summary: JobSummary) -> Result<JobInfo, EngineError> {
+    let state = summary.state(JobLock::is_held(&session.home, &summary.job)?);
+    let description = format!("{}, {state}", summary.command_summary);
+    let JobSummary { job, saved_cluster: cluster, cluster: cassandra_name, .. } = summary;
+    Ok(JobInfo { id: job.0, cluster, cassandra_name, description })
+}
+
+fn session() -> Result<Session, EngineError> {
+    open_session(DisplayArgs::default(), Passwords::default())
+}
+
+/// Returns the newest local jobs that can be read, newest first.
+async fn newest_jobs(session: &Session) -> Result<Vec<JobSummary>, EngineError> {
+    let newest = session.store.newest_jobs(None, MAX_JOBS).await?;
+    let ids = Vec::from_iter(newest.into_iter().map(|position| position.job));
+    Ok(session.job_statuses(&ids).await?.into_iter().flatten().map(|it| it.summary).collect())
+}
+
+/// The reads of one site. They block, so they must not run on a thread of the runtime.
+pub(super) struct Lookup {
+    /// `None` for this machine.
+    client: Option<ApiClient>,
+    runtime: Handle,
+}
+
+impl Lookup {
+    pub(super) fn new(site: &Site, runtime: &Handle) -> Result<Self, EngineError> {
+        let client = site.server.as_ref().map(|server| server.client()).transpose()?;
+        let client = client.map(|client| client.with_time_limit(TIME_LIMIT));
+        Ok(Self { client, runtime: runtime.clone() })
+    }
+
+    /// Checks that the server answers in time and accepts the token. Returns the token's owner and
+    /// role; `None` for this machine.
+    pub(super) fn probe(&self, limit: Duration) -> Result<Option<String>, EngineError> {
+        let Some(client) = &self.client else { return Ok(None) };
+        let me = client.clone().with_time_limit(limit).get("/me")?;
+        Ok(Some(format!("{} ({})", text(&me["name"]), text(&me["role"]))))
+    }
+
+    pub(super) fn commands(&self) -> Result<CommandCatalog, EngineError> {
+        self.client.as_ref().map_or_else(|| load_commands(&[]), fetch_commands)
+    }
+
+    pub(super) fn clusters(&self) -> Result<Vec<ClusterInfo>, EngineError> {
+        let Some(client) = &self.client else { return local_clusters() };
+        let read = |cluster: &Value| {
+            let labels = serde_json::from_value(cluster["labels"].clone());
+            Ok(ClusterInfo {
+                name: cluster_name(&cluster["name"])?,
+                labels: labels.map_err(|_| unreadable("labels")),
+                cassandra_name: cluster["cluster_name"].as_str().map(str::to_owned),
+                nodes: elements(&cluster["nodes"]).map(|node| text(&node["address"])).collect(),
+                seeds: Vec::new(),
+            })
+        };
+        client.list("/clusters")?.iter().map(read).collect()
+    }
+
+    /// Finds a job by its id, a prefix of it, or `last`.
+    pub(super) fn job(&self, name: &str) -> Result<JobInfo, EngineError> {
+        match &self.client {
+            Some(client) => task_info(&client.get(&format!("/tasks/{}", encoded(name)))?),
+            None => self.runtime.block_on(async {
+                let session = session()?;
+                let job = session.store.find(name).await?;
+                job_info(&session, session.job_status(&job).await?.summary)
+            }),
+        }
+    }
+
+    /// Returns the newest jobs, newest first.
+    pub(super) fn jobs(&self) -> Result<Vec<JobInfo>, EngineError> {
+        match &self.client {
+            Some(client) => {
+                let page = client.get(&format!("/tasks?limit={MAX_JOBS}"))?;
+                elements(&page["items"]).map(task_info).collect()
+            }
+            None => self.runtime.block_on(async {
+                let session = session()?;
+                let summaries = newest_jobs(&session).await?;
+                summaries.into_iter().map(|summary| job_info(&session, summary)).collect()
+            }),
+        }
+    }
+
+    /// Returns the name, the cluster and the command of each schedule.
+    pub(super) fn schedules(&self) -> Result<Vec<[String; 3]>, EngineError> {
+        let Some(client) = &self.client else { return Ok(Vec::new()) };
+        let read = |it: &Value| {
+            Ok([text(&it["name"]), cluster_name(&it["definition"]["cluster"])?, text(&it["line"])])
+        };
+        client.list("/schedules")?.iter().map(read).collect()
+    }
+
+    /// Returns the address of each node of a cluster, with what else is known about it.
+    pub(super) fn nodes(&self, cluster: &str) -> Result<Vec<(String, String)>, EngineError> {
+        let Some(client) = &self.client else {
+            let ring = ClusterManager::new(&home()?).get(cluster)?.ring;
+            let nodes = ring.into_iter().flat_map(|ring| ring.nodes);
+            return Ok(nodes.map(|it| (it.address, format!("host id {}", it.host_id))).collect());
+        };
+        let describe = |node: &Value| {
+            let known = ["data_center", "rack", "state"].map(|key| node[key].as_str());
+            (text(&node["address"]), Vec::from_iter(known.into_iter().flatten()).join(", "))
+        };
+        Ok(elements(&health(client, cluster)?["nodes"]).map(describe).collect())
+    }
+
+    /// Returns a cluster's keyspaces. On this machine they are those that its newest job saw.
+    pub(super) fn keyspaces(&self, cluster: &str) -> Result<Vec<String>, EngineError> {
+        if let Some(client) = &self.client {
+            return Ok(elements(&health(client, cluster)?["keyspaces"]).map(text).collect());
+        }
+        self.runtime.block_on(async {
+            let session = session()?;
+            let jobs = newest_jobs(&session).await?;
+            let found = jobs.iter().find(|it| it.saved_cluster.as_deref() == Some(cluster));
+            let Some(summary) = found else { return Ok(Vec::new()) };
+            let view = JobView::fold(&session.store.read_from(&summary.job, 0, 1).await?)?;
+            let keyspaces = view.definition.topology.keyspaces.iter();
+            Ok(keyspaces.map(|keyspace| keyspace.name.as_str().to_owned()).collect())
+        })
+    }
+}
+
+fn health(client: &ApiClient, cluster: &str) -> Result<Value, EngineError> {
+    Ok(client.get(&format!("/clusters/{}/health", encoded(cluster)))?)
+}
+
+fn local_clusters() -> Result<Vec<ClusterInfo>, EngineError> {
+    let manager = ClusterManager::new(&home()?);
+    let read = |name: String| {
+        let saved = manager.get(&name);
+        let ring = saved.as_ref().ok().and_then(|it| it.ring.as_ref());
+        let seeds = saved.as_ref().ok().and_then(|it| it.spec.settings.get("seed-host"));
+        ClusterInfo {
+            name,
+            cassandra_name: ring.map(|ring| ring.cluster_name.clone()),
+            nodes: ring.iter().flat_map(|it| &it.nodes).map(|it| it.address.clone()).collect(),
+            seeds: seeds.map(|seeds| seeds.texts()).unwrap_or_default(),
+            labels: saved.map(|it| it.spec.labels),
+        }
+    };
+    Ok(manager.names()?.into_iter().map(read).collect())
+}

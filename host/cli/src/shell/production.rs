@@ -1,0 +1,95 @@
+//! Finds the production clusters that a change reaches.
+use super::{
+    effect::Subject,
+    lookup::{ClusterInfo, JobInfo, Lookup},
+};
+use crate::remote::requests::ClusterTarget;
+use quorate_engine::EngineError;
+use std::collections::BTreeSet;
+
+/// The part of a change that needs a confirmation.
+#[derive(Debug, Default)]
+pub(super) struct ProductionChange {
+    /// The production clusters; none if the change needs no confirmation.
+    pub(super) clusters: BTreeSet<String>,
+    /// Lines that describe the job or the schedule which the change names.
+    pub(super) details: Vec<String>,
+    /// The id of the job that the change names.
+    pub(super) job: Option<String>,
+}
+
+/// Returns `true` if a subject may mean this cluster. `job` is the job that the subject names.
+fn may_mean(
+    subject: &Subject,
+    job: Option<&JobInfo>,
+    cluster: &ClusterInfo,
+) -> Result<bool, EngineError> {
+    let is_unreadable = cluster.labels.is_err();
+    Ok(match (subject, job) {
+        (_, Some(JobInfo { cluster: Some(name), .. })) => *name == cluster.name,
+        (_, Some(job)) => {
+            is_unreadable || cluster.cassandra_name.as_ref() == Some(&job.cassandra_name)
+        }
+        (Subject::Cluster(text), _) => match (ClusterTarget::parse(text)?, &cluster.labels) {
+            (ClusterTarget::Named(name), _) => name == cluster.name,
+            (ClusterTarget::Labelled(wanted), Ok(labels)) => {
+                wanted.iter().all(|(key, value)| labels.get(key) == Some(value))
+            }
+            (ClusterTarget::Labelled(_), Err(_)) => true,
+        },
+        (Subject::Hosts(hosts), _) => hosts.iter().any(|host| {
+            is_unreadable || cluster.nodes.contains(host) || cluster.seeds.contains(host)
+        }),
+        (Subject::HostFile | Subject::Job(_) | Subject::Schedule(_), _) => true,
+    })
+}
+
+impl ProductionChange {
+    /// Reads the current labels of the subjects' clusters.
+    ///
+    /// # Errors
+    /// The labels of a cluster that may be meant cannot be read.
+    pub(super) fn find(lookup: &Lookup, subjects: Vec<Subject>) -> Result<Self, EngineError> {
+        let mut change = Self::default();
+        if subjects.is_empty() {
+            return Ok(change);
+        }
+        let clusters = lookup.clusters().map_err(refusal)?;
+        for mut subject in subjects {
+            let mut job = None;
+            match &subject {
+                Subject::Job(name) => {
+                    let found = job.insert(lookup.job(name)?);
+                    change.details.push(format!("job {}: {}", found.id, found.description));
+                    change.job = Some(found.id.clone());
+                }
+                Subject::Schedule(name) => {
+                    let found = lookup.schedules()?.into_iter().find(|it| it[0] == *name);
+                    let Some([name, cluster, line]) = found else { continue };
+                    change.details.push(format!("schedule {name}: {line}"));
+                    subject = Subject::Cluster(cluster);
+                }
+                Subject::HostFile => {
+                    let text = "the hosts come from a file; use -c NAME to name their cluster";
+                    change.details.push(text.into());
+                }
+                Subject::Cluster(_) | Subject::Hosts(_) => {}
+            }
+            for cluster in &clusters {
+                if may_mean(&subject, job.as_ref(), cluster)?
+                    && cluster.is_production().map_err(refusal)?
+                {
+                    change.clusters.insert(cluster.name.clone());
+                }
+            }
+        }
+        Ok(change)
+    }
+}
+
+fn refusal(cause: EngineError) -> EngineError {
+    EngineError::not_started("cannot check whether this changes a production cluster")
+        .causes([cause.message])
+        .at(cause.at)
+        .hints(cause.hints)
+}
