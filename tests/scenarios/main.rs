@@ -69,6 +69,7 @@ mod scrub;
 mod server;
 mod service_checks;
 mod shared_cache;
+mod shell;
 mod signals;
 mod snapshots;
 mod stalled_reader;

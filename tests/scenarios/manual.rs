@@ -247,6 +247,15 @@ async fn server() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn shell() {
+    let mut reader = prod().await;
+    reader.follow("docs/how-to/shell.md").await;
+    assert!(fs::read_to_string(reader.path("jobs.json")).unwrap().contains("status"));
+    assert_eq!(reader.env.nodetool_counts("flush"), [1; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore() {
     let mut reader = prod().await;
     install_aws(&reader);
