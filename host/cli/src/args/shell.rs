@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ShellArgs {
-    /// Begin on this server: a URL, a name in ~/.quorate/servers.toml, or none [default: $QUORATE_SERVER]
+    /// Begin on this server: a URL, a name in ~/.quorate/servers.toml, or none
+    /// [default: $QUORATE_SERVER]
     #[arg(long, value_name = "SERVER")]
     pub(crate) server: Option<String>,
     /// Begin with this cluster selected [default: $QUORATE_CLUSTER]
