@@ -114,3 +114,25 @@ async fn own_script_named_shell_keeps_working() {
     env.run_cli(&["quorate-shell", "-e", "jobs"]).await.code(0).assert_stdout("shell");
     env.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cql_line_is_a_statement_and_writes_are_changes() {
+    let env = TestEnv::from_spec(TestEnv::cql_spec(1, quorate_sim::CqlSpec::default())).await;
+    add_local_production(&env).await;
+    let run = async |flags: &[&str], line: &str| {
+        env.run_cli(&[&["shell", "-c", "shop", "-e", line], flags].concat()).await
+    };
+    let insert = "cql -k shop INSERT INTO items (id, name) VALUES (1, 'a | \"b\" > #c')";
+    for line in [insert, "stress", "cql SELECT * FROM shop.items; TRUNCATE shop.items"] {
+        run(&[], line).await.code(2).assert_stderr("add --confirm shop");
+    }
+    run(&["--confirm", "shop"], insert).await.code(0).assert_stderr("INSERT INTO items");
+    let select = "cql SELECT name FROM shop.items WHERE id = 1";
+    run(&[], select).await.code(0).assert_stdout("a | \"b\" > #c");
+    run(&[], &format!("{select} | json")).await.code(0).assert_stdout("\"rows\":[[\"a | ");
+    // The CLI refuses this statement in its arguments, so it has come from standard input.
+    let role = run(&["--confirm", "shop"], "cql ALTER ROLE b WITH PASSWORD = 'hunter2'").await;
+    assert_has(&role.err, "PASSWORD = '***'");
+    assert!(role.code != 2 && !format!("{role:?}").contains("hunter2"), "{role:?}");
+    env.shutdown().await;
+}
