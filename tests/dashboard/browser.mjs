@@ -10,7 +10,7 @@ const require = createRequire(`${settings.tools}/`);
 /** The most milliseconds that anything may take, on a busy machine. */
 const PATIENCE = 90_000;
 
-export const browser = await require("playwright-core").chromium.launch({ executablePath: settings.chromium });
+export const browser = await require("playwright-core").chromium.launch({ executablePath: settings.chromium, handleSIGTERM: false });
 
 /** Kills, starts, freezes or thaws the server. */
 export function server(order) {

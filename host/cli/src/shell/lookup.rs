@@ -37,11 +37,9 @@ pub(super) struct ClusterInfo {
 }
 
 impl ClusterInfo {
-    /// Returns `true` if it has the label `env=prod` or `env=production`, in any case.
+    /// Returns `true` if its labels mark it as a production cluster.
     pub(super) fn is_production(&self) -> Result<bool, EngineError> {
-        let is = |text: &str, word: &str| text.trim().eq_ignore_ascii_case(word);
-        let mut labels = self.labels.as_ref().map_err(Clone::clone)?.iter();
-        Ok(labels.any(|(key, it)| is(key, "env") && (is(it, "prod") || is(it, "production"))))
+        self.labels.as_ref().map(quorate_spec::is_production).map_err(Clone::clone)
     }
 }
 

@@ -64,13 +64,13 @@ pub fn check_cluster_name(name: &str) -> Result<(), String> {
     }
 }
 
-impl ClusterSpec {
-    /// Returns `true` if the label `env` says that the cluster is in production.
-    pub fn is_production(&self) -> bool {
-        let env = self.labels.get("env").map(|env| env.to_ascii_lowercase());
-        matches!(env.as_deref(), Some("prod" | "production"))
-    }
+/// Returns `true` if a cluster's labels have `env=prod` or `env=production`, in any case.
+pub fn is_production(labels: &BTreeMap<String, String>) -> bool {
+    let is = |text: &str, word: &str| text.trim().eq_ignore_ascii_case(word);
+    labels.iter().any(|(key, it)| is(key, "env") && (is(it, "prod") || is(it, "production")))
+}
 
+impl ClusterSpec {
     /// Checks every setting, and their combination.
     ///
     /// # Errors

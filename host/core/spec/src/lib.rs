@@ -22,7 +22,7 @@ mod targets;
 mod to_command_line;
 mod validation;
 
-pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name};
+pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name, is_production};
 pub use cluster_settings::{
     SECRET_FLAGS, SETTINGS, SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS,
     find_setting,

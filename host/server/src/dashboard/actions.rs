@@ -10,6 +10,7 @@ use super::{
 use crate::{http::reply::Reply, problem::Problem};
 use hyper::header;
 use quorate_fleet::{Refusal, ScheduleSpec};
+use quorate_spec::is_production;
 use serde_json::{Value, json};
 
 pub(super) enum Outcome {
@@ -156,7 +157,7 @@ fn planned_request(it: &Submission<'_>) -> Result<PlannedRequest, Problem> {
     let planned = PlannedRequest::decode(it.form.text("planned"))?;
     let fleet = it.context.state.fleet();
     let cluster = fleet.cluster_for(&it.user.token, &planned.cluster)?;
-    if cluster.spec.is_production() && it.form.trimmed("confirm") != Some(&cluster.name) {
+    if is_production(&cluster.spec.labels) && it.form.trimmed("confirm") != Some(&cluster.name) {
         let why = format!("{} is a production cluster", cluster.name);
         return Err(Refusal::invalid("confirmation", why).with_hint("type its name").into());
     }

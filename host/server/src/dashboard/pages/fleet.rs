@@ -16,6 +16,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_fleet::{Cluster, Phase, Task};
 use quorate_ports::JobId;
+use quorate_spec::is_production;
 use quorate_views::{JobSummary, counted};
 use std::{
     cmp::Reverse,
@@ -83,7 +84,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
         found.retain(|status| is_in_group(status, *tone));
     }
     found.sort_by_cached_key(|it| {
-        (it.condition, Reverse(it.unavailable_count()), !it.cluster.spec.is_production())
+        (it.condition, Reverse(it.unavailable_count()), !is_production(&it.cluster.spec.labels))
     });
     let (shown, pager) = paginate(&found, ROWS_PER_PAGE, query);
     let nodes: usize = visible.iter().map(|cluster| cluster.nodes.len()).sum();

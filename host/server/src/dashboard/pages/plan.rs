@@ -11,7 +11,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_contract::Manifest;
 use quorate_fleet::{ArgumentInput, Cluster, Role, TaskRequest, takes_file};
-use quorate_spec::shell_quote;
+use quorate_spec::{is_production, shell_quote};
 use quorate_views::{counted, parse_date_time};
 use serde_json::Value;
 use std::net::IpAddr;
@@ -94,7 +94,7 @@ fn common_fields(context: &PageContext, cluster: &Cluster, planned: &str, id: &s
     html! {
         (context.form_token_field())
         input type="hidden" name="planned" value=(planned);
-        @if cluster.spec.is_production() {
+        @if is_production(&cluster.spec.labels) {
             .field {
                 label for=(id) { "This is a production cluster. Type " code { (cluster.name) } " to confirm" }
                 input id=(id) name="confirm" required autocomplete="off" autocapitalize="off"
