@@ -50,7 +50,8 @@ async function watchText(page, selector) {
     window.seen = [];
     document.addEventListener("drawn", () => {
       const text = document.querySelector(selector)?.textContent ?? "";
-      requestAnimationFrame(() => setTimeout(() => window.seen.push({ text, at: Date.now() })));
+      // The page is changed in an animation frame, so the next task follows its painting.
+      setTimeout(() => window.seen.push({ text, at: Date.now() }));
     });
   }, selector);
 }

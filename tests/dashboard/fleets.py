@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -74,6 +75,9 @@ def large_cluster(setup: Setup) -> Server:
     addresses = [host.address for host in hosts]
     sshd = setup.stack.enter_context(Sshd(setup.directory / "sshd", tools, addresses, MAX_STARTUPS["raised"]))
     setup.stack.enter_context(MockCql([hosts]))
+    # Real nodes take no CPU time from the server and the browser.
+    assert sshd.process is not None
+    os.setpriority(os.PRIO_PROCESS, sshd.process.pid, 19)
     server = setup.server()
     shutil.copy(sshd.client_config, server.secrets / "ssh_config")
     settings = {"seed-host": addresses[:2], "ssh-config": "ssh_config", "cql-direct": True, "stable": "200ms"}

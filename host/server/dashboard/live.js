@@ -13,7 +13,7 @@ const indicator = document.getElementById("connection");
 let source;
 /** @type {string[]} */
 let pieces = [];
-let [timer, failures, heardAt] = [0, 0, new Date()];
+let [timer, frame, failures, heardAt] = [0, 0, 0, new Date()];
 
 /** @param {boolean} isOnline */
 function showConnection(isOnline) {
@@ -29,6 +29,7 @@ function showConnection(isOnline) {
 
 function disconnect() {
   source?.close();
+  cancelAnimationFrame(frame);
   clearTimeout(timer);
 }
 
@@ -49,9 +50,18 @@ function noteMessage() {
   expectMessage();
 }
 
-/** @param {{title: string, patch: (string | [number, number])[]}} page */
-function draw({ title, patch }) {
+/**
+ * Applies a patch. A slow browser draws only the newest page, so it never falls behind.
+ * @param {{title: string, patch: (string | [number, number])[]}} page
+ */
+function receive({ title, patch }) {
   pieces = patch.flatMap((it) => (typeof it === "string" ? it.split("<") : pieces.slice(it[0], it[0] + it[1])));
+  cancelAnimationFrame(frame);
+  frame = requestAnimationFrame(() => draw(title));
+}
+
+/** @param {string} title */
+function draw(title) {
   const template = document.createElement("template");
   template.innerHTML = pieces.join("<");
   const focused = document.activeElement;
@@ -67,6 +77,7 @@ function draw({ title, patch }) {
     nearest.focus({ preventScroll: true });
   }
   followOutput(scrolledUp);
+  showConnection(true);
   document.dispatchEvent(new Event("drawn"));
 }
 
@@ -96,8 +107,7 @@ export function connect() {
   });
   source.addEventListener("page", (event) => {
     noteMessage();
-    draw(JSON.parse(event.data));
-    showConnection(true);
+    receive(JSON.parse(event.data));
   });
 }
 
