@@ -37,7 +37,7 @@ use clap::CommandFactory;
 use execution::{Confirmation, STACK_BYTES};
 use interpreter::{Interpreter, cql_verb};
 use quorate_engine::EngineError;
-use quorate_spec::NO_CLUSTER;
+use quorate_spec::{NO_CLUSTER, cql_has_secret};
 use rustix::process::Signal;
 use script::ScriptLine;
 use servers::{Selection, Sites};
@@ -99,7 +99,15 @@ fn read_script(args: &ShellArgs) -> Result<Option<Vec<ScriptLine>>, EngineError>
             let lines = script::split(text, "").into_iter();
             lines.map(move |line| ScriptLine { location: location.clone(), ..line })
         });
-        return Ok(Some(numbered.collect()));
+        let lines = Vec::from_iter(numbered);
+        if let Some(line) =
+            lines.iter().find(|it| script::is_cql(&it.text) && cql_has_secret(&it.text))
+        {
+            let what = "the statement may hold a password, which other users can see in `ps`";
+            let hint = "pass the line in a file with -f FILE, or on standard input";
+            return Err(EngineError::usage(what).at(&line.location).hint(hint));
+        }
+        return Ok(Some(lines));
     }
     let piped = (!stdin().is_terminal()).then_some(Path::new("-"));
     args.file.as_deref().or(piped).map(script::read).transpose()

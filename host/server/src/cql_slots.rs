@@ -8,7 +8,7 @@ use std::{
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
-const MAX_CQL_REQUESTS: usize = 16;
+const MAX_CQL_REQUESTS: usize = 8;
 const MAX_STRESS_RUNS: usize = 4;
 
 /// The token's name and the stop switch of each stress, by cluster.

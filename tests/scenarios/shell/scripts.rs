@@ -51,7 +51,8 @@ async fn script_must_name_production_cluster() {
     };
     run(&[], "status -c shop").await.code(0);
     let by_seed = format!("flush --seed-host {}", env.sim.seed());
-    for line in ["flush -c shop", &by_seed, "continue last", "cluster remove shop"] {
+    let by_name = "flush --seed-host localhost";
+    for line in ["flush -c shop", &by_seed, by_name, "continue last", "cluster remove shop"] {
         run(&["--confirm", "other"], line).await.code(2).assert_stderr("add --confirm shop");
     }
     let flush = ["-c", "shop", "--confirm", "shop"];
@@ -89,6 +90,10 @@ async fn each_server_gets_only_its_own_token() {
     let listed = run("@* cluster list | json").await.code(0);
     listed.assert_stdout("{\"server\":\"eu\",\"clusters\":[{").assert_stdout("{\"server\":\"us\"");
     run(&format!("jobs --server {url}")).await.code(2);
+    // A token that is given for a URL is not replaced with the saved one.
+    let mut given = server.env.command(&["shell", "--server", &server.url, "-e", "jobs"]);
+    let given = given.env("QUORATE_TOKEN", "qrt_given").output().await.unwrap();
+    assert_has(&String::from_utf8_lossy(&given.stderr), "does not know this token");
     run(&format!("restart --help --server {url}")).await.code(0);
     for line in ["flush -c team=a", "schedule add s --cron @daily --zone UTC -- flush -c prod"] {
         run(line).await.code(2).assert_stderr("add --confirm prod");
@@ -130,9 +135,14 @@ async fn cql_line_is_a_statement_and_writes_are_changes() {
     let select = "cql SELECT name FROM shop.items WHERE id = 1";
     run(&[], select).await.code(0).assert_stdout("a | \"b\" > #c");
     run(&[], &format!("{select} | json")).await.code(0).assert_stdout("\"rows\":[[\"a | ");
+    let line = "cql -c shop ALTER ROLE b WITH PASSWORD = 'hunter2'; DROP TABLE shop.items";
+    run(&["--confirm", "shop"], line).await.code(2).assert_stderr("other users can see");
     // The CLI refuses this statement in its arguments, so it has come from standard input.
-    let role = run(&["--confirm", "shop"], "cql ALTER ROLE b WITH PASSWORD = 'hunter2'").await;
+    let script = env.home.path().join("role.txt");
+    fs::write(&script, line).unwrap();
+    let role = env.run_cli(&["shell", "--confirm", "shop", "-f", script.to_str().unwrap()]).await;
     assert_has(&role.err, "PASSWORD = '***'");
+    assert_has(&role.err, "DROP TABLE shop.items");
     assert!(role.code != 2 && !format!("{role:?}").contains("hunter2"), "{role:?}");
     env.shutdown().await;
 }

@@ -5,7 +5,7 @@ use scylla_cql::frame::types::{
 };
 
 /// The memory that the rows of one statement may take.
-const MAX_RESULT_BYTES: usize = 64 << 20;
+const MAX_RESULT_BYTES: usize = 32 << 20;
 
 const MAX_COLUMNS: usize = 10_000;
 

@@ -41,17 +41,22 @@ fn create(args: TokenCreateArgs, client: &ApiClient) -> Result<(), EngineError> 
                 .hint("create one token for each value"));
         }
     }
-    let body = json!({
-        "name": args.name,
-        "role": args.role,
-        "labels": labels,
-        "commands": args.command,
-        "allow_shell": args.allow_shell,
-        "allow_cql": args.allow_cql,
-        "allow_stress": args.allow_stress,
-        "expires_in": args.expires_in,
-        "certificate": args.certificate.as_deref().map(certificate_digest).transpose()?,
-    });
+    let mut body = json!({
+    "name": args.name,
+           "role": args.role,
+           "labels": labels,
+           "commands": args.command,
+           "allow_shell": args.allow_shell,
+
+           "expires_in": args.expires_in,
+           "certificate": args.certificate.as_deref().map(certificate_digest).transpose()?,
+       });
+    // An older server refuses keys that it does not know.
+    for (key, is_given) in [("allow_cql", args.allow_cql), ("allow_stress", args.allow_stress)] {
+        if is_given {
+            body[key] = json!(true);
+        }
+    }
     let token = client.post("/tokens", &body)?;
     eprint_line(&format!(
         "quorate: created token {}, valid until {} UTC; its secret is shown only once",

@@ -4,6 +4,7 @@
 use super::tokens::{Token, TokenKind, tokenize};
 use clap::Command;
 use quorate_engine::EngineError;
+use quorate_spec::{cql_has_flag, cql_length_in_line};
 use std::path::PathBuf;
 
 /// The verb whose statement is taken as it was typed.
@@ -70,27 +71,6 @@ pub(super) fn statement_index(tokens: &[Token], cql: &Command) -> Option<usize> 
     }
 }
 
-/// Returns the length of a statement that was typed without quotes. `|` is not CQL, and `>` cannot
-/// follow a semicolon, so either begins the rest of the line.
-fn statement_length(text: &str) -> usize {
-    const ENCLOSURES: [(&str, &str); 6] =
-        [("'", "'"), ("\"", "\""), ("$$", "$$"), ("/*", "*/"), ("--", "\n"), ("//", "\n")];
-    let mut at = 0;
-    while let Some(c) = text[at..].chars().next() {
-        if c == '|' || c == '>' && text[..at].trim_end().ends_with(';') {
-            break;
-        }
-        let rest = &text[at..];
-        at += match ENCLOSURES.iter().find(|(open, _)| rest.starts_with(open)) {
-            Some((open, close)) => rest[open.len()..]
-                .find(close)
-                .map_or(rest.len(), |inside| open.len() + inside + close.len()),
-            None => c.len_utf8(),
-        };
-    }
-    at
-}
-
 impl Line {
     /// Parses a line. `cql` has the flags of that verb; `None` if the word means something else.
     pub(super) fn parse(text: &str, cql: Option<&Command>) -> Result<Self, EngineError> {
@@ -98,7 +78,11 @@ impl Line {
         if let Some(at) = cql.and_then(|cql| statement_index(&tokens, cql)) {
             let rest = &text[tokens[at].span.start..];
             if !rest.starts_with(['\'', '"']) {
-                let (statement, rest) = rest.split_at(statement_length(rest));
+                let (statement, rest) = rest.split_at(cql_length_in_line(rest));
+                if cql_has_flag(statement) {
+                    return Err(EngineError::usage("CQL would ignore a flag after the statement")
+                        .hint("put flags before the statement; begin a comment with `-- `"));
+                }
                 line.statement = Some(statement.trim_end().into());
                 tokens.truncate(at);
                 tokens.extend(tokenize(rest));
@@ -225,6 +209,8 @@ mod tests {
             ("jobs > a | json", "must be the end"),
             ("run --command 'hunter2", "inside quotes"),
             ("cql 'SELECT hunter2", "inside quotes"),
+            ("cql TRUNCATE t --cluster b", "would ignore a flag"),
+            ("cql DROP TABLE t; --dry-run", "would ignore a flag"),
             ("@a", "no command"),
             ("| json", "no command"),
         ] {

@@ -18,7 +18,7 @@ use crate::{
 };
 use clap::{ArgMatches, Command, CommandFactory, error::ErrorKind};
 use quorate_engine::EngineError;
-use quorate_spec::{redact_cql, shell_quote};
+use quorate_spec::{begins_with_cql_keyword, redact_cql, shell_quote, split_cql_statements};
 use std::{ffi::OsString, time::Duration};
 use tokio::runtime::Handle;
 
@@ -148,7 +148,11 @@ impl PreparedLine {
         let about = command.get_about().map(ToString::to_string).unwrap_or_default();
         let details = &mut self.production.details;
         details.insert(0, format!("{typed}: {about}"));
-        details.extend(line.statement.as_deref().map(redact_cql));
+        // A mask reaches to the end of its text, and would hide the next statements.
+        let text = line.statement.as_deref().unwrap_or_default();
+        let statements = split_cql_statements(text).unwrap_or_else(|_| vec![text.into()]);
+        let is_cql = |statement: &&String| begins_with_cql_keyword(statement);
+        details.extend(statements.iter().take_while(is_cql).map(|it| redact_cql(it)));
     }
 
     /// Replaces `last` with the job that the operator confirms. Another may begin meanwhile.

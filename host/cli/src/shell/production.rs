@@ -5,7 +5,7 @@ use super::{
 };
 use crate::remote::requests::ClusterTarget;
 use quorate_engine::EngineError;
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, net::IpAddr};
 
 /// The part of a change that needs a confirmation.
 #[derive(Debug, Default)]
@@ -44,6 +44,12 @@ fn may_mean(
     })
 }
 
+/// Returns `true` for a host that is neither an address nor saved, and so cannot be compared.
+fn is_unknown_name(host: &String, clusters: &[ClusterInfo]) -> bool {
+    let is_saved = |it: &ClusterInfo| it.nodes.contains(host) || it.seeds.contains(host);
+    host.parse::<IpAddr>().is_err() && !clusters.iter().any(is_saved)
+}
+
 impl ProductionChange {
     /// Reads the current labels of the subjects' clusters.
     ///
@@ -72,6 +78,13 @@ impl ProductionChange {
                 Subject::HostFile => {
                     let text = "the hosts come from a file; use -c NAME to name their cluster";
                     change.details.push(text.into());
+                }
+                Subject::Hosts(hosts)
+                    if hosts.iter().any(|host| is_unknown_name(host, &clusters)) =>
+                {
+                    let text = "a host name may belong to any cluster; use -c NAME to name it";
+                    change.details.push(text.into());
+                    subject = Subject::HostFile;
                 }
                 Subject::Cluster(_) | Subject::Hosts(_) => {}
             }

@@ -4,6 +4,7 @@ use super::{
     tokens::tokenize,
 };
 use quorate_engine::EngineError;
+use quorate_spec::cql_ends_in_comment;
 use std::{
     fs::File,
     io::{self, Read},
@@ -51,7 +52,7 @@ fn decode<'a>(bytes: &'a [u8], name: &str) -> Result<&'a str, EngineError> {
     str::from_utf8(bytes).map_err(|error| not_utf8(error.valid_up_to(), "this line is not UTF-8"))
 }
 
-fn is_cql(text: &str) -> bool {
+pub(super) fn is_cql(text: &str) -> bool {
     let tokens = tokenize(text);
     tokens.get(verb_index(&tokens)).is_some_and(|verb| verb.is(CQL_VERB))
 }
@@ -61,11 +62,14 @@ fn continues_statement(text: &str, next: &str) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
     let word = next.split_whitespace().next().unwrap_or_default();
     let is_clause = word == "SET" || CQL_CLAUSES.iter().any(|it| it.eq_ignore_ascii_case(word));
-    (is_clause || indent(next) > indent(text)) && !text.trim_end().ends_with(';') && is_cql(text)
+    let is_comment = ["--", "//", "/*"].iter().any(|start| word.starts_with(start));
+    // A semicolon may be the end of a comment, so it never cuts a clause off.
+    let is_indented = indent(next) > indent(text) && !text.trim_end().ends_with(';');
+    is_cql(text) && (is_clause || is_comment || is_indented || cql_ends_in_comment(text))
 }
 
 /// Splits a text into commands. One continues after a backslash or inside quotes. A CQL statement
-/// also continues on lines that are indented or begin with a clause.
+/// also continues on lines that are indented, are comments, or begin with a clause.
 pub(super) fn split(text: &str, name: &str) -> Vec<ScriptLine> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let (mut commands, mut is_open) = (Vec::<ScriptLine>::new(), false);
@@ -111,7 +115,7 @@ mod tests {
 
     #[test]
     fn statement_is_not_cut_at_a_line_end() {
-        for rest in ["and b = 2", "  b = 2"] {
+        for rest in ["and b = 2", "  b = 2", "-- one row;\nAND b = 2", "/* one\nrow */ AND b = 2"] {
             let found = commands(&format!("cql DELETE FROM t WHERE a = 1\n# why\n{rest}\njobs"));
             assert_eq!(found[0], format!("s:1 cql DELETE FROM t WHERE a = 1\n{rest}"));
             assert_eq!(found[1], "s:4 jobs");

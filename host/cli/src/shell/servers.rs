@@ -85,11 +85,13 @@ impl Sites {
     pub(super) fn load(selected: Option<&str>) -> Result<(Self, Arc<Site>), EngineError> {
         let file = home()?.root().join("servers.toml");
         let saved = read_servers(&file, env::home_dir().as_deref())?;
-        let is_inherited = selected == env::var(SERVER_VARIABLE).ok().as_deref();
-        Self::new(file, saved, selected, is_inherited && Credentials::are_in_environment())
+        // A token beside another server's URL is that server's.
+        let variable = env::var(SERVER_VARIABLE).ok().filter(|url| !url.is_empty());
+        let is_for_selected = variable.is_none() || selected == variable.as_deref();
+        Self::new(file, saved, selected, is_for_selected && Credentials::are_in_environment())
     }
 
-    /// `has_own_token` says that the environment has both the selected URL and a token.
+    /// `has_own_token` says that the environment has a token for the selected URL.
     fn new(
         file: PathBuf,
         saved: Vec<ServerEntry>,

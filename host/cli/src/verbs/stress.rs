@@ -35,8 +35,8 @@ pub(crate) fn read_request(args: &StressArgs) -> Result<StressRequest, EngineErr
     Ok(request)
 }
 
-/// Prints the events of `run`, and returns the exit code. Once the load has begun, a signal calls
-/// `stop`, and a second one leaves without the summary.
+/// Prints the events of `run`, and returns the exit code. A signal calls `stop` once the load has
+/// begun, and a second one leaves without the summary.
 pub(crate) async fn follow(
     run: impl Future<Output = Result<(), EngineError>>,
     mut outputs: mpsc::Receiver<CqlOutput>,
@@ -45,8 +45,19 @@ pub(crate) async fn follow(
 ) -> Result<u8, EngineError> {
     let print = async {
         let (mut code, mut is_stopping) = (0, false);
-        let mut next = outputs.recv().await;
         let mut signals = SignalReceiver::new();
+        // The first signal waits for the keyspace: without its table it would be refused later.
+        let mut next = tokio::select! {
+            output = outputs.recv() => output,
+            _ = signals.next() => tokio::select! {
+                output = outputs.recv() => {
+                    is_stopping = true;
+                    stop();
+                    output
+                }
+                _ = signals.next() => return Err(EngineError::lost("interrupted while preparing")),
+            },
+        };
         loop {
             let mut wants_stop = !has_reader();
             if let Some(CqlOutput { json, text }) = next.take() {

@@ -57,7 +57,9 @@ pub fn redact_cql(statement: &str) -> String {
             next.text == "=" || matches!(next.kind, TokenKind::Quoted | TokenKind::Unclosed)
         });
         is_sensitive |= is_role_name(before, token)
-            || token.is_any(SECRET_WORDS)
+            || SECRET_WORDS
+                .iter()
+                .any(|word| token.text.trim_matches('"').eq_ignore_ascii_case(word))
                 && (has_value || in_insert || follows(&["WITH", "HASHED"]));
         // After a mask, a semicolon may be a part of a password without quotes.
         if token.text == ";" && !has_masked {
@@ -76,11 +78,14 @@ fn is_role_name(before: &[Token<'_>], token: &Token<'_>) -> bool {
         && head.next().is_some_and(|verb| verb.is_any(&["CREATE", "ALTER"]))
 }
 
-/// Returns `true` for a comment or a quote that has `password =` or `password '` inside.
+/// Returns `true` for a comment or a quote that has `password =`, `password '` or `password":`.
 fn quotes_a_password(token: &Token<'_>) -> bool {
     let lower = token.text.to_ascii_lowercase();
     let inside = lower.strip_suffix('\'').unwrap_or(&lower);
-    inside.split("password").skip(1).any(|rest| rest.trim_start().starts_with(['=', '\'']))
+    inside.split("password").skip(1).any(|rest| {
+        let is_json_key = rest.strip_prefix('"').is_some_and(|it| it.trim_start().starts_with(':'));
+        is_json_key || rest.trim_start().starts_with(['=', '\''])
+    })
 }
 
 #[cfg(test)]
@@ -121,6 +126,8 @@ mod tests {
             "USE k -- ALTER ROLE bob WITH PASSWORD = 'hunter2'",
             "cql \"ALTER ROLE bob WITH PASSWORD = 'hunter2'\"",
             "UPDATE system_auth.roles SET salted_hash = 'hunter2' WHERE role = 'bob'",
+            "INSERT INTO users JSON '{\"password\": \"hunter2\"}'",
+            "UPDATE users SET \"password\" = 'hunter2' WHERE name = 'bob'",
             "INSERT INTO users (name, password) VALUES ('bob', 'hunter2')",
         ];
         for statement in statements {

@@ -1,6 +1,10 @@
 //! Splits CQL text into statements, and tells reads from changes.
 use crate::cql_tokens::{Token, TokenKind, tokens};
 
+/// The words with which a statement of Cassandra begins.
+const KEYWORDS: &str = "SELECT INSERT UPDATE DELETE BEGIN USE TRUNCATE CREATE ALTER DROP GRANT \
+                        REVOKE LIST DESCRIBE DESC ADD COMMENT SECURITY";
+
 /// Splits `text` at the semicolons that end statements. A batch is one statement. The statements
 /// come without their semicolon and without the comments around them; the last needs no semicolon.
 ///
@@ -48,6 +52,11 @@ pub fn first_cql_keyword(statement: &str) -> String {
     first.map(|first| first.text.to_ascii_uppercase()).unwrap_or_default()
 }
 
+/// Returns `false` for a mistake, a command of cqlsh, or the rest of a password without quotes.
+pub fn begins_with_cql_keyword(statement: &str) -> bool {
+    KEYWORDS.split(' ').any(|word| word == first_cql_keyword(statement))
+}
+
 /// Returns `true` if every statement in the text is a `SELECT`, `LIST`, `DESCRIBE` or `USE`.
 /// Returns `false` for malformed or empty text.
 pub fn is_read_only_cql(statement: &str) -> bool {
@@ -55,6 +64,35 @@ pub fn is_read_only_cql(statement: &str) -> bool {
         ["SELECT", "LIST", "DESCRIBE", "DESC", "USE"].contains(&&*first_cql_keyword(statement))
     };
     split_cql_statements(statement).is_ok_and(|all| !all.is_empty() && all.iter().all(reads))
+}
+
+/// Returns `true` if Cassandra may apply a part of the statement before it finds too few replicas:
+/// it writes several partitions one by one, or commits a lightweight transaction.
+pub fn cql_applies_in_steps(statement: &str) -> bool {
+    ["BEGIN", "INSERT", "UPDATE", "DELETE"].contains(&&*first_cql_keyword(statement))
+        && tokens(statement).any(|token| token.is_any(&["BEGIN", "IF", "IN"]))
+}
+
+/// Returns `true` if the text has a comment that was probably meant as a flag, such as `--dry-run`.
+pub fn cql_has_flag(text: &str) -> bool {
+    let mut comments = tokens(text).filter_map(|token| token.text.strip_prefix("--"));
+    comments.any(|rest| rest.starts_with(char::is_alphabetic))
+}
+
+/// Returns `true` if the text ends inside a `/* … */` comment.
+pub fn cql_ends_in_comment(text: &str) -> bool {
+    tokens(text).last().is_some_and(|it| it.kind == TokenKind::Unclosed && it.text.starts_with('/'))
+}
+
+/// Returns the length of the CQL at the start of a shell's line. `|` is not CQL, and `>` cannot
+/// follow a semicolon, so either begins the rest of the line.
+pub fn cql_length_in_line(line: &str) -> usize {
+    let mut has_ended = false;
+    let mut is_rest = |token: &Token<'_>| {
+        let follows_end = std::mem::replace(&mut has_ended, token.text == ";");
+        token.text == "|" || token.text == ">" && follows_end
+    };
+    tokens(line).filter(Token::is_code).find(|it| is_rest(it)).map_or(line.len(), |it| it.start)
 }
 
 #[cfg(test)]

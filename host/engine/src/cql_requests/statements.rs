@@ -5,7 +5,10 @@ use super::{
 };
 use crate::EngineError;
 use quorate_cql::{CqlValue, Statement, StatementError, StatementResult, Truncation};
-use quorate_spec::{cql_has_secret, first_cql_keyword, is_read_only_cql, split_cql_statements};
+use quorate_spec::{
+    begins_with_cql_keyword, cql_applies_in_steps, cql_has_secret, first_cql_keyword,
+    is_read_only_cql, split_cql_statements,
+};
 use quorate_views::{counted, cql_table};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -14,11 +17,6 @@ use std::time::Duration;
 const MAX_LIMIT: usize = 100_000;
 const MAX_PAGE_SIZE: usize = 5_000;
 const MAX_TIMEOUT_MS: u64 = 600_000;
-
-/// The words with which a statement of Cassandra begins. Others are refused before anything runs:
-/// they are mistakes, commands of cqlsh, or the rest of a password that lacks its quotes.
-const KEYWORDS: &str = "SELECT INSERT UPDATE DELETE BEGIN USE TRUNCATE CREATE ALTER DROP GRANT \
-                        REVOKE LIST DESCRIBE DESC ADD COMMENT SECURITY";
 
 const WITHHELD: &str = "Cassandra's text is not shown, because it may quote the password";
 
@@ -79,8 +77,8 @@ impl CqlRequest {
         }
         let statements = split_cql_statements(&self.statements)
             .map_err(|why| EngineError::usage(format!("cannot read the statements: {why}")))?;
-        let is_cql = |it: &String| KEYWORDS.split(' ').any(|word| word == first_cql_keyword(it));
-        match statements.iter().position(|statement| !is_cql(statement)) {
+
+        match statements.iter().position(|statement| !begins_with_cql_keyword(statement)) {
             None if statements.is_empty() => refuse("there is no statement to run".into()),
             None => Ok(statements),
             Some(index) => Err(EngineError::usage(format!(
@@ -168,7 +166,8 @@ fn failure(statement: &str, position: Position, error: StatementError) -> Engine
         message = WITHHELD.into();
     }
     let (name, why) = (position.name(), format!("{}: {message}", cause.replace('-', " ")));
-    if !is_refusal && !is_read_only_cql(statement) {
+    let may_be_applied = !is_refusal || cause == "unavailable" && cql_applies_in_steps(statement);
+    if may_be_applied && !is_read_only_cql(statement) {
         return EngineError::lost(format!("the result of {name} is unknown: {why}"))
             .causes(position.progress())
             .hint("it may have been applied; check that before you run it again");
@@ -244,6 +243,10 @@ mod tests {
         );
         assert_eq!(fail("SELECT * FROM t", "read-timeout", "late", false).kind, OthersStarted);
         assert_eq!(fail("DELETE FROM t", "unavailable", "few", true).kind, OthersStarted);
+        let batch = "BEGIN COUNTER BATCH UPDATE a; UPDATE b APPLY BATCH";
+        for statement in [batch, "DELETE FROM t WHERE k IN (1, 2)", "INSERT x IF NOT EXISTS"] {
+            assert_eq!(fail(statement, "unavailable", "few", true).kind, Lost, "{statement}");
+        }
     }
 
     #[test]
