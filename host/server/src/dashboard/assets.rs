@@ -4,7 +4,9 @@ use hyper::StatusCode;
 use std::sync::LazyLock;
 
 macro_rules! files {
-    ($($name:literal),* $(,)?) => { [$(($name, include_str!(concat!("../../dashboard/", $name)))),*] };
+    ($($name:literal),* $(,)?) => {
+        [$(($name, include_str!(concat!("../../dashboard/", $name)))),*]
+    };
 }
 
 const FILES: [(&str, &str); 12] = files![

@@ -215,7 +215,9 @@ pub(super) fn render_fields(
             @for argument in &command.arguments {
                 (argument_field(argument, &default_of(cluster, command, argument), rights, form))
             }
-            @if command.arguments.is_empty() { p.muted { "This command has no arguments of its own." } }
+            @if command.arguments.is_empty() {
+                p.muted { "This command has no arguments of its own." }
+            }
         }
         @for (title, options) in OPTION_GROUPS {
             details open[options.iter().any(|option| form.is_set(option.0))] {
@@ -231,7 +233,12 @@ mod tests {
     use super::*;
 
     fn manifest() -> Manifest {
-        let argument = |name, kind, key: &str| json!({ "name": name, "kind": kind, "help": "", "repeated": !key.is_empty(), "trailing": key == "--" });
+        let argument = |name, kind, key: &str| {
+            json!({
+                "name": name, "kind": kind, "help": "",
+                "repeated": !key.is_empty(), "trailing": key == "--",
+            })
+        };
         let arguments = [
             argument("fast", "flag", ""),
             argument("table", "text", "many"),

@@ -1,7 +1,7 @@
 //! Describes a page by the pieces that it shares with the page before it.
 //!
-//! A piece is the text between two `<`. A patch is a list: `[START, COUNT]` stands for pieces of the
-//! old page, and a string for new ones. Joined by `<`, they are the new page.
+//! A piece is the text between two `<`. A patch is a list: `[START, COUNT]` stands for pieces of
+//! the old page, and a string for new ones. Joined by `<`, they are the new page.
 use serde_json::{Value, json};
 use std::collections::HashMap;
 

@@ -51,7 +51,9 @@ pub(super) fn legend(states: impl Iterator<Item = Badge>) -> Markup {
     let mut counts: BTreeMap<Badge, usize> = BTreeMap::new();
     states.for_each(|state| *counts.entry(state).or_default() += 1);
     html! {
-        ul.legend { @for (Badge(tone, word), count) in counts { li.mark.(tone) { (count) " " (word) } } }
+        ul.legend {
+            @for (Badge(tone, word), count) in counts { li.mark.(tone) { (count) " " (word) } }
+        }
     }
 }
 
@@ -85,7 +87,9 @@ pub(super) fn problem_notice(problem: &Problem) -> Markup {
 
 /// Renders a text with a button that copies it.
 pub(super) fn copyable(id: &str, text: &str) -> Markup {
-    html! { .copyable { code id=(id) { (text) } button type="button" data-copy=(id) hidden { "Copy" } } }
+    html! {
+        .copyable { code id=(id) { (text) } button type="button" data-copy=(id) hidden { "Copy" } }
+    }
 }
 
 /// Renders the place of a list that has no entries.
@@ -129,7 +133,9 @@ pub(super) fn relative(at: u64, now: u64) -> Markup {
         minutes => format!("{} days", minutes / 1_440),
     };
     html! {
-        time datetime=(timestamp(at)) { @if at > now { "in " (distance) } @else { (distance) " ago" } }
+        time datetime=(timestamp(at)) {
+            @if at > now { "in " (distance) } @else { (distance) " ago" }
+        }
     }
 }
 
@@ -157,7 +163,8 @@ pub(super) fn bar(parts: &[(Tone, usize)], total: usize) -> Markup {
         Some((tone, *end - width, width))
     });
     html! {
-        svg.bar viewBox={ "0 0 " (total.max(1)) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+        svg.bar viewBox={ "0 0 " (total.max(1)) " 1" } preserveAspectRatio="none"
+            aria-hidden="true" {
             @for (tone, x, width) in parts { rect.(tone) x=(x) width=(width) height="1" {} }
         }
     }
@@ -211,7 +218,8 @@ impl Render for Action<'_> {
             .buttons {
                 button type="button" popovertarget={ (id) "-dialog" } popovertargetaction="hide"
                     autofocus { "Go back" }
-                button.(if class.is_empty() { "danger" } else { class }) form="act" formaction=(target) { (label) }
+                button.(if class.is_empty() { "danger" } else { class }) form="act"
+                    formaction=(target) { (label) }
             }
         };
         dialog(id, (label, class), content)
@@ -255,7 +263,9 @@ impl Input<'_> {
     fn field(&self, control: Markup) -> Markup {
         html! {
             .field {
-                label for=(self.id()) { (self.label) @if self.is_required { small { " required" } } }
+                label for=(self.id()) {
+                    (self.label) @if self.is_required { small { " required" } }
+                }
                 (control)
                 p.help id=(self.help_id()) { (sentence(self.help)) }
             }
@@ -297,7 +307,8 @@ impl Input<'_> {
     pub(super) fn checkbox(&self) -> Markup {
         html! {
             .field.check {
-                input id=(self.id()) type="checkbox" name=(self.name) checked[!self.value.is_empty()]
+                input id=(self.id()) type="checkbox" name=(self.name)
+                    checked[!self.value.is_empty()]
                     disabled[self.is_disabled] form=[self.form] aria-describedby=(self.help_id());
                 label for=(self.id()) { (self.label) }
                 p.help id=(self.help_id()) { (sentence(self.help)) }
@@ -316,7 +327,9 @@ pub(super) fn pager(
         @if previous.is_some() || next.is_some() {
             .pager {
                 span.muted { (text) }
-                @if let Some((label, link)) = previous { a.button #previous href=(link) { (label) } }
+                @if let Some((label, link)) = previous {
+                    a.button #previous href=(link) { (label) }
+                }
                 @if let Some((label, link)) = next { a.button #next href=(link) { (label) } }
             }
         }

@@ -22,7 +22,11 @@ fn row(entry: &Entry) -> Markup {
         Ok(body) => {
             let event = Event::new(&body.record);
             html! {
-                td { time datetime=(timestamp(body.at)) { (date_time(body.at)[..11]) (clock_time(body.at)) } }
+                td {
+                    time datetime=(timestamp(body.at)) {
+                        (date_time(body.at)[..11]) (clock_time(body.at))
+                    }
+                }
                 td { @match &body.by { Some(name) => (name), None => span.muted { "the server" } } }
                 td { @if let Some(name) = body.record.cluster() { (cluster_link(name)) } }
                 td.wide {

@@ -77,11 +77,14 @@ pub(super) fn render(schedules: &[&Schedule], query: &Fields, now: u64) -> Marku
             @for (index, entries) in entries(schedules, monday).iter().enumerate() {
                 @let day = monday + index as u64;
                 @let (visible, hidden) = entries.split_at(entries.len().min(VISIBLE_ENTRIES));
-                li.past[day < today].free[entries.is_empty()] aria-current=[(day == today).then_some("date")] {
+                li.past[day < today].free[entries.is_empty()]
+                    aria-current=[(day == today).then_some("date")] {
                     h3 { (WEEKDAYS[index % 7]) " " (day_text(day)) @if day == today { ", today" } }
                     @for it in visible { (entry(it)) }
                     @if !hidden.is_empty() {
-                        details { summary { (hidden.len()) " more" } @for it in hidden { (entry(it)) } }
+                        details {
+                            summary { (hidden.len()) " more" } @for it in hidden { (entry(it)) }
+                        }
                     }
                 }
             }

@@ -60,7 +60,8 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                         "“" (own) "” "
                     }
                     @if let Some(ring) = &status.ring {
-                        "protects " (ring.overview.guarantee) " · ring read " (relative(ring.read_at, now))
+                        "protects " (ring.overview.guarantee) " · ring read "
+                        (relative(ring.read_at, now))
                     }
                 }
             }
@@ -92,7 +93,9 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
 fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
     html! {
         @for text in status.tolerance.iter().flat_map(|tolerance| &tolerance.lost) {
-            (notice(Tone::Bad, html! { b { "Quorum is lost: " } "in some token ranges, " (text) "." }))
+            (notice(Tone::Bad, html! {
+                b { "Quorum is lost: " } "in some token ranges, " (text) "."
+            }))
         }
         @if let Some(error) = &status.ring_error {
             (notice(Tone::Warn, html! { b { "Cannot read the ring: " } (sentence(error)) }))
@@ -109,11 +112,13 @@ fn tiles(status: &ClusterStatus<'_>) -> Markup {
     let tile = |value: &str, text: &str| html! { .tile { b { (value) } span { (text) } } };
     html! {
         .tiles #figures {
-            (tile(&format!("{} of {}", status.available_count(), status.nodes.len()), "nodes are available"))
+            (tile(&format!("{} of {}", status.available_count(), status.nodes.len()),
+                "nodes are available"))
             @match status.failures_tolerated() {
                 Some(0) => .tile.warn { b { "0" } span.mark { "more nodes may safely fail" } },
                 Some(1) => (tile("1", "more node may fail, whichever it is")),
-                Some(count) => (tile(&count.to_string(), "more nodes may fail, whichever they are")),
+                Some(count) => (tile(&count.to_string(),
+                    "more nodes may fail, whichever they are")),
                 None => (tile("?", "how many may fail is unknown")),
             }
             @match latencies.last() {
@@ -129,7 +134,8 @@ fn tiles(status: &ClusterStatus<'_>) -> Markup {
                 all => .tile.warn {
                     b { (all.len()) " versions" }
                     span.mark {
-                        (Vec::from_iter(all.iter().map(|(it, count)| format!("{it} on {count}"))).join(", "))
+                        @let texts = all.iter().map(|(it, count)| format!("{it} on {count}"));
+                        (Vec::from_iter(texts).join(", "))
                     }
                 },
             }
@@ -175,12 +181,16 @@ fn keyspaces(ring: &RingSnapshot) -> Markup {
         }
     };
     let body = table(&["Keyspace", "Replication", "Quorum check"], rows);
-    let count = html! { @if all.len() > MAX_ROWS { span.muted { "the first " (MAX_ROWS) " of " (all.len()) } } };
+    let count = html! {
+        @if all.len() > MAX_ROWS { span.muted { "the first " (MAX_ROWS) " of " (all.len()) } }
+    };
     card("keyspaces", "Keyspaces", count, body)
 }
 
 fn findings(ring: &RingSnapshot) -> Markup {
     let all = &ring.overview.findings;
     let body = html! { .body { @for finding in all { (notice(Tone::Info, sentence(finding))) } } };
-    html! { @if !all.is_empty() { (card("findings", "Findings when the ring was read", "", body)) } }
+    html! {
+        @if !all.is_empty() { (card("findings", "Findings when the ring was read", "", body)) }
+    }
 }

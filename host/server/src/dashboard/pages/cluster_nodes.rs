@@ -74,7 +74,9 @@ fn data_center(
             (legend(states.map(NodeStatus::badge)))
             @match tolerated {
                 Some(0) => span.badge.warn { "tolerates no further failure" },
-                Some(count) => span.muted { "tolerates " (counted(*count as usize, "more failure")) },
+                Some(count) => span.muted {
+                    "tolerates " (counted(*count as usize, "more failure"))
+                },
                 None => {},
             }
         }
@@ -121,13 +123,19 @@ pub(super) fn details(status: &ClusterStatus<'_>, address: &str, now: u64) -> Ma
                 }
                 @if let Some((ring, member)) = member {
                     @let place = ring.topology.node(member.id);
-                    div { dt { "Place" } dd { (place.data_center.as_str()) ", " (place.rack.as_str()) } }
+                    div {
+                        dt { "Place" }
+                        dd { (place.data_center.as_str()) ", " (place.rack.as_str()) }
+                    }
                     div { dt { "Version" } dd { (place.version.as_deref().unwrap_or("unknown")) } }
                     div { dt { "Tokens" } dd { (member.tokens) } }
                     @if let Some(share) = member.share {
-                        div { dt { "Share of the ring" } dd { (format!("{:.1} %", share * 100.0)) } }
+                        div {
+                            dt { "Share of the ring" } dd { (format!("{:.1} %", share * 100.0)) }
+                        }
                     }
-                    @if let Some(count) = status.tolerance.as_ref().and_then(|it| it.by_node.get(&member.id)) {
+                    @let tolerance = status.tolerance.as_ref();
+                    @if let Some(count) = tolerance.and_then(|it| it.by_node.get(&member.id)) {
                         div { dt { "More of its replicas may fail" } dd { (count) } }
                     }
                     @if let Some(id) = &place.host_id {

@@ -112,7 +112,8 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                     (empty("No cluster matches", "Change the search or the filters."))
                 } @else {
                     (table(
-                        &["State", "Cluster", "Available", "More may fail", "Slowest", "Version", "Activity"],
+                        &["State", "Cluster", "Available", "More may fail", "Slowest", "Version",
+                            "Activity"],
                         html! { @for status in shown { (row(status, &jobs)) } },
                     ))
                     (pager)
@@ -170,7 +171,8 @@ fn tiles(found: &[ClusterStatus<'_>], query: &Fields) -> Markup {
                 @let count = found.iter().filter(|status| is_in_group(status, tone)).count();
                 @let is_chosen = query.text("show") == key;
                 a.tile.(tone).none[count == 0] aria-current=[is_chosen.then_some("true")]
-                    href=(query.link_with(&[("show", if is_chosen { "" } else { key }), ("page", "")])) {
+                    href=(query.link_with(&[("show", if is_chosen { "" } else { key }),
+                        ("page", "")])) {
                     b { (count) } span.mark { (text) }
                 }
             }
@@ -208,7 +210,9 @@ fn row(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> Markup
                     None => span.muted { "unknown" },
                 }
             }
-            td data-label="slowest" { @if let Some(latency) = status.latencies().pop() { (latency_text(latency)) } }
+            td data-label="slowest" {
+                @if let Some(latency) = status.latencies().pop() { (latency_text(latency)) }
+            }
             td { (versions) }
             td.activity { (activity(status, jobs)) }
         }

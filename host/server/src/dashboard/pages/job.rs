@@ -58,7 +58,8 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
                         @if let Some(node) = nodes.selected() { (nodes.details(node)) }
                     }
                 }
-                (job_timeline::render(view, periods, if is_running { now } else { view.last_record_at }))
+                @let end = if is_running { now } else { view.last_record_at };
+                (job_timeline::render(view, periods, end))
                 (events(timeline))
                 (warnings(&overview))
             }
@@ -82,7 +83,9 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
             }
         }
         #notices {
-            @if let Some(reason) = queue_reason(&context.state, task) { (notice(badge.0, sentence(&reason))) }
+            @if let Some(reason) = queue_reason(&context.state, task) {
+                (notice(badge.0, sentence(&reason)))
+            }
             @if let Some(error) = &task.error { (error_notice(error)) }
         }
         (details)
@@ -94,7 +97,9 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
 fn without_job(task: &Task) -> Markup {
     match task.phase {
         Phase::Running => html! {
-            .loading { (empty("Preparing the job", "The server reads the ring and checks the nodes.")) }
+            .loading {
+                (empty("Preparing the job", "The server reads the ring and checks the nodes."))
+            }
         },
         Phase::Waiting => empty("The job has not begun", "This page follows it when it does."),
         _ if task.has_job => {
@@ -106,7 +111,9 @@ fn without_job(task: &Task) -> Markup {
 
 fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Markup {
     if matches!(task.phase, Phase::Running | Phase::Waiting) {
-        return html! { @if let Some(text) = &overview.halt { (notice(Tone::Pause, sentence(text))) } };
+        return html! {
+            @if let Some(text) = &overview.halt { (notice(Tone::Pause, sentence(text))) }
+        };
     }
     let tone = match view.job.end() {
         Some(JobEnd::Completed) => Tone::Ok,
@@ -116,7 +123,9 @@ fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Marku
     let text = end_paragraph(view, view.job.end());
     let content = html! {
         @for line in text.lines() { p { (sentence(line.trim())) } }
-        @if let (Some(TaskResult::Stopped), Some(why)) = (task.result, &overview.halt) { p { (sentence(why)) } }
+        @if let (Some(TaskResult::Stopped), Some(why)) = (task.result, &overview.halt) {
+            p { (sentence(why)) }
+        }
     };
     notice(tone, content)
 }
@@ -143,7 +152,9 @@ fn progress_card(task: &Task, overview: &JobOverview<'_>, now: u64) -> Markup {
             }
             (progress_bar(&overview.counts))
             @if !overview.stages.is_empty() {
-                ol.stages { @for it in &overview.stages { (stage(it, task.phase == Phase::Running)) } }
+                ol.stages {
+                    @for it in &overview.stages { (stage(it, task.phase == Phase::Running)) }
+                }
             }
         }
     }
@@ -165,7 +176,9 @@ fn stage(stage: &StageOverview<'_>, is_running: bool) -> Markup {
             small {
                 (word)
                 @match stage.counts {
-                    Some(counts) if counts.targets > 0 => { " · " (counts.finished()) "/" (counts.targets) },
+                    Some(counts) if counts.targets > 0 => {
+                        " · " (counts.finished()) "/" (counts.targets)
+                    },
                     Some(_) => {},
                     None if planned.no_way_back.is_some() => " · irreversible",
                     None if planned.pause.is_some() => " · pauses first",
@@ -197,6 +210,8 @@ fn warnings(overview: &JobOverview<'_>) -> Markup {
     if overview.warnings.is_empty() {
         return html! {};
     }
-    let body = html! { .body { @for text in &overview.warnings { (notice(Tone::Warn, sentence(text))) } } };
+    let body = html! {
+        .body { @for text in &overview.warnings { (notice(Tone::Warn, sentence(text))) } }
+    };
     card("warnings", "Warnings when the job began", "", body)
 }

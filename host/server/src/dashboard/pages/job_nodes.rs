@@ -137,14 +137,19 @@ impl JobNodes<'_> {
             return html! {};
         }
         let more = |count: usize, what: &str| {
-            html! { @if count > MAX_LISTED { li.muted { "and " (count - MAX_LISTED) " more " (what) } } }
+            html! {
+                @if count > MAX_LISTED { li.muted { "and " (count - MAX_LISTED) " more " (what) } }
+            }
         };
         let body = html! {
             ul.rows {
                 @for node in active.iter().copied().take(MAX_LISTED) {
                     li {
                         (self.badge(node))
-                        div { (self.link(node)) " " (sentence(&node_activity(self.view, node, self.now))) }
+                        div {
+                            (self.link(node)) " "
+                            (sentence(&node_activity(self.view, node, self.now)))
+                        }
                         span.muted { (self.time_spent(node)) }
                     }
                 }
@@ -183,7 +188,9 @@ impl JobNodes<'_> {
         };
         let body = html! {
             .body {
-                p { (sentence(&explain(view, node, self.holds.get(&node), now, self.is_running()))) }
+                p {
+                    (sentence(&explain(view, node, self.holds.get(&node), now, self.is_running())))
+                }
                 ul.periods {
                     @for period in self.periods.of(node).iter().rev().take(MAX_LISTED).rev() {
                         li {
@@ -218,9 +225,13 @@ impl JobNodes<'_> {
         html! {
             .output-title {
                 h3 { (title) @if offset > 0 { ", the last " (OUTPUT_BYTES >> 10) " KiB" } }
-                a href={ (path(&["jobs", &self.task.id, "output"])) (query) } { "Last 1 MiB as text" }
+                a href={ (path(&["jobs", &self.task.id, "output"])) (query) } {
+                    "Last 1 MiB as text"
+                }
             }
-            pre.output id={ "output-" (key) } tabindex="0" { "\n" (whole.map_or(&*text, |it| it.1)) }
+            pre.output id={ "output-" (key) } tabindex="0" {
+                "\n" (whole.map_or(&*text, |it| it.1))
+            }
         }
     }
 }

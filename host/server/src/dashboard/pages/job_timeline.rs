@@ -79,7 +79,9 @@ pub(super) fn render(view: &JobView, periods: &NodePeriods, end: u64) -> Markup 
                 (lanes(periods, &[*node], span))
             }
             .axis {
-                @for part in 0..=AXIS_PARTS { (clock(start + (span.1 - start) * part / AXIS_PARTS)) }
+                @for part in 0..=AXIS_PARTS {
+                    (clock(start + (span.1 - start) * part / AXIS_PARTS))
+                }
             }
         }
     };

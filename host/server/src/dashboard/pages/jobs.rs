@@ -46,7 +46,9 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                     placeholder="Command" aria-label="The command's whole name";
                 select #state name="state" aria-label="State" {
                     option value="" { "state: any" }
-                    @for state in TASK_STATES { option selected[state == query.text("state")] { (state) } }
+                    @for state in TASK_STATES {
+                        option selected[state == query.text("state")] { (state) }
+                    }
                 }
                 button.without-script { "Filter" }
             }

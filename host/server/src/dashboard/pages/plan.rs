@@ -54,7 +54,9 @@ fn wave(number: usize, nodes: &[Value]) -> Markup {
             b { "Wave " (number) }
             div {
                 @for node in nodes.iter().take(MAX_NAMED) { span.label.mono { (text(node)) } " " }
-                @if nodes.len() > MAX_NAMED { span.muted { "and " (nodes.len() - MAX_NAMED) " more" } }
+                @if nodes.len() > MAX_NAMED {
+                    span.muted { "and " (nodes.len() - MAX_NAMED) " more" }
+                }
             }
         }
     }
@@ -72,12 +74,16 @@ fn stage(stage: &Value) -> Markup {
                 @if stage["no_way_back"].is_string() { (Badge(Tone::Bad, "irreversible")) }
                 @if stage["pause"].is_string() { (Badge(Tone::Pause, "pauses first")) }
             }
-            @for note in ["summary", "no_way_back", "pause"].iter().filter_map(|key| stage[key].as_str()) {
+            @let notes = ["summary", "no_way_back", "pause"].map(|key| stage[key].as_str());
+            @for note in notes.into_iter().flatten() {
                 p.muted { (sentence(note)) }
             }
             ol.waves { @for wave in first { (wave) } }
             @if !rest.is_empty() {
-                details { summary { (counted(rest.len(), "more wave")) } ol.waves { @for wave in rest { (wave) } } }
+                details {
+                    summary { (counted(rest.len(), "more wave")) }
+                    ol.waves { @for wave in rest { (wave) } }
+                }
             }
             @if let Some(one) = blocked.first() {
                 (notice(Tone::Warn, html! {
@@ -96,7 +102,9 @@ fn common_fields(context: &PageContext, cluster: &Cluster, planned: &str, id: &s
         input type="hidden" name="planned" value=(planned);
         @if is_production(&cluster.spec.labels) {
             .field {
-                label for=(id) { "This is a production cluster. Type " code { (cluster.name) } " to confirm" }
+                label for=(id) {
+                    "This is a production cluster. Type " code { (cluster.name) } " to confirm"
+                }
                 input id=(id) name="confirm" required autocomplete="off" autocapitalize="off"
                     spellcheck="false";
             }
@@ -145,7 +153,9 @@ pub(in crate::dashboard) fn render(
                     div { dt { "Its window opens" } dd { (time(start)) } }
                 }
             }
-            @for warning in list(&plan["warnings"]) { (notice(Tone::Warn, sentence(text(warning)))) }
+            @for warning in list(&plan["warnings"]) {
+                (notice(Tone::Warn, sentence(text(warning))))
+            }
             @for it in list(&plan["stages"]) { (stage(it)) }
             p.muted { "The real order may differ: each node begins as soon as it is safe." }
             details {

@@ -69,7 +69,9 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
         }
         @for card in &cards { (card) }
         @if cards.is_empty() {
-            .card { (empty("All queues are empty", "No job runs or waits, and no cluster is suspended.")) }
+            .card {
+                (empty("All queues are empty", "No job runs or waits, and no cluster is suspended."))
+            }
         }
         (pager)
     };

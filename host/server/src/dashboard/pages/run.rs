@@ -95,9 +95,15 @@ pub(in crate::dashboard) fn form_page(
         .heading {
             div {
                 p.crumbs {
-                    a href={ "/run" (query_string([("cluster", cluster.name.as_str())])) } { "Commands" } " /"
+                    a href={ "/run" (query_string([("cluster", cluster.name.as_str())])) } {
+                        "Commands"
+                    }
+                    " /"
                 }
-                .title { h1 { (command.name) " on " (cluster_link(&cluster.name)) } (impact_badge(command)) }
+                .title {
+                    h1 { (command.name) " on " (cluster_link(&cluster.name)) }
+                    (impact_badge(command))
+                }
                 p.muted { (labels(&cluster.spec.labels)) (command.summary) }
             }
         }
@@ -106,7 +112,8 @@ pub(in crate::dashboard) fn form_page(
                 (context.form_token_field())
                 (render_fields((cluster, command), &context.rights, form))
                 .buttons.sticky {
-                    button #show-plan .primary[!matches!(plan, Some(Ok(_)))] data-busy="Reading the cluster…" {
+                    button #show-plan .primary[!matches!(plan, Some(Ok(_)))]
+                        data-busy="Reading the cluster…" {
                         "Show the plan"
                     }
                 }

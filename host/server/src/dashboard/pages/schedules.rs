@@ -49,10 +49,16 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
                 }
                 td { (cluster_link(&spec.cluster)) }
                 td { code { (spec.cron) } small { (spec.zone) } }
-                td data-label="next" { @if let Some(at) = next_run(schedule) { (relative(at, now)) } }
-                td { @if let Some((id, result)) = &schedule.last_task { (result_link(id, *result)) } }
+                td data-label="next" {
+                    @if let Some(at) = next_run(schedule) { (relative(at, now)) }
+                }
+                td {
+                    @if let Some((id, result)) = &schedule.last_task { (result_link(id, *result)) }
+                }
                 td data-label="last success" {
-                    @match schedule.last_success { Some(at) => (relative(at, now)), None => "never" }
+                    @match schedule.last_success {
+                        Some(at) => (relative(at, now)), None => "never"
+                    }
                 }
             }
         }
@@ -91,7 +97,8 @@ pub(super) fn render_list(context: &PageContext) -> Page {
         #notices {
             @if overdue > 0 {
                 (notice(Tone::Warn, html! {
-                    b { (counted(overdue, "schedule")) " overdue: " } "no job has succeeded within the deadline."
+                    b { (counted(overdue, "schedule")) " overdue: " }
+                    "no job has succeeded within the deadline."
                 }))
             }
         }
@@ -112,7 +119,8 @@ fn actions(schedule: &Schedule) -> Markup {
     let action = |id, label, verb| Action::new(id, label, path(&["schedules", name, verb]));
     let line = spec.request.command_line();
     html! {
-        (action("run", "Run now", "run").confirmed(format!("`{line}` will run on {}.", spec.cluster)))
+        @let question = format!("`{line}` will run on {}.", spec.cluster);
+        (action("run", "Run now", "run").confirmed(question))
         @if spec.paused { (action("next", "Resume", "resume").primary()) }
         @else { (action("next", "Pause", "pause")) }
         (action("remove", "Remove", "remove").confirmed("Its past and queued jobs stay."))
@@ -160,7 +168,11 @@ pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page
         (card("jobs", "Latest jobs", "", jobs))
         @if !slots.is_empty() {
             (card("slots", "Latest due times", "", html! {
-                ul.rows { @for slot in &slots { li { (time(slot.at)) div { (Event::new(&slot.record).text) } } } }
+                ul.rows {
+                    @for slot in &slots {
+                        li { (time(slot.at)) div { (Event::new(&slot.record).text) } }
+                    }
+                }
             }))
         }
         (calendar::render(&[&schedule], &context.query, now))

@@ -102,10 +102,14 @@ pub(super) async fn task_table(
             tr id={ "task-" (task.id) } {
                 td { (task_badge(task, job.is_some_and(|job| job.state(true) == "paused"))) }
                 td.wide {
-                    a.title href=(path(&["jobs", &task.id])) { (short_line(&task.request.command_line())) }
+                    a.title href=(path(&["jobs", &task.id])) {
+                        (short_line(&task.request.command_line()))
+                    }
                     small {
                         span.mono { (task.id) } " by " (task.by)
-                        @if let Some(reason) = queue_reason(state, task) { " · " (sentence(&reason)) }
+                        @if let Some(reason) = queue_reason(state, task) {
+                            " · " (sentence(&reason))
+                        }
                         @if let Some(error) = &task.error { " · " (short_line(&error.text)) }
                     }
                 }

@@ -67,7 +67,8 @@ pub(super) fn render(
     let tokens: usize = dc.nodes.iter().map(|node| node.tokens).sum();
     html! {
         figure.ring {
-            svg viewBox="-100 -100 200 200" role="img" aria-label={ "The token ring of " (dc.name) } {
+            svg viewBox="-100 -100 200 200" role="img"
+                aria-label={ "The token ring of " (dc.name) } {
                 g transform="rotate(-90)" {
                     @for (index, (_, nodes)) in groups.iter().enumerate() {
                         (circle(&colour(index), 72, nodes))

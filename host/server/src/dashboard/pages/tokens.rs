@@ -62,7 +62,9 @@ fn row(token: &Token, now: u64) -> Markup {
             td.wide {
                 (labels(&token.labels))
                 @for command in &token.commands { code { (command) } " " }
-                @if token.labels.is_empty() && token.commands.is_empty() { "all clusters and commands" }
+                @if token.labels.is_empty() && token.commands.is_empty() {
+                    "all clusters and commands"
+                }
                 small { (Vec::from_iter(permissions).join(", ")) }
             }
             td data-label="expires" {
@@ -82,7 +84,8 @@ fn new_token_form(form: &Fields) -> Markup {
         |name, label, help| Input { name, label, help, value: form.text(name), ..Input::default() };
     html! {
         .body {
-            (Input { is_required: true, ..input("name", "Name", "It appears in jobs and in the audit log") }.text())
+            @let name = input("name", "Name", "It appears in jobs and in the audit log");
+            (Input { is_required: true, ..name }.text())
             (input("role", "Role", "").select(ROLES))
             (input("labels", "Only clusters with these labels", "Such as `env=test`").text())
             (input("commands", "Only these commands", "Such as `repair, backup`").text())
@@ -97,12 +100,18 @@ fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, P
     context.check_is_admin()?;
     let (fleet, now) = (context.state.fleet(), context.state.now());
     let rows = html! { @for token in fleet.tokens.values() { (row(token, now)) } };
-    let creation = html! { form method="post" action="/tokens" { (context.form_token_field()) (new_token_form(form)) } };
+    let creation = html! {
+        form method="post" action="/tokens" { (context.form_token_field()) (new_token_form(form)) }
+    };
     let body = html! {
         .heading { h1 { "Tokens" } }
         #notices { (message) }
         .columns.wide-first {
-            div { section.card #tokens aria-label="Tokens" { (table(&["Name", "Role", "Scope", "Expires", ""], rows)) } }
+            div {
+                section.card #tokens aria-label="Tokens" {
+                    (table(&["Name", "Role", "Scope", "Expires", ""], rows))
+                }
+            }
             div { (card("new-token", "New token", "", creation)) }
         }
     };
