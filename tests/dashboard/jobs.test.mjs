@@ -121,6 +121,29 @@ export async function changedButtonIgnoresALatePress() {
   await waitForTask(id, "cancelled");
 }
 
+export async function stagesShowAPlannedStopAndAFailure() {
+  const page = await logIn("/run?cluster=shop&command=configure");
+  const run = async (setting) => {
+    await page.fill("[name='arg:set']", setting);
+    await page.click("#show-plan");
+    await page.click("#run:enabled");
+  };
+  await page.getByLabel("--canary").check();
+  await run("concurent_reads=64");
+  await see(page, ".stages .bad", "failed");
+  await page.getByRole("link", { name: "New job like this" }).waitFor();
+  assert.equal(await page.locator("#continue").count(), 0);
+  await page.click("#again");
+  assert.equal(await page.inputValue("[name='arg:set']"), "concurent_reads=64");
+  await run("concurrent_reads=64");
+  await see(page, "#state", "needs a decision");
+  assert.doesNotMatch(await page.textContent(".percent"), /100/);
+  await see(await logIn("/"), "#cluster-shop", "needs a decision");
+  await confirm(page, "Continue");
+  await see(page, "#state", "done");
+  assert.equal(await page.locator("#nodes a.ok").count(), 3);
+}
+
 export async function secondOperatorApproves() {
   const [first, second] = [await createToken("first", "operator"), await createToken("second", "operator")];
   const id = await submit("lab", { command: "status", force: true }, first);

@@ -17,7 +17,8 @@ const changedAt = new WeakMap();
 export function toast(text, isError) {
   const [notice, content] = [document.createElement("div"), document.createElement("div")];
   notice.className = isError ? "notice bad" : "notice ok";
-  content.textContent = text;
+  const code = (/** @type {string} */ textContent) => Object.assign(document.createElement("code"), { textContent });
+  content.append(...text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? code(part) : part)));
   notice.append(content);
   if (isError) {
     const close = Object.assign(document.createElement("button"), { className: "quiet", textContent: "Close" });
@@ -26,7 +27,11 @@ export function toast(text, isError) {
   } else {
     setTimeout(() => notice.remove(), TOAST_MS);
   }
-  document.getElementById("toasts")?.replaceChildren(notice);
+  const toasts = /** @type {HTMLElement} */ (document.getElementById("toasts"));
+  // Opening it again puts it above any open dialog.
+  toasts.togglePopover(false);
+  toasts.showPopover();
+  toasts.replaceChildren(notice);
 }
 
 /**

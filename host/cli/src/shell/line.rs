@@ -4,7 +4,10 @@
 use super::tokens::{Token, TokenKind, tokenize};
 use clap::Command;
 use quorate_engine::EngineError;
-use quorate_spec::{cql_has_flag, cql_length_in_line};
+use quorate_spec::{
+    begins_with_cql_keyword, cql_has_flag, cql_length_in_line, first_cql_keyword,
+    split_cql_statements,
+};
 use std::path::PathBuf;
 
 /// The verb whose statement is taken as it was typed.
@@ -91,6 +94,9 @@ impl Line {
             }
             tokens.retain(|token| !token.is("--"));
         }
+        if cql.is_some() {
+            check_cql_habits(&line, &tokens)?;
+        }
         check_syntax(&tokens)?;
         let (prefix, tokens) = tokens.split_at(verb_index(&tokens));
         line.names_program = prefix.last().is_some_and(|it| it.is(PROGRAM));
@@ -145,6 +151,20 @@ impl Line {
     pub(super) fn verb(&self) -> &str {
         self.words.first().map_or("", String::as_str)
     }
+}
+
+/// Explains two things that work in cqlsh, and not here.
+fn check_cql_habits(line: &Line, tokens: &[Token]) -> Result<(), EngineError> {
+    let verb = tokens.get(verb_index(tokens)).map_or("", |it| &it.text);
+    if verb != "USE" && !verb.contains(char::is_lowercase) && begins_with_cql_keyword(verb) {
+        return Err(EngineError::usage("this looks like CQL").hint("begin the line with `cql`"));
+    }
+    let statements = split_cql_statements(line.statement.as_deref().unwrap_or_default());
+    if statements.unwrap_or_default().last().is_some_and(|it| first_cql_keyword(it) == "USE") {
+        return Err(EngineError::usage("USE lasts only until the end of its line")
+            .hint("write `cql -k KEYSPACE STATEMENT`, or name tables as KEYSPACE.TABLE"));
+    }
+    Ok(())
 }
 
 fn check_syntax(tokens: &[Token]) -> Result<(), EngineError> {
@@ -211,6 +231,8 @@ mod tests {
             ("cql 'SELECT hunter2", "inside quotes"),
             ("cql TRUNCATE t --cluster b", "would ignore a flag"),
             ("cql DROP TABLE t; --dry-run", "would ignore a flag"),
+            ("SELECT * FROM t;", "looks like CQL"),
+            ("cql use shop;", "USE lasts only"),
             ("@a", "no command"),
             ("| json", "no command"),
         ] {

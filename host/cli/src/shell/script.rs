@@ -118,7 +118,7 @@ mod tests {
         for rest in ["and b = 2", "  b = 2", "-- one row;\nAND b = 2", "/* one\nrow */ AND b = 2"] {
             let found = commands(&format!("cql DELETE FROM t WHERE a = 1\n# why\n{rest}\njobs"));
             assert_eq!(found[0], format!("s:1 cql DELETE FROM t WHERE a = 1\n{rest}"));
-            assert_eq!(found[1], "s:4 jobs");
+            assert_eq!(found[1], format!("s:{} jobs", 3 + rest.lines().count()));
         }
         assert_eq!(commands("cql SELECT \\\n1"), ["s:1 cql SELECT \n1"]);
         assert_eq!(commands("cql SELECT 1;\n  jobs").len(), 2);

@@ -5,7 +5,7 @@ use crate::{
     ring_snapshot::RingSnapshot,
     state::State,
 };
-use quorate_fleet::{Cluster, Fleet, NodeHealth, Phase, Schedule, Task};
+use quorate_fleet::{Cluster, Fleet, NodeHealth, Phase, Schedule, Task, TaskResult};
 use quorate_ring::{Liveness, NodeMode, NodeStatus as GossipStatus};
 use quorate_schedule::CqlPortState;
 use quorate_views::{FailureTolerance, RingOutages};
@@ -23,6 +23,7 @@ pub(super) enum Condition {
     Blocked,
     CannotCheck,
     Overdue,
+    NeedsDecision,
     NeedsApproval,
     Slow,
     Working,
@@ -39,6 +40,7 @@ impl Condition {
             Self::Blocked => Badge(Tone::Bad, "job blocked"),
             Self::CannotCheck => Badge(Tone::Warn, "cannot check"),
             Self::Overdue => Badge(Tone::Warn, "overdue"),
+            Self::NeedsDecision => Badge(Tone::Warn, "needs a decision"),
             Self::NeedsApproval => Badge(Tone::Warn, "needs approval"),
             Self::Slow => Badge(Tone::Warn, "slow"),
             Self::Working => Badge(Tone::Busy, "job running"),
@@ -177,10 +179,8 @@ impl<'a> ClusterStatus<'a> {
         let has_task = |matches: fn(&Task) -> bool| tasks.iter().any(|task| matches(task));
         let own = [
             (tolerance.as_ref().is_some_and(|it| !it.lost.is_empty()), Condition::QuorumLost),
-            (
-                has_task(|it| it.phase == Phase::Blocked || it.has_failed_recovery),
-                Condition::Blocked,
-            ),
+            (has_task(is_stuck), Condition::Blocked),
+            (has_task(|it| it.phase == Phase::Blocked), Condition::NeedsDecision),
             (ring_error.is_some(), Condition::CannotCheck),
             (schedules.iter().any(|schedule| schedule.is_overdue), Condition::Overdue),
             (has_task(|it| it.approval.is_some()), Condition::NeedsApproval),
@@ -222,6 +222,12 @@ impl<'a> ClusterStatus<'a> {
         }
         counts
     }
+}
+
+/// Returns `true` for a task that holds its queue after a failure, and not after a planned stop.
+fn is_stuck(task: &Task) -> bool {
+    task.has_failed_recovery
+        || task.phase == Phase::Blocked && task.result != Some(TaskResult::Stopped)
 }
 
 /// Adds the ring's view to the nodes, and returns the unavailable ones. Returns `None` if the state

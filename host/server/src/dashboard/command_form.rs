@@ -5,7 +5,7 @@ use crate::problem::Problem;
 use data_encoding::BASE64URL_NOPAD;
 use maud::{Markup, html};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
-use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest, Token, takes_file};
+use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest, Token, needs_shell, takes_file};
 use quorate_spec::SHARED_ARGUMENTS;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -140,6 +140,37 @@ pub(super) fn read_request(command: &Manifest, form: &Fields) -> Result<TaskRequ
     Ok(request)
 }
 
+/// Fills a form with an earlier request.
+///
+/// # Errors
+/// The form cannot express the request, and would silently run another.
+pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fields, Problem> {
+    let text = |value: &Value| match value {
+        Value::String(text) => text.clone(),
+        Value::Array(all) => Vec::from_iter(all.iter().filter_map(Value::as_str)).join("\n"),
+        Value::Null => String::new(),
+        other => other.to_string(),
+    };
+    let (json, mut form) = (json!(request), Fields::default());
+    for (key, control, ..) in OPTION_GROUPS.iter().flat_map(|(_, options)| *options) {
+        let separator = if matches!(control, Control::Words) { " " } else { "\n" };
+        form.add(*key, text(&json[*key]).replace('\n', separator));
+    }
+    for argument in &command.arguments {
+        let value =
+            if argument.trailing { &json["words"] } else { &json["arguments"][&argument.name] };
+        let is_line = argument.repeated || argument.trailing || !text(value).contains('\n');
+        if *value != false && is_line {
+            form.add(field_name(argument), text(value));
+        }
+    }
+    if read_request(command, &form)?.command_line() == request.command_line() {
+        return Ok(form);
+    }
+    let hint = format!("fill it in yourself, or run `quorate {}` with -c", request.command_line());
+    Err(Refusal::invalid("form", "it cannot hold all options of that job").with_hint(hint).into())
+}
+
 /// Returns the value that applies to an empty field: the cluster's, or else the manifest's.
 fn default_of(cluster: &Cluster, command: &Manifest, argument: &Argument) -> String {
     let (spec, name) = (&cluster.spec, argument.name.as_str());
@@ -150,8 +181,10 @@ fn default_of(cluster: &Cluster, command: &Manifest, argument: &Argument) -> Str
 
 fn argument_field(argument: &Argument, default: &str, rights: &Token, form: &Fields) -> Markup {
     let (name, is_list) = (field_name(argument), argument.repeated || argument.trailing);
-    let lacks_shell = rights.check_shell(&argument.name).is_err()
-        && (takes_file(argument) || argument.program || argument.trailing);
+    let is_restricted = rights.check_shell(&argument.name).is_err()
+        && ["1", "yes"].iter().all(|value| needs_shell(argument, value));
+    let lacks_shell =
+        is_restricted && (takes_file(argument) || argument.program || argument.trailing);
     let conflicts = format!("Not together with --{}", argument.conflicts.join(", --"));
     let notes = [
         (true, argument.help.trim_end_matches('.')),
@@ -160,6 +193,7 @@ fn argument_field(argument: &Argument, default: &str, rights: &Token, form: &Fie
         (!argument.conflicts.is_empty(), &conflicts),
         (argument.secret, "A server takes no secrets"),
         (lacks_shell, "It needs a token with --allow-shell"),
+        (is_restricted && !lacks_shell, "Most values need a token with --allow-shell"),
     ];
     let notes = Vec::from_iter(notes.iter().filter(|it| it.0 && !it.1.is_empty()).map(|it| it.1));
     let input = Input {
@@ -268,7 +302,12 @@ mod tests {
             "dc_parallel": false,
             "impact": "load",
         });
-        assert_eq!(json!(read(form).unwrap()), expected);
+        let request = read(form).unwrap();
+        assert_eq!(json!(request), expected);
+        let filled = fill_form(&manifest(), &request).unwrap();
+        assert_eq!(read_request(&manifest(), &filled).unwrap(), request);
+        let other = TaskRequest { allow_long_down: true, ..request };
+        assert!(fill_form(&manifest(), &other).is_err());
     }
 
     #[test]

@@ -14,6 +14,10 @@ impl Fields {
         Self(pairs.map(|(name, value)| (name.into(), value.replace("\r\n", "\n"))).collect())
     }
 
+    pub(super) fn add(&mut self, name: impl Into<String>, value: String) {
+        self.0.push((name.into(), value));
+    }
+
     /// Returns the values of a name that are not empty.
     pub(super) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         self.0.iter().filter(move |it| it.0 == name && !it.1.is_empty()).map(|it| it.1.as_str())

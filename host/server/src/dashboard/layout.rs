@@ -54,7 +54,7 @@ pub(super) fn document(page: &Page, viewer: Option<Viewer<'_>>) -> Reply {
                 main #main tabindex="-1" { (page.body) }
                 aside aria-label="Messages" {
                     #offline role="alert" {}
-                    #toasts aria-live="polite" {}
+                    #toasts aria-live="polite" popover="manual" {}
                 }
             }
         }

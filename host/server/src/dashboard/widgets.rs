@@ -231,7 +231,12 @@ pub(super) fn dialog(id: &str, (label, class): (&str, &str), content: Markup) ->
     html! {
         button.(class) id=(id) type="button" popovertarget={ (id) "-dialog" } { (label) "…" }
         .dialog id={ (id) "-dialog" } popover role="dialog" aria-label=(label) {
-            h2 { (label) } (content)
+            header {
+                h2 { (label) }
+                button.quiet type="button" popovertarget={ (id) "-dialog" }
+                    popovertargetaction="hide" aria-label="Close" { "×" }
+            }
+            (content)
         }
     }
 }

@@ -40,7 +40,7 @@ fn entries<'a>(schedules: &[&'a Schedule], first_day: u64) -> Vec<Vec<Entry<'a>>
             day.push(Entry { at, repeats: slots.next().is_some_and(|next| next < from), schedule });
         }
     }
-    days.iter_mut().for_each(|day| day.sort_by_key(|entry| (entry.repeats, entry.at)));
+    days.iter_mut().for_each(|day| day.sort_by_key(|entry| entry.at));
     days
 }
 
@@ -67,7 +67,7 @@ pub(super) fn render(schedules: &[&Schedule], query: &Fields, now: u64) -> Marku
     let link = |week: u64| query.link_with(&[("week", &week.to_string())]);
     let links = html! {
         .summary {
-            span.muted { (date_time(monday * DAY_MS)[..4]) ", times in UTC" }
+            span.muted { "from " (date_time(monday * DAY_MS)[..10]) ", in UTC" }
             @if week > 0 { a.button #earlier href=(link(week.saturating_sub(WEEKS))) { "Earlier" } }
             a.button #later href=(link(week + WEEKS)) { "Later" }
         }

@@ -10,7 +10,7 @@ use crate::{
         followed_jobs::FollowedJob,
         page::{Page, PageContext},
         widgets::{
-            Badge, Tone, card, clock, cluster_link, empty, error_notice, notice, progress_bar,
+            Badge, Tone, bar, card, clock, cluster_link, empty, error_notice, notice, progress_bar,
             relative, sentence, whole_seconds,
         },
     },
@@ -46,7 +46,15 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
         Some(FollowedJob { timeline, periods, .. }) => {
             let (view, is_running) = (&timeline.view, task.phase == Phase::Running);
             let overview = JobOverview::new(view, &holds, now);
-            let nodes = JobNodes { context, task, view, periods, holds: &holds, now };
+            let nodes = JobNodes {
+                context,
+                task,
+                view,
+                periods,
+                holds: &holds,
+                overall_phases: &overview.overall_phases,
+                now,
+            };
             progress = format!(" {}/{}", overview.counts.finished(), overview.counts.targets);
             html! {
                 #job-notices { (job_notices(task, view, &overview)) }
@@ -123,14 +131,16 @@ fn job_notices(task: &Task, view: &JobView, overview: &JobOverview<'_>) -> Marku
     let text = end_paragraph(view, view.job.end());
     let content = html! {
         @for line in text.lines() { p { (sentence(line.trim())) } }
-        @if let (Some(TaskResult::Stopped), Some(why)) = (task.result, &overview.halt) {
-            p { (sentence(why)) }
+        // A job with stages has its reason in the text.
+        @if task.result == Some(TaskResult::Stopped) && overview.stages.is_empty() {
+            @if let Some(why) = &overview.halt { p { (sentence(why)) } }
         }
     };
     notice(tone, content)
 }
 
 fn progress_card(task: &Task, overview: &JobOverview<'_>, now: u64) -> Markup {
+    let tone = if task.result == Some(TaskResult::Done) { Tone::Ok } else { Tone::Busy };
     let elapsed = task.started_at.map(|start| task.ended_at.unwrap_or(now).saturating_sub(start));
     let time_left =
         overview.time_left_ms.filter(|_| task.phase == Phase::Running && !task.is_stopping());
@@ -150,7 +160,8 @@ fn progress_card(task: &Task, overview: &JobOverview<'_>, now: u64) -> Markup {
                     }
                 }
             }
-            (progress_bar(&overview.counts))
+            @if overview.counts_show_progress { (progress_bar(&overview.counts)) }
+            @else { (bar(&[(tone, overview.percent)], 100)) }
             @if !overview.stages.is_empty() {
                 ol.stages {
                     @for it in &overview.stages { (stage(it, task.phase == Phase::Running)) }

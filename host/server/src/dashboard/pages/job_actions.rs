@@ -57,11 +57,12 @@ fn continuations<'a>(task: &Task, view: Option<&JobView>) -> Vec<Action<'a>> {
             let target = target(task, "continue", &fields);
             actions.push(Action::new("irreversible", "Continue", target).confirmed(warning));
         }
-        _ if has_work || view.job.next_stage().is_some() || actions.is_empty() => {
+        // A failed node keeps the next stage from beginning, until it is retried or skipped.
+        _ if !has_work && !actions.is_empty() && !view.job.has_pending_stage() => {}
+        _ => {
             let text = if actions.is_empty() { "" } else { "The failed nodes stay as they are." };
             actions.push(action("continue", "Continue", &[], text).primary());
         }
-        _ => {}
     }
     actions
 }
@@ -93,11 +94,11 @@ pub(super) fn for_job(task: &Task, view: Option<&JobView>) -> Markup {
             _ => "Running nodes finish, and the other nodes are left as they are.",
         }));
     }
-    let is_never_begun = task.result == Some(TaskResult::Failed) && view.is_none() && !task.has_job;
-    let form = query_string([("cluster", &*task.cluster), ("command", &task.request.command)]);
+    let (cluster, command) = (task.cluster.as_str(), task.request.command.as_str());
+    let form = query_string([("cluster", cluster), ("command", command), ("like", &task.id)]);
     html! {
         (approve_button(task))
-        @if is_never_begun { a.button.primary href={ "/run" (form) } { "Make a new plan" } }
+        @if task.result.is_some() { a.button #again href={ "/run" (form) } { "New job like this" } }
         @for action in actions { (action) }
     }
 }

@@ -38,6 +38,7 @@ pub(super) struct JobNodes<'a> {
     pub(super) view: &'a JobView,
     pub(super) periods: &'a NodePeriods,
     pub(super) holds: &'a BTreeMap<NodeId, HoldReason>,
+    pub(super) overall_phases: &'a BTreeMap<NodeId, NodePhase>,
     pub(super) now: u64,
 }
 
@@ -56,7 +57,11 @@ impl JobNodes<'_> {
 
     fn badge(&self, node: NodeId) -> Badge {
         let Some(run) = self.view.job.nodes().get(&node) else {
-            return Badge(Tone::Skip, "in another stage");
+            return match self.overall_phases.get(&node) {
+                Some(NodePhase::Done) => Badge(Tone::Ok, "done earlier"),
+                Some(NodePhase::Waiting) => Badge(Tone::Idle, "for a later stage"),
+                _ => Badge(Tone::Skip, "skipped"),
+            };
         };
         let is_down = !run.out && self.view.job.not_up().contains_key(&node);
         match run.phase {

@@ -22,7 +22,7 @@ const AXIS_PARTS: u64 = 4;
 
 pub(super) fn period_style(kind: PeriodKind) -> (Tone, &'static str) {
     match kind {
-        PeriodKind::Serving => (Tone::Ok, "running"),
+        PeriodKind::Serving => (Tone::Info, "running"),
         PeriodKind::Unavailable => (Tone::Busy, "unavailable, running"),
         PeriodKind::Verifying => (Tone::Verify, "unavailable, verifying"),
         PeriodKind::Down => (Tone::Bad, "down or not verified"),
@@ -51,9 +51,13 @@ fn lanes(periods: &NodePeriods, nodes: &[NodeId], (start, end): (u64, u64)) -> M
 /// Renders the timeline up to `end`. A large job has a row for each rack instead of each node.
 pub(super) fn render(view: &JobView, periods: &NodePeriods, end: u64) -> Markup {
     let topology = view.job.topology();
-    let mut nodes = Vec::from_iter(topology.ids().filter(|node| !periods.of(*node).is_empty()));
-    nodes.sort_by_key(|node| periods.of(*node)[0].from);
-    let Some(start) = nodes.first().map(|node| periods.of(*node)[0].from) else {
+    let mut nodes = Vec::from_iter(
+        topology.sorted_ids().into_iter().filter(|node| !periods.of(*node).is_empty()),
+    );
+    let first = |node: &NodeId| periods.of(*node)[0].from;
+    // Nodes that began in the same second stay in the order of their racks.
+    nodes.sort_by_key(|node| first(node) / 1000);
+    let Some(start) = nodes.iter().map(first).min() else {
         return card("timeline", "Timeline", "", empty("No node has begun", ""));
     };
     let (span, has_rack_rows) =
@@ -79,9 +83,8 @@ pub(super) fn render(view: &JobView, periods: &NodePeriods, end: u64) -> Markup 
                 (lanes(periods, &[*node], span))
             }
             .axis {
-                @for part in 0..=AXIS_PARTS {
-                    (clock(start + (span.1 - start) * part / AXIS_PARTS))
-                }
+                @let parts = if span.1 - start < 1000 * AXIS_PARTS { 1 } else { AXIS_PARTS };
+                @for part in 0..=parts { (clock(start + (span.1 - start) * part / parts)) }
             }
         }
     };

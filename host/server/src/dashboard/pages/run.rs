@@ -1,7 +1,7 @@
 //! The page that runs a command: first the choice of a cluster and a command, then its form.
 use crate::{
     dashboard::{
-        command_form::render_fields,
+        command_form::{fill_form, render_fields},
         fields::{Fields, query_string},
         page::{Page, PageContext},
         widgets::{Badge, Input, Tone, cluster_link, empty, labels, problem_notice},
@@ -52,7 +52,12 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
     let query = &context.query;
     if query.is_set("cluster") && query.is_set("command") {
         let (cluster, command) = selection(context).await?;
-        return Ok(form_page(context, (&cluster, &command), &Fields::default(), None));
+        let form = match query.trimmed("like") {
+            Some(id) => fill_form(&command, &context.task(id).await?.request),
+            None => Ok(Fields::default()),
+        };
+        let problem = form.as_ref().err().cloned().map(Err);
+        return Ok(form_page(context, (&cluster, &command), &form.unwrap_or_default(), problem));
     }
     let (commands, fleet) = (commands(context).await?, context.state.fleet());
     let visible = fleet.clusters.values().filter(|cluster| context.rights.may_see(cluster));

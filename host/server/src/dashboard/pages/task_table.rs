@@ -37,6 +37,9 @@ pub(super) fn task_badge(task: &Task, is_paused: bool) -> Badge {
         (Phase::Waiting, _) if task.approval.is_some() => {
             return Badge(Tone::Warn, "needs approval");
         }
+        (Phase::Blocked, Some(TaskResult::Stopped)) => {
+            return Badge(Tone::Warn, "needs a decision");
+        }
         (Phase::Waiting, _) if task.is_interrupted => Tone::Warn,
         (Phase::Waiting, _) if task.is_parked => Tone::Pause,
         (Phase::Waiting, _) => Tone::Idle,
@@ -49,6 +52,11 @@ pub(super) fn task_badge(task: &Task, is_paused: bool) -> Badge {
 
 /// Returns the reason why a task waits, is stopping or is blocked. Locks the fleet.
 pub(super) fn queue_reason(state: &State, task: &Task) -> Option<String> {
+    if task.phase == Phase::Blocked {
+        let text =
+            "The cluster's other disruptive jobs wait until you continue or cancel this one.";
+        return Some(text.into());
+    }
     let json = (task.phase != Phase::Ended).then(|| task_with_reason(state, task))?;
     json["reason"]["text"].as_str().map(str::to_owned)
 }
