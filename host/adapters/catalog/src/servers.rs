@@ -1,13 +1,13 @@
 //! `servers.toml`: the servers that `quorate shell` knows by name.
 //!
 //! No error quotes a value, since somebody may have written a token there.
-use crate::{CatalogError, error::line_at, toml_file};
+use crate::{CatalogError, toml_file};
 use std::{
     fmt::Display,
     fs, io,
     path::{Path, PathBuf},
 };
-use toml_edit::{Item, Key, TableLike};
+use toml_edit::{Item, TableLike};
 
 /// The format that this version reads.
 const FORMAT: i64 = 1;
@@ -89,13 +89,7 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn error(&self, table: &dyn TableLike, key: &str, why: impl Display) -> CatalogError {
-        let what = format!("{}: {why}", key.escape_debug());
-        match table.key(key).and_then(Key::span) {
-            Some(span) => {
-                CatalogError::at_line(self.path, line_at(self.text.as_bytes(), span.start), what)
-            }
-            None => CatalogError::in_file(self.path, what),
-        }
+        toml_file::key_error(self.path, self.text, table, key, why)
     }
 
     fn table<'t>(

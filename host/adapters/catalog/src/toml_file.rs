@@ -1,7 +1,7 @@
 //! Reads the TOML files that operators write by hand. No error quotes a line of the file.
 use crate::{CatalogError, error::line_at, trusted_io::open_regular};
-use std::{io::Read, path::Path};
-use toml_edit::Document;
+use std::{fmt::Display, io::Read, path::Path};
+use toml_edit::{Document, Key, TableLike};
 
 /// The size limit of a file.
 const MAX_BYTES: u64 = 1 << 20;
@@ -39,6 +39,21 @@ pub(crate) fn parse(
         let source = text.lines().nth(line - 1).unwrap_or_default();
         CatalogError::at_line(path, line, what).hint(syntax_hint(source))
     })
+}
+
+/// Returns the error for a key of a table, at the key's line. `text` is the parsed document's.
+pub(crate) fn key_error(
+    path: &Path,
+    text: &str,
+    table: &dyn TableLike,
+    key: &str,
+    why: impl Display,
+) -> CatalogError {
+    let what = format!("{}: {why}", key.escape_debug());
+    match table.key(key).and_then(Key::span) {
+        Some(span) => CatalogError::at_line(path, line_at(text.as_bytes(), span.start), what),
+        None => CatalogError::in_file(path, what),
+    }
 }
 
 /// Returns the likely fix for a line that is not TOML.

@@ -7,10 +7,9 @@ use quorate_spec::{
 };
 use std::{
     collections::BTreeMap,
-    ops::Range,
     path::{Path, PathBuf},
 };
-use toml_edit::{Document, DocumentMut, Item, Key, Table, TableLike, Value};
+use toml_edit::{Document, DocumentMut, Item, Table, TableLike, Value};
 
 /// The format that this version writes and reads.
 const FORMAT: i64 = 1;
@@ -237,13 +236,7 @@ struct TableReader<'a> {
 
 impl TableReader<'_> {
     fn error(&self, table: &dyn TableLike, key: &str, why: impl std::fmt::Display) -> CatalogError {
-        let what = format!("{}: {why}", key.escape_debug());
-        match table.key(key).and_then(Key::span) {
-            Some(Range { start, .. }) => {
-                CatalogError::at_line(self.path, line_at(self.text.as_bytes(), start), what)
-            }
-            None => CatalogError::in_file(self.path, what),
-        }
+        toml_file::key_error(self.path, self.text, table, key, why)
     }
 
     fn unknown_key(&self, table: &dyn TableLike, key: &str) -> CatalogError {
