@@ -170,6 +170,26 @@ async fn dropped_handshake_is_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn logins_between_drops_keep_a_connection_trying() {
+    let server = TestSshd::start();
+    // Without other logins, six drops are the limit.
+    let (port, count, task) = dropping_proxy(&server, 8).await;
+    let hosts = format!("Host busy\n Port {port}\nHost *\n Port {}\n", server.port);
+    server.configure(&format!("{hosts} HostName 127.0.0.1\n"));
+    let client = server.ssh_with(|options| options.port = None);
+    let other_login = async {
+        while count.load(Ordering::SeqCst) < 3 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        client.query_at("idle", &["true"]).await.unwrap();
+    };
+    let (busy, ()) = tokio::join!(client.query_at("busy", &["true"]), other_login);
+    assert_eq!(busy.unwrap().exit, Exit::Code(0));
+    assert_eq!(count.load(Ordering::SeqCst), 8);
+    task.abort();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn reports_server_that_always_drops() {
     let server = TestSshd::start();
     let (port, _, task) = dropping_proxy(&server, usize::MAX).await;

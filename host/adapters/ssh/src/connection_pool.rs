@@ -9,8 +9,9 @@ use crate::{
     key_passphrases::Keyring,
     login::LoginCredentials,
     options::SshOptions,
+    retry_budget::RetryBudget,
     session_setup::connect,
-    transport_fault::{TIMEOUT_PREFIX, TransportFault},
+    transport_fault::TransportFault,
     uncancellable::detached,
 };
 use quorate_ports::{BoxFuture, TransportError, TransportErrorKind};
@@ -29,12 +30,6 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-/// Retry budget for a connection that is refused, unreachable or dropped. Each failure costs some
-/// points.
-const RETRY_BUDGET: u32 = 6;
-/// Free retries at a server that drops connections while other logins succeed. sshd's `MaxStartups`
-/// drops at random, and more often under load.
-const MAX_OVERLOAD_RETRIES: u32 = 24;
 /// The first and the longest pause after a refused login. A node that was left in the middle of its
 /// command is tried for ten minutes.
 const FIRST_REFUSAL_PAUSE: Duration = Duration::from_secs(60);
@@ -242,16 +237,15 @@ impl PoolInner {
         hops: &[HostConfig],
         config: &HostConfig,
     ) -> Result<SshConnection, TransportFault> {
-        let mut budget = RETRY_BUDGET.max(config.connection_attempts.saturating_mul(3));
+        let mut budget =
+            RetryBudget::new(config.connection_attempts, self.logins.load(Ordering::Relaxed));
         let mut backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(2));
-        let mut overload_retries = 0;
         loop {
             // Do this before taking the handshake permit, because the jump host needs one too.
             let jump = match hops {
                 [] => None,
                 hops => Some(self.jump_connection(hops).await?),
             };
-            let others = self.logins.load(Ordering::Relaxed);
             let permit = self.handshakes.acquire().await;
             let (to, started) = (host_label(config), Instant::now());
             tracing::trace!(%to, jumps = hops.len(), "connecting");
@@ -268,22 +262,7 @@ impl PoolInner {
             // Only the kind: the message may quote the output of a `ProxyCommand`.
             let ms = started.elapsed().as_millis();
             tracing::warn!(%to, fault = ?fault.kind, ms, "connection attempt failed");
-            let cost = match fault.kind {
-                TransportErrorKind::Unreachable if fault.message.contains(TIMEOUT_PREFIX) => 3,
-                TransportErrorKind::Unreachable => 2,
-                TransportErrorKind::Disconnected
-                    if self.logins.load(Ordering::Relaxed) != others
-                        && overload_retries < MAX_OVERLOAD_RETRIES =>
-                {
-                    overload_retries += 1;
-                    0
-                }
-                // Dropped before the login: probably at random, and cheap to retry.
-                TransportErrorKind::Disconnected => 1,
-                _ => return Err(fault),
-            };
-            budget = budget.saturating_sub(cost);
-            if budget == 0 {
+            if !budget.allows_retry(&fault, self.logins.load(Ordering::Relaxed)) {
                 return Err(fault);
             }
             let delay = backoff.next_delay();

@@ -30,6 +30,7 @@ mod login_failure_report;
 mod open_stream;
 mod options;
 mod proxy_streams;
+mod retry_budget;
 mod revoked_keys;
 mod russh_handler;
 mod session_handle;
