@@ -144,3 +144,30 @@ async fn local_job_continues_after_ctrl_c() {
     shell.exit().await;
     env.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ctrl_c_stops_a_job_that_cannot_be_left() {
+    let env = TestEnv::new(1, 2, 1).await;
+    add_local_production(&env).await;
+    let (ran, go) = (env.home.path().join("ran"), env.home.path().join("go"));
+    let script =
+        format!("echo >>{}; until test -e {}; do sleep 0.02; done", ran.display(), go.display());
+    let mut shell = Terminal::open(&env, "", &[("QUORATE_CLUSTER", "shop")]).await;
+    shell.send(&format!("run --impact none -j 1 --plain --command '{script}'\r")).await;
+    shell.expect("name (shop): ").await;
+    shell.send("shop\r").await;
+    wait_for_file(&ran).await;
+    // A new process refuses a directory that others can write to.
+    let home = env.home.path().join(".quorate");
+    fs::set_permissions(&home, fs::Permissions::from_mode(0o777)).unwrap();
+    shell.send(CTRL_C).await;
+    shell.expect("Ctrl-C now stops the job; cannot detach job").await;
+    fs::set_permissions(&home, fs::Permissions::from_mode(0o700)).unwrap();
+    shell.send(CTRL_C).await;
+    shell.expect("stopping after the running nodes finish").await;
+    fs::write(go, "").unwrap();
+    shell.prompt().await;
+    assert_eq!(fs::read_to_string(ran).unwrap(), "\n");
+    shell.exit().await;
+    env.shutdown().await;
+}

@@ -49,9 +49,17 @@ impl StopSignal {
 /// The variable with which `quorate shell` marks its child processes.
 pub(crate) const SHELL_VARIABLE: &str = "QUORATE_IN_SHELL";
 
+/// Whether a job could not be moved to the background.
+static HANDOVER_FAILED: AtomicBool = AtomicBool::new(false);
+
 /// Returns `true` if Ctrl-C leaves a job running instead of stopping it.
 pub(crate) fn interrupt_leaves_job() -> bool {
-    env::var_os(SHELL_VARIABLE).is_some()
+    env::var_os(SHELL_VARIABLE).is_some() && !HANDOVER_FAILED.load(Ordering::Relaxed)
+}
+
+/// Makes Ctrl-C stop the job from now on. Otherwise no key would lead back to the shell's prompt.
+pub(crate) fn note_failed_handover() {
+    HANDOVER_FAILED.store(true, Ordering::Relaxed);
 }
 
 /// This many requests, SIGINT or SIGTERM, cause an immediate stop.

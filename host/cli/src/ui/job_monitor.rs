@@ -134,6 +134,9 @@ impl<C: Clock> JobMonitor<C> {
         } else if self.is_hung_up {
             // No operator is left to decide.
             signals::dispatch(StopSignal::Terminate);
+        } else if signals::interrupt_leaves_job() {
+            signals::note_failed_handover();
+            return why.map(|why| format!("Ctrl-C now stops the job; {why}"));
         }
         why
     }
