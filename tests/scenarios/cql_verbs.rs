@@ -36,11 +36,13 @@ async fn cql_pages_limits_and_escapes_rows() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cql_stops_at_first_error_and_shows_no_password() {
     let env = cluster(1).await;
-    let script = "USE shop; SELECT nothing FROM items; INSERT INTO items (id) VALUES (1)";
-    let output = env.inspect("cql", &[script]).await.code(1);
+    let script =
+        "USE shop;\n-- a; b\nSELECT nothing\nFROM items; INSERT INTO items (id) VALUES (1)";
+    let output = env.inspect("cql", &[script]).await.code(1).assert_stderr("begins on line 3");
     output.assert_stderr("statement 2 of 3 failed: invalid").assert_stderr("statement 1 has run");
     env.inspect("cql", &["SELECT * FROM shop.items"]).await.code(0).assert_stdout("(0 rows)");
-    env.inspect("cql", &["USE shop; COPY items TO 'x'"]).await.code(2).assert_stderr("statement 2");
+    let output = env.inspect("cql", &["USE shop;\r\nCOPY items TO 'x'"]).await.code(2);
+    output.assert_stderr("statement 2").assert_stderr("begins on line 2");
     env.inspect("cql", &["SELECT 'a"]).await.code(2).assert_stderr("a quote is not closed");
     let (secret, file) =
         ("ALTER ROLE b WITH PASSWORD = 'Mn7secret'", env.home.path().join("a.cql"));
@@ -100,6 +102,20 @@ async fn stress_counts_failures_and_changes_no_schema_beside_a_down_node() {
     let output = env.inspect("stress", &["--duration", "1s", "--host", &env.sim.seed()]).await;
     output.code(1).assert_stdout(" unavailable)");
     env.inspect("stress", &["--rate", "1001"]).await.code(2).assert_stderr("between 1 and 1000");
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn interrupted_stress_leaves_no_keyspace_without_its_table() {
+    let env = cluster(1).await;
+    let set_faults = |fault| (0..3).for_each(|node| env.sim.cql_fault(node, fault));
+    set_faults(Some(CqlPortFault::Slow(Duration::from_millis(200))));
+    let stress = RunningCli::new(env.spawn_inspect("stress", &["--duration", "1h"]));
+    env.wait_until(|sim| sim.has_keyspace("quorate_stress")).await;
+    send_signal(&stress.child, "INT");
+    stress.finish().await.code(0);
+    set_faults(None);
+    env.inspect("cql", &["SELECT * FROM quorate_stress.probes"]).await.code(0);
     env.shutdown().await;
 }
 

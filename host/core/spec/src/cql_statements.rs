@@ -1,5 +1,6 @@
 //! Splits CQL text into statements, and tells reads from changes.
 use crate::cql_tokens::{Token, TokenKind, tokens};
+use std::ops::Range;
 
 /// The words with which a statement of Cassandra begins.
 const KEYWORDS: &str = "SELECT INSERT UPDATE DELETE BEGIN USE TRUNCATE CREATE ALTER DROP GRANT \
@@ -12,12 +13,24 @@ const KEYWORDS: &str = "SELECT INSERT UPDATE DELETE BEGIN USE TRUNCATE CREATE AL
 /// A quote, a comment or a batch is not closed. The message has its line and none of its text,
 /// which may be a password.
 pub fn split_cql_statements(text: &str) -> Result<Vec<String>, String> {
-    let unclosed = |token: &Token<'_>, what: &str| {
-        format!("line {}: {what}", text[..token.start].matches('\n').count() + 1)
-    };
+    Ok(statement_ranges(text)?.into_iter().map(|range| text[range].to_owned()).collect())
+}
+
+/// Returns the line on which a statement of [`split_cql_statements`] begins, counted from 1.
+pub fn cql_statement_line(text: &str, index: usize) -> Option<usize> {
+    Some(line_at(text, statement_ranges(text).ok()?.get(index)?.start))
+}
+
+fn line_at(text: &str, offset: usize) -> usize {
+    text[..offset].matches('\n').count() + 1
+}
+
+fn statement_ranges(text: &str) -> Result<Vec<Range<usize>>, String> {
+    let unclosed =
+        |token: &Token<'_>, what: &str| format!("line {}: {what}", line_at(text, token.start));
     let joined = |statement: &[Token<'_>]| {
         let (first, last) = (statement.first()?, statement.last()?);
-        Some(text[first.start..last.start + last.text.len()].to_owned())
+        Some(first.start..last.start + last.text.len())
     };
     let (mut statements, mut current) = (Vec::new(), Vec::new());
     for token in tokens(text).filter(Token::is_code) {

@@ -31,7 +31,8 @@ pub use cql::{CqlSettings, QueryVia, TlsVerify};
 pub use cql_secrets::{cql_has_secret, redact_cql};
 pub use cql_statements::{
     begins_with_cql_keyword, cql_applies_in_steps, cql_ends_in_comment, cql_has_flag,
-    cql_length_in_line, first_cql_keyword, is_read_only_cql, split_cql_statements,
+    cql_length_in_line, cql_statement_line, first_cql_keyword, is_read_only_cql,
+    split_cql_statements,
 };
 pub use duration::parse_duration;
 pub use execution_site::ExecutionSite;

@@ -6,8 +6,8 @@ use super::{
 use crate::EngineError;
 use quorate_cql::{CqlValue, Statement, StatementError, StatementResult, Truncation};
 use quorate_spec::{
-    begins_with_cql_keyword, cql_applies_in_steps, cql_has_secret, first_cql_keyword,
-    is_read_only_cql, split_cql_statements,
+    begins_with_cql_keyword, cql_applies_in_steps, cql_has_secret, cql_statement_line,
+    first_cql_keyword, is_read_only_cql, split_cql_statements,
 };
 use quorate_views::{counted, cql_table};
 use serde::{Deserialize, Serialize};
@@ -85,8 +85,15 @@ impl CqlRequest {
                 "statement {} does not begin with a CQL keyword, such as SELECT",
                 index + 1
             ))
+            .causes(self.location(index))
             .hint("check its spelling; cqlsh's own commands, such as COPY, are not supported")),
         }
+    }
+
+    /// Says where a statement is, if the text has several lines.
+    fn location(&self, index: usize) -> Option<String> {
+        let line = cql_statement_line(&self.statements, index)?;
+        self.statements.trim().contains('\n').then(|| format!("it begins on line {line}"))
     }
 
     /// Runs the statements, and sends a `cql-result` for each.
@@ -115,7 +122,8 @@ impl CqlRequest {
             }
             let page_rows = is_read_only_cql(text).then_some(self.page_size);
             let result = session.execute(Statement { text, page_rows, ..template }).await;
-            let mut result = result.map_err(|error| failure(text, position, error).at(host))?;
+            let mut result = result
+                .map_err(|error| failure(text, position, self.location(index), error).at(host))?;
             if cql_has_secret(text) && !result.warnings.is_empty() {
                 result.warnings = vec![format!("the node sent a warning; {WITHHELD}")];
             }
@@ -156,7 +164,12 @@ impl Position {
     }
 }
 
-fn failure(statement: &str, position: Position, error: StatementError) -> EngineError {
+fn failure(
+    statement: &str,
+    position: Position,
+    location: Option<String>,
+    error: StatementError,
+) -> EngineError {
     let StatementError { cause, mut message, is_from_node, is_refusal } = error;
     // These name only a role, a table or numbers.
     let is_safe = matches!(cause, "unavailable" | "unauthorized" | "write-timeout")
@@ -166,10 +179,11 @@ fn failure(statement: &str, position: Position, error: StatementError) -> Engine
         message = WITHHELD.into();
     }
     let (name, why) = (position.name(), format!("{}: {message}", cause.replace('-', " ")));
+    let causes = location.into_iter().chain(position.progress());
     let may_be_applied = !is_refusal || cause == "unavailable" && cql_applies_in_steps(statement);
     if may_be_applied && !is_read_only_cql(statement) {
         return EngineError::lost(format!("the result of {name} is unknown: {why}"))
-            .causes(position.progress())
+            .causes(causes)
             .hint("it may have been applied; check that before you run it again");
     }
     let hint = match cause {
@@ -179,7 +193,7 @@ fn failure(statement: &str, position: Position, error: StatementError) -> Engine
         _ => "",
     };
     let error = EngineError::unreadable(format!("{name} failed: {why}"));
-    error.others_started().causes(position.progress()).hint(hint)
+    error.others_started().causes(causes).hint(hint)
 }
 
 fn result_json(result: &StatementResult, number: usize, host: &str) -> Value {
@@ -229,7 +243,7 @@ mod tests {
     fn fail(statement: &str, cause: &'static str, message: &str, is_refusal: bool) -> EngineError {
         let error =
             StatementError { cause, message: message.into(), is_from_node: true, is_refusal };
-        failure(statement, Position { number: 3, count: 4 }, error)
+        failure(statement, Position { number: 3, count: 4 }, None, error)
     }
 
     #[test]

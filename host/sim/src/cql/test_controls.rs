@@ -37,6 +37,12 @@ impl Sim {
         self.world.with_ports(|ports| ports.close(|other| other == node))
     }
 
+    /// Whether the schema has this keyspace.
+    #[must_use]
+    pub fn has_keyspace(&self, name: &str) -> bool {
+        self.world.schema().keyspace(name).is_some()
+    }
+
     /// How many passwords were tried, right or wrong, on all nodes together.
     #[must_use]
     pub fn cql_logins(&self) -> usize {
