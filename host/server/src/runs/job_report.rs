@@ -39,6 +39,7 @@ pub(super) fn report(view: &JobView) -> JobReport {
     };
     let is_before_stage =
         matches!(job.stopping(), Some(StopCause::BeforeStage { .. } | StopCause::NoWayBack { .. }));
+    let is_half_done = result != TaskResult::Done && (is_before_stage || is_halfway(view));
     let stop_reason = if job.stopping() == Some(&StopCause::Requested) {
         StopReason::Requested
     } else if matches!(job.stopping(), Some(StopCause::StopAfter(_))) {
@@ -52,6 +53,6 @@ pub(super) fn report(view: &JobView) -> JobReport {
         stop_reason,
         starts: job.start_count(),
         is_parkable: is_parkable(view),
-        holds_queue: is_before_stage || is_halfway(view) || job.nodes().values().any(|run| run.out),
+        holds_queue: is_half_done || job.nodes().values().any(|run| run.out),
     }
 }
