@@ -54,6 +54,20 @@ struct Frame {
     patch: String,
 }
 
+/// The times of a page's latest renderings.
+#[derive(Default)]
+struct RenderCosts([Duration; 4]);
+
+impl RenderCosts {
+    /// Returns a pause that leaves the page about a third of a core. The quickest rendering counts:
+    /// the others have also waited for the store or a core, or have read a whole journal.
+    fn pause_after(&mut self, elapsed: Duration) -> Duration {
+        self.0.rotate_right(1);
+        self.0[0] = elapsed;
+        (2 * self.0.into_iter().fold(elapsed, Duration::min)).clamp(MIN_PAUSE, 5 * TICK)
+    }
+}
+
 type FrameSender = watch::Sender<Option<Arc<Frame>>>;
 
 #[derive(Clone)]
@@ -143,7 +157,7 @@ async fn render_frames(
         PageRoute::Job(task) => Some(state.live.subscribe(task)),
         _ => None,
     };
-    let mut previous: Option<Arc<Frame>> = None;
+    let (mut previous, mut costs) = (None::<Arc<Frame>>, RenderCosts::default());
     loop {
         let started = Instant::now();
         let page = render(&renderings, &route, &context).await;
@@ -155,8 +169,7 @@ async fn render_frames(
             previous = Some(Arc::new(Frame { number, title, html, patch }));
             frames.send_replace(previous.clone());
         }
-        // A page that is slow to render gets at most a third of a core.
-        sleep((2 * started.elapsed()).clamp(MIN_PAUSE, 5 * TICK)).await;
+        sleep(costs.pause_after(started.elapsed())).await;
         let event = async {
             match &mut task_events {
                 Some(events) => {
@@ -205,5 +218,18 @@ async fn send_frames(
             }
             Some(frame) => sender.add("page", None, &frame.patch),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_lasting_slowness_lengthens_the_pause() {
+        let mut costs = RenderCosts::default();
+        let pauses = [2_000, 5, 90, 5, 400, 300, 500, 400, 10]
+            .map(|ms| costs.pause_after(Duration::from_millis(ms)).as_millis());
+        assert_eq!(pauses, [30, 30, 30, 30, 30, 30, 30, 600, 30]);
     }
 }

@@ -40,7 +40,15 @@ pub(super) fn with_visible_controls(text: &str) -> String {
         _ if is_unprintable(c) => char::REPLACEMENT_CHARACTER,
         _ => c,
     };
-    text.chars().map(visible).collect()
+    // Nearly all of a page is plain ASCII, which is copied in runs.
+    let (mut shown, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(at) = rest.bytes().position(|byte| !matches!(byte, b' '..=b'~')) {
+        let mut others = rest[at..].chars();
+        shown.push_str(&rest[..at]);
+        shown.extend(others.next().map(visible));
+        rest = others.as_str();
+    }
+    shown + rest
 }
 
 #[derive(Clone)]
