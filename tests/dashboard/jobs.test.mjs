@@ -142,6 +142,28 @@ export async function stagesShowAPlannedStopAndAFailure() {
   await confirm(page, "Continue");
   await see(page, "#state", "done");
   assert.equal(await page.locator("#nodes a.ok").count(), 3);
+  // Only the stop after the canary has left it half done.
+  const events = (await api("GET", "audit?tail=true&limit=200")).items.map((it) => it.event.text);
+  assert.equal(events.filter((it) => it.includes(taskOf(page)) && it.includes("half done")).length, 1);
+}
+
+export async function dialogClosesWhenItsNodeChanges() {
+  const request = { command: "run", words: ["true"], impact: "none", max_concurrency: 1, node_done_pause: "1h" };
+  const id = await submit("shop", request);
+  const page = await logIn(`/jobs/${id}`);
+  await page.locator("#nodes a.ok").waitFor();
+  const [first, second] = await page.locator("#nodes a.idle b").allTextContents();
+  for (const node of [first, second]) {
+    await page.locator("#nodes a", { hasText: node }).click();
+    await see(page, "#node h2", node);
+  }
+  await page.getByRole("button", { name: "Skip…" }).click();
+  await see(page, ":popover-open", second);
+  await page.goBack();
+  await see(page, "#node h2", first);
+  assert.equal(await page.locator(".dialog:popover-open").count(), 0);
+  await api("POST", `tasks/${id}/instructions`, { instruction: "cancel" });
+  await waitForTask(id, "cancelled");
 }
 
 export async function secondOperatorApproves() {
@@ -162,8 +184,15 @@ export async function productionNeedsItsNameAndRunsOnce() {
   await page.fill("[name=stop_after]", "two");
   await page.click("#show-plan");
   await see(page, "#problem", "expected a whole number");
-  assert.equal(await page.inputValue("[name=stop_after]"), "two");
-  await page.fill("[name=stop_after]", "");
+  await page.getByRole("link", { name: "Stop after this many nodes" }).click();
+  assert.equal(await page.inputValue(":focus"), "two");
+  await page.fill(":focus", "");
+  await page.getByText("Time", { exact: true }).click();
+  await page.fill("[name=timeout]", "soon");
+  await page.click("#show-plan");
+  await page.getByRole("link", { name: "Time limit per node" }).click();
+  assert.equal(await page.inputValue(":focus"), "soon");
+  await page.fill(":focus", "");
   await page.click("#show-plan");
   await page.fill("#confirm-run", "shop");
   await page.click("#run");

@@ -5,7 +5,9 @@ use crate::problem::Problem;
 use data_encoding::BASE64URL_NOPAD;
 use maud::{Markup, html};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
-use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest, Token, needs_shell, takes_file};
+use quorate_fleet::{
+    ArgumentInput, Cluster, Refusal, TaskError, TaskRequest, Token, needs_shell, takes_file,
+};
 use quorate_spec::SHARED_ARGUMENTS;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -98,6 +100,30 @@ impl PlannedRequest {
 
 fn field_name(argument: &Argument) -> String {
     format!("arg:{}", argument.name)
+}
+
+fn argument_label(argument: &Argument) -> String {
+    if argument.trailing { argument.name.clone() } else { format!("--{}", argument.name) }
+}
+
+/// Renders links to the fields that an error is about: it begins with their name, or has their flag.
+pub(super) fn links_to_fields(command: &Manifest, error: &TaskError) -> Markup {
+    let text = format!("{}: {}", error.at, error.text).replace('_', "-");
+    let flags = Vec::from_iter(text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
+    let subjects = Vec::from_iter(text.split(": ").take(2));
+    let arguments = command.arguments.iter().map(|it| (field_name(it), argument_label(it)));
+    let options = OPTION_GROUPS.iter().flat_map(|(_, options)| *options);
+    let fields = arguments.chain(options.map(|it| (it.0.to_owned(), it.2.to_owned())));
+    let is_named = |(name, label): &(String, String)| {
+        let key = name.trim_start_matches("arg:").replace('_', "-");
+        flags.contains(&&*format!("--{key}")) || subjects.iter().any(|it| *it == key || it == label)
+    };
+    html! {
+        @for (name, label) in fields.filter(is_named) {
+            @let id = Input { name: &name, ..Input::default() }.id();
+            p { "Go to the field " a href={ "#" (id) } { (label) } }
+        }
+    }
 }
 
 fn lines(text: &str) -> impl Iterator<Item = &str> {
@@ -198,11 +224,7 @@ fn argument_field(argument: &Argument, default: &str, rights: &Token, form: &Fie
     let notes = Vec::from_iter(notes.iter().filter(|it| it.0 && !it.1.is_empty()).map(|it| it.1));
     let input = Input {
         name: &name,
-        label: &if argument.trailing {
-            argument.name.clone()
-        } else {
-            format!("--{}", argument.name)
-        },
+        label: &argument_label(argument),
         help: &notes.join(". "),
         value: if argument.secret { "" } else { form.text(&name) },
         placeholder: if argument.secret { "" } else { default },

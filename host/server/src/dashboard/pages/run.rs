@@ -1,7 +1,7 @@
 //! The page that runs a command: first the choice of a cluster and a command, then its form.
 use crate::{
     dashboard::{
-        command_form::{fill_form, render_fields},
+        command_form::{fill_form, links_to_fields, render_fields},
         fields::{Fields, query_string},
         page::{Page, PageContext},
         widgets::{Badge, Input, Tone, cluster_link, empty, labels, problem_notice},
@@ -126,7 +126,10 @@ pub(in crate::dashboard) fn form_page(
             #plan tabindex="-1" {
                 @match &plan {
                     Some(Ok(plan)) => (plan),
-                    Some(Err(problem)) => (problem_notice(problem)),
+                    Some(Err(problem)) => {
+                        (problem_notice(problem))
+                        (links_to_fields(command, &problem.error))
+                    },
                     None => .card {
                         (empty("No plan yet", "“Show the plan” reads the cluster and changes nothing. \
                             You can run the command after that."))
