@@ -73,11 +73,13 @@ def large_cluster(setup: Setup) -> Server:
     hosts, tools = ring.make_hosts(1, setup.size), setup.directory / "tools"
     machines.write(tools, hosts)
     addresses = [host.address for host in hosts]
+    # Real nodes take no CPU time from the server and the browser, so the mocks get only one core.
+    # Niceness would do nothing: Linux shares time equally between sessions, and each login is one.
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {max(cores)})
     sshd = setup.stack.enter_context(Sshd(setup.directory / "sshd", tools, addresses, MAX_STARTUPS["raised"]))
     setup.stack.enter_context(MockCql([hosts]))
-    # Real nodes take no CPU time from the server and the browser.
-    assert sshd.process is not None
-    os.setpriority(os.PRIO_PROCESS, sshd.process.pid, 19)
+    os.sched_setaffinity(0, cores)
     server = setup.server()
     shutil.copy(sshd.client_config, server.secrets / "ssh_config")
     settings = {"seed-host": addresses[:2], "ssh-config": "ssh_config", "cql-direct": True, "stable": "200ms"}
