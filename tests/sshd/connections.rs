@@ -172,21 +172,27 @@ async fn dropped_handshake_is_retried() {
 #[tokio::test(flavor = "multi_thread")]
 async fn logins_between_drops_keep_a_connection_trying() {
     let server = TestSshd::start();
-    // Without other logins, six drops are the limit.
-    let (port, count, task) = dropping_proxy(&server, 8).await;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
     let hosts = format!("Host busy\n Port {port}\nHost *\n Port {}\n", server.port);
     server.configure(&format!("{hosts} HostName 127.0.0.1\n"));
     let client = server.ssh_with(|options| options.port = None);
-    let other_login = async {
-        while count.load(Ordering::SeqCst) < 3 {
-            tokio::time::sleep(Duration::from_millis(5)).await;
+    let proxy = async {
+        // Without the other login, six drops are the limit.
+        for drops in 1..=7 {
+            drop(listener.accept().await.unwrap());
+            if drops == 3 {
+                client.query_at("idle", &["true"]).await.unwrap();
+            }
         }
-        client.query_at("idle", &["true"]).await.unwrap();
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let mut to = TcpStream::connect(("127.0.0.1", server.port)).await.unwrap();
+        tokio::io::copy_bidirectional(&mut stream, &mut to).await
     };
-    let (busy, ()) = tokio::join!(client.query_at("busy", &["true"]), other_login);
-    assert_eq!(busy.unwrap().exit, Exit::Code(0));
-    assert_eq!(count.load(Ordering::SeqCst), 8);
-    task.abort();
+    tokio::select! {
+        busy = client.query_at("busy", &["true"]) => assert_eq!(busy.unwrap().exit, Exit::Code(0)),
+        ended = proxy => panic!("the connection ended early: {ended:?}"),
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -262,7 +262,7 @@ impl PoolInner {
             // Only the kind: the message may quote the output of a `ProxyCommand`.
             let ms = started.elapsed().as_millis();
             tracing::warn!(%to, fault = ?fault.kind, ms, "connection attempt failed");
-            if !budget.allows_retry(&fault, self.logins.load(Ordering::Relaxed)) {
+            if !budget.allows_retry(&fault, self.logins.load(Ordering::Relaxed), Instant::now()) {
                 return Err(fault);
             }
             let delay = backoff.next_delay();
