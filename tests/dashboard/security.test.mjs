@@ -97,6 +97,15 @@ export async function loginLeadsOnlyToThisServer() {
   assert.equal(new URL(page.url()).pathname, "/login");
 }
 
+export async function aLoginReplacesOneFromAnotherPort() {
+  const [cookie] = await (await logIn("/")).context().cookies();
+  const page = await newPage();
+  await page.context().addCookies([{ ...cookie, name: "quorate_login_1" }]);
+  assert.equal((await page.request.get("/tokens")).status(), 200);
+  await page.request.post("/login", { form: { token: await createToken("successor", "viewer") } });
+  assert.equal((await page.request.get("/tokens")).status(), 403);
+}
+
 export async function rolesAndScopesHold() {
   const hidden = await submit("bank", { command: "status" });
   await waitForTask(hidden);

@@ -16,7 +16,7 @@ use crate::{
 use hyper::{HeaderMap, StatusCode, header};
 use maud::html;
 use quorate_fleet::{Fleet, Login, Record, Token};
-use std::{sync::Arc, time::Instant};
+use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 const COOKIE_PREFIX: &str = "quorate_login_";
 
@@ -61,10 +61,14 @@ impl Logins {
 
     /// Returns the user of a request; `None` if it has no valid cookie.
     pub(super) fn user_of(&self, headers: &HeaderMap) -> Option<User> {
+        self.users_of(headers).next()
+    }
+
+    fn users_of(&self, headers: &HeaderMap) -> impl Iterator<Item = User> {
         let lines = headers.get_all(header::COOKIE).iter();
         let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
         let pairs = cookies.filter_map(|it| str::from_utf8(it).ok()?.trim().split_once('='));
-        pairs.filter(|(name, _)| name.starts_with(COOKIE_PREFIX)).find_map(|(_, secret)| {
+        pairs.filter(|(name, _)| name.starts_with(COOKIE_PREFIX)).filter_map(|(_, secret)| {
             let digest = sha256_hex(secret.as_bytes());
             let token = self.state.fleet().token_of_login(&digest, self.state.now())?.clone();
             Some(User {
@@ -122,7 +126,9 @@ impl Logins {
     }
 
     pub(super) async fn log_in(&self, headers: &HeaderMap, form: &Fields, peer: &Peer) -> Reply {
-        match self.create_login(form, peer).await {
+        // A login through another port of this host would hide the new one.
+        let replaced = self.users_of(headers).map(|user| user.digest).collect();
+        match self.create_login(form, replaced, peer).await {
             Ok((secret, lifetime_ms)) => redirect(form.text("next"))
                 .header("set-cookie", self.cookie(headers, &secret, lifetime_ms)),
             Err(problem) => {
@@ -132,8 +138,13 @@ impl Logins {
         }
     }
 
-    /// Returns the new login's cookie and its lifetime.
-    async fn create_login(&self, form: &Fields, peer: &Peer) -> Result<(String, u64), Problem> {
+    /// Ends the logins with the digests `replaced`. Returns the new one's cookie and its lifetime.
+    async fn create_login(
+        &self,
+        form: &Fields,
+        replaced: BTreeSet<String>,
+        peer: &Peer,
+    ) -> Result<(String, u64), Problem> {
         let bearer = form.trimmed("token").map(|secret| format!("Bearer {secret}"));
         let (certificate, secret) = (peer.certificate.clone(), random_text()?);
         let find_token = move |fleet: &Fleet, now| {
@@ -149,7 +160,8 @@ impl Logins {
             // The token may have been replaced meanwhile.
             let login = Login::new(&find_token(fleet, now)?, digest, address, now);
             let lifetime_ms = login.expires_at - now;
-            Ok((vec![Record::LoggedIn(login)].into(), lifetime_ms))
+            let ended = replaced.into_iter().map(|digest| Record::LoggedOut { digest });
+            Ok((Vec::from_iter(ended.chain([Record::LoggedIn(login)])).into(), lifetime_ms))
         });
         Ok((secret, lifetime_ms.await?))
     }
