@@ -15,7 +15,7 @@ use std::{
     io::{self, BufReader},
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
-        mpsc::{RecvTimeoutError, SyncSender, sync_channel},
+        mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel},
     },
     thread,
     time::Duration,
@@ -44,6 +44,9 @@ const MAX_LINE_CHARS: usize = 300;
 
 /// The time after which a server that has not answered is reported.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The further time for which its request is kept. A frozen server answers it when it continues.
+const LATE_ANSWER_TIMEOUT: Duration = Duration::from_secs(300);
 
 const RECONNECT_PAUSE: Duration = Duration::from_secs(1);
 
@@ -137,11 +140,21 @@ impl EventStream {
             self.report_lost(&error.to_string());
             return RECONNECT_PAUSE;
         }
-        let mut limit = ANSWER_TIMEOUT;
+        self.receive_all(&frames, ANSWER_TIMEOUT, LATE_ANSWER_TIMEOUT)
+    }
+
+    /// Waits `limit` and then `late_limit` for the first frame. Returns the pause after the last.
+    fn receive_all(
+        &mut self,
+        frames: &Receiver<Result<Frame, ApiError>>,
+        mut limit: Duration,
+        late_limit: Duration,
+    ) -> Duration {
+        let mut next_limit = Some(late_limit);
         loop {
             match frames.recv_timeout(limit) {
                 Ok(Ok(frame)) => {
-                    limit = MAX_SILENCE;
+                    (limit, next_limit) = (MAX_SILENCE, None);
                     self.receive(&frame);
                 }
                 // The server's state was restored from an older copy.
@@ -157,9 +170,9 @@ impl EventStream {
                 }
                 Err(cause) => {
                     self.report_lost("the server is not responding");
-                    // A request without an answer is left to its own time limit.
-                    if limit == MAX_SILENCE || cause == RecvTimeoutError::Disconnected {
-                        return RECONNECT_PAUSE;
+                    match next_limit.take() {
+                        Some(next) if cause == RecvTimeoutError::Timeout => limit = next,
+                        _ => return RECONNECT_PAUSE,
                     }
                 }
             }
@@ -242,6 +255,16 @@ mod tests {
             ("task-ended", json!({"task": "a", "cluster": "c", "text": "task a has failed"})),
         ]);
         assert_eq!(lines, ["[eu] c: status task a has failed"]);
+    }
+
+    #[test]
+    fn connection_without_any_frame_is_replaced() {
+        let (mut lines, site) = (EventLines::default(), Site { name: "eu".into(), server: None });
+        let mut stream = EventStream::new(Arc::new(site), lines.clone());
+        let (_open, frames) = sync_channel(1);
+        assert_eq!(stream.receive_all(&frames, Duration::ZERO, Duration::ZERO), RECONNECT_PAUSE);
+        let lines = lines.drain().unwrap();
+        assert!(matches!(&lines[..], [line] if line.ends_with("the server is not responding")));
     }
 
     #[test]
