@@ -29,6 +29,9 @@ use tokio::{
 /// Without a board, the waiting nodes are printed again after this much silence.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 
+/// In the shell, Ctrl-C stops a job whose handover has failed, but not this soon after the attempt.
+const DOUBLE_PRESS: Duration = Duration::from_secs(1);
+
 /// Follows jobs until their runners have ended.
 pub(crate) struct JobMonitor<C> {
     pub(crate) jobs: Vec<DisplayedJob>,
@@ -104,7 +107,8 @@ impl<C: Clock> JobMonitor<C> {
             None => Some("cannot detach: the demo cluster runs in this process"),
             Some(detacher) if detacher.is_in_progress() => None,
             Some(detacher) => {
-                detacher.start(jobs);
+                let is_in_shell = signals::interrupt_leaves_job();
+                detacher.start(jobs, if is_in_shell { DOUBLE_PRESS } else { Duration::ZERO });
                 None
             }
         }
@@ -136,7 +140,9 @@ impl<C: Clock> JobMonitor<C> {
             signals::dispatch(StopSignal::Terminate);
         } else if signals::interrupt_leaves_job() {
             signals::note_failed_handover();
-            return why.map(|why| format!("Ctrl-C now stops the job; {why}"));
+            if detacher.has_kept_job() {
+                return why.map(|why| format!("Ctrl-C now stops the job; {why}"));
+            }
         }
         why
     }
