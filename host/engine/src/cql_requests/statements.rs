@@ -93,7 +93,10 @@ impl CqlRequest {
     /// Says where a statement is, if the text has several lines.
     fn location(&self, index: usize) -> Option<String> {
         let line = cql_statement_line(&self.statements, index)?;
-        self.statements.trim().contains('\n').then(|| format!("it begins on line {line}"))
+        self.statements
+            .trim()
+            .contains('\n')
+            .then(|| format!("it begins on line {line} of the CQL text"))
     }
 
     /// Runs the statements, and sends a `cql-result` for each.

@@ -106,7 +106,7 @@ fn argument_label(argument: &Argument) -> String {
     if argument.trailing { argument.name.clone() } else { format!("--{}", argument.name) }
 }
 
-/// Renders links to the fields that an error is about: it begins with their name, or has their flag.
+/// Links to the fields that an error is about: it begins with their name, or has their flag.
 pub(super) fn links_to_fields(command: &Manifest, error: &TaskError) -> Markup {
     let text = format!("{}: {}", error.at, error.text).replace('_', "-");
     let flags = Vec::from_iter(text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
