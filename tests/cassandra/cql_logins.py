@@ -79,6 +79,19 @@ def restart_logs_in(cluster: Cluster, quorate: Quorate) -> None:
     check_kept_nowhere(cluster, quorate)
 
 
+def verbs_log_in(cluster: Cluster, quorate: Quorate) -> None:
+    args = [*login(cluster), *encryption(cluster)]
+    assert "5.0" in quorate.look("cql", "SELECT release_version FROM system.local", *args).stdout
+    said = quorate.look("stress", "--duration", "1s", *args, code=3).stderr
+    assert "no CREATE permission" in said, said
+    cluster.execute(f"GRANT CREATE ON ALL KEYSPACES TO {ROLE}")
+    for each in cluster.nodes:
+        each.tell("invalidatepermissionscache")
+    say(quorate.look("stress", "--duration", "2s", *args).stdout)
+    assert "dropped keyspace" in quorate.look("stress", "--remove", *args).stdout
+    check_kept_nowhere(cluster, quorate)
+
+
 def faults_are_named(cluster: Cluster, quorate: Quorate) -> None:
     def refused(seed: Node, text: str, *args: str) -> None:
         error = quorate.look("topology", "--via", "cql", *args, seed=seed, code=3).stderr
@@ -107,5 +120,6 @@ def faults_are_named(cluster: Cluster, quorate: Quorate) -> None:
 
 LONG = [
     Scenario("restart_logs_in_to_cql_over_tls_and_leaves_no_password", restart_logs_in, SOUND),
+    Scenario("cql_and_stress_log_in_over_tls", verbs_log_in, SOUND),
     Scenario("each_fault_of_a_cql_login_is_named", faults_are_named, FAULTY),
 ]
