@@ -6,6 +6,8 @@ import { api, browser, logIn, see, settings, submit, waitFor } from "./browser.m
 
 const LOADS = 9;
 const FLEET_EVENTS = 30;
+/** The concurrency of a job's first half, at which its mock nodes overload the machine. It has no goal. */
+const OVERLOAD = 10;
 const goals = [];
 
 const quantile = (samples, share) => samples.toSorted((a, b) => a - b)[Math.floor(share * (samples.length - 1))];
@@ -71,16 +73,27 @@ async function* follow(path) {
 }
 
 async function measureJob() {
-  const id = await submit("large", { command: "run", arguments: { command: "uname" }, strategy: "quorum", max_concurrency: 10 });
+  const id = await submit("large", { command: "run", arguments: { command: "uname" }, strategy: "quorum", max_concurrency: OVERLOAD });
   const page = await logIn(`/jobs/${id}`);
   await watchText(page, ".progress-text");
-  const confirmed = [];
-  for await (const event of follow(`tasks/${id}/events`)) if (event.event === "confirmed") confirmed.push(event);
+  const [confirmed, half] = [[], Math.floor(settings.size / 2)];
+  for await (const event of follow(`tasks/${id}/events`)) {
+    if (event.event === "confirmed" && confirmed.push({ ...event, load: loadavg()[0] }) === half) {
+      await api("POST", `tasks/${id}/instructions`, { instruction: "set", max_concurrency: 1 });
+    }
+  }
   await see(page, "#job-notices", `all ${settings.size} nodes done`);
   const seen = await waitFor("the last frame", () => page.evaluate(() => window.seen.at(-1).text.startsWith("100") && window.seen));
   const finished = (text) => Number(/(\d+) of \d+ finished/.exec(text)?.[1]);
   const delays = confirmed.map((event, index) => seen.find((it) => finished(it.text) > index).at - event.at);
-  report("from a node's end to the screen", delays, "ms", 200, confirmed.map((it) => it.delay));
+  const reportPart = (atATime, from, to, goal) => {
+    const part = confirmed.slice(from, to);
+    const rate = (1000 * (part.length - 1)) / (part.at(-1).at - part[0].at);
+    console.log(`  ${atATime} at a time: ${rate.toFixed(1)} nodes a second, load average ${part.at(-1).load.toFixed(1)}`);
+    report("  from a node's end to the screen", delays.slice(from, to), "ms", goal, part.map((it) => it.delay));
+  };
+  reportPart(OVERLOAD, 0, half);
+  reportPart(1, half + OVERLOAD, settings.size, 200);
   await measureLoads(page, `/jobs/${id}`);
 }
 
