@@ -3,10 +3,12 @@ import { fileURLToPath } from "node:url";
 import { browser, logIn, see, settings } from "./browser.mjs";
 import { fillShowcase } from "./showcase.mjs";
 
-async function capture(name, path, { colorScheme = "light", height, prepare, token = settings.token }) {
+async function capture(name, path, { colorScheme = "light", height, last, prepare, token = settings.token }) {
   const page = await logIn(path, token, { colorScheme, viewport: { width: 1280, height } });
   await (prepare ? prepare(page) : see(page, "#connection", "live"));
-  await page.screenshot({ path: fileURLToPath(new URL(`../../docs/images/${name}.png`, import.meta.url)) });
+  const box = last && (await page.locator(last).boundingBox());
+  const clip = { x: 0, y: 0, width: 1280, height: box ? box.y + box.height + 12 : height };
+  await page.screenshot({ clip, path: fileURLToPath(new URL(`../../docs/images/${name}.png`, import.meta.url)) });
   await page.close();
 }
 
@@ -17,7 +19,7 @@ async function showPlan(page) {
 }
 
 const { restart, token } = await fillShowcase();
-await capture("job", `/jobs/${restart}`, { colorScheme: "dark", height: 1120, token });
+await capture("job", `/jobs/${restart}`, { colorScheme: "dark", height: 2000, last: "#timeline", token });
 await capture("fleet", "/", { height: 620 });
 await capture("cluster", "/clusters/payments", { height: 820, token });
 await capture("plan", "/run?cluster=catalog&command=restart", { height: 820, prepare: showPlan, token });
