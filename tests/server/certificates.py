@@ -13,7 +13,7 @@ from pathlib import Path
 
 from client import Client
 from ground import NO_NODE, Ground
-from harness import Server
+from harness import Server, environment
 
 
 @dataclass(frozen=True)
@@ -26,8 +26,8 @@ class Pair:
         return hashlib.sha256(ssl.PEM_cert_to_DER_cert(self.certificate.read_text())).hexdigest()
 
 
-def make_pair(directory: Path, name: str, issuer: Pair | None = None) -> Pair:
-    """Makes a CA, or with an issuer a certificate for 127.0.0.1."""
+def make_pair(directory: Path, name: str, issuer: Pair | None = None, extensions: tuple[str, ...] = ()) -> Pair:
+    """Makes a CA, or with an issuer a certificate for 127.0.0.1. `extensions` replace the CA's."""
     pair = Pair(directory / f"{name}.pem", directory / f"{name}.key")
     words: list[str | Path] = ["openssl", "req", "-x509", "-nodes", "-subj", f"/CN={name}", "-days", "2"]
     words += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", pair.certificate, "-keyout", pair.key]
@@ -35,7 +35,7 @@ def make_pair(directory: Path, name: str, issuer: Pair | None = None) -> Pair:
         words += ["-CA", issuer.certificate, "-CAkey", issuer.key, "-addext", "subjectAltName=IP:127.0.0.1"]
         words += ["-addext", "basicConstraints=critical,CA:FALSE"]
     else:
-        words += ["-addext", "keyUsage=keyCertSign"]
+        words += [word for it in extensions or ["keyUsage=keyCertSign"] for word in ("-addext", it)]
     subprocess.run(words, check=True, capture_output=True)
     return pair
 
@@ -120,4 +120,28 @@ def client_certificate_stands_for_token(ground: Ground) -> None:
         showing(known).request("GET", "me").expect_problem(401)
 
 
-TESTS = [own_certificate_outside_loopback, sighup_reloads_certificate, client_certificate_stands_for_token]
+def hints_lead_to_a_trusted_certificate(ground: Ground) -> None:
+    address, fix = "subjectAltName=IP:127.0.0.1", "basicConstraints=CA:FALSE"
+    cases = [
+        (make_pair(ground.directory, "default", extensions=(address,)), 3, f"-addext {fix}"),
+        (make_pair(ground.directory, "fixed", extensions=(address, fix)), 0, ""),
+        (make_pair(ground.directory, "signed", make_pair(ground.directory, "ca")), 3, "the CA that signed"),
+    ]
+    for pair, code, hint in cases:
+        with ground.server("--tls-cert", pair.certificate, "--tls-key", pair.key) as server:
+            settings = {
+                "QUORATE_SERVER": server.url,
+                "QUORATE_SERVER_CA": str(pair.certificate),
+                "QUORATE_TOKEN_FILE": str(server.home / "server/admin-token"),
+            }
+            env = environment(server.home) | settings
+            ended = subprocess.run([server.quorate, "cluster", "list"], env=env, capture_output=True, text=True, check=False)
+            assert ended.returncode == code and hint in ended.stderr, ended
+
+
+TESTS = [
+    own_certificate_outside_loopback,
+    sighup_reloads_certificate,
+    client_certificate_stands_for_token,
+    hints_lead_to_a_trusted_certificate,
+]

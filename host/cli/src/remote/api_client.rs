@@ -154,8 +154,13 @@ impl ApiClient {
         let cause = cause.to_string();
         let is_tls = cause.contains("certificate");
         let hint = match is_tls {
+            true if cause.contains("CaUsedAsEndEntity") => {
+                "the server's certificate is marked as a CA; make it again, with openssl's option \
+                 `-addext basicConstraints=CA:FALSE`"
+            }
             true => {
-                "set QUORATE_SERVER_CA to the server's certificate or its CA, and use a name in it"
+                "set QUORATE_SERVER_CA to the CA that signed the server's certificate (if it is \
+                 self-signed, to itself), and use a host name that the certificate lists"
             }
             false => "check that `quorate serve` runs there, and the URL's scheme and port",
         };
