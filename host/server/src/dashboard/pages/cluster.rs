@@ -107,20 +107,27 @@ fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
     }
 }
 
+fn tile(value: &str, text: &str) -> Markup {
+    html! { .tile { b { (value) } span { (text) } } }
+}
+
+fn tolerance_tile(tolerated: Option<u32>, is_known: bool) -> Markup {
+    match tolerated {
+        Some(0) => html! { .tile.warn { b { "0" } span.mark { "more nodes may safely fail" } } },
+        Some(1) => tile("1", "more node may fail, whichever it is"),
+        Some(count) => tile(&count.to_string(), "more nodes may fail, whichever they are"),
+        None if is_known => tile("No limit", "no keyspace is protected, so nodes may run together"),
+        None => tile("?", "how many may fail is unknown"),
+    }
+}
+
 fn tiles(status: &ClusterStatus<'_>) -> Markup {
     let (latencies, versions) = (status.latencies(), status.versions());
-    let tile = |value: &str, text: &str| html! { .tile { b { (value) } span { (text) } } };
     html! {
         .tiles #figures {
             (tile(&format!("{} of {}", status.available_count(), status.nodes.len()),
                 "nodes are available"))
-            @match status.failures_tolerated() {
-                Some(0) => .tile.warn { b { "0" } span.mark { "more nodes may safely fail" } },
-                Some(1) => (tile("1", "more node may fail, whichever it is")),
-                Some(count) => (tile(&count.to_string(),
-                    "more nodes may fail, whichever they are")),
-                None => (tile("?", "how many may fail is unknown")),
-            }
+            (tolerance_tile(status.failures_tolerated(), status.tolerance.is_some()))
             @match latencies.last() {
                 Some(slowest) => (tile(
                     &latency_text(latencies[latencies.len() / 2]),
@@ -192,5 +199,16 @@ fn findings(ring: &RingSnapshot) -> Markup {
     let body = html! { .body { @for finding in all { (notice(Tone::Info, sentence(finding))) } } };
     html! {
         @if !all.is_empty() { (card("findings", "Findings when the ring was read", "", body)) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::tolerance_tile;
+
+    #[test]
+    fn cluster_without_protected_keyspace_says_so() {
+        assert!(tolerance_tile(None, true).0.contains("no keyspace is protected"));
+        assert!(tolerance_tile(None, false).0.contains("unknown"));
     }
 }

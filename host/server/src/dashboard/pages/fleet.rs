@@ -207,6 +207,7 @@ fn row(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> Markup
                 @match status.failures_tolerated() {
                     Some(0) => span.mark.warn { "none" },
                     Some(count) => (count),
+                    None if status.tolerance.is_some() => span.muted { "no limit" },
                     None => span.muted { "unknown" },
                 }
             }
