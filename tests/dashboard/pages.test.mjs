@@ -99,6 +99,8 @@ export async function scheduleAppearsInTheCalendar() {
   await dialog.getByLabel("When").fill("30 2 * * WED");
   await page.keyboard.press("Enter");
   await see(page, ".title", "overdue");
+  await page.goBack();
+  await see(page, "h1", "flush on shop");
   await page.goto("/schedules");
   await see(page, "#notices", "1 schedule overdue");
   await page.click("#later");
@@ -132,6 +134,7 @@ export async function revokedTokenEndsItsLogin() {
   await admin.goto("/audit");
   await see(admin, "#entries tr", /wall.*logged in to the dashboard from 127.0.0.1/);
   await see(admin, "#entries tr", /admin.*token wall is revoked/);
+  assert.match(await admin.innerText(".heading code.line"), /^\d+:[0-9a-f]{64}$/, "the value of --head");
 }
 
 export async function everyPageIsAccessibleAndFitsAPhone() {

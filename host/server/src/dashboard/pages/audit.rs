@@ -59,7 +59,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                 h1 { "Audit log" }
                 p.muted {
                     (sentence("`quorate audit verify` checks the chain. Its head is "))
-                    code.line { (hash) }
+                    code.line { (head) ":" (hash) }
                 }
             }
         }
