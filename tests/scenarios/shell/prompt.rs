@@ -1,14 +1,18 @@
 //! The shell at its prompt.
 use super::{
     add_local_production, admin_token, assert_has,
-    terminal::{CTRL_C, CTRL_R, Terminal},
+    terminal::{CTRL_C, CTRL_R, TIMEOUT, Terminal},
     write_servers,
 };
 use crate::{
     server::ServerEnv,
     test_env::{SuccessorGuard, TestEnv, send_signal, wait_for_file},
 };
-use std::{fs, os::unix::fs::PermissionsExt};
+use std::{
+    fs,
+    os::unix::fs::PermissionsExt,
+    time::{Duration, Instant},
+};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_is_shared_and_has_no_secrets() {
@@ -160,11 +164,18 @@ async fn ctrl_c_stops_a_job_that_cannot_be_left() {
     // A new process refuses a directory that others can write to.
     let home = env.home.path().join(".quorate");
     fs::set_permissions(&home, fs::Permissions::from_mode(0o777)).unwrap();
+    let first_press = Instant::now();
     shell.send(CTRL_C).await;
     shell.expect("Ctrl-C now stops the job; cannot detach job").await;
+    loop {
+        shell.send(CTRL_C).await;
+        if shell.expect_any(&["cannot detach", "stopping after"]).await.ends_with("after") {
+            break;
+        }
+        assert!(first_press.elapsed() < TIMEOUT, "Ctrl-C never stops the job");
+    }
+    assert!(first_press.elapsed() >= Duration::from_secs(1), "a double press stopped the job");
     fs::set_permissions(&home, fs::Permissions::from_mode(0o700)).unwrap();
-    shell.send(CTRL_C).await;
-    shell.expect("stopping after the running nodes finish").await;
     fs::write(go, "").unwrap();
     shell.prompt().await;
     assert_eq!(fs::read_to_string(ran).unwrap(), "\n");

@@ -12,7 +12,7 @@ use tokio::{
     time::timeout,
 };
 
-const TIMEOUT: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 const CURSOR_REQUEST: &str = "\x1b[6n";
 
 /// The editor turns bracketed paste on once it reads keys, and off when it has a line.
@@ -72,15 +72,20 @@ impl Terminal {
 
     /// Waits for a text, and returns what was printed since the last wait.
     pub async fn expect(&mut self, text: &str) -> String {
+        self.expect_any(&[text]).await
+    }
+
+    /// Like [`Self::expect`], for whichever text comes first.
+    pub async fn expect_any(&mut self, texts: &[&str]) -> String {
         loop {
-            let transcript = self.transcript();
-            if let Some(at) = transcript[self.seen..].find(text) {
-                let from = self.seen;
-                self.seen = from + at + text.len();
+            let (transcript, from) = (self.transcript(), self.seen);
+            let ends = texts.iter().filter_map(|it| Some(transcript[from..].find(it)? + it.len()));
+            if let Some(end) = ends.min() {
+                self.seen = from + end;
                 return transcript[from..self.seen].to_owned();
             }
             let read = timeout(TIMEOUT, self.screen.read_buf(&mut self.raw)).await;
-            assert!(matches!(read, Ok(Ok(1..))), "no {text:?} in\n{}", &transcript[self.seen..]);
+            assert!(matches!(read, Ok(Ok(1..))), "no {texts:?} in\n{}", &transcript[self.seen..]);
             let asked = String::from_utf8_lossy(&self.raw).matches(CURSOR_REQUEST).count();
             let answers = "\x1b[1;1R".repeat(asked - std::mem::replace(&mut self.answered, asked));
             self.send(&answers).await;

@@ -21,8 +21,6 @@ use std::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    thread,
-    time::Duration,
 };
 use tokio::sync::{
     Notify,
@@ -144,9 +142,8 @@ impl Detacher {
         self.handovers.jobs().values().any(|status| matches!(status, HandoverStatus::Failed(_)))
     }
 
-    /// Starts a successor for each of these jobs that is still in this process. A handover that
-    /// fails stays in progress for `failure_delay`.
-    pub(crate) fn start(&mut self, jobs: Vec<JobId>, failure_delay: Duration) {
+    /// Starts a successor for each of these jobs that is still in this process.
+    pub(crate) fn start(&mut self, jobs: Vec<JobId>) {
         let is_local = |job: &JobId| self.handovers.successor_pid(job).is_none();
         let jobs: Vec<JobId> = jobs.into_iter().filter(is_local).collect();
         for job in jobs {
@@ -157,9 +154,6 @@ impl Detacher {
             tokio::task::spawn_blocking(move || {
                 let status = hand_over(&home, &job, &handover_state);
                 handovers.set_status(&job, status.clone());
-                if matches!(status, HandoverStatus::Failed(_)) {
-                    thread::sleep(failure_delay);
-                }
                 // The display may have ended together with the job.
                 let _ = answer.send(status);
             });
@@ -349,7 +343,7 @@ fn systemd_kills_on_logout() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Instant;
+    use std::time::Duration;
     use tokio::time::timeout;
 
     #[test]
@@ -374,17 +368,6 @@ mod tests {
             "it had taken the job"
         );
         assert!(matches!(tries(9, true, false), (HandoverStatus::Lost(_), MAX_ATTEMPTS)));
-    }
-
-    #[tokio::test]
-    async fn failed_handover_is_reported_after_its_delay() {
-        let dir = tempfile::tempdir().unwrap();
-        let home = Home::open(&dir.path().join("home")).unwrap();
-        let mut detacher = Detacher::new(home, HandoverState::default(), Arc::default()).unwrap();
-        let (started, delay) = (Instant::now(), Duration::from_millis(300));
-        detacher.start(vec![JobId("aa".into())], delay);
-        assert!(detacher.wait_for_successors().await.unwrap().starts_with("cannot detach job aa"));
-        assert!(started.elapsed() >= delay && detacher.has_kept_job());
     }
 
     #[tokio::test]

@@ -16,10 +16,11 @@ use signal_hook::{
 use std::{
     env, io,
     sync::{
-        Mutex, MutexGuard, PoisonError,
+        Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
     thread,
+    time::{Duration, Instant},
 };
 use tokio::sync::{
     mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
@@ -49,17 +50,21 @@ impl StopSignal {
 /// The variable with which `quorate shell` marks its child processes.
 pub(crate) const SHELL_VARIABLE: &str = "QUORATE_IN_SHELL";
 
-/// Whether a job could not be moved to the background.
-static HANDOVER_FAILED: AtomicBool = AtomicBool::new(false);
+/// The time at which a job first could not be moved to the background.
+static HANDOVER_FAILED_AT: OnceLock<Instant> = OnceLock::new();
+
+/// A Ctrl-C this soon after that was pressed before the operator had read the reason.
+const DOUBLE_PRESS: Duration = Duration::from_secs(1);
 
 /// Returns `true` if Ctrl-C leaves a job running instead of stopping it.
 pub(crate) fn interrupt_leaves_job() -> bool {
-    env::var_os(SHELL_VARIABLE).is_some() && !HANDOVER_FAILED.load(Ordering::Relaxed)
+    env::var_os(SHELL_VARIABLE).is_some()
+        && HANDOVER_FAILED_AT.get().is_none_or(|at| at.elapsed() < DOUBLE_PRESS)
 }
 
-/// Makes Ctrl-C stop the job from now on. Otherwise no key would lead back to the shell's prompt.
+/// Makes Ctrl-C stop the job in a moment. Otherwise no key would lead back to the shell's prompt.
 pub(crate) fn note_failed_handover() {
-    HANDOVER_FAILED.store(true, Ordering::Relaxed);
+    HANDOVER_FAILED_AT.get_or_init(Instant::now);
 }
 
 /// This many requests, SIGINT or SIGTERM, cause an immediate stop.

@@ -29,9 +29,6 @@ use tokio::{
 /// Without a board, the waiting nodes are printed again after this much silence.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 
-/// In the shell, Ctrl-C stops a job whose handover has failed, but not this soon after the attempt.
-const DOUBLE_PRESS: Duration = Duration::from_secs(1);
-
 /// Follows jobs until their runners have ended.
 pub(crate) struct JobMonitor<C> {
     pub(crate) jobs: Vec<DisplayedJob>,
@@ -107,8 +104,7 @@ impl<C: Clock> JobMonitor<C> {
             None => Some("cannot detach: the demo cluster runs in this process"),
             Some(detacher) if detacher.is_in_progress() => None,
             Some(detacher) => {
-                let is_in_shell = signals::interrupt_leaves_job();
-                detacher.start(jobs, if is_in_shell { DOUBLE_PRESS } else { Duration::ZERO });
+                detacher.start(jobs);
                 None
             }
         }
