@@ -104,6 +104,9 @@ export async function aLoginReplacesOneFromAnotherPort() {
   assert.equal((await page.request.get("/tokens")).status(), 200);
   await page.request.post("/login", { form: { token: await createToken("successor", "viewer") } });
   assert.equal((await page.request.get("/tokens")).status(), 403);
+  await see(await logIn("/audit"), "#entries tr", /admin.*logged out/);
+  const logouts = (await api("GET", "audit?tail=true")).items.filter((it) => it.event.event === "logged-out");
+  assert.doesNotMatch(JSON.stringify(logouts), /successor/);
 }
 
 export async function rolesAndScopesHold() {

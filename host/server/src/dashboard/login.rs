@@ -16,7 +16,7 @@ use crate::{
 use hyper::{HeaderMap, StatusCode, header};
 use maud::html;
 use quorate_fleet::{Fleet, Login, Record, Token};
-use std::{collections::BTreeSet, sync::Arc, time::Instant};
+use std::{sync::Arc, time::Instant};
 
 const COOKIE_PREFIX: &str = "quorate_login_";
 
@@ -126,9 +126,15 @@ impl Logins {
     }
 
     pub(super) async fn log_in(&self, headers: &HeaderMap, form: &Fields, peer: &Peer) -> Reply {
-        // A login through another port of this host would hide the new one.
-        let replaced = self.users_of(headers).map(|user| user.digest).collect();
-        match self.create_login(form, replaced, peer).await {
+        let login = async {
+            let created = self.create_login(form, peer).await?;
+            // A login through another port of this host would hide the new one.
+            for earlier in Vec::from_iter(self.users_of(headers)) {
+                self.end_login(&earlier).await?;
+            }
+            Ok(created)
+        };
+        match login.await {
             Ok((secret, lifetime_ms)) => redirect(form.text("next"))
                 .header("set-cookie", self.cookie(headers, &secret, lifetime_ms)),
             Err(problem) => {
@@ -138,13 +144,8 @@ impl Logins {
         }
     }
 
-    /// Ends the logins with the digests `replaced`. Returns the new one's cookie and its lifetime.
-    async fn create_login(
-        &self,
-        form: &Fields,
-        replaced: BTreeSet<String>,
-        peer: &Peer,
-    ) -> Result<(String, u64), Problem> {
+    /// Returns the new login's cookie and its lifetime.
+    async fn create_login(&self, form: &Fields, peer: &Peer) -> Result<(String, u64), Problem> {
         let bearer = form.trimmed("token").map(|secret| format!("Bearer {secret}"));
         let (certificate, secret) = (peer.certificate.clone(), random_text()?);
         let find_token = move |fleet: &Fleet, now| {
@@ -160,15 +161,18 @@ impl Logins {
             // The token may have been replaced meanwhile.
             let login = Login::new(&find_token(fleet, now)?, digest, address, now);
             let lifetime_ms = login.expires_at - now;
-            let ended = replaced.into_iter().map(|digest| Record::LoggedOut { digest });
-            Ok((Vec::from_iter(ended.chain([Record::LoggedIn(login)])).into(), lifetime_ms))
+            Ok((vec![Record::LoggedIn(login)].into(), lifetime_ms))
         });
         Ok((secret, lifetime_ms.await?))
     }
 
-    pub(super) async fn log_out(&self, headers: &HeaderMap, user: &User) -> Result<Reply, Problem> {
+    async fn end_login(&self, user: &User) -> Result<(), Problem> {
         let records = vec![Record::LoggedOut { digest: user.digest.clone() }];
-        self.state.commit(Some(user.token.name.clone()), |_, _| Ok((records.into(), ()))).await?;
+        self.state.commit(Some(user.token.name.clone()), |_, _| Ok((records.into(), ()))).await
+    }
+
+    pub(super) async fn log_out(&self, headers: &HeaderMap, user: &User) -> Result<Reply, Problem> {
+        self.end_login(user).await?;
         Ok(redirect("/login").header("set-cookie", self.cookie(headers, "", 0)))
     }
 }
