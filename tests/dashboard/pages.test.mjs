@@ -89,6 +89,12 @@ export async function oneTokenCannotTakeAllLivePages() {
 export async function scheduleAppearsInTheCalendar() {
   const page = await logIn("/run?cluster=shop&command=flush");
   await page.click("#show-plan");
+  await page.locator("#run").waitFor();
+  await page.waitForLoadState();
+  await page.getByRole("link", { name: "Commands" }).click();
+  await see(page, "h1", "Run a command");
+  await page.goBack();
+  await page.click("#show-plan");
   await page.click("#schedule");
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Name").fill("weekly");

@@ -45,7 +45,7 @@ export function startForms() {
   form?.addEventListener("input", markPlanStale);
   form?.addEventListener("submit", (event) => event.submitter && showWait(event.submitter));
   // A plan is the answer to a POST, so Back would show the browser's error instead of the form.
-  document.addEventListener("submit", (event) => form && event.target !== form && history.replaceState(null, ""));
+  if (form) history.replaceState(null, "");
   for (const input of form?.querySelectorAll("input") ?? []) {
     if (input.type !== "file") continue;
     input.hidden = false;
