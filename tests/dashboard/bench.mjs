@@ -6,8 +6,8 @@ import { api, browser, logIn, see, settings, submit, waitFor } from "./browser.m
 
 const LOADS = 9;
 const FLEET_EVENTS = 30;
-/** The concurrency of a job's first half, at which its mock nodes overload the machine. It has no goal. */
-const OVERLOAD = 10;
+/** The concurrency of a job's first half, at which the mocks fill their core. That half has no goal. */
+const BUSY_CONCURRENCY = 10;
 const goals = [];
 
 const quantile = (samples, share) => samples.toSorted((a, b) => a - b)[Math.floor(share * (samples.length - 1))];
@@ -73,7 +73,7 @@ async function* follow(path) {
 }
 
 async function measureJob() {
-  const id = await submit("large", { command: "run", arguments: { command: "uname" }, strategy: "quorum", max_concurrency: OVERLOAD });
+  const id = await submit("large", { command: "run", arguments: { command: "uname" }, strategy: "quorum", max_concurrency: BUSY_CONCURRENCY });
   const page = await logIn(`/jobs/${id}`);
   await watchText(page, ".progress-text");
   const [confirmed, half] = [[], Math.floor(settings.size / 2)];
@@ -92,8 +92,8 @@ async function measureJob() {
     console.log(`  ${atATime} at a time: ${rate.toFixed(1)} nodes a second, load average ${part.at(-1).load.toFixed(1)}`);
     report("  from a node's end to the screen", delays.slice(from, to), "ms", goal, part.map((it) => it.delay));
   };
-  reportPart(OVERLOAD, 0, half);
-  reportPart(1, half + OVERLOAD, settings.size, 200);
+  reportPart(BUSY_CONCURRENCY, 0, half);
+  reportPart(1, half + BUSY_CONCURRENCY, settings.size, 200);
   await measureLoads(page, `/jobs/${id}`);
 }
 
