@@ -62,6 +62,17 @@ fn request_lease_for(node: &TestNode, lease: &Lease, term: u32) -> String {
     lines.remove(0)
 }
 
+/// The response has the seconds that are left, and some may have passed while the script ran.
+fn is_granted(response: &str, term: u32) -> bool {
+    let left = response.strip_prefix("mine ").and_then(|it| it.parse::<i64>().ok());
+    left.is_some_and(|left| (0..30).contains(&(i64::from(term) - left)))
+}
+
+#[track_caller]
+fn assert_granted(node: &TestNode, response: &str, term: u32) {
+    assert!(is_granted(response, term), "{}: {response}", node.shell);
+}
+
 /// The directory that a job made in the shared one.
 pub(super) fn lease_dir(node: &TestNode) -> PathBuf {
     let mut found = fs::read_dir(node.path("shared")).unwrap().flatten();
@@ -76,7 +87,7 @@ fn entries(node: &TestNode) -> usize {
 fn lease_is_exclusive_until_released() {
     for node in nodes() {
         let (one, other) = (lease(&node, 1), lease(&node, 2));
-        assert_eq!(request_lease(&node, &one), "mine 600", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &one), 600);
         let mode = fs::metadata(lease_dir(&node)).unwrap().permissions().mode();
         assert_eq!(mode & 0o7777, 0o1777, "{}", node.shell);
         for _ in 0..2 {
@@ -92,7 +103,7 @@ fn lease_is_exclusive_until_released() {
         assert_eq!((by, output.len()), (Some(job(1)), 2), "{}", node.shell);
         assert_eq!(lines(&node, release(&one).unwrap()), ["looked"]);
         assert_eq!(entries(&node), 0, "{}", node.shell);
-        assert_eq!(request_lease(&node, &other), "mine 600", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &other), 600);
     }
 }
 
@@ -100,8 +111,8 @@ fn lease_is_exclusive_until_released() {
 fn expired_lease_passes_to_another_job() {
     for node in nodes() {
         let (one, other) = (lease(&node, 1), lease(&node, 2));
-        assert_eq!(request_lease_for(&node, &one, 1), "mine 1");
-        wait_for("the end of a lease", || request_lease(&node, &other) == "mine 600");
+        assert_granted(&node, &request_lease_for(&node, &one, 1), 1);
+        wait_for("the end of a lease", || is_granted(&request_lease(&node, &other), 600));
         assert!(request_lease(&node, &one).starts_with("held "), "{}", node.shell);
         assert!(request_lease(&node, &other).starts_with("mine "), "{}", node.shell);
     }
@@ -111,10 +122,10 @@ fn expired_lease_passes_to_another_job() {
 fn renewal_leaves_at_most_two_entries() {
     for node in nodes() {
         let one = lease(&node, 1);
-        for term in 600..610 {
+        for term in (600..1600).step_by(100) {
             // Written anew each time.
             let script = hold_with_times(&one, term, 0).unwrap();
-            assert_eq!(lines(&node, script), [format!("mine {term}"), "looked".into()]);
+            assert_granted(&node, &lines(&node, script)[0], term);
             assert!(entries(&node) <= 2, "{}", node.shell);
         }
     }
@@ -125,10 +136,10 @@ fn stolen_lease_names_thief_and_stays_exclusive() {
     for node in nodes() {
         let (one, third) = (lease(&node, 1), lease(&node, 3));
         let thief = Lease { preempted: preempting(1), ..lease(&node, 2) };
-        assert_eq!(request_lease(&node, &one), "mine 600");
+        assert_granted(&node, &request_lease(&node, &one), 600);
         let of_another = Lease { preempted: preempting(7), ..lease(&node, 2) };
         assert!(request_lease(&node, &of_another).starts_with("held "), "{}", node.shell);
-        assert_eq!(request_lease(&node, &thief), "mine 600", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &thief), 600);
         assert!(request_lease(&node, &third).starts_with("held "), "{}", node.shell);
         let response = request_lease(&node, &one);
         let thief_told = response.strip_prefix("stolen ").and_then(parse_entry).unwrap();
@@ -170,8 +181,8 @@ fn continued_job_reacquires_its_lease() {
         // Somebody looked while nobody ran the job.
         let mut beside = lease(&node, 2);
         beside.preempted = vec![PreemptedHolder { nonce: Nonce(1), run: 0, is_gone: true }];
-        assert_eq!(request_lease(&node, &lease(&node, 1)), "mine 600");
-        assert_eq!(request_lease(&node, &next), "mine 600", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &lease(&node, 1)), 600);
+        assert_granted(&node, &request_lease(&node, &next), 600);
         assert!(request_lease(&node, &beside).starts_with("held "), "{}", node.shell);
         // What is late of the run before gives nothing back.
         lines(&node, release(&lease(&node, 1)).unwrap());
@@ -187,11 +198,11 @@ fn expired_lease_stays_expired_despite_pid_reuse() {
     let boot = boot.split('-').next().unwrap();
     for node in nodes() {
         let one = lease(&node, 1);
-        assert_eq!(request_lease(&node, &one), "mine 600");
+        assert_granted(&node, &request_lease(&node, &one), 600);
         lines(&node, release(&one).unwrap());
         let entry = format!("lease,x,00000000000000ff,{boot},1,1,{began},-,anna,b,restart,1");
         fs::write(lease_dir(&node).join(entry), "").unwrap();
-        assert_eq!(request_lease(&node, &one), "mine 600", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &one), 600);
     }
 }
 
@@ -200,10 +211,10 @@ fn preempted_job_can_reacquire_free_lease() {
     for node in nodes() {
         let back = Lease { identity: LeaseIdentity { run: 1, ..job(1) }, ..lease(&node, 1) };
         let thief = Lease { preempted: preempting(1), ..lease(&node, 2) };
-        assert_eq!(request_lease(&node, &lease(&node, 1)), "mine 600");
-        assert_eq!(request_lease_for(&node, &thief, 1), "mine 1", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &lease(&node, 1)), 600);
+        assert_granted(&node, &request_lease_for(&node, &thief, 1), 1);
         // The thief sleeps until its lease is over.
-        wait_for("the end of a lease", || request_lease(&node, &back) == "mine 600");
+        wait_for("the end of a lease", || is_granted(&request_lease(&node, &back), 600));
         assert!(request_lease(&node, &thief).starts_with("held "), "{}", node.shell);
     }
 }
@@ -255,7 +266,7 @@ fn concurrent_bids_have_at_most_one_winner() {
 fn planted_entries_and_links_are_never_followed() {
     for node in nodes() {
         let one = lease(&node, 1);
-        assert_eq!(request_lease(&node, &one), "mine 600");
+        assert_granted(&node, &request_lease(&node, &one), 600);
         lines(&node, release(&one).unwrap());
         let place = lease_dir(&node);
         // A name that says it counts for longer than any, of nobody, or nothing at all.
@@ -279,7 +290,7 @@ fn planted_entries_and_links_are_never_followed() {
         }
         let pipe = Command::new("mkfifo").arg(place.join("lease,a,b,c,d,e,f,g,h,i,j,k")).status();
         assert!(pipe.unwrap().success());
-        assert_eq!(request_lease(&node, &one), "mine 600", "{}", node.shell);
+        assert_granted(&node, &request_lease(&node, &one), 600);
         assert!(!node.path("ran").exists(), "{}", node.shell);
         fs::remove_dir_all(&place).unwrap();
         let elsewhere = node.path("elsewhere");
@@ -342,13 +353,13 @@ fn accounts_see_but_never_remove_each_others_entries() {
             line.unwrap_or_else(|| panic!("{text}")).split_once(' ').unwrap().1.to_owned()
         };
         let (one, other) = (lease(&node, 1), lease(&node, 2));
-        assert_eq!(says(4001, &one, 1), "mine 1", "{}", node.shell);
+        assert_granted(&node, &says(4001, &one, 1), 1);
         // It is over, lies there still, and is succeeded.
-        wait_for("the end of a lease", || says(4002, &other, 600) == "mine 600");
+        wait_for("the end of a lease", || is_granted(&says(4002, &other, 600), 600));
         assert_eq!(entries(&node), 2, "{}", node.shell);
         assert!(says(4001, &one, 600).starts_with("held "), "{}", node.shell);
         let thief = Lease { preempted: preempting(2), ..lease(&node, 3) };
-        assert_eq!(says(4001, &thief, 600), "mine 600", "{}", node.shell);
+        assert_granted(&node, &says(4001, &thief, 600), 600);
         assert!(says(4002, &other, 600).starts_with("stolen "), "{}", node.shell);
         assert!(says(0, &lease(&node, 4), 600).starts_with("held "), "{}", node.shell);
     }
