@@ -57,7 +57,11 @@ fn request_lease(node: &TestNode, lease: &Lease) -> String {
 }
 
 fn request_lease_for(node: &TestNode, lease: &Lease, term: u32) -> String {
-    let mut lines = lines(node, hold_with_times(lease, term, term / 10).unwrap());
+    lease_response(node, hold_with_times(lease, term, term / 10).unwrap())
+}
+
+fn lease_response(node: &TestNode, script: Script) -> String {
+    let mut lines = lines(node, script);
     assert_eq!((lines.pop().as_deref(), lines.len()), (Some("looked"), 1), "{lines:?}");
     lines.remove(0)
 }
@@ -65,7 +69,7 @@ fn request_lease_for(node: &TestNode, lease: &Lease, term: u32) -> String {
 /// The response has the seconds that are left, and some may have passed while the script ran.
 fn is_granted(response: &str, term: u32) -> bool {
     let left = response.strip_prefix("mine ").and_then(|it| it.parse::<i64>().ok());
-    left.is_some_and(|left| (0..30).contains(&(i64::from(term) - left)))
+    left.is_some_and(|left| (0..5).contains(&(i64::from(term) - left)))
 }
 
 #[track_caller]
@@ -122,10 +126,10 @@ fn expired_lease_passes_to_another_job() {
 fn renewal_leaves_at_most_two_entries() {
     for node in nodes() {
         let one = lease(&node, 1);
-        for term in (600..1600).step_by(100) {
+        for term in (600..700).step_by(10) {
             // Written anew each time.
             let script = hold_with_times(&one, term, 0).unwrap();
-            assert_granted(&node, &lines(&node, script)[0], term);
+            assert_granted(&node, &lease_response(&node, script), term);
             assert!(entries(&node) <= 2, "{}", node.shell);
         }
     }
