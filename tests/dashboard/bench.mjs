@@ -78,9 +78,9 @@ async function measureJob() {
   await watchText(page, ".progress-text");
   const [confirmed, half] = [[], Math.floor(settings.size / 2)];
   for await (const event of follow(`tasks/${id}/events`)) {
-    if (event.event === "confirmed" && confirmed.push({ ...event, load: loadavg()[0] }) === half) {
-      await api("POST", `tasks/${id}/instructions`, { instruction: "set", max_concurrency: 1 });
-    }
+    if (event.event !== "confirmed") continue;
+    confirmed.push({ ...event, load: loadavg()[0] });
+    if (confirmed.length === half) await api("POST", `tasks/${id}/instructions`, { instruction: "set", max_concurrency: 1 });
   }
   await see(page, "#job-notices", `all ${settings.size} nodes done`);
   const seen = await waitFor("the last frame", () => page.evaluate(() => window.seen.at(-1).text.startsWith("100") && window.seen));
