@@ -53,7 +53,7 @@ pub(crate) const SHELL_VARIABLE: &str = "QUORATE_IN_SHELL";
 /// The time at which a job first could not be moved to the background.
 static HANDOVER_FAILED_AT: OnceLock<Instant> = OnceLock::new();
 
-/// A Ctrl-C this soon after that was pressed before the operator had read the reason.
+/// The time after a failed handover in which Ctrl-C stops nothing, so the operator can read why.
 const DOUBLE_PRESS: Duration = Duration::from_secs(1);
 
 /// Returns `true` if Ctrl-C leaves a job running instead of stopping it.

@@ -155,12 +155,12 @@ impl ApiClient {
         let is_tls = cause.contains("certificate");
         let hint = match is_tls {
             true if cause.contains("CaUsedAsEndEntity") => {
-                "the server's certificate is marked as a CA; make it again, with openssl's option \
-                 `-addext basicConstraints=CA:FALSE`"
+                "the server's certificate is marked as a CA; create a new one with the openssl \
+                 option `-addext basicConstraints=CA:FALSE`"
             }
             true => {
-                "set QUORATE_SERVER_CA to the CA that signed the server's certificate (if it is \
-                 self-signed, to itself), and use a host name that the certificate lists"
+                "set QUORATE_SERVER_CA to the CA that signed the server's certificate, or to the \
+                 certificate if it is self-signed; the URL must use a host name from it"
             }
             false => "check that `quorate serve` runs there, and the URL's scheme and port",
         };

@@ -143,7 +143,8 @@ impl EventStream {
         self.receive_all(&frames, ANSWER_TIMEOUT, LATE_ANSWER_TIMEOUT)
     }
 
-    /// Waits `limit` and then `late_limit` for the first frame. Returns the pause after the last.
+    /// Handles the frames of a connection, and returns the pause before the next connection.
+    /// Reports a missing first frame after `limit`, and gives up after a further `late_limit`.
     fn receive_all(
         &mut self,
         frames: &Receiver<Result<Frame, ApiError>>,

@@ -116,7 +116,9 @@ fn tolerance_tile(tolerated: Option<u32>, is_known: bool) -> Markup {
         Some(0) => html! { .tile.warn { b { "0" } span.mark { "more nodes may safely fail" } } },
         Some(1) => tile("1", "more node may fail, whichever it is"),
         Some(count) => tile(&count.to_string(), "more nodes may fail, whichever they are"),
-        None if is_known => tile("No limit", "no keyspace is protected, so nodes may run together"),
+        None if is_known => {
+            tile("No limit", "no keyspace is protected, so a job may stop several nodes at once")
+        }
         None => tile("?", "how many may fail is unknown"),
     }
 }
