@@ -18,7 +18,7 @@ import time
 from pathlib import Path
 from typing import IO
 
-from install import DEFAULT_CACHE, DEFAULT_VERSION, HERE, VERSIONS, Installation, install
+from install import DEFAULT_CACHE, DEFAULT_VERSION, HERE, PREVIEW_VERSIONS, VERSIONS, Installation, install
 from jvm import JMX_PORT
 from node import CQL_LOGIN, CQL_PORT, CQL_SUPERUSER, STORAGE_PORT, Node, NodeFault
 from shape import Shape
@@ -250,7 +250,7 @@ def main() -> int:
     parser.add_argument("--racks", type=int, default=3, help="of each data center, with one node each")
     parser.add_argument("--data-centers", type=int, default=1)
     parser.add_argument("--tokens", type=int, default=4, help="of each node")
-    parser.add_argument("--version", choices=VERSIONS, default=DEFAULT_VERSION, help="of Cassandra")
+    parser.add_argument("--version", choices=VERSIONS + PREVIEW_VERSIONS, default=DEFAULT_VERSION, help="of Cassandra")
     parser.add_argument("--cache", type=Path, default=DEFAULT_CACHE, help="where Cassandra is installed")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)

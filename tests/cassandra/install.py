@@ -20,6 +20,8 @@ DEFAULT_CACHE = HERE.parent.parent / "target" / "cassandra"
 
 VERSIONS = ("4.0.17", "4.1.9", "5.0.4")
 DEFAULT_VERSION = VERSIONS[-1]
+# Releases that `cluster.py` can start and the suite does not run.
+PREVIEW_VERSIONS = ("6.0-alpha2",)
 JMXTERM_VERSION = "1.0.4"
 
 
